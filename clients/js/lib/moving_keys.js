@@ -38,9 +38,6 @@ function renewed(data) {
   return { ...data, cookie: { ...cookie, expires: new Date(Date.now() + cookie.originalMaxAge).toISOString() } };
 }
 
-/** The old store has no versions, so the session's JSON serves as its version. @param {Data} data @returns {Stored} */
-const inOldStore = (data) => ({ version: stringify(data), data: renewed(data), expires: 0, isInOldStore: true });
-
 /**
  * Wraps the session storage functions in `keys`, so that they use both Tidemark and the old store.
  * @param {any} db @param {ReturnType<typeof import("./session_keys.js").sessionKeys>} keys
@@ -62,9 +59,15 @@ function movingKeys(db, keys, { from, step }) {
   /** @param {string} method @param {unknown[]} all */
   const old = (method, ...all) => callStore(from, method, ...all);
 
-  /** Whether the session expires in the old store at its cookie's date, which a copy then keeps. @param {Data} data */
+  /** Whether the session expires in the old store at its cookie's date. @param {Data} data */
   const hasFixedExpiry = (data) =>
     from.disableTouch && !from.disableTTL && typeof from.ttl !== "function" && keys.expiryOf(data) > Date.now();
+
+  /** @param {Data} data */
+  const withExpiry = (data) => (hasFixedExpiry(data) ? data : renewed(data));
+
+  /** The old store has no versions, so the session's JSON serves as one. @param {Data} data @returns {Stored} */
+  const inOldStore = (data) => ({ version: stringify(data), data: withExpiry(data), expires: 0, isInOldStore: true });
 
   /** @param {string} sid @returns {Promise<Data | undefined>} */
   async function loadOld(sid) {
@@ -95,7 +98,7 @@ function movingKeys(db, keys, { from, step }) {
       const data = await loadOld(sid);
       if (!data || step === 1) return data && inOldStore(data);
       try {
-        await copy(sid, hasFixedExpiry(data) ? data : renewed(data), marker, cleared);
+        await copy(sid, withExpiry(data), marker, cleared);
         return await keys.fetch(sid, linearizable());
       } catch (error) {
         if (error instanceof ConditionFailed) continue;
@@ -178,6 +181,9 @@ function movingKeys(db, keys, { from, step }) {
     // signed, and so cannot be made up.
     if (missed && !(await markerOf(missed))?.value) {
       await remove(missed, session).catch((error) => isDataFull(error) || Promise.reject(error));
+    } else if (missed && step === 1) {
+      // An earlier logout may have written the marker and then failed. Servers with the old code ignore markers.
+      await old("destroy", missed);
     }
     await keys.remove(sid, session);
     if (step === 1) await old("destroy", sid);

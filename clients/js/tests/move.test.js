@@ -12,6 +12,7 @@ const express = require("express");
 const session = require("express-session");
 const { createClient } = require("redis");
 const { middleware, sessionStore } = require("../express.js");
+const { run } = require("./manual.js");
 const { clock } = require("./site.js");
 const { fixture, listen, problem, send, times } = require("./support.js");
 
@@ -250,6 +251,42 @@ test("a copy keeps the lifetime that disableTouch and ttl of connect-redis have 
       if (loaded) await call(store, "touch", sid, loaded);
     }
   }
+});
+
+test("with disableTouch, a session that stays in Redis keeps its cookie's expiry date", async (t) => {
+  const { db, prefix } = await fixture(t);
+  const from = new RedisStore({ client: redis, prefix, disableTouch: true });
+  const store = sessionStore(session, db, { prefix, disableTouch: true, move: { from, step: 1 } });
+  const cookie = { originalMaxAge: DAY, expires: new Date(Date.now() + 1_000_000).toISOString() };
+  await call(from, "set", "sid", { cookie });
+  await call(store, "set", "sid", Object.assign(await call(store, "get", "sid"), { theme: "dark" }));
+  assert.deepEqual(await call(from, "get", "sid"), { cookie, theme: "dark" });
+});
+
+test("a logout that is repeated after a Redis outage also holds at servers with the old code", async (t) => {
+  const { hooks, login } = await fleet(t);
+  const ada = await login(0);
+  hooks.around = (method) => method === "destroy" && Promise.reject(new Error("Redis is down"));
+  await ada.visit(1, "/logout", 500);
+  hooks.around = () => {};
+  await ada.visit(1, "/logout");
+  assert.deepEqual(await ada.seenAt(0), {});
+});
+
+test("the manual's logout everywhere ends all sessions although each logout reports an error", async (t) => {
+  const { hooks, login, stores } = await fleet(t);
+  const browsers = await Promise.all(times(3, () => login(0)));
+  const destroyed = [];
+  hooks.around = (method) => method === "destroy" && Promise.reject(new Error("Redis is down"));
+  const store = {
+    all: (done) => stores[2].all(done),
+    destroy: (id, done) => destroyed.push(call(stores[2], "destroy", id).then(done, done)),
+  };
+  let handler;
+  await run("/logout-others", { app: { post: (_, given) => (handler = given) }, store });
+  await assert.rejects(handler({ session: { user: "ada" } }), /Redis is down/);
+  await Promise.all(destroyed);
+  for (const browser of browsers) assert.deepEqual(await browser.seenAt(2), {});
 });
 
 test("the store warns of each option of connect-redis that would be lost", async (t) => {
