@@ -158,7 +158,8 @@ void DescribeTimes(CLI::App* app, NodeFlags* flags) {
 void DescribeLimits(CLI::App* app, NodeFlags* flags) {
   app->add_option("--max-open-bytes", flags->max_open_bytes,
                   "how much memory the requests that wait for their answers may use; further ones "
-                  "get error 11 and a time to try again")
+                  "get error 11 and a time to try again. Without this flag, serve takes less on a "
+                  "node with little memory")
       ->check(CLI::Range(size_t{65'536}, size_t{1} << 40))
       ->capture_default_str();
   app->add_option("--max-waiting-reads", flags->max_waiting_reads,

@@ -33,12 +33,12 @@ std::string NameOf(const CLI::Option& option) {
 }
 
 // Whether writing the option's default into a config file has the same effect as omitting the
-// option. This holds for every option that has a default, except two: setting --follower-wait-ms
-// replaces the usual wait with a fixed timer, and setting --change-history-bytes keeps the history
-// from growing.
+// option. This holds for every option that has a default, except three: setting
+// --follower-wait-ms replaces the usual wait with a fixed timer, and setting --change-history-bytes
+// or --max-open-bytes keeps that size from following the memory.
 bool DefaultCanBeSaved(const CLI::Option& option) {
   return !option.get_default_str().empty() && NameOf(option) != "follower-wait-ms" &&
-         NameOf(option) != "change-history-bytes";
+         NameOf(option) != "change-history-bytes" && NameOf(option) != "max-open-bytes";
 }
 
 std::string VariableOf(const std::string& name) {

@@ -209,9 +209,10 @@ class PrintConfig(InAFolder):
             self.assertIn('\n# follower-wait-ms = "100"  # default\n', run(NODE, command, "--config", saved, "--print-config")[1])
             self.assertIn('\nfollower-wait-ms = "100"', run(NODE, command, "--follower-wait-ms=100", "--print-config")[1])
 
-    def test_print_config_comments_out_the_default_history_size(self):
+    def test_print_config_comments_out_the_sizes_that_follow_the_memory(self):
         for command in "serve", "replica":
             self.assertIn('\n# change-history-bytes = "16777216"', run(NODE, command, "--print-config")[1])
+            self.assertIn('\n# max-open-bytes = "67108864"', run(NODE, command, "--print-config")[1])
 
     def test_it_shows_the_bound_that_a_lazy_replica_has(self):
         for flags, bound in ([], 1000), (["--lazy"], 3600000), (["--lazy", "--http-max-staleness-ms=2s"], 2000):
