@@ -91,7 +91,7 @@ for too_old in true false; do
   stand_in node <<<$too_old
   stand_in npm </dev/null
   run setup --browser || fail 'tools/setup has failed'
-  [ "$(grep -q nodejs= machine/calls && echo true || echo false)" = $too_old ] || fail "Node.js is too old: $too_old"
+  [ "$(grep -q nodejs=20 machine/calls && echo true || echo false)" = $too_old ] || fail "Node.js is too old: $too_old"
 done
 
 for programs in '' apt; do
