@@ -56,7 +56,8 @@ std::string NextSteps(transcript::Template::Replies replies, const std::string& 
       "For a node of your own, add: --clock real --node PROGRAM\n";
   switch (replies) {
     case Replies::kOfAnyNode:
-      return Concat(run, update, kOwnNode);
+      return Concat(run, update, kOwnNode,
+                    "That node must know the requests in the file, such as echo.\n");
     case Replies::kOfTidemark:
       return Concat(
           run, update,

@@ -303,7 +303,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "  and replace also start the node, and there are no addresses.\n"
        "  The answer says that the change will be made: a new node first gets all data. `members`\n"
        "  shows what is still to be done. A node that was removed can join again only without\n"
-       "  its data: here, with `restart NODE --wipe`.\n"
+       "  its data. In a local cluster, use `restart NODE --wipe`.\n"
        "    --wait       wait until the change is made, or alone: until all changes are\n"
        "    --if-missing with add: change nothing, and succeed, if the node is a member already\n"
        "    --learner    the node gets all data, but has no vote\n"

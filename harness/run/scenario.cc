@@ -170,9 +170,9 @@ Scenario Prepared(const BuiltInScenario& built_in, const Options& options) {
 absl::Status NoSuchScenario(const std::string& name) {
   std::vector<std::string> known;
   for (const BuiltInScenario& built_in : BuiltInScenarios()) known.emplace_back(built_in.name);
-  return absl::NotFoundError(
-      Concat("there is no scenario \"", name, "\"", DidYouMean(name, known),
-             "; --list-scenarios shows their names, and --scenario adds a file"));
+  return absl::NotFoundError(Concat("there is no scenario \"", name, "\"", DidYouMean(name, known),
+                                    "; --list-scenarios shows their names, and --scenario adds a "
+                                    "file, whose name is its whole path"));
 }
 
 absl::StatusOr<Scenario> UsersScenario(const std::string& path, const Options& options) {

@@ -133,6 +133,9 @@ class Workflow(unittest.TestCase):
         lines[-1]["body"]["follower_applied_index"] = "$idx"
         self.assertRegex(self.replay(0, lines), rf't.jsonl:{len(lines)}: warning: "\$idx".*mean "\$index".*"<any>"')
 
+    def test_a_checked_transcript_without_a_read_gets_a_warning(self):
+        self.assertIn("t.jsonl:2: warning: nothing is read", self.replay(0, [START, {"check": "ryw"}, ask("write", 1, key="x", value=1)]))
+
     def test_a_shrunk_transcript_has_no_unused_capture(self):
         self.replay(1, [START, ask("write", 1, key="x", value=1), reply(in_reply_to=1, commit_index="$i", **OPEN),
                         ask("echo", 2, echo="$i"), reply(in_reply_to=2, **OPEN),

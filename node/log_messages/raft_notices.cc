@@ -267,7 +267,7 @@ struct RaftNotices {
     return Warning(me, " is no member of cluster ", Text(e.cluster),
                    " any more: with this data it refuses all requests. If it is not to join again, "
                    "stop it. Otherwise it needs an empty directory, which a start with --join=",
-                   Text(e.cluster), " gives it");
+                   Text(e.cluster), " gives it. With --dev, start a new cluster instead");
   }
   Notice operator()(const raft::TermsExhausted& e) const {
     return Error(me, " is in term ", e.term.value(),

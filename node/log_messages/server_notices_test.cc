@@ -129,7 +129,7 @@ std::vector<Case> MakeCases() {
   add(raft::WasRemoved{kOurs, Index(9)}, Level::kWarning,
       "n1 is no member of cluster 00000abc any more: with this data it refuses all requests. If it "
       "is not to join again, stop it. Otherwise it needs an empty directory, which a start with "
-      "--join=00000abc gives it");
+      "--join=00000abc gives it. With --dev, start a new cluster instead");
   add(server::DiskIsFull{}, Level::kWarning, "the disk of n1 is full");
   add(server::DiskHasRoom{}, Level::kWarning, "the disk of n1 has room again");
   add(server::SnapshotNotWritten{}, Level::kWarning, "n1 could not write a snapshot of its state");

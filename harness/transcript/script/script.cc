@@ -438,6 +438,20 @@ void WarnOfUnusedCaptures(Script* script) {
   }
 }
 
+void WarnIfNothingIsRead(Script* script) {
+  const ScriptLine* directive = nullptr;
+  for (const ScriptLine& line : script->lines) {
+    if (std::holds_alternative<CheckReplies>(line.step)) directive = &line;
+    const auto* const asked = std::get_if<CheckedRequest>(&line.step);
+    const bool reads = asked != nullptr && asked->request.function != check::Function::kWrite;
+    if (reads || std::holds_alternative<ReadBack>(line.step)) return;
+  }
+  if (directive == nullptr) return;
+  script->warnings.push_back(Concat(directive->number,
+                                    ": warning: nothing is read, so the checker cannot find a "
+                                    "stale read or a lost write. Add a read"));
+}
+
 void ApplyRedactions(Script* script) {
   if (script->redactions.empty()) return;
   for (ScriptLine& line : script->lines) {
@@ -495,6 +509,7 @@ absl::StatusOr<Script> ParseScript(std::string_view text) {
   if (absl::Status status = CheckRetries(script.lines); !status.ok()) return status;
   if (script.check) FindExpectedLines(&script.lines);
   WarnOfUnusedCaptures(&script);
+  WarnIfNothingIsRead(&script);
   ApplyRedactions(&script);
   return script;
 }
