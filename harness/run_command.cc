@@ -79,9 +79,10 @@ int RunNodes(const RunArguments& arguments) {
     if (!program) {
       return run::RefuseRun(options, "name the node's program with --bin");
     }
-    if (!is_set)
+    if (!is_set) {
       transcript::ReportError("run",
                               "testing Tidemark's own node. To test yours, add --bin PROGRAM");
+    }
     options.command.insert(options.command.begin(), *program);
   }
   if (!options.like_maelstrom) options.command = NodeCommand(options.command);

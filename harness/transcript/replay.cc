@@ -149,9 +149,10 @@ class Replay {
   std::string HowToAccept(const std::string& before, const Settled& settled, size_t count) const {
     std::string text = "\n";
     // An update writes nothing unless it reaches the end of the transcript.
-    if (settled.finished)
+    if (settled.finished) {
       ConcatTo(&text, "If what came is right, accept it with: ", options_.update_command(path_),
                "\n");
+    }
     if (!options_.keep_pending) return text;
     const absl::StatusOr<std::string> file = KeepPending(path_, before, settled.text);
     if (!file.ok()) return Concat(text, OneLine(MessageOf(file.status())), "\n");
