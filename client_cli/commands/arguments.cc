@@ -125,8 +125,8 @@ void Arguments::RefuseOtherOptions() {
     if (!word.single && word.text.substr(0, 2) == "--") {
       const bool is_mistyped =
           !Nearest(word.text, Completions(Concat(help_.name, " --"), {})).empty();
-      const std::string hint =
-          Concat(" (flags of ", NameOf(Program::kClient), " come before the command)");
+      const std::string hint = Concat(" (give flags of ", NameOf(Program::kClient),
+                                      " when you start it, before any command)");
       ReportError(Concat("unknown option ", word.text, is_mistyped ? "" : hint));
     }
   }

@@ -687,7 +687,8 @@ TEST(ClientCli, WrongUseIsExplained) {
               HasSubstr("there is no command gte; `help` lists all commands"));
   EXPECT_THAT(refused("--connect a gte x"), HasSubstr("(2)"));
   EXPECT_THAT(refused("--connect a get --json x"),
-              HasSubstr("unknown option --json (flags of client_cli come before the command)"));
+              HasSubstr("unknown option --json (give flags of client_cli when you start it, before "
+                        "any command)"));
   EXPECT_THAT(refused("--connect a --session x get x"), HasSubstr("(2)"));
   EXPECT_THAT(refused("--connect a --session-file / get x"), HasSubstr("cannot read /: Is a dir"));
 }

@@ -136,6 +136,11 @@ class Workflow(unittest.TestCase):
     def test_a_checked_transcript_without_a_read_gets_a_warning(self):
         self.assertIn("t.jsonl:2: warning: nothing is read", self.replay(0, [START, {"check": "ryw"}, ask("write", 1, key="x", value=1)]))
 
+    def test_a_change_that_cannot_be_accepted_counts_as_pending(self):
+        self.replay(1, [START, ask("echo", 1, echo=1), reply(in_reply_to=1, echo=2, **OPEN)])
+        self.file.write_text(self.file.read_text() + '{"note": "edited"}\n')
+        self.assertIn("0 accepted, 0 refused, 1 still pending", self.harness(1, "review", "--accept", "t.jsonl"))
+
     def test_a_shrunk_transcript_has_no_unused_capture(self):
         self.replay(1, [START, ask("write", 1, key="x", value=1), reply(in_reply_to=1, commit_index="$i", **OPEN),
                         ask("echo", 2, echo="$i"), reply(in_reply_to=2, **OPEN),

@@ -94,6 +94,7 @@ void CarryOut(const Pending& pending, const std::vector<Decision>& decisions, co
   const absl::Status status = Decide(pending, of_changes);
   if (status.ok()) return Count(decisions, reviewed);
   reviewed->failed = true;
+  reviewed->left += decisions.size();
   print(Concat(OneLine(MessageOf(status)), "\n"));
 }
 
