@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/router.h"
+#include "client/routing/router.h"
 #include "common/base/time.h"
 #include "common/json/json.h"
 #include "protocol/requests.h"

@@ -9,7 +9,7 @@
 
 #include "client/reply.h"
 #include "client/request_text.h"
-#include "client/routing.h"
+#include "client/routing/routing.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"

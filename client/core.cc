@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "client/reply.h"
-#include "client/routing.h"
+#include "client/routing/routing.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "protocol/request_codec.h"

@@ -8,7 +8,7 @@
 
 #include "client/core.h"
 #include "client/reply.h"
-#include "client/routing.h"
+#include "client/routing/routing.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/routing.h"
+#include "client/routing/routing.h"
 #include "client/token.h"
 #include "client_cli/terminal/libedit.h"
 #include "client_cli/terminal/plain_prompt.h"

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "client/attempts.h"
-#include "client/router.h"
+#include "client/routing/router.h"
 #include "common/base/concat.h"
 #include "common/base/random.h"
 

@@ -12,7 +12,7 @@
 
 #include "client/attempts.h"
 #include "client/reply.h"
-#include "client/router.h"
+#include "client/routing/router.h"
 #include "common/base/concat.h"
 
 namespace tidemark::client {

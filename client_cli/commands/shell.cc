@@ -10,7 +10,7 @@
 #include <variant>
 
 #include "absl/strings/str_join.h"
-#include "client/routing.h"
+#include "client/routing/routing.h"
 #include "client_cli/commands/help.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"

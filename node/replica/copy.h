@@ -10,7 +10,7 @@
 
 #include "absl/status/status.h"
 #include "node/kv/keyspace.h"
-#include "node/server/reads/change_history.h"
+#include "node/server/watches/change_history.h"
 #include "protocol/feed.h"
 
 namespace tidemark::replica {

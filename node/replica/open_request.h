@@ -6,9 +6,9 @@
 #include <optional>
 
 #include "node/replica/io.h"
-#include "node/server/reads/link_share.h"
-#include "node/server/reads/poll.h"
+#include "node/server/link/link_share.h"
 #include "node/server/reads/staleness.h"
+#include "node/server/watches/poll.h"
 
 namespace tidemark::replica {
 

@@ -27,9 +27,9 @@
 #include "node/replica/upstreams.h"
 #include "node/server/answer_budget.h"
 #include "node/server/feeds/feeds.h"
-#include "node/server/reads/change_history.h"
 #include "node/server/reply_port.h"
 #include "node/server/store_view.h"
+#include "node/server/watches/change_history.h"
 
 namespace tidemark::replica {
 

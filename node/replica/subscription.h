@@ -15,8 +15,8 @@
 #include "node/replica/lag.h"
 #include "node/replica/options.h"
 #include "node/replica/upstreams.h"
-#include "node/server/reads/change_history.h"
 #include "node/server/store_view.h"
+#include "node/server/watches/change_history.h"
 
 namespace tidemark::replica {
 

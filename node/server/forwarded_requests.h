@@ -17,8 +17,8 @@
 #include "node/server/outstanding.h"
 #include "node/server/peer_messages.h"
 #include "node/server/ports.h"
-#include "node/server/reads/change_history.h"
 #include "node/server/reads/freshness.h"
+#include "node/server/watches/change_history.h"
 #include "protocol/command.h"
 
 namespace tidemark::server {

@@ -65,7 +65,7 @@ protocol::Error Stale(const NodeView& node, Duration bound);
 protocol::Error Behind(const NodeView& node, Index need);
 // The node that has `served` a request for changes only knows those after `horizon`.
 protocol::Error Compacted(const protocol::Served& served, Index horizon);
-// For a poll without `since` that might otherwise miss a write (reads/poll.h).
+// For a poll without `since` that might otherwise miss a write (watches/poll.h).
 protocol::Error NoPosition(const NodeId& node);
 
 // The read's session or last_write_index does not belong to this cluster's history, of which

@@ -5,7 +5,7 @@
 
 #include "common/base/overloaded.h"
 #include "node/kv/writers/outcomes.h"
-#include "node/server/reads/change_history.h"
+#include "node/server/watches/change_history.h"
 
 namespace tidemark::server {
 

@@ -5,7 +5,7 @@
 
 #include "common/base/concat.h"
 #include "node/server/apply.h"
-#include "node/server/reads/change_history.h"
+#include "node/server/watches/change_history.h"
 #include "node/storage/node_directory.h"
 #include "node/storage/snapshot/background.h"
 

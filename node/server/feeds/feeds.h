@@ -14,10 +14,10 @@
 
 #include "common/base/time.h"
 #include "node/server/feeds/reports.h"
-#include "node/server/reads/change_history.h"
 #include "node/server/reads/staleness.h"
 #include "node/server/reply_port.h"
 #include "node/server/store_view.h"
+#include "node/server/watches/change_history.h"
 #include "protocol/requests.h"
 
 namespace tidemark::server {

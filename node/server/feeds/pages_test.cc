@@ -4,7 +4,7 @@
 
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/server/reads/change_history.h"
+#include "node/server/watches/change_history.h"
 
 namespace tidemark::server {
 namespace {

@@ -7,17 +7,17 @@
 #include <memory>
 #include <optional>
 
+#include "node/server/link/forward_limit.h"
 #include "node/server/ports.h"
 #include "node/server/reads/catch_up_forecast.h"
 #include "node/server/reads/catch_up_requests.h"
 #include "node/server/reads/commit_lag.h"
-#include "node/server/reads/forward_limit.h"
 #include "node/server/reads/freshness.h"
 #include "node/server/reads/proof.h"
 #include "node/server/reads/read_counters.h"
 #include "node/server/reads/ryw_decision.h"
-#include "node/server/reads/watchers.h"
 #include "node/server/refusals.h"
+#include "node/server/watches/watchers.h"
 
 namespace tidemark::server {
 

@@ -9,8 +9,8 @@
 #include "common/base/overloaded.h"
 #include "node/server/answer_budget.h"
 #include "node/server/peer_messages.h"
-#include "node/server/reads/change_history.h"
 #include "node/server/store_view.h"
+#include "node/server/watches/change_history.h"
 
 namespace tidemark::server {
 

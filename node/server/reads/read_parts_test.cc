@@ -4,8 +4,8 @@
 
 #include "gtest/gtest.h"
 #include "node/server/reads/ryw_decision.h"
-#include "node/server/reads/watchers.h"
 #include "node/server/testing/queries.h"
+#include "node/server/watches/watchers.h"
 
 namespace tidemark::server::testing {
 

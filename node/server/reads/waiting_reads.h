@@ -12,7 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "common/base/assert.h"
 #include "common/base/time.h"
-#include "node/server/reads/watched_keys.h"
+#include "node/server/watches/watched_keys.h"
 
 namespace tidemark::server {
 

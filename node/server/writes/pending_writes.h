@@ -21,7 +21,7 @@
 #include "node/server/node_view.h"
 #include "node/server/outstanding.h"
 #include "node/server/ports.h"
-#include "node/server/reads/poll.h"
+#include "node/server/watches/poll.h"
 #include "node/server/writes/forward_window.h"
 #include "node/server/writes/opening_bits.h"
 #include "node/server/writes/own_writer.h"

@@ -1,0 +1,106 @@
+// A client's router, with the probes that inform it. Only calls start probes, so an idle client
+// sends nothing. Does no I/O and has no clock.
+#ifndef TIDEMARK_CLIENT_ROUTING_ROUTING_H_
+#define TIDEMARK_CLIENT_ROUTING_ROUTING_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "client/core.h"
+#include "client/describe.h"
+#include "client/routing/router.h"
+#include "common/base/random.h"
+#include "common/base/time.h"
+#include "protocol/requests.h"
+
+namespace tidemark::client {
+
+// Functions with `out` add to it what is to be done on the links of probes.
+class Routing {
+ public:
+  Routing(size_t endpoints, Client::Route route, uint64_t seed);
+  ~Routing();
+  Routing(const Routing&) = delete;
+  Routing& operator=(const Routing&) = delete;
+
+  Router& router() { return router_; }
+  const Router& router() const { return router_; }
+  bool wants_nearest() const { return wants_nearest_; }
+  // Returns the name of the node that has answered the endpoint's probe; empty if none has.
+  const std::string& NodeAt(size_t endpoint) const { return probes_.at(endpoint).node; }
+  // Whether a call must wait because the router has not yet chosen an endpoint. If `awaits_cluster`
+  // is set, the call also waits until the router has chosen a cluster.
+  bool Holds(bool awaits_cluster) const {
+    return !router_.is_settled() || (awaits_cluster && !router_.is_agreed());
+  }
+  // Whether calls must wait for the first DNS look-up. This happens with Route::kNearest if the
+  // client lists only one host, because that host may have several addresses to choose from.
+  bool awaits_lookup() const { return awaits_lookup_; }
+
+  // Returns a warning for each endpoint that was newly found to belong to another cluster.
+  std::vector<std::string> TakeWarnings(const EndpointWords& words);
+
+  void OnFound(const Found& found, Time now, ClientCore::Output* out);
+  // A call with this timeout begins.
+  void OnCall(Duration timeout, bool awaits_cluster, Time now, ClientCore::Output* out);
+  // Starts the probes that are due.
+  void StartProbes(Time now, ClientCore::Output* out);
+  // A connection for calls was made or has failed, so its host has been looked up.
+  void OnLookedUp(Time now);
+  // Reports the reply to a request sent at `sent_at`. `node` is the name of the node that received
+  // the request, or empty if that is unknown.
+  void OnReply(const Reply& reply, bool is_token_read, const std::string& node, Time sent_at,
+               Time now);
+  void OnStatus(size_t endpoint, const protocol::StatusOk& status, Time now);
+
+  // REQUIRE: the event is about the link of a probe.
+  void On(const Connected& event, Time now, ClientCore::Output* out);
+  void On(const Disconnected& event, Time now, ClientCore::Output* out);
+  void On(const LineReceived& event, Time now, ClientCore::Output* out);
+  // Must be called at NextTime().
+  void OnTime(Time now, ClientCore::Output* out);
+  Time NextTime() const;
+
+ private:
+  // A probe has two requests. `status` is timed, because every node answers it by itself and at
+  // once. The bounded read that follows tells whether the node is ready, but it may wait for the
+  // leader, and a replica with a prefix forwards it.
+  struct Probe {
+    enum class Step { kIdle, kConnects, kAsksStatus, kReads };
+    Step step = Step::kIdle;
+    LinkState link = LinkState::kDisconnected;
+    Time since;  // of the step
+    Time deadline;
+    uint64_t request = 0;  // the id of the last request
+    ProbeAnswer answer;    // what the current probe has found so far
+    std::string node;
+    // Delays reconnecting after the access token was refused, because each try costs a handshake.
+    Backoff denied{Duration::Millis(4'000)};
+    ClusterId warned_of;
+  };
+
+  void Send(size_t endpoint, Probe::Step step, const std::string& members, Time now,
+            ClientCore::Output* out);
+  void TakeStatus(size_t endpoint, const protocol::Reply& reply, Time now, ClientCore::Output* out);
+  void Conclude(size_t endpoint, bool is_ready, Time now, ClientCore::Output* out);
+  void Close(size_t endpoint, ClientCore::Output* out);
+  void SettleIfDue(Time now);
+
+  const bool wants_nearest_;
+  Random random_;
+  Router router_;
+  std::vector<Probe> probes_;  // by endpoint
+  bool awaits_lookup_;
+  bool has_found_ready_ = false;
+  Time settle_at_ = Time::Never();  // only while a call is held
+  // When the router must stop waiting for probes and choose a cluster. Never() unless a call, such
+  // as a write, is waiting for that choice.
+  Time agree_at_ = Time::Never();
+  bool may_warn_ = false;
+};
+
+}  // namespace tidemark::client
+
+#endif  // TIDEMARK_CLIENT_ROUTING_ROUTING_H_

@@ -1,0 +1,505 @@
+// Tests routed calls and probes against simulated nodes in virtual time. The router's own rules are
+// tested in clients/testing/router_test.py.
+#include "client/routing/routing.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "client/core.h"
+#include "client/reply.h"
+#include "client/request_text.h"
+#include "common/base/concat.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::client {
+namespace {
+
+constexpr char kUnavailableNow[] = R"("type": "error", "code": 11)";
+constexpr char kAccessRefused[] = R"("type": "error", "code": 10, "reason": "access_denied")";
+constexpr char kNoHistory[] = R"("type": "error", "code": 11, "reason": "compacted")";
+constexpr char kOurs[] = "0000000a";
+constexpr char kTheirs[] = "0000000b";
+
+struct ModelNode {
+  int64_t round_trip_ms = 0;
+  bool is_down = false;
+  bool is_silent = false;
+  std::string error = {};      // its answer to all but `status`
+  int64_t probe_waits_ms = 0;  // the read of a probe takes so much longer
+  int64_t forwards_ms = 0;     // if not zero, another node serves reads, in so much more time
+  int applied_index = 7;
+  std::string cluster = {};      // if empty, the node reports no cluster id
+  bool denies = false;           // refuses the access token, so no connection is made
+  std::string write_error = {};  // if set, the node's answer to `open` and `write`
+  int64_t lags_ms = 0;           // each read waits this long
+  // Simulates a load balancer. If set, calls reach the node with this name, but probes do not.
+  std::string calls_reach = {};
+  int calls = 0;
+  int probes = 0;
+  int writes = 0;
+};
+
+class RoutedCalls : public ::testing::Test {
+ protected:
+  void Begin(Client::Route route, std::vector<ModelNode> nodes, uint64_t seed = 1) {
+    nodes_ = std::move(nodes);
+    events_.clear();
+    links_.clear();
+    connects_ = 0;
+    core_.emplace(nodes_.size(), false);
+    core_->UseRouting(route, seed);
+  }
+  uint64_t Start(Call call, int64_t timeout_ms = 12'000) {
+    call.plan = {.deadline = After(timeout_ms),
+                 .attempt_timeout = Duration::Millis(2'000),
+                 .repeat = repeats_,
+                 .is_routed = true};
+    const uint64_t number = core_->Start(std::move(call), now_);
+    CarryOut();
+    return number;
+  }
+  AttemptsResult Await(uint64_t call) {
+    while (!results_.contains(call)) Step(Time::Never());
+    return results_.extract(call).mapped();
+  }
+  Call ReadCall(const ReadRequest& read = RywRead{"x"}) { return CallOf(read, &session_); }
+  AttemptsResult Get(int64_t timeout_ms = 12'000) { return Await(Start(ReadCall(), timeout_ms)); }
+  AttemptsResult Put() { return Await(Start(CallOf(WriteRequest(Write{"x", 1}), &session_))); }
+  static bool IsOk(const AttemptsResult& result) {
+    return result.decided && !IsError(result.reply->typed);
+  }
+  // Reads ten times a second. Returns the time of the slowest read.
+  int64_t KeepReading(int64_t ms, const ReadRequest& read = RywRead{"x"}) {
+    int64_t slowest = 0;
+    for (const Time end = After(ms); now_ < end; Pass(100)) {
+      const AttemptsResult result = Await(Start(ReadCall(read)));
+      EXPECT_TRUE(result.decided);
+      slowest = std::max(slowest, result.took.ToMillis());
+    }
+    return slowest;
+  }
+  uint64_t StartWatch() {
+    Call call{.body = R"({"type": "changes"})"};
+    call.awaits_history = true;
+    return Start(std::move(call));
+  }
+  void Pass(int64_t ms) {
+    for (const Time end = After(ms); now_ < end;) Step(end);
+  }
+  std::string Home() const {
+    const Router& router = core_->routing()->router();
+    return Concat(router.home(), " ", NameOf(router.reason()));
+  }
+  Time After(int64_t ms) const { return now_ + Duration::Millis(ms); }
+
+  void Step(Time limit) {
+    const Time event_at = events_.empty() ? Time::Never() : events_.begin()->first;
+    now_ = std::max(now_, std::min({event_at, core_->NextTime(), limit}));
+    if (event_at <= now_) {
+      const Event event = events_.extract(events_.begin()).mapped();
+      if (const auto* const made = std::get_if<Connected>(&event)) links_.insert(made->endpoint);
+      if (const auto* const gone = std::get_if<Disconnected>(&event)) links_.erase(gone->endpoint);
+      core_->Handle(event, now_);
+    } else {
+      core_->OnTime(now_);
+    }
+    CarryOut();
+  }
+  void CarryOut() {
+    ClientCore::Output output = core_->TakeOutput();
+    for (const size_t link : output.to_disconnect) {
+      std::erase_if(events_, [link](const auto& event) {
+        return std::visit([](const auto& one) { return one.endpoint; }, event.second) == link;
+      });
+      events_.insert({now_, Disconnected{link}});
+    }
+    for (const size_t link : output.to_connect) {
+      const ModelNode& node = nodes_.at(EndpointOf(link));
+      ++connects_;
+      events_.insert({After(node.round_trip_ms), node.is_down || node.denies
+                                                     ? Event(Disconnected{link, "", node.denies})
+                                                     : Event(Connected{link})});
+    }
+    for (const ClientCore::Message& message : output.messages) Answer(message);
+    for (CallResult& result : output.results) results_[result.call] = std::move(result.attempts);
+  }
+  void Answer(const ClientCore::Message& message) {
+    const size_t link = message.endpoint;
+    ModelNode& node = nodes_.at(EndpointOf(link));
+    ++(IsProbeLink(link) ? node.probes : node.calls);
+    if ((node.is_down || node.denies) && links_.erase(link) > 0) {
+      events_.insert({now_, Disconnected{link}});
+    }
+    if (node.is_down || node.denies || node.is_silent) return;
+    const json::Json request = *json::ParseJson(message.body);
+    const std::string type = StringOf(request, "type");
+    const bool is_balanced = !IsProbeLink(link) && !node.calls_reach.empty();
+    const std::string name = is_balanced ? node.calls_reach : Concat("n", EndpointOf(link));
+    int64_t ms = node.round_trip_ms;
+    std::string members = node.error;
+    if (type == "status") {
+      members = Concat(R"("type": "status_ok", "knows_level": 3, "node_id": ")", name,
+                       R"(", "applied_index": )", node.applied_index);
+      if (!node.cluster.empty()) {
+        ConcatTo(&members, R"(, "leader": "n0", "cluster": ")", node.cluster, "\"");
+      }
+    } else if (members.empty() && (type == "open" || type == "write")) {
+      node.writes += type == "write" && node.write_error.empty() ? 1 : 0;
+      members = type == "open" ? R"("type": "open_ok", "client": 1, "key": "00000000000000ab")"
+                               : R"("type": "write_ok", "commit_index": 4)";
+      if (!node.write_error.empty()) members = node.write_error;
+    } else if (members.empty()) {
+      const bool forwards = !IsProbeLink(link) && node.forwards_ms > 0;
+      ms += node.lags_ms + (IsProbeLink(link) ? node.probe_waits_ms : node.forwards_ms);
+      members = Concat(R"("type": "ryw_read_ok", "value": 1, "follower_applied_index": 7, )",
+                       R"("waited_ms": )", node.lags_ms, R"(, "served_by": ")",
+                       forwards ? "leader" : name, "\"");
+    }
+    const std::string line =
+        Concat(R"({"body": {"in_reply_to": )", *UintOf(request, "msg_id"), ", ", members, "}}");
+    events_.insert({After(ms), LineReceived{link, line}});
+  }
+
+  static constexpr Client::Route kOrdered = Client::Route::kOrdered;
+  static constexpr Client::Route kNearest = Client::Route::kNearest;
+  std::vector<ModelNode> nodes_;
+  bool repeats_ = true;
+  SessionState session_;
+  std::optional<ClientCore> core_;
+  std::multimap<Time, Event> events_;
+  std::set<size_t> links_;  // the links that are connected
+  int connects_ = 0;
+  std::map<uint64_t, AttemptsResult> results_;
+  Time now_;
+};
+
+// --- A plain list ---
+
+TEST_F(RoutedCalls, APlainListSendsNothingButCallsToItsFirstEndpoint) {
+  Begin(kOrdered, {{80}, {1}});
+  KeepReading(10'000);
+  EXPECT_EQ(Home(), "0 first");
+  EXPECT_EQ(nodes_[0].probes + nodes_[1].probes + nodes_[1].calls, 0);
+}
+
+TEST_F(RoutedCalls, APlainListPaysOnceForAFaultAndReturnsAfterIt) {
+  for (const ModelNode& fault : {ModelNode{.is_down = true}, ModelNode{.is_silent = true},
+                                 ModelNode{.error = kUnavailableNow}}) {
+    Begin(kOrdered, {fault, {80}, {80}});
+    EXPECT_EQ(Get().reply->endpoint, 1U);
+    EXPECT_EQ(KeepReading(30'000), 80);
+    EXPECT_EQ(Home(), "1 failed");
+    nodes_[0] = {};
+    KeepReading(2'500);
+    EXPECT_EQ(Home(), "0 returned");
+  }
+}
+
+TEST_F(RoutedCalls, ASlowAttemptThatWinsIsNoFailure) {
+  Begin(kOrdered, {{1'100}, {1'100}});
+  EXPECT_EQ(Get(3'000).reply->endpoint, 0U);
+  EXPECT_EQ(Home(), "0 first");
+}
+
+TEST_F(RoutedCalls, ATimeoutAtAllEndpointsLeavesTheHomeWhereItIs) {
+  Begin(kOrdered, {{.is_silent = true}, {.is_silent = true}, {.is_silent = true}});
+  EXPECT_FALSE(Get().decided);
+  EXPECT_EQ(Home(), "0 first");
+}
+
+TEST_F(RoutedCalls, TheRefusalOfAFallbackDoesNotEndACallThatTheFirstEndpointServes) {
+  Begin(kOrdered, {{1'100}, {.error = kAccessRefused}, {}});
+  EXPECT_FALSE(IsError(Get(3'000).reply->typed));
+  EXPECT_EQ(nodes_[1].calls, 1);
+}
+
+TEST_F(RoutedCalls, TheRefusalOfAFallbackCountsWhenTheFirstEndpointHasFailed) {
+  for (const auto& [first, ms] :
+       {std::pair(ModelNode{.is_silent = true}, 12'000), std::pair(ModelNode{1'500, true}, 1'500),
+        std::pair(ModelNode{.round_trip_ms = 1'200, .error = kUnavailableNow}, 12'000)}) {
+    Begin(kOrdered, {first, {.error = kAccessRefused}});
+    const AttemptsResult result = Get();
+    EXPECT_TRUE(result.decided);
+    EXPECT_EQ(result.reply->endpoint, 1U);
+    EXPECT_EQ(result.took.ToMillis(), ms);
+  }
+}
+
+// --- The nearest endpoint ---
+
+TEST_F(RoutedCalls, DeadAndSilentEndpointsDelayOnlyTheFirstCallAndOnlyByTheMargin) {
+  Begin(kNearest, {{.is_silent = true}, {.is_down = true}, {200}, {1}});
+  EXPECT_EQ(Get().took.ToMillis(), 3 + 15 + 2) << "a probe, the margin, and the read";
+  EXPECT_EQ(KeepReading(200'000), 1);
+  EXPECT_EQ(Home(), "3 nearest");
+}
+
+TEST_F(RoutedCalls, TheFirstCallGoesToAnEndpointThatAnswersIfNoneIsReady) {
+  Begin(kNearest, {{.round_trip_ms = 1, .is_silent = true}, {.probe_waits_ms = 5'000}});
+  const AttemptsResult result = Get(500);
+  EXPECT_TRUE(result.decided);
+  EXPECT_EQ(result.took.ToMillis(), 100);
+}
+
+TEST_F(RoutedCalls, ACallThatWaitsForProbesCanBeCancelled) {
+  Begin(kNearest, {{50}, {50}});
+  const uint64_t cancelled = Start(ReadCall());
+  const uint64_t other = Start(ReadCall());
+  core_->Cancel(cancelled, now_);
+  EXPECT_TRUE(Await(other).decided);
+  EXPECT_TRUE(Await(cancelled).cancelled);
+  EXPECT_EQ(nodes_[0].calls + nodes_[1].calls, 1);
+}
+
+TEST_F(RoutedCalls, ClientsSpreadOverEndpointsThatAreEquallyNear) {
+  std::set<size_t> homes;
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    Begin(kNearest, {{1}, {40}, {2}, {4}}, seed);
+    homes.insert(Get().reply->endpoint);
+  }
+  EXPECT_EQ(homes, (std::set<size_t>{0, 2, 3}));
+}
+
+TEST_F(RoutedCalls, AnIdleClientSendsNothing) {
+  Begin(kNearest, {{1}, {80}, {.is_silent = true}});
+  Get();
+  Pass(2'000);
+  EXPECT_EQ(core_->NextTime(), Time::Never());
+  EXPECT_TRUE(events_.empty());
+}
+
+TEST_F(RoutedCalls, TheNearEndpointIsLeftWhileItIsUnwell) {
+  for (const auto& [fault, why] : {std::pair(ModelNode{500}, "1 faster"),
+                                   std::pair(ModelNode{.probe_waits_ms = 5'000}, "1 unready"),
+                                   std::pair(ModelNode{.applied_index = 0}, "1 unready"),
+                                   std::pair(ModelNode{.forwards_ms = 80}, "1 forwards")}) {
+    Begin(kNearest, {{1}, {80}});
+    KeepReading(1'000);
+    nodes_[0] = fault;
+    // A client leaves a slow endpoint at a random time within nine rounds of probes, so that
+    // clients do not all switch at once. The test must wait longer in that case.
+    const bool is_by_chance = fault.round_trip_ms > 0;
+    KeepReading(is_by_chance ? 24'000 : 8'000);
+    EXPECT_EQ(Home(), why);
+    nodes_[0] = {1};
+    KeepReading(is_by_chance ? 24'000 : 12'000);
+    EXPECT_EQ(Home(), "0 faster") << why;
+  }
+}
+
+TEST_F(RoutedCalls, ReadsThatAskForTheLeaderDoNotCountAsForwarded) {
+  for (const ReadRequest& read : std::vector<ReadRequest>{
+           Read{"x"}, RywRead{.key = "x", .prefer_follower = false},
+           RywRead{.key = "x", .max_staleness = std::chrono::milliseconds(0)}}) {
+    Begin(kNearest, {{.forwards_ms = 80}, {80}});
+    KeepReading(8'000, read);
+    EXPECT_EQ(Home(), "0 nearest");
+  }
+}
+
+TEST_F(RoutedCalls, AReplicaThatForwardsTheEmptyKeyIsStillNear) {
+  Begin(kNearest, {{40}, {.round_trip_ms = 1, .probe_waits_ms = 80}});
+  KeepReading(10'000);
+  EXPECT_EQ(Home(), "1 nearest");
+}
+
+TEST_F(RoutedCalls, OneEndpointNeedsNoProbes) {
+  Begin(kNearest, {{10}});
+  EXPECT_EQ(KeepReading(5'000), 20);
+  EXPECT_EQ(nodes_[0].probes, 0);
+}
+
+TEST_F(RoutedCalls, TheFirstCallGoesToTheNearestAddressOfAName) {
+  Begin(kNearest, {{80}});
+  const uint64_t call = Start(ReadCall());
+  nodes_.push_back({1});
+  events_.insert({now_, Found{1, "kv/10.0.0.2"}});
+  EXPECT_EQ(Await(call).reply->endpoint, 1U);
+  EXPECT_EQ(nodes_[0].calls, 0);
+}
+
+TEST_F(RoutedCalls, TheClientDisconnectsFromAnAddressRemovedFromDns) {
+  for (const Client::Route route : {kOrdered, kNearest}) {
+    Begin(route, {{1}});
+    Get();
+    nodes_.push_back({80});
+    core_->Handle(Found{1, "kv/10.0.0.2"}, now_);
+    KeepReading(5'000);
+    EXPECT_EQ(Get().reply->endpoint, 0U);
+    core_->Handle(Lost{0}, now_);
+    EXPECT_EQ(Get().reply->endpoint, 1U);
+    KeepReading(12'000);
+    EXPECT_FALSE(links_.contains(0));
+  }
+}
+
+TEST_F(RoutedCalls, FailoverPrefersAnotherAddressOfTheSameHost) {
+  Begin(kOrdered, {{.is_down = true}, {}});
+  nodes_.push_back({});
+  core_->Handle(Found{2, "kv/10.0.0.2", /*rank=*/0}, now_);
+  EXPECT_EQ(Get().reply->endpoint, 2U);
+  nodes_[0] = {};
+  KeepReading(10'000);
+  EXPECT_EQ(Home(), "2 failed");
+  EXPECT_EQ(nodes_[0].probes + nodes_[1].calls, 0);
+}
+
+// --- What probes cost ---
+
+TEST_F(RoutedCalls, ProbingFiftyAddressesCostsAboutAsMuchAsProbingFive) {
+  Begin(kNearest, std::vector<ModelNode>(50, {.round_trip_ms = 1, .cluster = kOurs}));
+  KeepReading(3'000);
+  for (ModelNode& node : nodes_) node.probes = 0;
+  connects_ = 0;
+  constexpr int kSeconds = 600;
+  for (int second = 0; second < kSeconds; ++second) {
+    KeepReading(1'000);
+    ASSERT_LE(links_.size(), 8U) << "those for calls included";
+  }
+  int requests = 0;
+  for (const ModelNode& node : nodes_) requests += node.probes;
+  EXPECT_LE(requests / 2, 3 * kSeconds);
+  EXPECT_LE(connects_, kSeconds / 10 + kSeconds / 45) << "and one for calls at each draw";
+}
+
+TEST_F(RoutedCalls, TheClientRarelyReconnectsToAReachableEndpointThatCannotServe) {
+  for (const ModelNode& unwell : {ModelNode{.error = kUnavailableNow},
+                                  ModelNode{.probe_waits_ms = 3'000}, ModelNode{.denies = true}}) {
+    Begin(kNearest, {{40}, unwell});
+    KeepReading(40'000);
+    EXPECT_EQ(Home(), "0 nearest") << "a late answer is not that of the next probe";
+    EXPECT_LE(connects_, 2 + 5);
+    nodes_[1] = {};
+    KeepReading(40'000);
+    EXPECT_EQ(Home(), "1 faster");
+  }
+}
+
+// --- Which failures make the client switch endpoints ---
+
+TEST_F(RoutedCalls, ReadsStayOnTheNearestEndpointWhenWritesFailOnAllNodes) {
+  Begin(kNearest, {{1}, {40}, {80}});
+  for (ModelNode& node : nodes_) node.write_error = kUnavailableNow;
+  EXPECT_FALSE(Put().decided);
+  EXPECT_EQ(KeepReading(5'000), 1);
+}
+
+TEST_F(RoutedCalls, WritesSucceedDespiteANearReplicaWithReadOnlyAccess) {
+  Begin(kNearest, {{60}, {.round_trip_ms = 1, .write_error = kAccessRefused}});
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_TRUE(IsOk(Put()));
+    KeepReading(2'000);
+  }
+}
+
+TEST_F(RoutedCalls, TheClientSkipsNodesThatDoNotYetKnowItsAccessToken) {
+  Begin(kOrdered, {{.denies = true}, {.denies = true}, {}, {}});
+  EXPECT_EQ(Get().reply->endpoint, 2U);
+}
+
+TEST_F(RoutedCalls, TheClientAsksNoOtherNodeAfterItsAccessTokenIsRevoked) {
+  Begin(kOrdered, {{.denies = true}, {.denies = true}, {}, {}});
+  ASSERT_EQ(Get().reply->endpoint, 2U);
+  nodes_[2].denies = true;
+  core_->Handle(Disconnected{2}, now_);
+  EXPECT_FALSE(Get().decided);
+  EXPECT_EQ(nodes_[3].calls, 0);
+}
+
+TEST_F(RoutedCalls, TheClientLeavesAFollowerThatDelaysEveryRead) {
+  Begin(kNearest, {{1}, {40}});
+  KeepReading(1'000);
+  nodes_[0].lags_ms = 1'200;
+  KeepReading(8'000);
+  EXPECT_EQ(Home(), "1 unready");
+}
+
+TEST_F(RoutedCalls, TheClientKeepsUsingALoadBalancerWhenDifferentNodesAnswer) {
+  Begin(kNearest, {{.cluster = kOurs, .calls_reach = "other"}, {.cluster = kOurs}});
+  nodes_[1].is_down = true;
+  Get();
+  nodes_[1].is_down = false;
+  KeepReading(20'000);
+  EXPECT_EQ(Home(), "0 nearest");
+}
+
+TEST_F(RoutedCalls, TheClientReconnectsToALoadBalancerAfterACallGetsNoAnswer) {
+  Begin(kOrdered, {{.is_silent = true}});
+  EXPECT_FALSE(Get().decided);
+  nodes_[0] = {};
+  repeats_ = false;
+  EXPECT_TRUE(IsOk(Get()));
+  EXPECT_EQ(connects_, 2);
+}
+
+// --- One cluster ---
+
+TEST_F(RoutedCalls, FailoverNeverSendsAWriteToAnotherCluster) {
+  Begin(kNearest, {{.round_trip_ms = 1, .cluster = kTheirs},
+                   {.round_trip_ms = 60, .cluster = kOurs},
+                   {.round_trip_ms = 90, .cluster = kOurs}});
+  EXPECT_TRUE(IsOk(Put()));
+  const EndpointWords words{{"old", "n1", "n2"}};
+  EXPECT_EQ(core_->routing()->TakeWarnings(words),
+            std::vector<std::string>{"old is not used, because it belongs to the cluster 0000000b, "
+                                     "and this client uses the cluster 0000000a"});
+  nodes_[1].is_down = true;
+  EXPECT_TRUE(IsOk(Put()));
+  nodes_[2].write_error = kUnavailableNow;
+  EXPECT_FALSE(Put().decided);
+  EXPECT_EQ(nodes_[0].calls, 0);
+  EXPECT_TRUE(core_->routing()->TakeWarnings(words).empty());
+}
+
+TEST_F(RoutedCalls, NoWriteGoesToAnAddressJustReassignedToAnotherCluster) {
+  Begin(kNearest,
+        {{.round_trip_ms = 1, .cluster = kOurs}, {.round_trip_ms = 60, .cluster = kOurs}});
+  EXPECT_EQ(Put().reply->endpoint, 0U);
+  nodes_[0] = {.cluster = kTheirs};
+  core_->Handle(Disconnected{0}, now_);
+  EXPECT_EQ(Put().reply->endpoint, 1U);
+  EXPECT_EQ(nodes_[0].writes, 0);
+}
+
+TEST_F(RoutedCalls, AWriteReachesTheRestoredClusterEvenIfOneOldNodeStaysDown) {
+  Begin(kNearest, std::vector<ModelNode>(3, {.round_trip_ms = 1, .cluster = kOurs}));
+  EXPECT_TRUE(IsOk(Put()));
+  nodes_ = {{.cluster = kTheirs}, {.cluster = kTheirs}, {.is_down = true}};
+  for (const size_t link : std::exchange(links_, {})) core_->Handle(Disconnected{link}, now_);
+  EXPECT_TRUE(IsOk(Put()));
+}
+
+// --- A watch whose changes one endpoint no longer has ---
+
+TEST_F(RoutedCalls, AWatchWaitsOneTimeoutForAnEndpointThatMayHaveTheChanges) {
+  for (const bool repeats : {true, false}) {
+    repeats_ = repeats;
+    Begin(kOrdered, {{.is_down = true}, {.round_trip_ms = 2'500, .error = kNoHistory}});
+    const uint64_t call = StartWatch();
+    Pass(15'000);
+    nodes_[0] = {};
+    EXPECT_FALSE(IsError(Await(call).reply->typed));
+  }
+}
+
+TEST_F(RoutedCalls, AWatchEndsIfThatEndpointStaysAway) {
+  Begin(kOrdered, {{.error = kNoHistory}, {.error = kUnavailableNow}, {.is_down = true}});
+  const AttemptsResult result = Await(StartWatch());
+  EXPECT_EQ(ErrorIn(result.reply->typed)->reason, protocol::Reason::kCompacted);
+  EXPECT_EQ(result.took.ToMillis(), 12'000);
+}
+
+TEST_F(RoutedCalls, AWatchEndsAtOnceIfNoEndpointHasTheChanges) {
+  Begin(kOrdered, {{.error = kNoHistory}, {.error = kNoHistory}});
+  EXPECT_EQ(Await(StartWatch()).took.ToMillis(), 0);
+  EXPECT_EQ(Home(), "0 first");
+}
+
+}  // namespace
+}  // namespace tidemark::client

@@ -1,0 +1,108 @@
+#include "node/server/link/forward_limit.h"
+
+#include <algorithm>
+
+#include "node/server/link/link_share.h"
+#include "node/server/link/released/released_limit.h"
+
+namespace tidemark::server {
+namespace {
+
+// The retry of a forwarded read is delayed by one election timeout for every kBytesPerRetryInterval
+// bytes in flight. Otherwise a retry would make the leader build a large answer again while the
+// first answer is still being sent.
+constexpr int64_t kBytesPerRetryInterval = 128 << 10;
+
+// Limits a follower's forwarded reads with a LinkShare, and reports the follower's traffic to it.
+class SharedLinkLimit final : public ForwardLimit {
+ public:
+  explicit SharedLinkLimit(const NodeView* node) : node_(*node), share_(node) {}
+
+  Turn Forward(const Read& read) override {
+    const Options& options = node_.options();
+    const Duration waited = node_.now() - std::min(read.first_forwarded, node_.now());
+    // Do not resend the read while its first answer may still be queued on the link, because a
+    // second answer would only lengthen the queue. This check needs the keep_fresh option, whose
+    // regular probes detect when the link is idle.
+    if (options.keep_fresh && share_.MayBeQueued(read.number))
+      return {Turn::Action::kAwaitAnswer, node_.NextRetry()};
+    uint64_t max_changes = UINT64_MAX;
+    if (!IsProbe(read.query)) {
+      share_.Expired(read.number);
+      const LinkShare::Cost cost = read.lacks_position
+                                       ? share_.CostOfPosition(read.query, read.cause)
+                                       : share_.CostOf(read.query, read.cause);
+      if (!read.lacks_position && !share_.Admit(read.number, cost, read.arrived)) return {};
+      share_.Sent(read.number, cost);
+      max_changes = cost.max_changes;
+    }
+    // Compute when to retry. An answer may be much larger than estimated, so the delay is at least
+    // the time that the read has already waited. This roughly doubles the delay with each try, up
+    // to `longest`.
+    const Duration for_bytes =
+        options.raft.election_timeout_min * (share_.bytes_in_flight() / kBytesPerRetryInterval);
+    const Duration longest{options.request_timeout.us / 3};
+    return {Turn::Action::kAsk, node_.NextRetry() + std::min(std::max(for_bytes, waited), longest),
+            max_changes};
+  }
+  std::optional<uint64_t> TakeNext() override { return share_.TakeNext(); }
+  void Served(uint64_t number, std::optional<RequestClass> /*kind*/,
+              const ReadServed& served) override {
+    share_.Answered(number, SizeOnLink(served));
+  }
+  void Forget(uint64_t number, RequestClass /*kind*/) override {
+    share_.Cancel(number);
+    share_.Lost(number);
+  }
+  void Ended(uint64_t number, RequestClass /*kind*/, std::optional<Time> retry_at) override {
+    share_.Cancel(number);
+    if (!retry_at) share_.Expired(number);
+  }
+
+  void Replied(std::optional<Duration> took, bool confirmed, Index committed) override {
+    if (!took) return share_.ProbeIsLate();
+    IdleRoundTrip& idle = confirmed ? idle_confirmed_ : idle_;
+    idle.Measure(node_.now(), *took);
+    share_.Probed(node_.now() - *took, *took, idle, committed.value());
+  }
+  // Reports newly received log entries to LinkShare. If this node has not synced its earlier
+  // entries, the leader may be waiting for the acknowledgement. The disk may then be the
+  // bottleneck, so `link_limits` is false.
+  void EntriesArrived(Index from) override {
+    if (node_.leads()) return;
+    const raft::Log& log = node_.log();
+    share_.EntriesArrived(static_cast<int64_t>(log.BytesAfter(from)), log.last_index().value(),
+                          /*link_limits=*/node_.raft().durable_index() >= from);
+  }
+  void SnapshotArrived(size_t bytes) override { share_.StateArrived(static_cast<int64_t>(bytes)); }
+  // Measures the idle round-trip time anew, but only if the leader is a different node. When the
+  // same leader returns after a stall, its replies are still queued, so a new measurement would be
+  // too high.
+  void LeaderChanged() override {
+    share_.LoseAll();
+    if (node_.leader().empty() || node_.leader() == measured_leader_) return;
+    measured_leader_ = node_.leader();
+    idle_ = idle_confirmed_ = {};
+  }
+  Time deadline() const override { return share_.deadline(); }
+
+ private:
+  const NodeView& node_;
+  LinkShare share_;
+  NodeId measured_leader_;
+  IdleRoundTrip idle_;
+  IdleRoundTrip idle_confirmed_;
+};
+
+}  // namespace
+
+// Recordings of releases before 0.8 are replayed with the old limiter. A node that serves requests
+// on stdin (applied_bytes_per_step is zero) also uses the old limiter. Such a node has no network
+// link to share, and the golden test transcripts depend on its timing.
+std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
+  if (node->Follows(raft::Behavior::kRelease08) && node->options().applied_bytes_per_step > 0)
+    return std::make_unique<SharedLinkLimit>(node);
+  return NewReleasedLimit(node);
+}
+
+}  // namespace tidemark::server

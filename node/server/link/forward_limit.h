@@ -1,0 +1,68 @@
+// Tells PendingRywReads when it may ask the leader to serve a read, and when to ask again.
+#ifndef TIDEMARK_NODE_SERVER_LINK_FORWARD_LIMIT_H_
+#define TIDEMARK_NODE_SERVER_LINK_FORWARD_LIMIT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "node/server/node_view.h"
+#include "node/server/reads/demand.h"
+
+namespace tidemark::server {
+
+// Each read is identified by the number of the request that forwards it to the leader.
+class ForwardLimit {
+ public:
+  struct Read {
+    uint64_t number = 0;
+    Query query;
+    RequestClass kind = RequestClass::kRead;
+    ForwardCause cause = ForwardCause::kLag;
+    // Whether this is a poll without a start position. Such a poll must get a position promptly,
+    // and the answer is short.
+    bool lacks_position = false;
+    Time arrived;
+    Time first_forwarded;  // Never, if the read has not been forwarded
+  };
+  struct Turn {
+    enum class Action { kAsk, kAwaitAnswer, kHold };
+    Action action = Action::kHold;
+    // When to call Forward again. If unset, the read waits until TakeNext returns it.
+    std::optional<Time> retry_at;
+    uint64_t max_changes = UINT64_MAX;  // the most changes that a poll may ask for
+  };
+
+  virtual ~ForwardLimit() = default;
+
+  virtual Turn Forward(const Read& read) = 0;
+  // Returns a read that was held back and may be forwarded now, if there is one.
+  virtual std::optional<uint64_t> TakeNext() = 0;
+  // The leader has answered the read. `kind` is nullopt if the read had already ended on this node.
+  virtual void Served(uint64_t number, std::optional<RequestClass> kind,
+                      const ReadServed& served) = 0;
+  // The leader has refused the read, or will never answer it.
+  virtual void Forget(uint64_t number, RequestClass kind) = 0;
+  // The read has ended on this node. `retry_at` is when it would have been sent to the leader
+  // again, or nullopt if the read has timed out.
+  virtual void Ended(uint64_t number, RequestClass kind, std::optional<Time> retry_at) = 0;
+
+  // Records a short reply from the leader, which reported the commit index `committed`. `took` is
+  // the round-trip time, or nullopt if the reply was so late that it was presumed lost. `confirmed`
+  // means that the leader checked its leadership with a majority before replying, which takes
+  // longer.
+  virtual void Replied(std::optional<Duration> took, bool confirmed, Index committed) = 0;
+  // The log has new entries after `from`.
+  virtual void EntriesArrived(Index from) = 0;
+  virtual void SnapshotArrived(size_t bytes) = 0;
+  virtual void LeaderChanged() = 0;
+  virtual Time deadline() const = 0;
+};
+
+// `node` must outlive the result.
+std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node);
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_LINK_FORWARD_LIMIT_H_

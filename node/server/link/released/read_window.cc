@@ -1,0 +1,76 @@
+#include "node/server/link/released/read_window.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace tidemark::server {
+namespace {
+
+constexpr size_t kReadWindowBytes = size_t{8} << 20;
+// Large answers may follow small ones at any time, so the window does not grow without bound.
+constexpr size_t kMaxWindowGrowth = 16;
+constexpr size_t kFewestPlaces = 4;
+constexpr Duration kStaysShrunkFor = Duration::Millis(1'000);
+
+}  // namespace
+
+bool ReadWindow::HasRoom() const {
+  const size_t size = std::min(initial_ + answers_, initial_ * kMaxWindowGrowth);
+  return places() < std::min(size, shrunk_to_.value_or(size)) &&
+         bytes_in_flight() < kReadWindowBytes;
+}
+
+bool ReadWindow::Admit(uint64_t number, size_t initial) {
+  initial_ = initial;
+  Remove(number);
+  const bool admits = HasRoom() && (shrunk_to_ || waiting_.empty() || number < *waiting_.begin());
+  (admits ? in_flight_ : waiting_).insert(number);
+  return admits;
+}
+
+void ReadWindow::Remove(uint64_t number) {
+  in_flight_.erase(number);
+  waiting_.erase(number);
+}
+
+void ReadWindow::Abandon(uint64_t number, Time until) {
+  if (in_flight_.contains(number)) abandoned_[number] = until;
+  Remove(number);
+}
+
+void ReadWindow::Answered(size_t bytes) {
+  ++answers_;
+  if (shrunk_to_) ++*shrunk_to_;
+  NoteSize(bytes);
+}
+
+void ReadWindow::AnsweredLate(uint64_t number, size_t bytes, Time now) {
+  if (abandoned_.erase(number) == 0) return;
+  NoteSize(bytes);
+  Shrink(now);
+}
+
+void ReadWindow::Expire(Time now) {
+  while (!abandoned_.empty() && abandoned_.begin()->second <= now)
+    Shrink(abandoned_.extract(abandoned_.begin()).mapped());
+  if (now >= shrunk_until_) shrunk_to_.reset();
+}
+
+void ReadWindow::NoteSize(size_t bytes) {
+  answer_bytes_ = std::max(bytes, answer_bytes_ - answer_bytes_ / 8);
+}
+
+// No other read gets the place that has become free.
+void ReadWindow::Shrink(Time now) {
+  shrunk_to_ = std::max(kFewestPlaces, std::min(places(), shrunk_to_.value_or(places())));
+  shrunk_until_ = std::max(shrunk_until_, now + kStaysShrunkFor);
+}
+
+// The oldest reads are the next that this node can serve. If a shrunk window took them first, all
+// answers would be late, and it would never grow again.
+std::optional<uint64_t> ReadWindow::TakeNext() {
+  if (waiting_.empty() || !HasRoom()) return std::nullopt;
+  return waiting_.extract(shrunk_to_ ? std::prev(waiting_.end()) : waiting_.begin()).value();
+}
+
+}  // namespace tidemark::server

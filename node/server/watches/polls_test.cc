@@ -1,0 +1,248 @@
+// Where a poll at a node begins, and that it does not lose its position.
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/server/testing/queries.h"
+#include "node/server/watches/poll.h"
+
+namespace tidemark::server::testing {
+
+namespace {
+
+class NodePolls : public Queries {
+ protected:
+  using IfBehind = protocol::IfBehind;
+  using Reason = protocol::Reason;
+
+  explicit NodePolls(raft::Behavior behavior = raft::Behavior::kNewest)
+      : Queries({.options = {.raft = {.behavior = behavior},
+                             .change_history_bytes = 4'096,
+                             .snapshot_log_bytes = 1'000'000}}) {
+    Await(WriteAtN2("0"));  // opens its writer
+    cluster_.Advance(100);
+  }
+
+  int64_t WriteAtN2(const char* value) {
+    return cluster_.Send("n2", protocol::WriteRequest{protocol::Write{Text("a"), value}});
+  }
+  // Writes overtake the questions of reads. The leader's answers to writes take `outcome_ms`
+  // longer.
+  void DelayQuestions(int64_t outcome_ms = 0) {
+    cluster_.route = [outcome_ms](const PeerMessage& message) {
+      if (Tells<protocol::ApplyResult>(message)) return std::vector{Duration::Millis(outcome_ms)};
+      return std::vector{
+          Duration::Millis(Asks<ReadIndexRequest>(message) || Asks<ForwardRead>(message) ? 20 : 0)};
+    };
+  }
+  // Another client writes 1. Then a poll and the write of 2 arrive at n2.
+  protocol::ReplyBody WatchThenWrite(int64_t wait_ms, std::optional<IfBehind> if_behind = {},
+                                     int64_t within_ms = 200) {
+    Set("a", "1");
+    const int64_t poll = cluster_.Send("n2", ChangesOf("a", {}, wait_ms, Within(0, if_behind)));
+    WriteAtN2("2");
+    return Await(poll, within_ms);
+  }
+  void BackUp(const NodeId& node) {
+    cluster_.Ask(node, protocol::BackupRequest{});
+    ASSERT_TRUE(cluster_.node(node).raft().snapshot());
+  }
+};
+
+TEST_F(NodePolls, AWriteThatOvertakesTheReadIndexIsReported) {
+  DelayQuestions();
+  for (const int64_t wait_ms : {0, 5'000}) EXPECT_EQ(Listed(WatchThenWrite(wait_ms)), R"("a"=2 )");
+}
+
+TEST_F(NodePolls, ARedirectedPollWaitsForTheOutcomeOfALaterWrite) {
+  StarveN2();
+  for (const int64_t outcome_ms : {0, 60}) {
+    DelayQuestions(outcome_ms);
+    for (const int64_t wait_ms : {0, 5'000})
+      EXPECT_EQ(Listed(WatchThenWrite(wait_ms, IfBehind::kRedirect)), R"("a"=2 )") << outcome_ms;
+  }
+}
+
+TEST_F(NodePolls, APollBeginsAtItsArrivalIfThatOutcomeIsOverdue) {
+  StarveN2();
+  DelayQuestions(5'000);
+  EXPECT_EQ(Listed(WatchThenWrite(0, IfBehind::kRedirect, 1'000)), R"("a"=1 "a"=2 )");
+}
+
+TEST_F(NodePolls, AWriteDoesNotOvertakeAPollThatWaitsForASecondIndex) {
+  const protocol::Session old = Position();
+  StarveN2();
+  const Index seen(Set("a", "1").index);
+  cluster_.DeliverTogether(
+      "n2",
+      {protocol::ClientRequest{{"c2", 1'000, true}, ChangesOf("a", {}, 5'000), old, false, seen}});
+  Await(WriteAtN2("2"));
+  cluster_.lose = nullptr;
+  EXPECT_EQ(Listed(Await(1'000)), R"("a"=2 )");
+}
+
+TEST_F(NodePolls, APollFailsIfTheHistoryHasLostALaterWriteBeforeItBegins) {
+  cluster_.lose = Asks<ReadIndexRequest>;
+  const int64_t poll = cluster_.Send("n2", ChangesOf("a", {}, 5'000, Within(0, IfBehind::kWait)));
+  Await(WriteAtN2("1"));
+  for (int i = 0; i < 9; ++i) Set("b", Text(std::string(1'000, 'b')));
+  cluster_.lose = nullptr;
+  ExpectUnavailable(Await(poll), Reason::kTimedOut);
+}
+
+TEST_F(NodePolls, AWatcherGetsItsProgressInsteadOfAnErrorOnlyIfItsPositionIsAtRisk) {
+  for (const std::string risk : {"none", "history", "snapshot", "stop"}) {
+    SCOPED_TRACE(risk);
+    const int64_t poll = cluster_.Send("n2", ChangesOf("a", Position(), 50'000, Within(500)));
+    cluster_.Advance(100);
+    for (int i = 0; i < 9; ++i) Set("b", Text(std::string(risk == "history" ? 1'000 : 1, 'b')));
+    if (risk == "snapshot") BackUp("n2");
+    cluster_.Advance(100);
+    const protocol::Session quiet = Position();
+    CutOffN2();
+    cluster_.Advance(500);
+    if (risk == "stop") cluster_.DeliverTogether("n2", {Stopping{}});
+    if (risk == "none") {
+      ExpectUnavailable(Await(poll), Reason::kStale);
+    } else {
+      EXPECT_EQ(ChangesIn(Await(poll)), (protocol::ChangePage{.since = quiet, .complete = false}));
+    }
+    ExpectUnavailable(cluster_.Ask("n2", ChangesOf("a", quiet, 0, Within(500))), Reason::kStale);
+    cluster_.Heal();
+    cluster_.Advance(1'000);
+  }
+}
+
+TEST_F(NodePolls, AFollowerSuppliesTheChangesThatARestartedLeaderLacks) {
+  const protocol::Session before = Position();
+  const protocol::Session after = Set("a", "1");
+  Set("b", "1");
+  BackUp("n3");
+  cluster_.Kill("n3");
+  cluster_.Restart("n3");
+  cluster_.Advance(200);
+  cluster_.Ask("n1", protocol::TransferRequest{"n3"});
+  cluster_.Advance(200);
+  ASSERT_EQ(AsError(cluster_.Ask("n3", ChangesOf("a", after))).reason, Reason::kCompacted);
+  StarveN2();
+  Set("a", "2");
+  const protocol::ReplyBody own = cluster_.Ask("n2", ChangesOf("a", before, 0, Within(0)));
+  EXPECT_EQ(Listed(own), R"("a"=1 )");
+  EXPECT_FALSE(ChangesIn(own).complete);
+  EXPECT_EQ(Listed(cluster_.Ask("n2", ChangesOf("a", after, 0, Within(0)))), R"("a"=2 )");
+}
+
+class NodePollsOfRelease05 : public NodePolls {
+ protected:
+  NodePollsOfRelease05() : NodePolls(raft::Behavior::kRelease05) {}
+};
+
+TEST_F(NodePollsOfRelease05, BeginAtTheReadIndexAsTheirRecordingsShow) {
+  DelayQuestions();
+  EXPECT_EQ(Listed(WatchThenWrite(0)), "");
+}
+
+// Term 1 has the entries below 100, and term 2 the rest. Index 10 is applied.
+class PollStarts : public ::testing::Test {
+ protected:
+  struct State : kv::Keyspace {
+    State() {
+      history_.SetCluster(7);
+      history_.BeginTerm(1, 1, 1);
+    }
+  };
+  PollStarts() { state_.set_applied(Index(10)); }
+
+  static protocol::Session At(uint64_t index) {
+    const uint32_t term = index < 100 ? 1 : 2;
+    return {7, index, term, term};
+  }
+  PollStart Start(uint64_t seen = 0) { return {&writes_, &state_, Index(seen)}; }
+  void Write(const protocol::ReplyBody& reply, const Token& session = {}) {
+    writes_.Arrived(++last_);
+    writes_.Answered(last_, reply, session);
+  }
+  void Commit(uint64_t index) { Write(protocol::WriteOk{Index(index)}, At(index)); }
+  static bool Accepts(PollStart& start, uint64_t present) {
+    return start.Accepts({.since = At(present)}, Time{5});
+  }
+
+  State keys_;
+  StoreView state_{&keys_};
+  LaterWrites writes_;
+  uint64_t last_ = 0;
+};
+
+TEST_F(PollStarts, EachPollBeginsBeforeTheFirstOfItsOwnLaterWrites) {
+  EXPECT_FALSE(writes_.Arrived(++last_)) << "no poll depends on it";
+  PollStart first = Start();
+  EXPECT_TRUE(writes_.Arrived(++last_));
+  PollStart second = Start();
+  PollStart third = Start();
+  for (const uint64_t index : {140, 130, 150}) Commit(index);
+  EXPECT_TRUE(Accepts(third, 129));
+  writes_.Answered(2, protocol::DeleteOk{Index(120)}, At(120));
+  EXPECT_FALSE(Accepts(first, 200));
+  EXPECT_FALSE(Accepts(second, 130));
+  EXPECT_EQ(first.Position(), At(119));
+  EXPECT_EQ(second.Position(), At(129));
+}
+
+TEST_F(PollStarts, OnlyWritesBeforeThePresentWasKnownAreAwaitedAndOnlyForSomeTime) {
+  PollStart start = Start();
+  PollStart at_arrival = Start();
+  writes_.Arrived(1);
+  EXPECT_TRUE(Accepts(at_arrival, 10));
+  EXPECT_FALSE(Accepts(start, 11));
+  writes_.Arrived(2);
+  EXPECT_FALSE(Accepts(start, 30));
+  EXPECT_EQ(start.AwaitedWrite(), 1u);
+  state_.set_now(Time{5});
+  EXPECT_EQ(start.AwaitedWrite(), std::nullopt);
+  EXPECT_EQ(start.Position(), At(10));
+  writes_.Answered(1, protocol::WriteOk{Index(25)}, At(25));
+  EXPECT_EQ(start.Position(), At(11));
+}
+
+TEST_F(PollStarts, AnOpenOutcomeMovesThePollToWhatWasKnownOnArrival) {
+  const PollStart start = Start();
+  const PollStart ahead = Start(15);
+  Write(protocol::Error{protocol::ErrorCode::kPreconditionFailed});
+  Write(protocol::OpenOk{});
+  EXPECT_EQ(start.BeforeWrites(50), 50u) << "these have changed no key";
+  state_.set_applied(Index(40));
+  writes_.Arrived(++last_);
+  writes_.LoseTrack();
+  EXPECT_EQ(start.BeforeWrites(50), 10u);
+  EXPECT_EQ(ahead.BeforeWrites(50), 15u);
+  state_.set_applied(Index());
+  EXPECT_EQ(start.BeforeWrites(50), 0u) << "the copy was dropped";
+}
+
+TEST_F(PollStarts, NoTokenIsMadeUpForAnEntryWhoseTermIsUnknown) {
+  PollStart same_term = Start();
+  PollStart later_term = Start();
+  Write(protocol::WriteOk{Index(20)}, At(110));  // was repeated
+  EXPECT_FALSE(Accepts(same_term, 50));
+  EXPECT_FALSE(Accepts(later_term, 150));
+  EXPECT_EQ(same_term.Position(), At(19));
+  EXPECT_EQ(later_term.Position(), std::nullopt);
+  state_.set_applied(Index(19));
+  EXPECT_EQ(later_term.Position(), At(19));
+}
+
+TEST_F(PollStarts, APageWithChangesBeginsBeforeTheFirstOfThem) {
+  struct Case {
+    uint64_t change, end, write, expected;
+  };
+  for (const Case& c : {Case{20, 30, 25, 19}, Case{120, 130, 125, 124}, Case{120, 130, 140, 130}}) {
+    PollStart start = Start();
+    writes_.Arrived(++last_);
+    EXPECT_FALSE(start.Accepts({{{c.change}}, At(c.end)}, Time::Never()));
+    writes_.Answered(last_, protocol::WriteOk{Index(c.write)}, At(c.write));
+    EXPECT_EQ(start.Position(), At(c.expected));
+  }
+}
+
+}  // namespace
+
+}  // namespace tidemark::server::testing
