@@ -27,6 +27,7 @@ NodeFlags DefaultServeFlags() { return {.heartbeat_ms = 30, .election_timeout_ms
 server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness) {
   server::Options options = ServerOptionsOf(flags);
   options.raft.fast_reads = true;
+  options.raft.any_probe_counts = true;
   options.wait_from_reply = flags.follower_wait == nullptr || flags.follower_wait->count() == 0;
   options.keep_fresh = kAlwaysKeptFresh;
   // Check freshness more often if `max_staleness` is below kAlwaysKeptFresh. Otherwise, after an

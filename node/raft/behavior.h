@@ -37,6 +37,7 @@ enum class Behavior : uint8_t {
   kRelease08,
   // With `serve`, the memory of a value depends only on its contents, so other appends copy their
   // lists. A leader whose log is on disk keeps a bounded part of it in memory for an absent peer.
+  // A timeout says what the request was waiting for. `serve` sets Options::any_probe_counts.
   kRelease09,
   kNewest = kRelease09,
 };

@@ -68,6 +68,9 @@ struct Options {
   bool fast_reads = false;
   // The voters that should lead, the best one first. Empty if any voter will do.
   std::vector<NodeId> preferred_leaders;
+  // Whether the answer to any probe since a conflict ends the probing, and not only the answer to
+  // the latest probe. Off on stdin, where users' transcripts observe the timing.
+  bool any_probe_counts = false;
 };
 
 // With infrequent snapshots, the log can grow too large for memory. These fields control which

@@ -12,12 +12,14 @@ bool Progress::MaySendEntries(size_t max_inflight) const {
   return replicating() ? inflight_.size() < max_inflight : !probe_unanswered_;
 }
 
-void Progress::Sent(size_t entries, Index commit_index) {
+void Progress::Sent(size_t entries, Index commit_index, bool any_probe_counts) {
   const Index last = next_index_.Plus(entries).Prev();
   sent_commit_ = std::max(sent_commit_, std::min(commit_index, last));
   if (!replicating()) {
     probe_unanswered_ = probe_is_open_ = true;
-    probed_ = last;
+    // A repeated probe also has the newer entries. Under steady writes, a distant peer's answers
+    // would never reach the end of the latest probe.
+    probed_ = any_probe_counts && probed_ ? std::min(probed_, last) : last;
     return;
   }
   if (entries == 0) return;

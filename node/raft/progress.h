@@ -102,7 +102,8 @@ class Progress {
   void EntriesAcknowledged(Time now, const Log& log, Index log_base, uint64_t kept);
 
   // The peer was sent a message with `entries` entries after next_index - 1 and this commit index.
-  void Sent(size_t entries, Index commit_index);
+  // See Options for `any_probe_counts`.
+  void Sent(size_t entries, Index commit_index, bool any_probe_counts);
   // The peer was sent a CommitNotice for `committed`.
   void SentNotice(Index committed);
   // Whether the peer was sent entries since the last heartbeat and has acknowledged everything.
@@ -178,7 +179,7 @@ class Progress {
   bool round_due_ = false;
   bool notice_due_ = false;
   bool entries_sent_ = false;
-  Index probed_;  // the last index in the last probe
+  Index probed_;  // the probing ends when the peer has this entry
   Index match_index_;
   LogPosition acknowledged_;
   uint64_t acknowledged_round_ = 0;  // the last round that had begun when acknowledged_ was set

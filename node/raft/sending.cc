@@ -93,7 +93,7 @@ void Raft::SendAppend(Progress* peer, bool with_entries) {
     if (full && !append.entries.empty()) break;
     append.entries.push_back(*entry);
   }
-  peer->Sent(append.entries.size(), commit_index_);
+  peer->Sent(append.entries.size(), commit_index_, options_.any_probe_counts);
   // This may be sent before the entries are on the leader's own disk, because the leader counts
   // itself only after that (dissertation §10.2.1).
   Send(peer->peer(), std::move(body), &ready_.send_now);

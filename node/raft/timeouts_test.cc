@@ -150,5 +150,35 @@ TEST(SlowLinks, AreNotFilledWithCopiesOfAProbe) {
   EXPECT_TRUE(n1.Sent<AppendEntries>()->entries.empty());
 }
 
+// n3 lacks entry 3. Before n3's answer arrives, the probe is repeated three times with more
+// entries.
+bool EndsProbing(const Options& options, const std::vector<uint64_t>& answers) {
+  NodeUnderTest n1(Restored{HardState{Term(1), {}}, {}, {}, {Bootstrap()}}, options);
+  n1.Elect();
+  n1.Propose();
+  n1.Hear(kN3, Replied(Term(2), 1, Conflict{Index(3), Term(), Index(3)}));
+  for (const uint64_t match : answers) {
+    for (int heartbeat = 0; heartbeat < 3; ++heartbeat) {
+      n1.Propose();
+      n1.Advance(50);
+    }
+    n1.Hear(kN3, Replied(Term(2), 1, Appended{Index(match)}));
+  }
+  bool replicating = false;
+  n1.Do([&](Raft* raft, Time) { replicating = raft->peers().back().replicating(); });
+  return replicating;
+}
+
+TEST(Probing, EndsWithTheAnswerToAnyProbeButNotWithAnAnswerFromBeforeTheConflict) {
+  EXPECT_TRUE(EndsProbing({.any_probe_counts = true}, {3}));
+  EXPECT_FALSE(EndsProbing({.any_probe_counts = true}, {2}));
+  EXPECT_TRUE(EndsProbing({.any_probe_counts = true}, {2, 3}));
+}
+
+TEST(Probing, OnStdinEndsOnlyWithTheAnswerToTheLatestProbe) {
+  EXPECT_FALSE(EndsProbing({}, {3}));
+  EXPECT_TRUE(EndsProbing({}, {6}));
+}
+
 }  // namespace
 }  // namespace tidemark::raft

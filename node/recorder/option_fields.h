@@ -30,7 +30,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
          max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_piece_bytes,
          snapshot_window, limits, silent_until_contacted, may_bootstrap, peer_address,
          client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval, newest_level,
-         behavior, log_on_disk, fast_reads, preferred_leaders] = options;
+         behavior, log_on_disk, fast_reads, preferred_leaders, any_probe_counts] = options;
   AsMicros{}(visit, "heartbeat", heartbeat);
   AsMicros{}(visit, "election_timeout_min", election_timeout_min);
   AsMicros{}(visit, "election_timeout_max", election_timeout_max);
@@ -62,6 +62,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   if (visit.Has("preferred_leaders", !preferred_leaders.empty())) {
     protocol::DescribeTexts(visit, "preferred_leaders", preferred_leaders);
   }
+  DescribeAddedFlag(visit, "any_probe_counts", any_probe_counts);
   if (!visit.Has("behavior", true)) return;
   auto release = static_cast<uint64_t>(behavior);
   visit.Count("behavior", release, static_cast<uint64_t>(Behavior::kRelease02),

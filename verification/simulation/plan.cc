@@ -223,6 +223,7 @@ Plan DrawPlan(const Settings& settings) {
   // `serve` has it unless --follower-wait-ms is given.
   Random of_waits = Chance(settings.seed, 60, 0);
   plan.options.wait_from_reply = plan.options.request_catch_up && ChancePercent(&of_waits, 50);
+  plan.options.raft.any_probe_counts = ChancePercent(&of_waits, 50);
   DrawServe(settings, &plan);
   plan.options.raft.limits.line = storage::MaxLineBytesFor({plan.segment_bytes});
   return plan;

@@ -33,6 +33,7 @@ TEST(ServeFlags, DefaultsMatchTheOptionsUsedInSimulations) {
     EXPECT_EQ(options.raft.election_timeout_min, Duration::Millis(150));
     EXPECT_EQ(options.raft.election_timeout_max, Duration::Millis(300));
     EXPECT_TRUE(options.raft.fast_reads);
+    EXPECT_TRUE(options.raft.any_probe_counts);
     EXPECT_TRUE(options.raft.log_on_disk);
     EXPECT_TRUE(options.raft.readmit);
     EXPECT_EQ(options.raft.newest_level, raft::kNewestLevel);
