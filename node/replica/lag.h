@@ -22,15 +22,13 @@ class Lag {
     bool outpaces_writes = false;     // the feed's byte rate is well above the usual write rate
   };
 
-  // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
-  explicit Lag(size_t seconds = kSeconds) : seconds_(seconds) {}
-
   // Returns the Lag that will judge the replica's next subscription. The replica gets less time to
   // catch up if the new upstream was slow before, or is a fallback (not the first choice). Traffic
   // from a fallback may take bandwidth that the preferred upstream needs.
   Lag ForNextFeed(bool was_slow, bool is_fallback) const {
-    Lag next(was_slow || is_fallback ? kSecondsForFallback : kSeconds);
-    if (was_slow && is_fresh()) next.seconds_ = 0;
+    Lag next;
+    if (was_slow || is_fallback) next.state_ = State::kOnProbation;
+    if (was_slow && is_fresh()) next.state_ = State::kTest;
     next.behind_seconds_ = behind_seconds_;
     return next;
   }
@@ -41,19 +39,19 @@ class Lag {
     lasting_seconds_ = 0;
     ++fresh_seconds_;
     if (KeepsUp()) behind_seconds_ = 0;
-    if (!is_test() || KeepsUp()) seconds_ = kSeconds;
+    if (!is_test() || KeepsUp()) state_ = State::kTrusted;
   }
   // The copy is too old, or a load has gained no key.
   void AddBehind(const Sample& now) {
     fresh_seconds_ = 0;
     behind_.push_back(now);
     ++behind_seconds_;
-    if (now.is_fallback) seconds_ = std::min(seconds_, kSecondsForProvenFallback);
-    if (behind_.size() <= seconds_) return;
+    if (now.is_fallback && state_ == State::kTrusted) state_ = State::kProvenFallback;
+    if (behind_.size() <= GraceSeconds()) return;
     gains_ = !is_test() && Gains(now);
     const bool is_kept = gains_ || (!is_test() && MayBeImport(now));
     lasting_seconds_ = is_kept ? 0 : lasting_seconds_ + 1;
-    if (is_kept) seconds_ = kSeconds;
+    if (is_kept) state_ = State::kTrusted;
     if (behind_.size() > kSeconds) behind_.pop_front();
   }
 
@@ -64,18 +62,36 @@ class Lag {
     return (behind_.size() >= 3 || lasting_seconds_ > 0) && !behind_.back().upstream_lags;
   }
   // Whether one sample that is behind is enough for a verdict.
-  bool is_test() const { return seconds_ == 0; }
+  bool is_test() const { return state_ == State::kTest; }
   bool is_catching_up() const { return gains_; }
   bool is_fresh() const { return fresh_seconds_ > 0; }
   bool KeepsUp() const { return fresh_seconds_ >= kSeconds; }
 
  private:
+  enum class State {
+    kTest,            // a replica with a fresh copy tries an upstream that was slow
+    kOnProbation,     // the upstream was slow or is a fallback, and has not reduced the lag yet
+    kProvenFallback,  // a fallback that has kept up or reduced the lag
+    kTrusted,
+  };
+
   static constexpr size_t kSeconds = 10;
   static constexpr size_t kSecondsForImport = 30;
-  static constexpr size_t kSecondsForFallback = 3;
-  // How many seconds the replica may lag without progress on a fallback upstream, once that
-  // upstream has shown that it can reduce the lag. Until then, kSecondsForFallback applies.
-  static constexpr size_t kSecondsForProvenFallback = 6;
+
+  // How long the copy may be behind without progress.
+  size_t GraceSeconds() const {
+    switch (state_) {
+      case State::kTest:
+        return 0;
+      case State::kOnProbation:
+        return 3;
+      case State::kProvenFallback:
+        return 6;
+      case State::kTrusted:
+        break;
+    }
+    return kSeconds;
+  }
 
   // Returns the percentage by which the replica's lag must shrink each second to count as progress.
   // - If the upstream itself lags, any reduction is enough.
@@ -109,7 +125,7 @@ class Lag {
     return *now.entries <= 1 || *now.entries * 100 < before * static_cast<uint64_t>(percent);
   }
 
-  size_t seconds_;
+  State state_ = State::kTrusted;
   std::deque<Sample> behind_;
   bool gains_ = false;  // by the last sample
   size_t lasting_seconds_ = 0;
