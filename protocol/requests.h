@@ -180,7 +180,7 @@ enum class Reason {
   kTokenFromFuture,     // "token_from_future"
   kNoLeader,            // "no_leader": nobody led within the time the request had
   kNotBootstrapped,     // "not_bootstrapped": there is no cluster yet
-  kTimedOut,            // "timed_out": a leader was asked and did not answer in time
+  kTimedOut,            // "timed_out": the text says what the request was waiting for
   kOverloaded,          // "overloaded": this node has too many open requests
   kNotInitialized,      // "not_initialized"
   kAlreadyInitialized,  // "already_initialized"

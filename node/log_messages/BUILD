@@ -7,11 +7,15 @@ package(default_visibility = ["//:node_users"])
 bundled_library(
     name = "log_messages",
     srcs = [
+        "link_notices.cc",
         "raft_notices.cc",
         "raft_notices.h",
         "server_notices.cc",
     ],
-    hdrs = ["server_notices.h"],
+    hdrs = [
+        "link_notices.h",
+        "server_notices.h",
+    ],
     deps = [
         "//common/base",
         "//common/process",
@@ -27,6 +31,7 @@ bundled_tests(
     size = "small",
     deps = [
         ":log_messages",
+        "//common/base",
         "//node/logging:notice",
         "//node/raft:types",
         "//node/server:interface",

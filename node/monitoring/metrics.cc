@@ -148,6 +148,14 @@ void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
       .Add(reads.stale_reads_prevented);
 }
 
+void ExposeLink(const server::LinkStatus& link, Exposition* out) {
+  out->Metric("tidemark_link_backlog",
+              "1 while the link from the leader or upstream has a backlog.")
+      .Add(link.has_backlog);
+  out->Metric("tidemark_held_reads", "Reads that are held back until that link has room.")
+      .Add(link.held_reads);
+}
+
 void ExposeLongestStep(Duration cpu_time, Exposition* out) {
   out->Metric("tidemark_longest_step_cpu_seconds", "The most processor time that a step has taken.")
       .Add(cpu_time);
@@ -181,6 +189,7 @@ void ExposeServer(const server::Server& server, Time now, Exposition* out) {
   ExposeRaftState(server, out);
   ExposePeers(server.raft(), now, out);
   ExposeReads(server.read_counters(), out);
+  ExposeLink(server.link_status(), out);
   const kv::StateMachine& state = server.machine();
   ExposeKeys(state, out);
   out->Metric("tidemark_max_data_bytes", "That limit, or 0 if there is none.")

@@ -17,6 +17,7 @@ void ExposeServer(const server::Server& server, Time now, Exposition* out);
 void ExposeInfo(const NodeId& name, ClusterId id, Exposition* out);
 void ExposeKeys(const kv::Keyspace& state, Exposition* out);
 void ExposeReads(const server::ReadCounters& reads, Exposition* out);
+void ExposeLink(const server::LinkStatus& link, Exposition* out);
 
 void ExposeLongestStep(Duration cpu_time, Exposition* out);
 void ExposeUptime(Duration uptime, Exposition* out);

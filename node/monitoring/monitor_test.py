@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Health and metrics of real nodes."""
 import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
@@ -12,10 +13,11 @@ import ssl
 import subprocess
 import sys
 import time
+import types
 import unittest
 
 sys.path.insert(0, "node/monitoring/testing")
-from watched import HAPROXY, NODE, TIMEOUT, Cluster, ask, own_address, wait_for
+from watched import HAPROXY, NODE, TIMEOUT, Cluster, ask, loopback, own_address, wait_for
 
 MANUAL = pathlib.Path("docs/monitor.md").read_text()
 
@@ -316,6 +318,18 @@ class Metrics(unittest.TestCase):
         took, metrics = time.monotonic() - began, follower.metrics()
         self.assertEqual([metrics[f'request_duration_seconds_bucket{{type="write",le="{le}"}}'] for le in ("0.05", "+Inf")], [0, 2])
         self.assertTrue(0.12 <= metrics['request_duration_seconds_sum{type="write"}'] <= took)
+
+    def test_a_follower_and_a_replica_export_and_log_a_backlog(self):
+        cluster = self.enterContext(Cluster(["n1", "n2"], one_voter=True))
+        leader, follower = cluster.nodes
+        link = self.enterContext(contextlib.closing(loopback.Relay(leader.client_port, leader.host)))
+        replica = cluster.replica(types.SimpleNamespace(client=f"{leader.host}:{link.port}", headers={}))
+        for delay, backlog, words in (0.6, 1, "has a backlog"), (0, 0, "no longer has a backlog"):
+            follower.relay.delay = link.delay_back = delay
+            for one in follower, replica:
+                wait_for(lambda one=one, words=words: f"{one.name} {words}" in one.log())
+                wait_for(lambda one=one, backlog=backlog: one.metrics()["link_backlog"] == backlog)
+            self.assertEqual(leader.metrics()["link_backlog"], 0)
 
     def test_the_manual_has_every_metric_and_promtool_accepts_them(self):
         cluster = self.enterContext(Cluster(['n"1\\', "n2"], one_voter=True))

@@ -55,6 +55,7 @@ void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
              {{"reason", replica::NameOf(static_cast<replica::ForwardReason>(i))}});
   }
   ExposeReads(all.reads, out);
+  ExposeLink(parts.replica->link_status(), out);
   parts.steps->Expose("tidemark_step_seconds", "The time of a step, for which all reads wait.",
                       out);
   ExposeLongestStep(*parts.longest_step_cpu, out);

@@ -236,6 +236,8 @@ void NetworkDriver::Step() {
   Flush();
   const Duration step = Now() - begun_at;
   observer_.Stepped(node_->server().raft(), begun_at, begun_at + step);
+  for (auto& notice : link_notices_.Update(options_.id, begun_at, node_->server().link_status()))
+    log_->Emit(Now(), std::move(notice));
   if (step * 10 > options_.server.raft.election_timeout_min) {
     log_->Emit(Now(),
                {logging::Level::kWarning, Concat(options_.id, " was busy for ", step.ToMillis(),

@@ -17,6 +17,7 @@
 #include "common/base/time.h"
 #include "node/host/local_node.h"
 #include "node/host/node_start.h"
+#include "node/log_messages/link_notices.h"
 #include "node/logging/log.h"
 #include "node/monitoring/monitor.h"
 #include "node/monitoring/observer.h"
@@ -99,6 +100,7 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   std::unique_ptr<PeerPort> peers_;
   std::unique_ptr<host::LocalNode> node_;
   monitoring::Observer observer_;
+  log_messages::LinkNotices link_notices_{"the leader"};
   std::unique_ptr<monitoring::Monitor> monitor_;
   std::atomic<bool> peer_certificates_changed_ = false;  // and peers_ does not know it yet
   std::atomic<bool> knows_leader_ = false;               // after the last step

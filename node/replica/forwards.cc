@@ -335,8 +335,12 @@ void Forwards::Expire(Time until, const std::string& problem) {
       returned_.push_back(std::move(forward));
     } else if (forward.expires > store_.now()) {
       Fail(std::move(forward), "it is shutting down");
+    } else if (!problem.empty()) {
+      Fail(std::move(forward), problem);
+    } else if (forward.connection == 0) {
+      Fail(std::move(forward), "no connection to an upstream was ready in time");
     } else {
-      Fail(std::move(forward), problem.empty() ? "the upstream did not answer in time" : problem);
+      Fail(std::move(forward), "the upstream did not answer in time");
     }
   }
 }

@@ -83,6 +83,7 @@ class Replica final : private Subscription::Listener {
   // stale_if_error, a connection for requests that is known to reach no leader is a reason too.
   std::optional<std::string> WhyNotReady(const protocol::ReadBounds& bounds, Time now) const;
   Statistics statistics(Time now) const;
+  server::LinkStatus link_status() const { return share_.status(); }
   NodeId leader() const { return freshness_.leader(); }  // empty during an outage
   // This replica and those that it feeds, directly or through others.
   std::vector<protocol::ReplicaReport> replicas(Time now) const {

@@ -19,6 +19,7 @@ bundled_library(
     hdrs = [
         "events.h",
         "io.h",
+        "link/link_status.h",
         "peer_messages.h",
         "records.h",
     ],

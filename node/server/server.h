@@ -92,6 +92,7 @@ class Server {
     return feeds_.reports().List(now);
   }
   const ReadCounters& read_counters() const { return ryw_reads_.counters(); }
+  LinkStatus link_status() const { return ryw_reads_.link_status(); }
   // For tests, because it visits every waiting read.
   void CheckReads() const { ryw_reads_.CheckInvariants(); }
   // The approximate memory that the limited ones take.

@@ -198,8 +198,8 @@ SessionGate::Decision SessionGate::Refuse(ClientRequest* request, Error error) {
 
 void SessionGate::Expire(Time until) {
   while (!waiting_.empty() && waiting_.front().expires <= until) {
-    const bool answered = freshness_.HasReadIndexFor(waiting_.front().arrived);
-    const Awaited awaited = answered ? Awaited::kEntries : Awaited::kLeader;
+    const bool has_asked = freshness_.AwaitsLeaderFor(waiting_.front().arrived);
+    const Awaited awaited = has_asked ? Awaited::kLeader : Awaited::kEntries;
     ClientRequest request = TakeFirst().request;
     const bool lacks_data = !node_.leader().empty() && !node_.applied();
     Refuse(&request, lacks_data ? ParentsUnknown(node_) : Expired(node_, awaited));

@@ -99,6 +99,8 @@ void ReplicaDriver::Step() {
   ResizeHistory(begun_at);
   CarryOut(&replica_.Step(begun_at, inputs_));
   inputs_.clear();
+  for (auto& notice : link_notices_.Update(side_.id, begun_at, replica_.link_status()))
+    log_->Emit(Now(), std::move(notice));
   const Duration step = Now() - begun_at;
   steps_.Add(step);
   EndStep(step);

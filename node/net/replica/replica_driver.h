@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/log_messages/link_notices.h"
 #include "node/monitoring/time_histogram.h"
 #include "node/net/driver.h"
 #include "node/net/memory_guard.h"
@@ -59,6 +60,7 @@ class ReplicaDriver final : public Driver {
   std::vector<replica::Input> inputs_;  // of the next step
   Time deadline_;
   monitoring::TimeHistogram steps_;
+  log_messages::LinkNotices link_notices_{"its upstream"};
 };
 
 }  // namespace tidemark::net

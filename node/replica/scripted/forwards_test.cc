@@ -172,6 +172,23 @@ TEST_F(Forwarding, LetsAnOpenWriteFinishAtAMisconfiguredUpstream) {
   EXPECT_EQ(Result(write), "ok");
 }
 
+TEST_F(Forwarding, DoesNotBlameTheUpstreamForARequestThatWasNeverSent) {
+  options_.request_timeout = Ms(100);
+  scripts_["a"].round_trip = Ms(300);
+  Start();
+  EXPECT_EQ(Try(Put()), "no_leader after 100");
+  EXPECT_TRUE(Has(error().text, "no connection to an upstream was ready"));
+}
+
+TEST_F(Forwarding, CountsTheReadsThatAreHeldBack) {
+  Mark();
+  for (int i = 0; i < 9; ++i) Send(protocol::ScanRequest{protocol::Scan{.keys_only = true}});
+  EXPECT_GT(replica_->link_status().held_reads, 0);
+  EXPECT_EQ(replica_->link_status().held_reads + All(kForward).size(), 9);
+  Advance(11'000);
+  EXPECT_EQ(replica_->link_status().held_reads, 0);
+}
+
 TEST_F(Forwarding, WaitsForAnUpstreamAndKeepsTheOrder) {
   Kill("a");
   EXPECT_EQ(Try(once_, At(9)), "no_leader after 10000");

@@ -170,11 +170,11 @@ void PendingBackups::SnapshotFailed() {
 }
 
 void PendingBackups::Expire(Time until) {
-  for (const bool answered : {true, false}) {
+  for (const bool has_asked : {false, true}) {
     const auto ends = [&](const Beginning& request) {
-      return request.expires <= until && freshness_.HasReadIndexFor(request.arrived) == answered;
+      return request.expires <= until && freshness_.AwaitsLeaderFor(request.arrived) == has_asked;
     };
-    EndBeginning(ends, Expired(node_, answered ? Awaited::kEntries : Awaited::kLeader));
+    EndBeginning(ends, Expired(node_, has_asked ? Awaited::kLeader : Awaited::kEntries));
   }
   files_changed_ |=
       std::erase_if(files_, [until](const File& one) { return one.until <= until; }) > 0;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 
+#include "node/server/link/link_status.h"
 #include "node/server/node_view.h"
 #include "node/server/reads/demand.h"
 
@@ -58,6 +59,8 @@ class ForwardLimit {
   virtual void SnapshotArrived(size_t bytes) = 0;
   virtual void LeaderChanged() = 0;
   virtual Time deadline() const = 0;
+  // Only `serve` reports this, so the limit for stdin and old recordings has no status.
+  virtual LinkStatus status() const { return {}; }
 };
 
 // `node` must outlive the result.

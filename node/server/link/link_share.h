@@ -18,6 +18,7 @@
 
 #include "node/server/link/answer_sizes.h"
 #include "node/server/link/backlog.h"
+#include "node/server/link/link_status.h"
 #include "node/server/reads/demand.h"
 
 namespace tidemark::server {
@@ -80,6 +81,7 @@ class LinkShare {
   // Records the arrival of a piece of a snapshot, or of keys for a copy that a replica is loading.
   void StateArrived(int64_t bytes) { Earn(bytes); }
 
+  LinkStatus status() const { return {backlog_.exists(now()), waiting_.size()}; }
   int64_t write_rate() const { return backlog_.write_rate(); }
   int64_t bytes_in_flight() const;
   // When to call TakeNext again if nothing arrives in the meantime.

@@ -18,9 +18,9 @@ bool Freshness::IsFreshAsOf(Moment moment) const {
   return (fresh_as_of_ && *fresh_as_of_ >= moment) || DecidesAlone();
 }
 
-bool Freshness::HasReadIndexFor(Moment moment) const {
-  return IsFreshAsOf(moment) ||
-         (!known_.empty() && moment <= asked_.at(known_.rbegin()->second).moment);
+bool Freshness::AwaitsLeaderFor(Moment moment) const {
+  const bool is_answered = !known_.empty() && moment <= asked_.at(known_.rbegin()->second).moment;
+  return last_asked_ && *last_asked_ >= moment && !is_answered && !IsFreshAsOf(moment);
 }
 
 Confirmation Freshness::Confirm(Moment arrival) {

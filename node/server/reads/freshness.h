@@ -29,8 +29,8 @@ class Freshness final : public FreshnessSource {
   // Returns as of when the node must be fresh for a read with this bound that arrives now.
   Moment RequiredFreshness(Duration bound) const;
   bool IsFreshAsOf(Moment moment) const;
-  // Whether a leader has answered, so that IsFreshAsOf(moment) waits only for entries.
-  bool HasReadIndexFor(Moment moment) const;
+  // Whether IsFreshAsOf(moment) waits for the answer of the present leader, who has been asked.
+  bool AwaitsLeaderFor(Moment moment) const;
   // The read index by which it is fresh, which is applied.
   Index read_index() const { return read_index_applied_; }
 

@@ -94,6 +94,7 @@ void PendingRywReads::Forward(OpenRead* read, protocol::Reason reason) {
   read->asked = action == Action::kHold ? Asked::kNothing : Asked::kServe;
   if (action != Action::kAsk) return;
   read->first_forwarded = std::min(read->first_forwarded, node_.now());
+  read->was_sent_to_leader = true;
   read->reason = reason;
   ForwardRead ask{.need = read->need, .session = read->token(), .max_staleness = read->bound()};
   SetQuery(read->query, &ask);

@@ -322,6 +322,7 @@ void PendingRywReads::LeaderChanged() {
   for (OpenRead* const read : waiting_.All()) {
     limit_->Forget(read->number, PortFor(*read).kind());
     read->asked = Asked::kNothing;
+    read->is_held_back = read->was_sent_to_leader = false;
     DecideAgain(read);
   }
 }
@@ -385,10 +386,10 @@ void PendingRywReads::Suspend() {
 
 Awaited PendingRywReads::AwaitedBy(const OpenRead& read) const {
   if (read.is_held_back && !node_.leads()) {
-    return read.first_forwarded == Time::Never() ? Awaited::kLink : Awaited::kLeader;
+    return read.was_sent_to_leader ? Awaited::kLeader : Awaited::kLink;
   }
   const bool lacks_read_index =
-      by_freshness_.Has(&read) && !freshness_.HasReadIndexFor(read.fresh_as_of);
+      by_freshness_.Has(&read) && freshness_.AwaitsLeaderFor(read.fresh_as_of);
   const bool has_asked = node_.leads() ? by_read_id_.Has(&read) : read.asked == Asked::kServe;
   return lacks_read_index || has_asked ? Awaited::kLeader : Awaited::kEntries;
 }

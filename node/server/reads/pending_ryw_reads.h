@@ -90,6 +90,7 @@ class PendingRywReads {
   // How many cannot be answered without a cluster: their answer names it, or has a bound.
   size_t need_cluster() const { return need_cluster_; }
   const ReadCounters& counters() const { return counters_; }
+  LinkStatus link_status() const { return limit_->status(); }
   void CheckInvariants() const;
 
  private:
@@ -107,7 +108,8 @@ class PendingRywReads {
     Asked asked = Asked::kNothing;                  // what the leader has not answered yet
     protocol::Reason reason = protocol::Reason::kFollowerBehind;  // why it was forwarded
     bool wait_was_limited = false;
-    bool is_held_back = false;  // by the limit on forwarded reads
+    bool is_held_back = false;        // by the limit on forwarded reads
+    bool was_sent_to_leader = false;  // to the present leader
     Time first_forwarded = Time::Never();
     // For the observers:
     std::optional<protocol::Explanation> explanation;

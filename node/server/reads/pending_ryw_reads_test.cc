@@ -271,6 +271,20 @@ TEST_F(ReadPathOnANetwork, ForwardedScansTakeTurnsAndOneThatIsNearlyOverIsRefuse
   EXPECT_EQ(Listed(Await(in_time, 5)), "x= ");
 }
 
+TEST_F(ReadPathOnANetwork, AHeldReadIsCountedAndItsTimeoutNamesTheLink) {
+  const protocol::ScanRequest scan{.scan = protocol::Scan{.keys_only = true},
+                                   .prefer_follower = false};
+  Lose<ForwardRead>();
+  const int64_t sent = cluster_.Send("n2", scan);
+  cluster_.Send("n2", scan);
+  const int64_t held = cluster_.Send("n2", scan);
+  EXPECT_EQ(cluster_.node("n2").link_status().held_reads, 1u);
+  cluster_.Advance(800);
+  EXPECT_TRUE(AsError(Await(sent)).text.starts_with("n2: the leader, n1, did not answer"));
+  EXPECT_TRUE(AsError(Await(held)).text.starts_with("n2: this node held the request back"));
+  EXPECT_EQ(cluster_.node("n2").link_status().held_reads, 0u);
+}
+
 TEST(ReadPathOfANewCluster, OnlyReadsWhoseAnswerNeedsAClusterBootstrapOne) {
   for (const protocol::RequestBody& read :
        std::vector<protocol::RequestBody>{GetOwn(5), GetWith(Within(0)), protocol::ScanRequest{}}) {

@@ -1,0 +1,44 @@
+#include "node/log_messages/link_notices.h"
+
+#include <algorithm>
+
+#include "common/base/concat.h"
+
+namespace tidemark::log_messages {
+namespace {
+
+// One late reply or one burst of reads is not worth a line in the log.
+constexpr Duration kShortestLoggedChange = Duration::Millis(1'000);
+
+}  // namespace
+
+bool LinkNotices::Debounced::Update(Time now, bool observed) {
+  differs_since = observed == value ? Time::Never() : std::min(differs_since, now);
+  if (observed == value || now < differs_since + kShortestLoggedChange) return false;
+  *this = {.value = observed};
+  return true;
+}
+
+std::vector<logging::Notice> LinkNotices::Update(const std::string& node, Time now,
+                                                 const server::LinkStatus& status) {
+  std::vector<logging::Notice> notices;
+  if (has_backlog_.Update(now, status.has_backlog)) {
+    notices.push_back({logging::Level::kInfo,
+                       Concat(node, status.has_backlog ? " has" : " no longer has",
+                              " a backlog on the link from ", other_end_),
+                       "backlog"});
+  }
+  if (!holds_reads_.Update(now, status.held_reads > 0)) return notices;
+  if (holds_reads_.value) {
+    notices.push_back({logging::Level::kWarning,
+                       Concat(node, " holds reads back, because the link from ", other_end_,
+                              " has no room for more answers"),
+                       "held reads"});
+  } else {
+    notices.push_back(
+        {logging::Level::kInfo, Concat(node, " no longer holds reads back"), "held reads"});
+  }
+  return notices;
+}
+
+}  // namespace tidemark::log_messages

@@ -1,0 +1,16 @@
+// What a follower or a read replica tells its operator about the link that brings its entries.
+#ifndef TIDEMARK_NODE_SERVER_LINK_LINK_STATUS_H_
+#define TIDEMARK_NODE_SERVER_LINK_LINK_STATUS_H_
+
+#include <cstddef>
+
+namespace tidemark::server {
+
+struct LinkStatus {
+  bool has_backlog = false;
+  size_t held_reads = 0;  // the reads that wait for their turn to be forwarded
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_LINK_LINK_STATUS_H_
