@@ -41,10 +41,6 @@ class ObjectWriter {
   [[gnu::always_inline]] void Integer(std::string_view name, T number) {
     end_.Extend(WriteInteger(number, Key(name, kMaxDigits)));
   }
-  template <std::integral T>
-  void IntegerOrNull(std::string_view name, const std::optional<T>& number) {
-    number ? Integer(name, *number) : Text(name, "null");
-  }
   [[gnu::always_inline]] void Bool(std::string_view name, bool value) {
     Text(name, value ? "true" : "false");
   }

@@ -23,7 +23,7 @@ raft::Options RaftOptions(size_t number, const WorldOptions& options) {
   out.heartbeats_to_catch_up = 1;
   out.readmit_interval = Duration();
   // A timeout may pass at any moment here, so its length makes no difference. No disk is ever
-  // full either, and later releases have changed nothing else in consensus.
+  // full either. The rules that later releases have added are left to the simulator.
   out.behavior = raft::Behavior::kRelease02;
   return out;
 }

@@ -108,7 +108,6 @@ class CoverageObserver {
   void NoteRole(const Machine& machine, const Observation& observation);
   void NoteSnapshots(const Machine& machine, const server::Output& out,
                      const Observation& observation);
-  void NoteStep(const Machine& machine, const server::Output& out);
   void NoteReplies(const server::Output& out, Observation observation);
   void NoteReply(const protocol::Reply& reply);
 

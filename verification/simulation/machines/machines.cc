@@ -9,6 +9,7 @@
 #include "node/wire/gateway.h"
 #include "node/wire/peer/peer_codec.h"
 #include "verification/simulation/chance.h"
+#include "verification/simulation/checks/blame.h"
 #include "verification/simulation/clients/programs.h"
 #include "verification/simulation/machines/connections.h"
 #include "verification/simulation/replicas/replicas.h"
@@ -30,6 +31,7 @@ class Simulation::MachinePorts final : public host::Ports {
       : simulation_(simulation), machine_(machine) {}
 
   void BeforeStep(absl::Span<const server::Input> inputs) override {
+    blame_.BeforeStep(inputs);
     if (machine_->is_second_cluster) return;
     if (simulation_->programs_ != nullptr) machine_->before_step = FiguresOf(*machine_);
     if (simulation_->rewound_) return;
@@ -45,15 +47,19 @@ class Simulation::MachinePorts final : public host::Ports {
   void Submit(server::Output* out) override { simulation_->Submit(machine_, out); }
   std::vector<server::Input> Settled() override { return {}; }
   void Send(server::PeerMessage message) override {
+    blame_.SentToPeer(message);
     simulation_->Send(machine_, std::move(message));
   }
   void SendReply(protocol::Reply&& reply) override {
+    if (const auto wrong = blame_.Replied(machine_->id, reply))
+      simulation_->safety_checker_.Fail(wrong->check, wrong->text);
     simulation_->Reply(machine_, std::move(reply));
   }
 
  private:
   Simulation* const simulation_;
   Machine* const machine_;
+  BlameCheck blame_;
 };
 
 storage::Owner Simulation::OwnerOf(const Machine& machine) const {

@@ -107,6 +107,7 @@ void Replicas::Stop(Host* host) {
   host->inbox.clear();
   host->poll.reset();
   host->unanswered.clear();
+  host->blame = {};
   host->wake_planned_us = -1;
   host->paused_until_us = 0;
   while (!host->links.empty()) Close(host, host->links.begin()->first);
@@ -174,13 +175,17 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
     const int64_t allowed_us = is_probe ? world_.plan.options.request_timeout.us : 0;
     host->unanswered.emplace(request->from, now_us() + allowed_us);
   }
+  host->blame.BeforeStep(inputs);
   const bool was_lost = HasLostCopy(*host);
   replica::Output& out = host->core->Step(host->clock.Read(now_us()), inputs);
   host->core->CheckInvariants();
   const bool is_lost = was_lost || HasLostCopy(*host);
   host->deadline = out.deadline;
   for (const replica::Connect& connect : out.connects) Open(host, connect);
-  for (replica::UpstreamRequest& request : out.requests) Send(host, std::move(request));
+  for (replica::UpstreamRequest& request : out.requests) {
+    host->blame.SentUpstream(request.request);
+    Send(host, std::move(request));
+  }
   for (const replica::ConnectionId connection : out.closes) Close(host, connection);
   for (const replica::Event& event : out.events) {
     counters_.loads += event.kind == replica::Event::Kind::kLoaded ? 1 : 0;
@@ -189,6 +194,8 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
   }
   for (protocol::Reply& reply : out.replies) {
     host->unanswered.erase(reply.to);
+    if (const auto wrong = host->blame.Replied(host->name, reply))
+      world_.safety_checker->Fail(wrong->check, wrong->text);
     Origin origin{now_us()};
     if (forwarded && IsPassedOn(*forwarded, reply.body)) {
       origin = of_forwarded;

@@ -19,6 +19,7 @@
 #include "node/replica/replica.h"
 #include "verification/safety/reference_executor.h"
 #include "verification/safety/safety_checker.h"
+#include "verification/simulation/checks/blame.h"
 #include "verification/simulation/clients/call.h"
 #include "verification/simulation/event_queue.h"
 #include "verification/simulation/machines/machine.h"
@@ -125,6 +126,7 @@ class Replicas {
     // Without the requests of feeds and the checks of upstreams, which need never end. Each has the
     // time from which it counts as left waiting.
     std::map<protocol::ClientRef, int64_t> unanswered;
+    BlameCheck blame;
 
     bool StaysBad(int upstream) const {
       return plan->others != ReplicaPlan::Others::kWork && upstream != plan->upstreams.back();

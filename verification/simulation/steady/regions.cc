@@ -13,6 +13,7 @@
 #include "node/log_messages/server_notices.h"
 #include "node/replica/replica.h"
 #include "node/server/sizes.h"
+#include "verification/simulation/checks/blame.h"
 #include "verification/simulation/machines/simulated_disk.h"
 
 namespace tidemark::simulation::steady {
@@ -65,10 +66,15 @@ class Regions::Process {
     });
   }
   virtual void PassDeadline() = 0;
+  void CheckAndSend(protocol::Reply&& reply) {
+    if (!regions_.violation_) regions_.violation_ = blame_.Replied(plan_.name, reply);
+    regions_.SendReply(std::move(reply));
+  }
 
   Regions& regions_;
   const int number_;
   const ProcessPlan& plan_;
+  BlameCheck blame_;
 
  private:
   Time deadline_ = Time::Never();
@@ -118,6 +124,7 @@ class Regions::Voter final : public Process, private host::Ports {
 
  private:
   void Step(absl::Span<server::Input> inputs) {
+    blame_.BeforeStep(inputs);
     host_->Step(now(), inputs);
     SetDeadline(host_->deadline());
   }
@@ -150,9 +157,10 @@ class Regions::Voter final : public Process, private host::Ports {
   }
   std::vector<server::Input> Settled() override { return {}; }
   void Send(server::PeerMessage message) override {
+    blame_.SentToPeer(message);
     regions_.SendToPeer(number_, std::move(message));
   }
-  void SendReply(protocol::Reply&& reply) override { regions_.SendReply(std::move(reply)); }
+  void SendReply(protocol::Reply&& reply) override { CheckAndSend(std::move(reply)); }
 
   SimulatedDisk disk_{storage::Options().segment_bytes};
   std::optional<host::NodeHost> host_;
@@ -196,19 +204,21 @@ class Regions::Replica final : public Process {
   void PassDeadline() override { Step({}); }
 
   void Step(std::span<replica::Input> inputs) {
+    blame_.BeforeStep(inputs);
     replica::Output& out = core_->Step(now(), inputs);
     for (const replica::Connect& connect : out.connects) {
       numbers_[connect.connection] =
           regions_.Connect(number_, plan_.upstreams[connect.upstream], connect.connection);
     }
     for (auto& [id, request] : out.requests) {
+      blame_.SentUpstream(request);
       const auto found = numbers_.find(id);
       if (found != numbers_.end()) regions_.SendRequest(found->second, std::move(request));
     }
     for (const replica::ConnectionId id : out.closes) {
       if (const auto closed = numbers_.extract(id)) regions_.CloseAtReplica(closed.mapped());
     }
-    for (protocol::Reply& reply : out.replies) regions_.SendReply(std::move(reply));
+    for (protocol::Reply& reply : out.replies) CheckAndSend(std::move(reply));
     for (const replica::Event& event : out.events) {
       if (regions_.listener_.log) regions_.listener_.log(Concat(plan_.name, ": ", event.text));
     }

@@ -8,11 +8,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "common/base/random.h"
+#include "harness/check/violation.h"
 #include "node/replica/io.h"
 #include "protocol/requests.h"
 #include "verification/simulation/steady/agenda.h"
@@ -48,6 +50,8 @@ class Regions {
 
   Wire& outward() { return outward_; }  // from home to the far region
   Wire& homeward() { return homeward_; }
+  // The first error that has blamed a process to which the request was never sent.
+  const std::optional<check::Violation>& violation() const { return violation_; }
 
  private:
   class Process;
@@ -85,6 +89,7 @@ class Regions {
   std::vector<std::unique_ptr<Process>> processes_;
   std::map<std::pair<int, NodeId>, PeerConnection> peer_connections_;
   std::deque<Connection> connections_;
+  std::optional<check::Violation> violation_;
 };
 
 }  // namespace tidemark::simulation::steady

@@ -80,6 +80,7 @@ void World::Log(const std::string& text) {
 }
 
 Outcome World::OutcomeWith(std::optional<check::Violation> violation) const {
+  if (regions_.violation()) violation = regions_.violation();
   if (users_.violation()) violation = users_.violation();
   return {std::move(violation), agenda_.now(), agenda_.events()};
 }

@@ -35,8 +35,8 @@ class World {
   bool Start();
   void PassSecond();
   void Log(const std::string& text);
-  // Returns the run's result, which reports `violation`. If the run had a stale read, the result
-  // reports the stale read instead.
+  // Returns the run's result, which reports `violation`. A stale read or an untrue error
+  // takes precedence.
   Outcome OutcomeWith(std::optional<check::Violation> violation) const;
   // Returns a table with one row per simulated second. The log messages of each second appear above
   // its row. The caller adds its own columns: `heading` has their titles, and `columns(second)`

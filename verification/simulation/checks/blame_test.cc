@@ -1,0 +1,46 @@
+#include "verification/simulation/checks/blame.h"
+
+#include "gtest/gtest.h"
+#include "node/server/testing/cluster.h"
+
+namespace tidemark::simulation {
+namespace {
+
+// Three scans time out at n2, which has room to forward only two. The check gets the third scan
+// and the node's own error, but no message.
+std::optional<check::Violation> JudgeHeldScan(raft::Behavior behavior) {
+  server::testing::Cluster cluster({.options = {.raft = {.behavior = behavior},
+                                                .request_timeout = Duration::Millis(800),
+                                                .applied_bytes_per_step = 1 << 20}});
+  cluster.Write("n1", "x", "1");
+  cluster.Advance(500);
+  cluster.lose = [](const server::PeerMessage& message) {
+    return std::holds_alternative<server::Question>(message.body);
+  };
+  const protocol::ScanRequest scan{.scan = protocol::Scan{.keys_only = true},
+                                   .prefer_follower = false};
+  for (int i = 0; i < 2; ++i) cluster.Send("n2", scan);
+  BlameCheck check;
+  check.Arrived({{"c1", 1}, scan});
+  return check.Replied("n2", {{"c1", 1}, cluster.Ask("n2", scan)});
+}
+
+TEST(TrueCauses, CatchesAFollowerThatBlamesTheLeaderForAHeldRead) {
+  EXPECT_TRUE(JudgeHeldScan(raft::Behavior::kRelease08));
+  EXPECT_FALSE(JudgeHeldScan(raft::Behavior::kNewest));
+}
+
+TEST(TrueCauses, CountsOnlyAMessageAboutTheSameKeyAfterTheArrival) {
+  const protocol::Error error{.text = "r1: the upstream did not answer in time"};
+  BlameCheck check;
+  const auto is_refuted = [&](const char* sent_key) {
+    check.Arrived({{"c1", 1}, protocol::ReadRequest{"x"}});
+    check.SentUpstream({.body = protocol::ReadRequest{sent_key}, .hops = 1});
+    return check.Replied("r1", {{"c1", 1}, error}).has_value();
+  };
+  EXPECT_FALSE(is_refuted("x"));
+  EXPECT_TRUE(is_refuted("y"));
+}
+
+}  // namespace
+}  // namespace tidemark::simulation
