@@ -61,3 +61,9 @@ python_test(
         "//docs:manual",
     ],
 )
+
+python_test(
+    name = "measure_test",
+    size = "small",
+    data = [":modules"],
+)

@@ -9,7 +9,14 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 
-from measure import DAY_MS, Contender, in_turn, median, ratio, short
+from measure import (
+    DAY_MS,
+    Contender,
+    in_turn,
+    median_round,
+    ratio,
+    versus,
+)
 from pages import measure_pages
 from report import Report, table
 from settings import TOP, Failed, Json, Settings, run, say
@@ -160,7 +167,7 @@ def report_applications(results: list[Json]) -> Report:
     for row in results:
         sides = [rounds for _, rounds in row["rounds"]]
         beside = [row["rounds"][1][0], ratio(sides[0], sides[1], "cost")] if len(sides) == 2 else ["-", "-"]
-        figures = [" vs ".join(short(median(rounds, field)) for rounds in sides) if field in sides[0][0] else "-"
+        figures = [versus(median_round(sides, "cost"), field) if field in sides[0][0] else "-"
                    for field in ("cost", "requests", "writes")]
         lines.append([row["title"], *beside, *figures])
     return Report(table(["what", "beside", "ratio (lower is better)", "cost", "requests", "writes"], lines, texts=2))

@@ -9,7 +9,16 @@ import time
 from collections.abc import Callable
 
 from fleets import Fleet
-from measure import Contender, Rounds, fill, in_turn, median, ratio, short
+from measure import (
+    Contender,
+    Rounds,
+    fill,
+    in_turn,
+    median_round,
+    ratio,
+    short,
+    versus,
+)
 from replicas import ROUND_TRIP_MS, WRITES_PER_S, cores_used, own_write_at
 from report import Report, table
 from settings import TOP, Failed, Json, Settings, say
@@ -118,7 +127,7 @@ def measure_feed(settings: Settings) -> list[Row]:
 
 def report_feed(rows: list[Row]) -> Report:
     def cells(title: str, field: str, rounds: Rounds) -> list[str]:
-        figures = " vs ".join(short(median(one, field)) for _, one in rounds)
+        figures = versus(median_round(dict(rounds).values(), field), field)
         if len(rounds) == 1:
             return [title, "-", figures, "-"]
         return [title, rounds[1][0], figures, ratio(rounds[0][1], rounds[1][1], field)]

@@ -4,7 +4,7 @@ import json
 import os
 import statistics
 import subprocess
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from settings import Failed, Json, Settings, run, say
@@ -86,7 +86,7 @@ def load(store: Store, *, readers: slice = slice(-1, None), http: bool = False, 
 
 
 def fill(store: Store, keys: int, **data: Any) -> Json:
-    return load(store, work="fill", keys=keys, warm_ms=0, tolerant=True, **store.filling, **data)
+    return load(store, work="fill", keys=keys, warm_ms=0, tolerant=True, **(store.filling | data))
 
 
 def in_turn(settings: Settings, contenders: Mapping[str, Contender], shown: str = "rate") -> Rounds:
@@ -104,10 +104,20 @@ def median(rounds: list[Json], field: str) -> float:
     return statistics.median(one[field] for one in rounds)
 
 
+def median_round(sides: Iterable[list[Json]], field: str = "rate") -> list[Json]:
+    """Each side's result in the round with the median ratio, so that "A vs B" agrees with that ratio."""
+    rounds = sorted(zip(*sides), key=lambda one: one[0][field] / (one[1][field] if len(one) > 1 else 1))
+    return list(rounds[(len(rounds) - 1) // 2])
+
+
+def versus(results: list[Json], field: str = "rate") -> str:
+    return " vs ".join(short(one[field]) for one in results)
+
+
 def ratio(above: list[Json], below: list[Json], field: str = "rate") -> str:
     """The median of the ratios of neighbouring rounds, with their range."""
     ratios = [a[field] / b[field] for a, b in zip(above, below)]
-    return f"**{statistics.median(ratios):.2f}** ({min(ratios):.2f} to {max(ratios):.2f})"
+    return f"**{statistics.median_low(ratios):.2f}** ({min(ratios):.2f} to {max(ratios):.2f})"
 
 
 def short(number: float) -> str:

@@ -6,7 +6,17 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import charts
-from measure import SESSIONS, Contender, fill, in_turn, load, median, ratio, short
+from measure import (
+    SESSIONS,
+    Contender,
+    fill,
+    in_turn,
+    load,
+    median_round,
+    ratio,
+    short,
+    versus,
+)
 from report import Report, table
 from settings import Json, Settings, say
 from sizes import overwrite
@@ -117,15 +127,15 @@ def measure_http(settings: Settings) -> list[Json]:
 
 
 def report_rows(results: list[Json]) -> Report:
-    def latency(rounds: list[Json]) -> str:
-        kind = "read" if rounds[0]["reads"] else "write"
-        return " / ".join(short(median(rounds, f"{kind}_{part}_ms")) for part in ("p50", "p99"))
+    def latency(result: Json) -> str:
+        kind = "read" if result["reads"] else "write"
+        return " / ".join(short(result[f"{kind}_{part}_ms"]) for part in ("p50", "p99"))
 
     lines = []
     for row in results:
         sides = list(dict(row["rounds"]).values())
-        cells = [" vs ".join(map(cell, sides)) for cell in (
-            lambda rounds: short(median(rounds, "rate")), latency, lambda rounds: short(median(rounds, "cpu_us")))]
+        shown = median_round(sides)
+        cells = [versus(shown), " vs ".join(map(latency, shown)), versus(shown, "cpu_us")]
         beside = [row["rounds"][1][0], ratio(*sides)] if len(sides) == 2 else ["-", "-"]
         lines.append([row["title"], *beside, *cells])
     return Report(table(["what", "beside", "ratio", "each second", "p50 / p99 in ms", "CPU in µs"], lines, texts=2))
@@ -139,7 +149,7 @@ def report_table(results: list[Json]) -> Report:
             report.text += (f"\n\nSummed over the rounds of the row *{row['title']}*, the leaders completed "
                             f"{' vs '.join(str(sum(each)) for each in counts)} snapshots.")
     ratios = [(row["title"], row["rounds"][1][0],
-               statistics.median(ours["rate"] / theirs["rate"] for ours, theirs in zip(*dict(row["rounds"]).values())))
+               statistics.median_low(ours["rate"] / theirs["rate"] for ours, theirs in zip(*dict(row["rounds"]).values())))
               for row in results if len(row["rounds"]) == 2]
     if any(other.startswith(charts.PEERS) for _, other, _ in ratios):
         report.charts["ratios.svg"] = charts.ratios(ratios)

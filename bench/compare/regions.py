@@ -7,7 +7,18 @@ import time
 
 from applications import PYTHON, READERS
 from documents import LINK_BYTES_PER_S, measure_catch_up, measure_objects
-from measure import Contender, Rounds, fill, in_turn, load, median, ratio, short
+from measure import (
+    Contender,
+    Rounds,
+    fill,
+    in_turn,
+    load,
+    median,
+    median_round,
+    ratio,
+    short,
+    versus,
+)
 from report import Report, table
 from settings import Failed, Json, Settings, run, say
 from sites import FAR, NEAR, ROUND_TRIP_MS, Sites, long_links, one_far_voter
@@ -129,7 +140,7 @@ def report_regions(results: Json) -> Report:
         for request in REQUESTS])
 
     def cpu(field: str) -> str:
-        costs = " vs ".join(short(median(rounds, field)) for rounds in kinds.values())
+        costs = versus(median_round([kinds["objects"], kinds["strings"]], field), field)
         return f"{costs} µs: {ratio(kinds['objects'], kinds['strings'], field)}"
 
     def hits(place: str) -> str:

@@ -20,8 +20,10 @@ from measure import (
     key_name,
     load,
     median,
+    median_round,
     ratio,
     short,
+    versus,
 )
 from report import Report, table
 from settings import TOP, Failed, Json, Settings, say
@@ -210,7 +212,7 @@ def report_read_replicas(results: Json) -> Report:
         [f"RssAnon of an idle replica with {results['keys']:,} keys", spread(results["idle"]["mib"], "MiB")],
         ["its share of a core", spread(results["idle"]["percent"], "%")],
         ["token reads each second at a replica and at a follower",
-         f"{' vs '.join(short(median(rounds, 'rate')) for rounds in sides)}: {ratio(*sides)}"],
+         f"{versus(median_round(sides))}: {ratio(*sides)}"],
         [f"a read after one's own write, {ROUND_TRIP_MS} ms from the upstream",
          f"median {short(median(own_write, 'read_p50_ms'))} ms, p99 {short(median(own_write, 'read_p99_ms'))} ms"],
         ["the first stale read after all voters are killed", f"{short(outage['first_ms'])} ms"],

@@ -5,7 +5,7 @@ import threading
 import time
 
 import charts
-from measure import fill, key_name, load, short
+from measure import fill, key_name, load, median, short
 from report import Report, table
 from settings import Failed, Json, Settings, say
 from stores import HOST, Tidemark
@@ -62,15 +62,32 @@ def serves(store: Tidemark, node: int, key: int) -> bool:
     return store.ask(node, type="read", key=key_name(key)).get("value", "").startswith(f"{key:08x}")
 
 
-def restart(store: Tidemark, keys: int) -> float:
+def restart(store: Tidemark, node: int, keys: int) -> float:
     """The seconds from starting a follower after SIGKILL until it has answered a linearizable read."""
-    node = store.order[-1]
     store.kill(node)
     began = time.monotonic()
     store.start(node)
     store.until(functools.partial(serves, store, node, keys - 1), "a read after the restart", TIMEOUT_S)
+    seconds = time.monotonic() - began
     store.settle()
-    return time.monotonic() - began
+    return seconds
+
+
+def restarts(store: Tidemark, keys: int) -> Json:
+    """One restart from a snapshot alone, and one that also replays a write for each fourth key.
+
+    All nodes take a snapshot first, so that none takes one beside the restart. The second kill comes before the nodes
+    count as idle, and the log is too short for a busy node's snapshot."""
+    def has_snapshot(node: int) -> bool:
+        return bool(store.ask(node, TIMEOUT_S, type="backup")["type"] == "backup_ok")
+
+    for node in store.order:
+        store.until(functools.partial(has_snapshot, node), "a snapshot", TIMEOUT_S)
+    from_snapshot = restart(store, store.order[-1], keys)
+    fill(store, keys // 4, batch=1, connections=64, depth=16)
+    status = store.ask(store.order[-1], type="status")
+    return {"load_s": from_snapshot, "replay_s": restart(store, store.order[-1], keys),
+            "replayed": status["applied_index"] - status["snapshot_index"]}
 
 
 def catch_up(store: Tidemark, keys: int) -> float:
@@ -102,8 +119,9 @@ def measure_sizes(settings: Settings) -> list[Json]:
             say(f"  that took {filled['seconds']:.1f} s; writing for {seconds:.0f} s")
             result = overwrite(store, keys, seconds) | footprint(store)
             say(f"  {short(result['rate'])} writes each second, {short(result['memory_mib'])} MiB; restarting")
-            result["restart_s"] = restart(store, keys)
-            say(f"  that took {result['restart_s']:.1f} s; adding a member")
+            rounds = [restarts(store, keys) for _ in range(settings.rounds)]
+            result |= {field: median(rounds, field) for field in rounds[0]} | {"restarts": rounds}
+            say(f"  that took {result['load_s']:.1f} and {result['replay_s']:.1f} s; adding a member")
             result["catch_up_s"] = catch_up(store, keys)
         results.append(result | {"keys": keys, "fill_s": filled["seconds"], "fill_elections": filled["elections"]})
     return results
@@ -114,13 +132,15 @@ def report_sizes(results: list[Json]) -> Report:
             "cpu_us": "CPU for a write in µs", "snapshots": "snapshots meanwhile", "elections": "elections meanwhile",
             "errors": "failed writes", "memory_mib": "a node's memory in MiB", "peak_mib": "its peak in MiB",
             "disk_mib": "a node's disk in MiB", "restart_s": "a node's restart in s",
+            "load_s": "a restart from a snapshot in s", "replay_s": "a restart from a snapshot and a log in s",
+            "replayed": "the entries in that log",
             "catch_up_s": "a new member's catch-up in s", "fill_s": "loading the keys in s",
             "fill_elections": "elections while loading"}
     groups = [f"{one['keys']:,} keys" for one in results]
     before, last = results[-2:]
     text = table(["", *groups, "last to previous"], [
         [title, *(short(one[field]) for one in results), f"{last[field] / before[field]:.2f}" if before[field] else "-"]
-        for field, title in rows.items()])
+        for field, title in rows.items() if field in last])  # only the saved results of older releases have restart_s
     return Report(text, {"sizes.svg": charts.sizes({group: one["rate"] for group, one in zip(groups, results)})})
 
 
