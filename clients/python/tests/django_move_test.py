@@ -215,6 +215,18 @@ class Move(Case):
                 self.assertRaisesRegex(Exception, "refused", user.visit, 2, url)
         self.assertEqual((ada.visit(2, "/me"), bob.seen_at(2)), ({"user": "ada"}, {}))
 
+    def test_a_logout_that_is_repeated_during_a_hidden_outage_holds_for_a_sessions_lifetime(self):
+        ada = User(0)
+        ignoring = {"default": settings.CACHES["default"] | {"OPTIONS": {"IGNORE_EXCEPTIONS": True}}}
+        with (override_settings(CACHES=ignoring),
+              mock.patch.object(redis.Redis, "execute_command", side_effect=redis.ConnectionError)):
+            self.assertRaises(ConnectionError, ada.visit, 2, "/logout")
+            ada.visit(2, "/me")  # Django deletes the cookie, so the next logout has no id
+            self.assertEqual(ada.visit(2, "/logout"), {})
+        self.assertEqual(ada.seen_at(2), {})
+        with server(2):
+            self.assertGreater(django_move.SessionStore()._marker(ada.id).ttl, 0.9 * settings.SESSION_COOKIE_AGE)
+
     def test_failed_reads_log_nobody_out_although_redis_answers_other_commands(self):
         for step, error in (1, redis.ConnectionError), (2, redis.TimeoutError):
             ada = User(0)

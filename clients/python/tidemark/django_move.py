@@ -291,7 +291,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             if (exists := self._exists_old(session_key)) is None:
                 raise ConnectionError("the logout may not be final, because the old session store has failed")
         except Exception:
-            # Hide the session for as long as sessions usually live.
+            # The id may be real, so hide the session for as long as sessions usually live. The error is not enough:
+            # after a miss, Django deletes the cookie, and a repeated logout then succeeds without knowing the id.
             try:
                 plain.client().compare_and_set(self._marker_key(session_key), marker, True,
                                                ttl=settings.SESSION_COOKIE_AGE)
