@@ -212,6 +212,13 @@ class Table:
         self.check(logouts, lambda cell: cell.has_succeeded() == cell.is_in_tidemark, "wrong status")
         self.check(logouts, lambda cell: not any(self.user_at(at, cell.old_login) for at in (0, 3)), "still logged in")
 
+    def test_tidemark_is_full_while_the_old_store_hides_an_outage(self):
+        cells = self.begin(lambda: (self.stop_redis(), self.limit(1)), ignores=True)
+        self.judge(cells, ignores=True)
+        self.check((cell for cell in cells if cell.kind == "view"), Cell.has_succeeded, "a view has failed")
+        self.check((cell for cell in cells if cell.kind == "logout"),
+                   lambda cell: cell.has_succeeded() == cell.is_in_tidemark, "wrong status")
+
     def test_anonymous_requests_leave_no_lasting_markers(self):
         def lasting():
             return [marker.key for marker in self.db.scan("sessions/moved/") if marker.ttl is None]

@@ -10,7 +10,7 @@ const { ConditionFailed, TidemarkError } = require("./errors.js");
 const { stringify } = require("./json.js");
 const { callStore } = require("./old_store.js");
 const { Session } = require("./session.js");
-const { areAlike, hashOf, isDataFull, isOpaque, unlessConditionFailed } = require("./session_keys.js");
+const { areAlike, hashOf, isOpaque, unlessConditionFailed } = require("./session_keys.js");
 const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
@@ -180,7 +180,7 @@ function movingKeys(db, keys, { from, step }) {
     // The old store may have reported its outage as a miss. The logout is then meant for the id in the cookie, which is
     // signed, and so cannot be made up.
     if (missed && !(await markerOf(missed))?.value) {
-      await remove(missed, session).catch((error) => isDataFull(error) || Promise.reject(error));
+      await remove(missed, session);
     } else if (missed && step === 1) {
       // An earlier logout may have written the marker and then failed. Servers with the old code ignore markers.
       await old("destroy", missed);

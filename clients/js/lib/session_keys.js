@@ -187,5 +187,5 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
 }
 
 module.exports = {
-  DEFAULT_TTL_MS, areAlike, checkedId, hashOf, isDataFull, isOpaque, report, sessionKeys, unlessConditionFailed,
+  DEFAULT_TTL_MS, areAlike, checkedId, hashOf, isOpaque, report, sessionKeys, unlessConditionFailed,
 };
