@@ -31,6 +31,16 @@ class Local(unittest.TestCase):
                     self.assertEqual(sent, [(leader, "open"), (held, "write")])
                     self.assertIn('"new"   served by', shown)
 
+    def test_a_pasted_write_that_got_no_id_is_not_called_uncertain(self):
+        shown = self.script('hold n2; hold n3; use n2; {"type": "write", "key": "x", "value": 1}',
+                            "--timeout-ms=900", status=1)
+        self.assertIn("nothing was written", shown + self.errors)
+
+    def test_a_restart_by_role_spares_the_running_nodes_while_one_is_stopped(self):
+        shown = self.script("write x 1; restart follower; kill follower; restart follower --wipe", status=1)
+        self.assertEqual(shown.count("restarted "), 1)
+        self.assertIn("name the node to restart", shown)
+
     def test_a_role_names_the_node_that_has_it_now(self):
         shown = self.script("use follower; use leader; transfer n3; read x; use leader; use follower")
         self.assertEqual(re.findall(r"using (\w+)", shown), ["n2", "n1", "n3", "n1"])

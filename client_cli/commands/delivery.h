@@ -59,6 +59,9 @@ class Delivery {
   // that the change is accepted.
   client::Call Repetition(const client::ChangeMember& change) const;
 
+  // Reports a write that has ended before it got an id.
+  ExitStatus ReportNotSent(const client::CallResult& result);
+
   // Returns what to tell the user about a reply to a write that was left unsettled.
   std::string Describe(const client::LateReply& late);
 
@@ -69,7 +72,6 @@ class Delivery {
                               const std::vector<size_t>& endpoints);
   ExitStatus Conclude(const std::string& line, const client::CallResult& result,
                       std::vector<size_t> endpoints);
-  ExitStatus ReportNotSent(const client::CallResult& result);
   void ReportUnsettled(const client::WriteId& write, const client::AttemptsResult& attempts);
   ExitStatus AskFate(const client::WriteId& write, std::vector<size_t> endpoints);
   void ReportFateNotKnown(const client::WriteId& write, const client::AttemptsResult& attempts);

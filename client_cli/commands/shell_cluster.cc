@@ -29,6 +29,13 @@ void Shell::Do(const Restart& restart) {
   const std::optional<size_t> endpoint = FindByNameOrRole(restart.node);
   if (!endpoint) return;
   const std::string node = nodes()[*endpoint];
+  // After `kill follower`, the same word names another node, which the user hardly means.
+  const bool is_role = node != restart.node;
+  for (const std::string& other : nodes()) {
+    if (!is_role || cluster_->Runs(other)) continue;
+    return out_.Fail("not_possible", Concat(other, " is not running, and \"", restart.node,
+                                            "\" now means ", node, ": name the node to restart"));
+  }
   UpdateWiped();
   const absl::StatusOr<std::string> restarted = cluster_->Restart(node, restart.wipe);
   if (!restarted.ok()) {

@@ -98,7 +98,10 @@ void Shell::Do(const Pasted& request) {
     call.plan.endpoints = {*node};
     call.plan.then_all = call.plan.is_routed = false;
   }
-  const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+  const bool needs_id = call.is_write;
+  const client::CallResult result = caller_->Run(std::move(call));
+  if (needs_id && !result.write) return out_.RaiseExitStatus(delivery_.ReportNotSent(result));
+  const client::AttemptsResult& attempts = result.attempts;
   // Also if the request had a token of its own: the next `get` must show what it has written.
   if (attempts.decided) session_->Observe(attempts.reply->typed, std::nullopt);
   if (OnlyReads(request)) return Report(attempts, 0);
