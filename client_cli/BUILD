@@ -11,12 +11,37 @@ package(default_visibility = ["//visibility:private"])
 
 cc_binary(
     name = "client_cli",
-    srcs = ["main.cc"],
     data = [
         "//harness",
         "//node",
     ],
     visibility = ["//visibility:public"],
+    deps = [":main"],
+)
+
+# The same client, with a clock that a test controls.
+cc_binary(
+    name = "testing/client_cli",
+    testonly = True,
+    visibility = ["//clients:__pkg__"],
+    deps = [
+        ":main",
+        ":test_clock",
+    ],
+)
+
+cc_library(
+    name = "test_clock",
+    testonly = True,
+    srcs = ["testing/test_clock.cc"],
+    linkopts = ["-Wl,--wrap=clock_gettime"],
+    visibility = ["//client/testing:__pkg__"],
+    alwayslink = True,
+)
+
+cc_library(
+    name = "main",
+    srcs = ["main.cc"],
     deps = [
         ":calls",
         ":flags",
@@ -25,6 +50,7 @@ cc_binary(
         "//common/process",
         "//packaging/glibc",
     ],
+    alwayslink = True,
 )
 
 # All that the client needs except for `record` and `diagram`. It compiles much less.
@@ -315,12 +341,15 @@ python_test(
         "testing/patient_node.sh",
         "testing/served.py",
         "testing/steady_node.sh",
+        ":testing/client_cli",
         ":without_harness",
+        "//clients:files" if name == "lock_test" else "//clients:testing/child_clock.py",
         "//cluster:loopback.py",
-    ] + (["//clients:files"] if name == "lock_test" else []),
+    ],
     imports = [
         "client_cli/testing",
         "clients/python",
+        "clients/testing",
         "cluster",
     ],
 ) for name in [
@@ -350,6 +379,8 @@ bundled_tests(
     size = "medium",
     data = [
         "testing/patient_node.sh",
+        "testing/steady_node.sh",
+        ":testing/client_cli",
         ":without_harness",
     ],
     deps = [

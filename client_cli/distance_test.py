@@ -12,6 +12,7 @@ import subprocess
 import threading
 import unittest
 
+from child_clock import CLOCKED_CLIENT, ChildClock
 from loopback import TIMEOUT, Node, Relay, Stack, in_background, members, wait_for
 from served import CLIENT, Served
 
@@ -137,11 +138,16 @@ class Backup(Intercepted):
         self.assertGreater(len(self.asked), len(cut) + 4)
 
     def test_a_node_that_hangs_halfway_leaves_the_old_file(self):
-        ends = threading.Event()
-        self.intercept("backup", lambda request: request.get("offset", 0) < 500_000 or ends.wait())
+        ends, clock = threading.Event(), ChildClock(self.stack.dir, slowdown=60)
+
+        def hang():
+            while not ends.wait(0.02):
+                clock.skip(1)
+
+        self.intercept("backup", lambda request: request.get("offset", 0) < 500_000 or hang())
         self.addCleanup(ends.set)
-        done = subprocess.run([CLIENT, "--connect", self.connect, "--timeout-ms=1500", "backup", self.file],
-                              capture_output=True, text=True, check=False, timeout=TIMEOUT)
+        done = subprocess.run([CLOCKED_CLIENT, "--connect", self.connect, "--timeout-ms=1500", "backup", self.file],
+                              capture_output=True, text=True, check=False, timeout=TIMEOUT, env=clock.env)
         self.assertRegex(done.stderr, r"has not answered within \d+ ms; no backup was made")
         self.assertEqual((done.returncode, self.file.read_bytes()), (1, b"old"))
 

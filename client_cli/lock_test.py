@@ -10,9 +10,11 @@ import sys
 import unittest
 
 import tidemark
+from child_clock import CLOCKED_CLIENT, ChildClock
 from loopback import TIMEOUT, wait_for
 from served import CLIENT, Served
 
+UNTIL_RENEWAL = 1200  # seconds, for a lifetime of an hour
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
 # Its children have stdout too, ignore SIGTERM, and are in another group or session. So the end of stdout shows that
 # all have ended.
@@ -98,13 +100,15 @@ class Lock(Served):
             self.assertEqual(self.client("count"), "0\n")
 
     def test_a_lost_lock_ends_all_descendants(self):
-        holder = self.hold("--ttl", "6s", "--", *STUBBORN)
+        clock = ChildClock(self.stack.dir)
+        holder = self.hold("--ttl", "1h", "--", *STUBBORN, executable=CLOCKED_CLIENT, env=clock.env)
         self.client("write", "l", "another")
+        clock.skip(UNTIL_RENEWAL)
         self.assertIn("may have been lost: its key was changed or deleted; the command was ended", holder.communicate(timeout=TIMEOUT)[1])
         self.assertEqual((holder.returncode, self.client("read", "l")), (4, '"another"\n'))
 
     def test_no_descendant_outlives_a_killed_client(self):
-        holder = self.hold("--ttl", "3s", "--", *STUBBORN)
+        holder = self.hold("--ttl", "1h", "--", *STUBBORN)
         holder.kill()
         holder.communicate(timeout=TIMEOUT)
         self.client("lock", "l", "--", "true")
@@ -165,11 +169,11 @@ class Lock(Served):
             self.assertEqual(process.wait(TIMEOUT), 128 + signal.SIGTERM)
         self.assertEqual(self.client("count"), "0\n")
 
-    def in_terminal(self, command, dialogue):
+    def in_terminal(self, command, dialogue, env=os.environ):
         """Waits for each text, and then types. Returns the exit status."""
         pid, terminal = pty.fork()
         if pid == 0:
-            os.execvp(command[0], command)
+            os.execvpe(command[0], command, env)
         self.addCleanup(os.close, terminal)
         shown = b""
         for expected, typed in dialogue:
@@ -192,16 +196,19 @@ class Lock(Served):
 
     def test_a_job_that_ctrl_z_has_stopped_keeps_its_lock(self):
         db = self.enterContext(tidemark.Client(self.nodes[0].http, timeout=TIMEOUT))
+        clock = ChildClock(self.stack.dir)
 
         def dialogue():
             yield b"ready", b"\x1a"
             yield b"status 148", b""
-            self.assertEqual(next(db.changes(key="l")).kind, "write")
+            acquired_at = db.read("l").mod_index
+            clock.skip(UNTIL_RENEWAL)
+            wait_for(lambda: db.read("l").mod_index > acquired_at, "a renewal")
             yield b"", b"\n7\n"
 
-        command = self.command("lock", "l", "--ttl", "6s", "--", "sh", "-c", "echo ready; read w; exit $w")
-        shell = ["bash", "-mc", '"$@"; echo status $?; read; fg', "bash", *command]
-        self.assertEqual(self.in_terminal(shell, dialogue()), 7)
+        _, *words = self.command("lock", "l", "--ttl", "1h", "--", "sh", "-c", "echo ready; read w; exit $w")
+        shell = ["bash", "-mc", '"$@"; echo status $?; read; fg', "bash", CLOCKED_CLIENT, *words]
+        self.assertEqual(self.in_terminal(shell, dialogue(), clock.env), 7)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
-LOCAL = ["client_cli/client_cli", "--node=client_cli/testing/patient_node.sh", "--nodes=1", "--timeout-ms=60000"]
+LOCAL = ["client_cli/client_cli", "--node=client_cli/testing/steady_node.sh", "--nodes=1", "--timeout-ms=60000"]
 TIMEOUT_S = 90
 PROMPT = r"(n1|127\.0\.0\.1:\d+) @\d+> \Z"
 

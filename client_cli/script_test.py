@@ -9,8 +9,9 @@ import unittest
 from collections.abc import Callable
 from pathlib import Path
 
+from child_clock import CLOCKED_CLIENT, ChildClock
+
 CLIENT = "client_cli/client_cli"
-LOCAL = [CLIENT, "--node=client_cli/testing/patient_node.sh", "--timeout-ms=60000"]
 TIMEOUT_S = 90
 
 
@@ -21,7 +22,9 @@ class Case(unittest.TestCase):
         self.folder = Path(folder.name)
 
     def local(self, *words: str, given: str = "", status: int = 0) -> str:
-        done = subprocess.run([*LOCAL, *words], input=given.encode(), capture_output=True, check=False)
+        node = "patient" if "--data-dir" in words else "steady"  # a cluster that starts again needs an election
+        command = [CLIENT, f"--node=client_cli/testing/{node}_node.sh", "--timeout-ms=60000", *words]
+        done = subprocess.run(command, input=given.encode(), capture_output=True, check=False)
         self.errors = re.sub(r"\Anote: this cluster is temporary.*\n", "", done.stderr.decode())
         self.assertEqual(done.returncode, status, done)
         return done.stdout.decode()
@@ -241,9 +244,11 @@ class ReadAhead(Case):
     def start(self, keys: str, *flags: str) -> None:
         """Sends a read of each key, and answers the first one, which goes alone, at index 10."""
         self.node, self.other = PlayedNode(self), PlayedNode(self)
-        command = [CLIENT, "--connect", f"{self.node.endpoint},{self.other.endpoint}", "--raw", *flags]
+        self.clock = ChildClock(self.folder, slowdown=60)
+        command = [CLOCKED_CLIENT, "--connect", f"{self.node.endpoint},{self.other.endpoint}", "--raw", *flags]
         timeout_flags = [] if "--timeout-ms" in flags else ["--timeout-ms", "600000"]
-        client = subprocess.Popen([*command, *timeout_flags], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        client = subprocess.Popen([*command, *timeout_flags], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                  env=self.clock.env)
         self.client = self.enterContext(client)
         self.addCleanup(self.client.kill)
         self.send(keys)
@@ -322,11 +327,13 @@ class ReadAhead(Case):
 
     def test_a_silent_endpoint_is_not_asked_first_again(self) -> None:
         self.start("a", "--timeout-ms", "6000")
-        for key in "bc":
-            self.send(key)
-            self.other.serve(*self.other.reads(key, since=10), 10)
-        self.assertEqual(self.client.communicate()[0], b"a10\nb10\nc10\n")
+        self.send("b")
         self.node.reads("b", since=10)
+        self.clock.skip(3)  # the first endpoint's share of the timeout
+        self.other.serve(*self.other.reads("b", since=10), 10)
+        self.send("c")
+        self.other.serve(*self.other.reads("c", since=10), 10)
+        self.assertEqual(self.client.communicate()[0], b"a10\nb10\nc10\n")
         self.assertNotIn("ryw_read", self.node.lines.read())
 
 

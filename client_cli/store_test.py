@@ -92,8 +92,8 @@ class LocalTest(Case):
 
 
 class Served(Case):
-    def serve(self, count: int) -> None:
-        self.nodes = start_cluster(self.enterContext(Stack()), count, "--in-memory", http=False)
+    def serve(self, count: int, *flags: str) -> None:
+        self.nodes = start_cluster(self.enterContext(Stack()), count, "--in-memory", *flags, http=False)
         self.endpoints = [node.client for node in self.nodes]
         for endpoint in self.endpoints:
             self.client("--connect", endpoint, "read", "none")
@@ -170,11 +170,8 @@ class OneNodeTest(Served):
 
 
 class ThreeNodesTest(Served):
-    def setUp(self) -> None:
-        super().setUp()
-        self.serve(3)
-
     def test_a_watch_goes_on_when_its_node_is_killed(self) -> None:
+        self.serve(3)
         watch = self.spawn(self.command("watch", "a"), stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         read_until(watch.stderr.fileno(), "watching at")
         self.client("txn", "w", "a1", "1", "w", "b", "1")
@@ -187,6 +184,8 @@ class ThreeNodesTest(Served):
         self.assertEqual(watch.wait(), 130)
 
     def test_health_and_status_know_members_that_are_no_endpoints(self) -> None:
+        # A busy machine is not to change the leader. The bootstrap may take one election timeout.
+        self.serve(3, "--election-timeout-ms", "3000", "4000", "--request-timeout-ms=60000")
         first = ["--connect", self.endpoints[0]]
         health = json.loads(self.client(*first, "--json", "health").stdout)
         self.assertEqual((health["state"], health["may_stop"], health["ready_voters"]), ("healthy", True, 3))

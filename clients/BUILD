@@ -42,6 +42,11 @@ exports_files(
     ],
 )
 
+exports_files(
+    ["testing/child_clock.py"],
+    visibility = ["//client_cli:__pkg__"],
+)
+
 DATA = [
     ":files",
     "//:tools/certs",
@@ -64,6 +69,14 @@ ONLY_WITH_BROWSER_SETUP = [
     "uwsgi_test",
 ]
 
+# These repeat under load what other tests cover once.
+DRILLS = [
+    "crowd_test",
+    "logins_test",
+    "mistakes_test",
+    "python_contention_test",
+]
+
 [
     python_test(
         name = name,
@@ -72,7 +85,7 @@ ONLY_WITH_BROWSER_SETUP = [
         args = ["clients/" + file for file in files[1:]],
         data = DATA,
         needs = needs,
-        tags = ["slow"] if name in ONLY_WITH_BROWSER_SETUP else [],
+        tags = ["slow"] if name in ONLY_WITH_BROWSER_SETUP + DRILLS else [],
     )
     for name, needs, files in [
         (
@@ -282,6 +295,7 @@ python_test(
         name = name,
         src = "testing/%s.py" % name,
         data = DATA + [
+            "//client_cli:testing/client_cli",
             "//client_cli:without_harness",
             "//docs:operations.md",
         ],
@@ -305,7 +319,7 @@ python_test(
     src = "testing/watches_test.py",
     data = DATA + [
         "//client/testing:watch_user",
-        "//client_cli:without_harness",
+        "//client_cli:testing/client_cli",
     ],
     needs = [],
     tags = [
@@ -336,7 +350,7 @@ python_test(
             "//node",
         ],
         needs = [],
-        tags = ["external"],  # a part may have been skipped
+        tags = (["slow"] if name in DRILLS else []) + ["external"],  # a part may have been skipped
     )
     for name, program in [
         ("attempts_test", "router_user"),

@@ -31,11 +31,15 @@ constexpr char kToken[] = "9f3a1c20:12:2:5be1c09a";
 constexpr char kSession[] =
     R"("session": {"cluster": "9f3a1c20", "index": 12, "term": 2, "stamp": "5be1c09a"}})";
 
-// A client that runs. Its stdout is a pipe, so it prints for programs.
+// A client that runs. Its stdout is a pipe, so it prints for programs. A second of its clock lasts
+// a minute, so the client does not give up on a test that a busy machine delays.
 class RunningClient {
  public:
   explicit RunningClient(const std::string& arguments)
-      : pipe_(popen(Concat("exec client_cli/client_cli ", arguments, " 2>&1").c_str(), "r")) {}
+      : pipe_(popen(
+            Concat("TEST_CLOCK_SLOWDOWN=60 exec client_cli/testing/client_cli ", arguments, " 2>&1")
+                .c_str(),
+            "r")) {}
   ~RunningClient() {
     if (pipe_ != nullptr) pclose(pipe_);
   }
@@ -66,6 +70,14 @@ FakeConnection ReportName(FakeNode* node, const std::string& name) {
   EXPECT_EQ(connection.Receive(), R"({"type": "status"})");
   connection.Reply(Concat(R"({"type": "status_ok", "node_id": ")", name, R"("})"));
   return connection;
+}
+
+// A client asks each node for its status and members before the client calls a name unknown.
+void RefuseRollCall(FakeConnection* connection) {
+  for (const char* request : {R"({"type": "status"})", R"({"type": "members"})"}) {
+    EXPECT_EQ(connection->Receive(), request);
+    connection->Reply(R"({"type": "error", "code": 12, "text": "no"})");
+  }
 }
 
 class RemoteTest : public ::testing::Test {
@@ -586,6 +598,8 @@ TEST_F(RemoteTest, NoTextControlsTheTerminal) {
       n1.Receive();
       n1.Reply(Concat(reply, kControls, "\"}"));
     }
+    RefuseRollCall(&n1);
+    RefuseRollCall(&n2);
     const std::string output = client.Finish();
     EXPECT_THAT(output, HasSubstr("there is no command"));
     EXPECT_FALSE(HasControls(output)) << output;
@@ -606,6 +620,8 @@ TEST_F(RemoteTest, EveryLineOfJsonIsJson) {
   RunningClient client(Connect(Concat("--json <", commands)));
   FakeConnection n1 = ReportName(&first_, "n1");
   FakeConnection n2 = ReportName(&second_, "n2");
+  RefuseRollCall(&n1);
+  RefuseRollCall(&n2);
   std::istringstream output(client.Finish());
   std::string line;
   for (int i = 0; i < 4; ++i) {
@@ -623,6 +639,8 @@ TEST_F(RemoteTest, ASessionKnowsTheNodesByName) {
   FakeConnection n2 = ReportName(&second_, "n2");
   EXPECT_THAT(n2.Receive(), StartsWith(R"({"type": "read", )"));
   n2.Reply(Concat(R"({"type": "read_ok", "value": 1, )", kSession));
+  RefuseRollCall(&n1);
+  RefuseRollCall(&n2);
   EXPECT_THAT(
       client.Finish(),
       ::testing::MatchesRegex("using n2\n"

@@ -24,12 +24,15 @@
 namespace tidemark::cli {
 namespace {
 
+constexpr char kNeverElects[] = "--node=client_cli/testing/steady_node.sh";
+constexpr char kElects[] = "--node=client_cli/testing/patient_node.sh";
+
 // Runs the client on a terminal of its own, with the home directory `home`, and with
 // `session_file` and `flag` if they are given.
 class Terminal {
  public:
   explicit Terminal(const std::string& home, const std::string& session_file = "",
-                    const char* flag = nullptr) {
+                    const char* flag = nullptr, const char* node = kNeverElects) {
     pid_ = forkpty(&fd_, nullptr, nullptr, nullptr);
     if (pid_ != 0) return;
     setenv("HOME", home.c_str(), 1);
@@ -37,8 +40,7 @@ class Terminal {
     unsetenv("XDG_STATE_HOME");
     unsetenv("LC_ALL");
     setenv("TIDEMARK_SESSION_FILE", session_file.c_str(), 1);
-    execl("client_cli/client_cli", "client_cli", "--node=client_cli/testing/patient_node.sh",
-          "--timeout-ms=120000", flag, nullptr);
+    execl("client_cli/client_cli", "client_cli", node, "--timeout-ms=120000", flag, nullptr);
     _exit(127);
   }
   ~Terminal() {
@@ -198,7 +200,7 @@ TEST_F(TerminalTest, AWaitSaysWhatItWaitsFor) {
 }
 
 TEST_F(TerminalTest, AWaitIsNotBlamedOnAWipedNodeThatCountsAgain) {
-  Terminal terminal(home_.path());
+  Terminal terminal(home_.path(), "", nullptr, kElects);
   ASSERT_TRUE(terminal.Shows("n1 @0> "));
   terminal.Type("restart n2 --wipe\r");
   ASSERT_TRUE(terminal.Shows("restarted n2 without data"));
@@ -292,7 +294,7 @@ TEST_F(TerminalTest, ALateAnswerIsInTheSessionFile) {
 }
 
 TEST_F(TerminalTest, WhatWasLeftOpenIsSettledByItsFate) {
-  Terminal terminal(home_.path());
+  Terminal terminal(home_.path(), "", "--replayable", kElects);
   LeaveAWriteOpen(&terminal);
   terminal.Type("use n2\rfate 3 2\r");
   ASSERT_TRUE(
@@ -337,7 +339,7 @@ pid_t FirstChildOf(pid_t parent) {
 
 // News appears while the user types, and the line being typed stays.
 TEST_F(TerminalTest, ADeadNodeIsToldOfWhileOneTypes) {
-  Terminal terminal(home_.path());
+  Terminal terminal(home_.path(), "", nullptr, kElects);
   ASSERT_TRUE(terminal.Shows("n1 @0> "));
   terminal.Type("write x");
   ASSERT_TRUE(terminal.Shows("write x"));
@@ -353,10 +355,11 @@ TEST_F(TerminalTest, ADeadNodeIsToldOfWhileOneTypes) {
 
 // n1 is stopped first, so that it still holds the write when it is killed.
 TEST_F(TerminalTest, AWriteOutlivesTheNodeThatWasAsked) {
-  Terminal terminal(home_.path());
+  Terminal terminal(home_.path(), "", nullptr, kElects);
   ASSERT_TRUE(terminal.Shows("n1 @0> "));
   terminal.Type("write x 1\r");
-  ASSERT_TRUE(terminal.Shows("n1 @4> "));
+  ASSERT_TRUE(terminal.Shows("ok at index"));
+  ASSERT_TRUE(terminal.Shows("> "));
   const pid_t first = FirstChildOf(terminal.pid());
   ASSERT_EQ(kill(first, SIGSTOP), 0);
   terminal.Type("write x 2\r");

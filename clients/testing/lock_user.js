@@ -1,6 +1,7 @@
 "use strict";
 // Uses a lock as `tidemark lock` does: lock_user.js ENDPOINTS NAME OPTIONS. See locks_test.py.
 
+require("./child_clock.js");
 const { once } = require("node:events");
 const { Client } = require("../js/index.js");
 

@@ -7,8 +7,10 @@ import os
 import sys
 import threading
 
+import child_clock
 import tidemark
 
+child_clock.follow()
 kind, endpoints, name, options = *sys.argv[1:4], json.loads(sys.argv[4])
 how = {"ttl": options["ttl"], "timeout": options["wait"]}
 

@@ -5,7 +5,6 @@ ends, and reports the result in its exit status.
 """
 
 import concurrent.futures
-import contextlib
 import json
 import os
 import pathlib
@@ -19,12 +18,13 @@ import threading
 import unittest
 
 import tidemark
+from child_clock import CLOCKED_CLIENT, ChildClock
 from languages import runnable
 from link import Link
 from loopback import TIMEOUT, Stack, start_cluster, wait_for
 
 HERE = pathlib.Path(__file__).absolute().parent
-CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
+CLIENT = os.environ.get("CLIENT_PROGRAM", CLOCKED_CLIENT)
 LIBRARIES = runnable({"threads": [sys.executable, HERE / "lock_user.py", "threads"],
                       "asyncio": [sys.executable, HERE / "lock_user.py", "asyncio"],
                       "javascript": ["node", HERE / "lock_user.js"]})
@@ -48,6 +48,7 @@ class Run(unittest.TestCase):
         self.stack, self.node, self.kind, self.key = stack, node, kind, f"{kind}/{name}"
         self.db = stack.enter_context(tidemark.Client(node.http, timeout=TIMEOUT))
         self.link = Link(stack, node.client_port if kind == "command" else node.http_port)
+        self.clock = ChildClock(stack.dir)
 
     def start(self, ttl=HOUR, wait=HOUR, timeout=60, users=1, before=""):
         endpoints = before + self.link.endpoint
@@ -57,7 +58,8 @@ class Run(unittest.TestCase):
         else:
             options = json.dumps({"ttl": ttl, "wait": wait, "timeout": timeout, "users": users})
             words = [*LIBRARIES[self.kind], endpoints, self.key, options]
-        user = self.stack.enter_context(subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        user = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=self.clock.env)
+        self.stack.enter_context(user)
         self.stack.callback(user.kill)
         return user
 
@@ -104,7 +106,10 @@ def held(run):
 def outage(run):
     run.db.put(run.key, "theirs", ttl=HOUR)
     run.link.at_next(rb"changes", run.link.go_down)
-    run.finish(run.start(wait=3), OUTAGE, "theirs")
+    waiter = run.start()
+    wait_for(lambda: run.link.is_down, "the outage")
+    run.link.on_request = lambda _: run.clock.skip(HOUR)
+    run.finish(waiter, OUTAGE, "theirs")
 
 
 @scenario("No node answers the first request")
@@ -122,16 +127,15 @@ def hung_node(run):
 
 @scenario("An outage hides that a waiter has created the key")
 def own_key(run):
-    waiter = run.start_waiter(timeout=4)
+    waiter = run.start_waiter(timeout=60)
     run.link.at_next(WRITE, run.link.go_down)
     run.db.delete(run.key)
     wait_for(lambda: run.db.read(run.key), "the key")
-    if run.kind == "command":  # it sends nothing but `status` until it gets an answer: 10 retries outlast its timeout
+    for _ in "the write", "the question for its fate":
+        run.clock.skip(60)
         run.link.seen.clear()
-        wait_for(lambda: len(run.link.seen) > 10, "retries")
-        run.link.is_down = False
-    else:
-        run.link.at_next(rb"^GET ", lambda: setattr(run.link, "is_down", False))
+        wait_for(lambda: len(run.link.seen) > 2, "retries")
+    run.link.is_down = False
     run.finish(waiter, OK)
 
 
@@ -205,7 +209,7 @@ class Locks(unittest.TestCase):
         node, = start_cluster(self.enterContext(Stack()), 1, "--in-memory")
 
         def play(name, kind):
-            with contextlib.ExitStack() as stack:
+            with Stack() as stack:
                 SCENARIOS[name][0](Run(stack, node, kind, name))
 
         with concurrent.futures.ThreadPoolExecutor(8) as pool:

@@ -1,6 +1,7 @@
 "use strict";
 // Watches as `tidemark watch` does: watch_user.js PREFIX SINCE TIMEOUT_MS ENDPOINT... See watches_test.py.
 
+require("./child_clock.js");
 const { Client, Unavailable } = require("../js/index.js");
 
 const [prefix, since, timeoutMs, ...endpoints] = process.argv.slice(2);

@@ -3,8 +3,10 @@
 import asyncio
 import sys
 
+import child_clock
 import tidemark
 
+child_clock.follow()
 kind, prefix, since, timeout_ms, *endpoints = sys.argv[1:]
 timeout = int(timeout_ms) / 1000
 

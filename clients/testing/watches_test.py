@@ -14,12 +14,13 @@ import threading
 import unittest
 
 import tidemark
+from child_clock import CLOCKED_CLIENT, ChildClock
 from languages import runnable
 from link import Link
 from loopback import TIMEOUT, Node, Stack, members, wait_for
 
 HERE = pathlib.Path(__file__).absolute().parent
-CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
+CLIENT = os.environ.get("CLIENT_PROGRAM", CLOCKED_CLIENT)
 LIBRARIES = runnable({"threads": [sys.executable, HERE / "watch_user.py", "threads"],
                       "asyncio": [sys.executable, HERE / "watch_user.py", "asyncio"],
                       "javascript": ["node", HERE / "watch_user.js"], "c++": ["client/testing/watch_user"]})
@@ -43,6 +44,9 @@ class Run(unittest.TestCase):
         self.db = stack.enter_context(tidemark.Client(self.node.http, timeout=TIMEOUT))
         self.links = [self.link_to(self.node), self.link_to(self.node)]
         self.errors = stack.dir / "errors"
+        self.clock = ChildClock(stack.dir)
+        # For a scenario that skips the timeout. The program in C++ has only the real clock.
+        self.timeout = 5 if kind == "c++" else TIMEOUT
 
     def link_to(self, node):
         return Link(self.stack, node.client_port if self.kind in ("command", "c++") else node.http_port)
@@ -55,7 +59,7 @@ class Run(unittest.TestCase):
         else:
             words = [*LIBRARIES[self.kind], self.prefix, self.since, str(timeout_ms), *endpoints]
         with self.errors.open("w") as errors:
-            self.user = subprocess.Popen(words, bufsize=0, stdout=subprocess.PIPE, stderr=errors)
+            self.user = subprocess.Popen(words, bufsize=0, stdout=subprocess.PIPE, stderr=errors, env=self.clock.env)
         self.stack.enter_context(self.user)
         self.stack.callback(self.user.kill)
 
@@ -74,6 +78,11 @@ class Run(unittest.TestCase):
     def ends(self, status, reason=""):
         self.assertEqual((self.user.wait(TIMEOUT), self.user.stdout.read()), (status, b""))
         self.assertRegex(self.errors.read_text(), reason or "^")
+
+    def await_tries_at_second_link(self):
+        wait_for(lambda: self.links[0].count(rb"since"), "the first request")
+        tries = len(self.links[1].seen)
+        wait_for(lambda: len(self.links[1].seen) > tries + 2 or self.user.poll() is not None, "further tries")
 
     def busiest_link(self):
         wait_for(lambda: any(link.count(POLL) for link in self.links), "a long poll")
@@ -98,13 +107,13 @@ def hang(run):
 
 @scenario("An outage outlasts the client's timeout")
 def outage(run):
-    run.start_watching(timeout_ms=5000)
+    run.start_watching(timeout_ms=run.timeout * 1000)
     run.busiest_link()
     said = run.errors.read_text()
     for link in run.links:
         link.go_down()
     missed = run.write("second")
-    wait_for(lambda: run.errors.read_text() != said or run.user.poll(), "the warning")
+    wait_for(lambda: run.errors.read_text() != said or run.user.poll() or run.clock.skip(run.timeout), "the warning")
     run.links[1].is_down = False
     run.sees(missed, run.write("third"))
 
@@ -131,9 +140,7 @@ def late_return(run):
     run.links[1].go_down()
     missed = run.write("first")
     run.start(timeout_ms=TIMEOUT * 1000)
-    wait_for(lambda: run.links[0].count(rb"since"), "the first request")
-    tries = len(run.links[1].seen)
-    wait_for(lambda: len(run.links[1].seen) > tries + 2 or run.user.poll() is not None, "further tries")
+    run.await_tries_at_second_link()
     run.links[1].is_down = False
     run.sees(missed, run.write("second"))
 
@@ -142,7 +149,9 @@ def late_return(run):
 def all_compacted(run):
     run.links[0] = run.link_to(run.forgetful)
     run.links[1].go_down()
-    run.start(timeout_ms=5000)
+    run.start(timeout_ms=run.timeout * 1000)
+    run.await_tries_at_second_link()
+    run.clock.skip(run.timeout)
     run.ends(REFUSED, "compacted")
 
 

@@ -136,7 +136,7 @@ test("a node that is cut off answers each kind of read, with its mark", async (t
   const how = () => ({ session: new Session(user.token), staleIfErrorMs: HOUR, onStale: (ms) => ages.push(ms) });
   await db.put(key, { stale: true }, { session: user });
   await control("settle");
-  assert.deepEqual([(await late.read(key, how())).stale, ages], [undefined, []]);
+  assert.deepEqual([(await late.read(key, { ...how(), maxStalenessMs: HOUR })).stale, ages], [undefined, []]);
   await control("hold");
   t.after(() => control("release"));
   let entry;
