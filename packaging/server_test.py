@@ -200,7 +200,11 @@ with Cluster(1, replicas=1, lazy_replicas=1) as c:
     BAD_FLAG = IMPORTS + """
 try: Cluster(flags=["--no-such-flag"], timeout=1e6)
 except ClusterError as error: print(error)"""
+    # The clock stands still until n1 has logged that it listens.
     NO_QUORUM = IMPORTS + """
+import itertools, pathlib, time
+ticks, tmp = itertools.count(), pathlib.Path(os.environ["TMPDIR"])
+time.monotonic = lambda: next(ticks) if any("n1 listens" in log.read_text() for log in tmp.glob("*/n1.log")) else 0
 try: Cluster(2, flags=["--cluster", "n3=127.0.0.1:1"], timeout=2)
 except ClusterError as error: print(error)"""
     RESTARTS = IMPORTS + """
@@ -300,7 +304,13 @@ class JavaScript(Language, unittest.TestCase):
       await c.close()"""
     PRINT = ".catch((error) => console.log(error.message))"
     BAD_FLAG = IMPORTS + 'await startCluster({ flags: ["--no-such-flag"], timeoutMs: 1e9 })' + PRINT
-    NO_QUORUM = IMPORTS + 'await startCluster({ nodes: 2, flags: ["--cluster", "n3=127.0.0.1:1"], timeoutMs: 2000 })' + PRINT
+    NO_QUORUM = IMPORTS + """
+      const fs = await import("node:fs");
+      const listens = () => fs.readdirSync(process.env.TMPDIR).map((name) => `${process.env.TMPDIR}/${name}/n1.log`)
+        .some((log) => fs.existsSync(log) && fs.readFileSync(log).includes("n1 listens"));
+      let now = 0;
+      performance.now = () => (now += listens() ? 1000 : 0);
+      await startCluster({ nodes: 2, flags: ["--cluster", "n3=127.0.0.1:1"], timeoutMs: 2000 })""" + PRINT
     RESTARTS = IMPORTS + """
       const c = await startCluster();
       await new Client((await c.leader()).endpoint).put("x", "kept");

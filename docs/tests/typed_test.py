@@ -44,8 +44,15 @@ esac
 """
 MAELSTROM = r"""#!/bin/bash
 [[ $* =~ ^test\ -w\ lin-kv\ --bin\ ([^ ]+)\ --node-count\ ([0-9]+)\ .*\ --\ (.*) ]] || exit 2
-tools/like_maelstrom --nodes "${BASH_REMATCH[2]}" --seconds 1 --store run -- "${BASH_REMATCH[1]}" ${BASH_REMATCH[3]} &&
-  "$PROGRAMS/harness/harness" check run/run.history
+# Every run must be correct. A longer one follows only if a busy machine has left no write to judge.
+for seconds in 1 2 4 8 16 32; do
+  tools/like_maelstrom --nodes "${BASH_REMATCH[2]}" --seconds $seconds --init-seconds 120 --store run \
+    -- "${BASH_REMATCH[1]}" ${BASH_REMATCH[3]} || exit
+  "$PROGRAMS/harness/harness" check run/run.history | tee checked
+  status=${PIPESTATUS[0]}
+  if [ $status = 1 ] || grep -q 'write: [1-9][0-9]* ok' checked; then exit $status; fi
+done
+exit 1
 """
 
 

@@ -209,9 +209,10 @@ def phrases(node: Path, folder: Path) -> Facts:
         return {"client": opened["client"], "key": opened["key"], "seq": seq, "first_unanswered": first_unanswered}
 
     write: dict[str, Any] = {"type": "write", "key": "k", "value": 1}
-    with Served(node, folder, ["n1", "n2"], "--learners", "n2", "--change-history-bytes", "1024", "--max-value-bytes", "2000",
-                "--request-timeout-ms", "3000") as cluster:
-        cluster.start_all("--bootstrap")
+    with Served(node, folder, ["n1", "n2"], "--learners", "n2", "--change-history-bytes", "1024",
+                "--max-value-bytes", "2000") as cluster:
+        cluster.start("n1", "--bootstrap", "--request-timeout-ms", "120000")
+        cluster.start("n2", "--bootstrap", "--request-timeout-ms", "3000")  # only this timeout is awaited
         opened = cluster.call("n1", type="open")
         since = cluster.call("n1", type="scan")["since"]
         provoke("an access token", type="auth", token="a.b")

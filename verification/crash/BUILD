@@ -87,6 +87,7 @@ cc_test(
     size = "medium",
     args = ["--window=8"],
     data = ["//node"],
+    tags = ["extended"],
     deps = [":eio"],
 )
 

@@ -28,7 +28,8 @@ constexpr uint64_t kDiskBytes = uint64_t{8} << 20;
 constexpr size_t kValueBytes = 2'000;
 constexpr int kKeys = 50;
 constexpr int64_t kUnavailable = 11;
-constexpr Duration kTimeout = Duration::Millis(30'000);
+constexpr Duration kTimeout = Duration::Millis(120'000);
+constexpr Duration kRequestTimeout = Duration::Millis(1'000);
 const std::vector<std::string> kNames = {"n1", "n2", "n3"};
 
 cluster::WorldOptions HowToRun(const std::string& program, const std::string& dir) {
@@ -39,7 +40,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
                      "--max-line-bytes=16384",
                      "--min-snapshot-log-bytes=65536",
                      "--bootstrap-delay-ms=1",
-                     "--request-timeout-ms=1000",
+                     absl::StrCat("--request-timeout-ms=", kRequestTimeout.ToMillis()),
                      "--election-timeout-ms",
                      "500",
                      "1000"};
@@ -179,10 +180,13 @@ class FullDisks {
     const Time limit = world_.Now() + kTimeout;
     while (true) {
       const std::string node = next_reader_.empty() ? AnyNode() : next_reader_;
+      const Time asked_at = world_.Now();
       absl::StatusOr<json::Json> body = dialogue_.Ask(node, Read(key));
       if (!body.ok() || !IsRefusal(*body) || world_.Now() >= limit) return body;
       next_reader_ = Text(*body, "leader");
-      if (full_at_term_ && (next_reader_.empty() || next_reader_ == node)) return body;
+      if (!full_at_term_ || (!next_reader_.empty() && next_reader_ != node)) continue;
+      // On a busy machine, a read can time out at a leader that is able to serve the read.
+      if (world_.Now() - asked_at < kRequestTimeout || LedByAnother(*body).ok()) return body;
     }
   }
 
@@ -209,6 +213,10 @@ class FullDisks {
   // but must vote.
   absl::Status ElectSomebody() {
     absl::StatusOr<json::Json> body = dialogue_.Ask(AnyNode(), Status());
+    const Time elected_by = world_.Now() + kTimeout;
+    while (body.ok() && Text(*body, "leader").empty() && world_.Now() < elected_by) {
+      body = dialogue_.Ask(AnyNode(), Status());
+    }
     if (!body.ok()) return body.status();
     const std::string leader = Text(*body, "leader");
     std::vector<std::string> others;

@@ -100,8 +100,10 @@ class Scenario:
             check_end(done.returncode, done.stdout)
         return done.returncode == 0
 
-    def back_up(self, env=None):
-        return self.command(CLIENT, "--connect", self.node.client, "--timeout-ms", 2000, "backup", self.file, env=env)
+    def back_up(self, env=None, may_fail=False):
+        """The client waits its whole timeout for a node that has ended, so a backup that may fail gets little time."""
+        timeout = f"--timeout-ms={2 if may_fail else TIMEOUT}s"
+        return self.command(CLIENT, "--connect", self.node.client, timeout, "backup", self.file, env=env)
 
     def restore(self, env=None):
         return self.command(NODE, "restore", self.file, "--data-dir", self.dir, "--id", "n1", env=env)
@@ -212,7 +214,7 @@ class SendLog(Scenario):
 class SendBackup(Scenario):
     def run(self, env):
         self.file.unlink(missing_ok=True)
-        self.serve(env, self.back_up)
+        self.serve(env, lambda: self.back_up(may_fail="FAIL_KIND" in env))
         if self.file.exists():
             self.check_backup()
 
@@ -221,7 +223,7 @@ class SaveBackup(Scenario):
     def run(self, env):
         self.file.unlink(missing_ok=True)
         self.start()
-        if self.back_up(env) or self.file.exists():
+        if self.back_up(env, may_fail="FAIL_KIND" in env) or self.file.exists():
             self.check_backup()
 
 

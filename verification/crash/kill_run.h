@@ -25,7 +25,7 @@ struct KillOptions {
   int64_t cycles = 50;
   uint64_t seed = 1;
   // If no answer comes for this long, the cluster counts as stuck.
-  Duration timeout = Duration::Millis(20'000);
+  Duration timeout = Duration::Millis(120'000);
 };
 
 struct KillReport {

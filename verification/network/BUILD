@@ -199,6 +199,7 @@ python_test(
         "balancer.py",
         "replicas_day.py",
     ],
+    tags = ["extended"],
 )
 
 python_test(

@@ -49,30 +49,30 @@ for limit in 3 4 5 6 7 8 9 10 11 12; do
 done
 
 # --- A disk that hangs. A node that is told to stop then must end all the same ---
-"${strace[@]}" -e trace=fdatasync -e 'inject=fdatasync:delay_enter=120000000:when=40+' \
+"${strace[@]}" -o syncs -e trace=fdatasync -e 'inject=fdatasync:delay_enter=3600s:when=40+' \
   bash -c 'echo $$ >pid && exec "$@"' - \
   "$node" serve --id n1 --cluster n1=127.0.0.1 --bootstrap --client-listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 --data-dir hangs 2>errors &
 tracer=$!
 python3 - <<'PY' || fail 'node serve: its disk does not hang'
-import re, socket, sys, time
+import collections, re, select, socket, sys, time
 port = None
 while not port:
     port = re.search(r"clients on 127.0.0.1:(\d+)", open("errors").read())
     time.sleep(0.01)
-client = socket.create_connection(("127.0.0.1", int(port[1])), timeout=15)
-client.settimeout(2)
-try:
-    for i in range(200):
-        client.sendall(b'{"body": {"type": "write", "msg_id": 1, "key": 1, "value": 1}}\n')
-        client.recv(65536)
-except TimeoutError:
-    sys.exit(0)
+client = socket.create_connection(("127.0.0.1", int(port[1])), timeout=120)
+for i in range(200):
+    client.sendall(b'{"body": {"type": "write", "msg_id": 1, "key": 1, "value": 1}}\n')
+    while not select.select([client], [], [], 0.01)[0]:
+        # strace counts the calls of each thread, and logs a call before the delay.
+        if 40 in collections.Counter(re.findall(r"(\d+) +fdatasync\(", open("syncs").read())).values():
+            sys.exit(0)
+    client.recv(65536)
 sys.exit(1)
 PY
 pid=$(<pid)
 kill "$pid"
 mkfifo pause # nothing comes out of it
-deadline=$((SECONDS + 30))
+deadline=$((SECONDS + 120))
 # Then it is a zombie, because strace does not let go of the thread that hangs.
 until grep -q '^State:.*zombie' "/proc/$pid/status"; do
   [ $SECONDS -lt $deadline ] || { fail 'node serve: it does not end while its disk hangs' "$(cat errors)"; break; }
