@@ -31,7 +31,10 @@ cc_binary(
     testonly = True,
     srcs = ["watch_user.cc"],
     visibility = ["//clients:__pkg__"],
-    deps = ["//client"],
+    deps = [
+        "//client",
+        "//client_cli:test_clock",
+    ],
 )
 
 cc_binary(

@@ -45,8 +45,6 @@ class Run(unittest.TestCase):
         self.links = [self.link_to(self.node), self.link_to(self.node)]
         self.errors = stack.dir / "errors"
         self.clock = ChildClock(stack.dir)
-        # For a scenario that skips the timeout. The program in C++ has only the real clock.
-        self.timeout = 5 if kind == "c++" else TIMEOUT
 
     def link_to(self, node):
         return Link(self.stack, node.client_port if self.kind in ("command", "c++") else node.http_port)
@@ -107,13 +105,13 @@ def hang(run):
 
 @scenario("An outage outlasts the client's timeout")
 def outage(run):
-    run.start_watching(timeout_ms=run.timeout * 1000)
+    run.start_watching(timeout_ms=TIMEOUT * 1000)
     run.busiest_link()
     said = run.errors.read_text()
     for link in run.links:
         link.go_down()
     missed = run.write("second")
-    wait_for(lambda: run.errors.read_text() != said or run.user.poll() or run.clock.skip(run.timeout), "the warning")
+    wait_for(lambda: run.errors.read_text() != said or run.user.poll() or run.clock.skip(TIMEOUT), "the warning")
     run.links[1].is_down = False
     run.sees(missed, run.write("third"))
 
@@ -149,9 +147,9 @@ def late_return(run):
 def all_compacted(run):
     run.links[0] = run.link_to(run.forgetful)
     run.links[1].go_down()
-    run.start(timeout_ms=run.timeout * 1000)
+    run.start(timeout_ms=TIMEOUT * 1000)
     run.await_tries_at_second_link()
-    run.clock.skip(run.timeout)
+    run.clock.skip(TIMEOUT)
     run.ends(REFUSED, "compacted")
 
 
