@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_NODE_NET_CLIENTS_REQUEST_TABLE_H_
 #define TIDEMARK_NODE_NET_CLIENTS_REQUEST_TABLE_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -33,29 +34,29 @@ class RequestTable {
   // Returns the request's number. It may be used again after Remove.
   size_t Add(Request request) {
     bytes_ += request.bytes;
-    ++count_;
-    waiting_ += request.waits ? 1 : 0;
-    if (free_numbers_.empty()) {
-      requests_.push_back(std::move(request));
-      return requests_.size() - 1;
+    const size_t kind = request.waits ? kWaiting : kPrompt;
+    Slots& slots = slots_[kind];
+    if (slots.free.empty()) {
+      slots.requests.push_back(std::move(request));
+      return (slots.requests.size() - 1) * kKinds + kind;
     }
-    const size_t number = free_numbers_.back();
-    free_numbers_.pop_back();
-    requests_[number] = std::move(request);
-    return number;
+    const size_t slot = slots.free.back();
+    slots.free.pop_back();
+    slots.requests[slot] = std::move(request);
+    return slot * kKinds + kind;
   }
 
   // REQUIRES: Add has returned `number`, and it was not removed since.
   Request Remove(size_t number) {
-    TM_ASSERT(number < requests_.size() && count_ > 0);
-    Request request = std::move(requests_[number]);
-    requests_[number].waits = false;
+    Slots& slots = slots_[number % kKinds];
+    const size_t slot = number / kKinds;
+    TM_ASSERT(slot < slots.requests.size());
+    Request request = std::move(slots.requests[slot]);
+    slots.requests[slot].waits = false;
     ended_ -= request.ended ? 1 : 0;
     bytes_ -= request.bytes;
-    --count_;
-    waiting_ -= request.waits ? 1 : 0;
-    free_numbers_.push_back(number);
-    if (count_ == 0) FreeMemory();
+    slots.free.push_back(slot);
+    if (slots.used() == 0) slots = Slots();  // there may be many idle connections
     return request;
   }
 
@@ -63,29 +64,32 @@ class RequestTable {
   // Remove, because the node still has them.
   std::vector<Request> EndWaiting() {
     std::vector<Request> ended;
-    for (Request& request : requests_) {
+    for (Request& request : slots_[kWaiting].requests) {
       if (request.waits && !std::exchange(request.ended, true)) ended.push_back(request);
     }
     ended_ += ended.size();
     return ended;
   }
 
-  size_t count() const { return count_; }
-  size_t unanswered() const { return count_ - ended_; }
-  size_t waiting() const { return waiting_; }
+  size_t count() const { return slots_[kPrompt].used() + waiting(); }
+  size_t unanswered() const { return count() - ended_; }
+  size_t waiting() const { return slots_[kWaiting].used(); }
   size_t bytes() const { return bytes_; }  // of all lines
 
  private:
-  // There may be many idle connections.
-  void FreeMemory() {
-    std::vector<Request>().swap(requests_);
-    std::vector<size_t>().swap(free_numbers_);
-  }
+  struct Slots {
+    size_t used() const { return requests.size() - free.size(); }
 
-  std::vector<Request> requests_;  // by number
-  std::vector<size_t> free_numbers_;
-  size_t count_ = 0;
-  size_t waiting_ = 0;
+    std::vector<Request> requests;
+    std::vector<size_t> free;
+  };
+
+  // Waiting requests have slots of their own, or one watcher would keep the memory of a past burst.
+  static constexpr size_t kPrompt = 0;
+  static constexpr size_t kWaiting = 1;
+  static constexpr size_t kKinds = 2;
+
+  std::array<Slots, kKinds> slots_;
   size_t ended_ = 0;
   size_t bytes_ = 0;
 };
