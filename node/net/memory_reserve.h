@@ -19,6 +19,7 @@ struct ReserveBounds {
   size_t open_bytes;
   size_t open_requests;
   size_t client_buffer_bytes;
+  size_t tls_connections;
   size_t peer_buffer_bytes;
   uint64_t log_bytes;
 };

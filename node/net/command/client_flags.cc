@@ -124,10 +124,12 @@ void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
                   "the affinity and the CPU quota allow")
       ->check(CLI::Range(size_t{1}, size_t{256}))
       ->capture_default_str();
-  app->add_option("--max-connections", flags->max_connections,
-                  "how many clients may be connected; further ones are refused with error 11")
-      ->check(CLI::Range(size_t{1}, size_t{1'000'000}))
-      ->capture_default_str();
+  app->add_option(
+         "--max-connections", flags->max_connections,
+         Concat("how many clients may be connected; further ones are refused with error 11. "
+                "Without this flag ",
+                ClientOptions().max_connections, ", or as many with TLS as the memory affords"))
+      ->check(CLI::Range(size_t{1}, size_t{1'000'000}));
 }
 
 void DescribeClientSecurity(CLI::App* app, ClientFlags* flags) {
@@ -159,7 +161,7 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
   side->http.max_connection_age = Duration::Millis(flags.http_max_connection_age_ms);
   side->io_threads = flags.io_threads;
   side->clients.node = name;
-  side->clients.max_connections = flags.max_connections;
+  if (flags.max_connections != 0) side->clients.max_connections = flags.max_connections;
   side->security = flags.security;
   Problem problem = ProblemWithClientSecurity(flags.security);
   if (problem.empty()) {
@@ -209,8 +211,8 @@ Problem CheckSecurity(const ClientSide& side, const Address* peer_listen) {
   return problem;
 }
 
-Problem SetMemory(const std::string& text, uint64_t threads_beside_io, size_t processes,
-                  ClientSide* side) {
+Problem SetMemory(const std::string& text, const ClientFlags& flags, uint64_t threads_beside_io,
+                  size_t processes, ClientSide* side) {
   constexpr uint64_t kLeastGuardedMemory = uint64_t{16} << 20;
   if (text == "off") return "";
   const uint64_t named = ParseQuantity(text, BaseUnit::kBytes).value_or(0);
@@ -225,6 +227,9 @@ Problem SetMemory(const std::string& text, uint64_t threads_beside_io, size_t pr
   const ReserveBounds bounds = ReserveBoundsOf(side->memory());
   side->mailbox_bytes = std::min(side->mailbox_bytes, bounds.mailbox_bytes);
   side->clients.LimitBuffers(bounds.client_buffer_bytes);
+  if (flags.max_connections == 0 && !side->security.clients.certificate.empty()) {
+    side->clients.max_connections = std::min(side->clients.max_connections, bounds.tls_connections);
+  }
   return "";
 }
 

@@ -32,8 +32,8 @@ struct ClientFlags {
   std::string stale_if_error_ms;  // a duration, "any", or empty
   // The core and the disk need processors too, and within one thread a request costs least.
   size_t io_threads = std::min<size_t>((UsableProcessors() + 1) / 2, 16);
-  size_t max_connections = ClientOptions().max_connections;
-  SecurityOptions security;  // the flags here leave its part for peers empty
+  size_t max_connections = 0;  // zero if the flag is not given
+  SecurityOptions security;    // the flags here leave its part for peers empty
 };
 
 // Each adds some flags to `app`, in its current group. `flags` must outlive it.
@@ -51,9 +51,9 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
 Problem CheckSecurity(const ClientSide& side, const Address* peer_listen);
 
 // Parses the value of --memory-guard. Unless that is "off", sets `side->memory`, and fits the
-// clients' buffers to the memory. For "auto", so many `processes` share the machine.
-Problem SetMemory(const std::string& text, uint64_t threads_beside_io, size_t processes,
-                  ClientSide* side);
+// clients' limits to the memory. For "auto", so many `processes` share the machine.
+Problem SetMemory(const std::string& text, const ClientFlags& flags, uint64_t threads_beside_io,
+                  size_t processes, ClientSide* side);
 
 // Parses the value of `flag`, in which `port` is the default.
 Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address);

@@ -216,8 +216,8 @@ Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
 
 Problem SetMemoryGuard(const ServeFlags& flags, NetworkOptions* options) {
   // The nodes of --dev share one machine.
-  Problem problem =
-      SetMemory(flags.memory_guard, kThreadsBesideIo, std::max<size_t>(flags.nodes, 1), options);
+  Problem problem = SetMemory(flags.memory_guard, flags.clients, kThreadsBesideIo,
+                              std::max<size_t>(flags.nodes, 1), options);
   if (!options->memory) return problem;
   options->data_capacity = [memory = options->memory, in_memory = flags.in_memory] {
     return DataCapacity(memory(), in_memory);

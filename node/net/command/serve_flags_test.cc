@@ -150,6 +150,17 @@ TEST(ServeFlags, LittleMemoryLowersTheDefaultBoundsButNoGivenOne) {
   }
 }
 
+TEST(ServeFlags, LittleMemoryLowersOnlyTheDefaultNumberOfTlsConnections) {
+  const auto with_tls = [](const std::string& flags) {
+    return OptionsOfServe("--client-cert c --client-key k " + flags).clients.max_connections;
+  };
+  EXPECT_EQ(with_tls("--memory-guard 256MiB"), 682u);
+  EXPECT_EQ(with_tls("--memory-guard 256MiB --max-connections 10000"), 10'000u);
+  EXPECT_EQ(with_tls("--memory-guard 14GiB"), 10'000u);
+  EXPECT_EQ(with_tls("--memory-guard off"), 10'000u);
+  EXPECT_EQ(OptionsOfServe("--memory-guard 256MiB").clients.max_connections, 10'000u);
+}
+
 TEST(ServeFlags, DataCapacityIsLowerInMemoryOnlyModeOrOnASharedMachine) {
   const uint64_t on_disk = OptionsOfServe("--memory-guard 1GiB").data_capacity();
   EXPECT_LT(on_disk, 1u << 30);

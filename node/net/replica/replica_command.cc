@@ -194,8 +194,8 @@ std::string DefaultReplicaName(const ClientFlags& flags) {
 }
 
 Problem SetReplicaMemory(const ReplicaFlags& flags, ReplicaOptions* options) {
-  Problem problem =
-      SetMemory(flags.memory_guard, kReplicaThreadsBesideIo, /*processes=*/1, options);
+  Problem problem = SetMemory(flags.memory_guard, flags.clients, kReplicaThreadsBesideIo,
+                              /*processes=*/1, options);
   if (!options->memory) return problem;
   options->data_capacity = [memory = options->memory] { return DataCapacityOfReplica(memory()); };
   if (flags.max_open_bytes->count() > 0) return "";
