@@ -126,6 +126,7 @@ python_test(
     args = args.split(" ") if args else [],
     data = [
         "resident.py",
+        "//:tools/certs",
         "//client_cli",
         "//cluster:loopback.py",
         "//node",
@@ -135,6 +136,7 @@ python_test(
         tag,
     ],
 ) for name, src, tag, args in [
+    ("connection_memory_test", "connection_memory_test.py", "slow", ""),
     ("memory_test", "memory_test.py", "slow", "Memory.test_growing_values Memory.test_megabyte_values"),
     ("memory_full_test", "memory_test.py", "full", ""),
     ("full_nodes_test", "full_nodes_test.py", "slow", "53"),

@@ -157,6 +157,15 @@ class MemoryGuard(Case):
         self.assertGreater(limit, 20 * len(VALUE))
         self.assertEqual(leader.ask(type="status")["last_index"], last + 1)
 
+    def test_the_history_of_changes_grows_with_the_data(self):
+        self.nodes = node, = self.nodes[:1]
+        self.start(self.nodes, "--memory-guard", "2GiB")
+        node.ask_in_turn({"type": "write", "key": key, "value": VALUE} for key in range(340))
+        since = decided(node, type="changes", key=0)["since"]
+        # These 19 MB exceed the least size of the history, but not an eighth of the data.
+        node.ask_in_turn({"type": "write", "key": key, "value": VALUE} for key in range(38))
+        self.assertEqual(decided(node, type="changes", key=0, since=since)["type"], "changes_ok")
+
     def start_with_learner(self, *flags):
         """Starts n1 with 256 MiB, and the learner n2 with these flags."""
         self.nodes = self.nodes[:2]
@@ -184,6 +193,17 @@ class MemoryGuard(Case):
         learner.start("--cluster", members(self.nodes), *flags)
         wait_for(lambda: learner.ask(type="status").get("snapshot_index"), "the snapshot")
         self.assertNotIn("in place. It is not ready", learner.log())
+
+    def test_a_member_with_a_disk_loads_in_place_if_its_spare_memory_is_too_small(self):
+        flags = "--data-dir", self.stack.dir / "first", "--memory-guard", "16MiB"
+        leader, learner = self.start_with_learner(*flags)
+        learner.kill()
+        for key in range(40):
+            decided(leader, type="write", key=key, value=VALUE)
+        decided(leader, type="backup")
+        # With an empty directory, the learner needs the snapshot.
+        learner.start("--cluster", members(self.nodes), "--data-dir", self.stack.dir / "second", *flags[2:])
+        wait_for(lambda: "in place. It is not ready" in learner.log(), "the load in place")
 
     def test_a_node_with_too_little_memory_warns_at_its_start_and_when_the_data_outgrows_it(self):
         leader, learner = self.start_with_learner("--data-dir", self.stack.dir, "--memory-guard", "16MiB")

@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+"""Tests the resident memory that connections take at a single node, and that the node gives back."""
+import itertools
+import json
+import resource
+import socket
+import ssl
+import subprocess
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path[:0] = "cluster", "verification/network"
+from loopback import TIMEOUT, Node, Stack, members, wait_for
+from resident import peak_mib, present_mib
+
+MEMORY_MIB = 256
+
+
+def line(**body):
+    return json.dumps({"msg_id": 1, **body}).encode() + b"\n"
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+        self.stack = self.enterContext(Stack())
+        self.node, self.tls = Node(self.stack, "n1"), None
+
+    def start(self, *flags, memory_mib=MEMORY_MIB, **options):
+        self.node.start("--cluster", members([self.node]), "--bootstrap", "--data-dir", self.stack.dir,
+                        "--memory-guard", memory_mib << 20, "--io-threads", 2, *flags, **options)
+        self.first = self.connect(self.node.client_port)
+        self.replies = self.enterContext(self.first.makefile("rb"))
+
+    def start_with_tls(self):
+        certs = self.stack.dir / "certs"
+        subprocess.run(["tools/certs", certs, "n1"], check=True, capture_output=True)
+        self.tls = ssl.create_default_context(cafile=certs / "client-ca.pem")
+        self.tls.load_cert_chain(certs / "admin.pem", certs / "admin.key")
+        self.start("--client-cert", certs / "n1-client.pem", "--client-key", certs / "n1-client.key",
+                   "--client-ca", certs / "client-ca.pem")
+
+    def connect(self, port):
+        client = self.enterContext(socket.socket())
+        client.settimeout(TIMEOUT)
+        client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        client.connect((self.node.host, port))
+        return self.enterContext(self.tls.wrap_socket(client, server_hostname="localhost")) if self.tls else client
+
+    def ask(self, **body):
+        def decided():
+            self.first.sendall(line(**body))
+            reply = json.loads(self.replies.readline())
+            return reply.get("code") not in (11, 13) and reply
+
+        return wait_for(decided, body["type"])
+
+    def fill(self):
+        for first in itertools.count(0, 100):
+            reply = self.ask(type="txn", txn=[["w", key, "v" * 4_000] for key in range(first, first + 100)])
+            if reply["type"] != "txn_ok":
+                break
+        self.assertEqual(reply.get("reason"), "data_full")
+
+    def assert_within_memory(self):
+        self.assertEqual(self.ask(type="delete", key=0)["type"], "delete_ok")
+        peak = peak_mib(self.node.process.pid)
+        print(f"{self.id()}: at most {peak} MiB resident", flush=True)
+        self.assertLess(peak, MEMORY_MIB)
+
+
+class FullNode(Case):
+    def test_all_tls_clients_that_the_node_accepts_fit_into_its_memory(self):
+        self.start_with_tls()
+        self.fill()
+        clients = []
+        with self.assertRaises((ssl.SSLError, ConnectionError)):
+            while peak_mib(self.node.process.pid) < MEMORY_MIB:
+                clients.append(self.connect(self.node.client_port))
+        self.assertGreater(len(clients), 500)
+        wait_for(lambda: "as many connections as it accepts" in self.node.log(), "the warning")
+        request = line(type="echo", echo="v" * 40_000)
+        for part in request[:-1], request[-1:]:
+            for client in clients:
+                client.sendall(part)
+        for client in clients:
+            self.assertIn(b"in_reply_to", client.recv(1_000))
+        self.assert_within_memory()
+
+
+class FreedMemory(Case):
+    def test_a_watcher_does_not_keep_the_memory_of_a_past_burst_of_requests(self):
+        self.start()
+        watch = line(type="changes", key=0, since=self.ask(type="changes", key=0)["since"], max_wait_ms=60_000)
+        before = present_mib(self.node.process.pid)
+        for _ in range(400):
+            client = self.connect(self.node.client_port)
+            client.sendall(watch + 1_000 * line(type="echo", echo=0))
+            with client.makefile("rb") as replies:
+                self.assertEqual(len(list(itertools.islice(replies, 1_000))), 1_000)
+        self.assertLess(present_mib(self.node.process.pid) - before, 16)
+
+    def test_a_node_near_its_limit_returns_freed_pages(self):
+        # Otherwise the allocator would do so by itself after some seconds, and the test would need a time limit.
+        self.start("--max-line-bytes", "8MiB", memory_mib=16, env={"MALLOC_CONF": "dirty_decay_ms:-1"})
+        self.assertEqual(self.ask(type="echo", echo="v" * 7_000_000)["type"], "echo_ok")
+        wait_for(lambda: present_mib(self.node.process.pid) < 16, "the return of the pages")
+
+
+if __name__ == "__main__":
+    unittest.main()
