@@ -126,7 +126,7 @@ class FullBuffers : public TimeoutTest {
  protected:
   // Returns a client that has the only turn, and does not finish its line.
   std::unique_ptr<Client> HangWithTheTurn() {
-    options_.buffered_bytes_for_turns = 1'000;
+    options_.buffered_bytes_for_turns = 4'000;
     Connect();
     for (const size_t bytes : {5'000, 10'000}) {
       client_->Send(std::string(5'000, ' '));
@@ -134,12 +134,19 @@ class FullBuffers : public TimeoutTest {
     }
     return std::move(client_);
   }
-  void SendLongRequestThatWaits() {
-    Connect();
-    client_->Send(Concat(kBegin, std::string(5'000, 'x'), kEnd));
-    ASSERT_TRUE(Await([&] { return counts_.buffered_bytes > 10'000; }));
+  void ExpectBuffersToStayAt(size_t bytes) {
+    EXPECT_TRUE(Await([&] { return counts_.buffered_bytes == bytes; }));
     for (int round = 0; round < 20; ++round) Run([] {});
-    EXPECT_EQ(counts_.buffered_bytes, 11'024u);
+    EXPECT_EQ(counts_.buffered_bytes, bytes);
+  }
+  void SendTextThatWaits(const std::string& text) {
+    const size_t before = counts_.buffered_bytes;
+    Connect();
+    client_->Send(text);
+    ExpectBuffersToStayAt(before + 1'024);
+  }
+  void SendLongRequestThatWaits() {
+    SendTextThatWaits(Concat(kBegin, std::string(5'000, 'x'), kEnd));
   }
   std::optional<std::string> LineFor(const protocol::ReplyBody& answer) {
     client_->Send(Concat(kBegin, kEnd));
@@ -159,6 +166,7 @@ TEST_F(FullBuffers, ALongRequestGetsTheTurnOfAClientThatHangs) {
   const auto hanging = HangWithTheTurn();
   SendLongRequestThatWaits();
   CheckTimeouts();
+  ExpectBuffersToStayAt(11'024);
   CheckTimeouts();
   AnswerWith("read");
   EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
@@ -171,6 +179,43 @@ TEST_F(FullBuffers, ALongRequestGetsTheTurnOfAClientThatLeaves) {
   hanging.reset();
   AnswerWith("read");
   EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
+}
+
+TEST_F(FullBuffers, ATurnEndsWithTheRequestEvenIfTheNextRequestHasBegun) {
+  const auto first = HangWithTheTurn();
+  SendLongRequestThatWaits();
+  first->Send(Concat(kBegin, kEnd, "{"));
+  ExpectBuffersToStayAt(1);
+}
+
+TEST_F(FullBuffers, ATurnEndsWithALineThatIsNoRequest) {
+  const auto first = HangWithTheTurn();
+  SendLongRequestThatWaits();
+  first->Send("\n");
+  ExpectBuffersToStayAt(0);
+}
+
+TEST_F(FullBuffers, AWaitingRequestNeedsNoTurnOnceThereIsRoom) {
+  auto hanging = HangWithTheTurn();
+  SendTextThatWaits(std::string(1'500, ' '));
+  const auto next_to_hang = std::move(client_);
+  SendLongRequestThatWaits();
+  hanging.reset();
+  ExpectBuffersToStayAt(1'500 + 1'024);
+  CheckTimeouts();
+  ExpectBuffersToStayAt(1'500);
+}
+
+TEST_F(FullBuffers, AClientThatIsDisconnectedWhileWaitingGetsNoTurn) {
+  options_.max_buffered_bytes = 100'000;
+  auto hanging = HangWithTheTurn();
+  SendTextThatWaits(Concat(kBegin, kEnd, std::string(5'000, ' ')));
+  const auto disconnected = std::move(client_);
+  SendLongRequestThatWaits();
+  AnswerWith(std::string(30'000'000, 'x'));
+  EXPECT_EQ(counts_.disconnected, 1u);
+  hanging.reset();
+  ExpectBuffersToStayAt(0);
 }
 
 TEST_F(FullBuffers, LongReadsAreRefusedUntilTheClientThatHangsIsDisconnected) {
