@@ -17,7 +17,16 @@ import types
 import unittest
 
 sys.path.insert(0, "node/monitoring/testing")
-from watched import HAPROXY, NODE, TIMEOUT, Cluster, ask, loopback, own_address, wait_for
+from watched import (
+    HAPROXY,
+    NODE,
+    TIMEOUT,
+    Cluster,
+    ask,
+    loopback,
+    own_address,
+    wait_for,
+)
 
 MANUAL = pathlib.Path("docs/monitor.md").read_text()
 
