@@ -86,17 +86,6 @@ sh_binary(
     ],
 )
 
-sh_binary(
-    name = "typical_work",
-    srcs = ["typical_work.py"],
-    data = [
-        ":load",
-        ":nodes",
-        "//bench/node:throughput",
-        "//node",
-    ],
-)
-
 cc_binary(
     name = "slow_sync.so",
     srcs = ["slow_sync.cc"],
