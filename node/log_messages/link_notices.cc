@@ -30,10 +30,10 @@ std::vector<logging::Notice> LinkNotices::Update(const std::string& node, Time n
   }
   if (!holds_reads_.Update(now, status.held_reads > 0)) return notices;
   if (holds_reads_.value) {
-    notices.push_back({logging::Level::kWarning,
-                       Concat(node, " holds reads back, because the link from ", other_end_,
-                              " has no room for more answers"),
-                       "held reads"});
+    notices.push_back(
+        {logging::Level::kWarning,
+         Concat(node, " holds reads back, to limit the traffic on the link from ", other_end_),
+         "held reads"});
   } else {
     notices.push_back(
         {logging::Level::kInfo, Concat(node, " no longer holds reads back"), "held reads"});

@@ -19,7 +19,8 @@ void Progress::Sent(size_t entries, Index commit_index, bool any_probe_counts) {
     probe_unanswered_ = probe_is_open_ = true;
     // A repeated probe also has the newer entries. Under steady writes, a distant peer's answers
     // would never reach the end of the latest probe.
-    probed_ = any_probe_counts && probed_ ? std::min(probed_, last) : last;
+    // A probe with entries still demands the first of them, even after an empty probe.
+    probed_ = any_probe_counts && probed_ ? std::min(std::max(probed_, next_index_), last) : last;
     return;
   }
   if (entries == 0) return;

@@ -152,11 +152,13 @@ TEST(SlowLinks, AreNotFilledWithCopiesOfAProbe) {
 
 // n3 lacks entry 3. Before n3's answer arrives, the probe is repeated three times with more
 // entries.
-bool EndsProbing(const Options& options, const std::vector<uint64_t>& answers) {
+bool EndsProbing(const Options& options, const std::vector<uint64_t>& answers,
+                 bool after_empty_probe = false) {
   NodeUnderTest n1(Restored{HardState{Term(1), {}}, {}, {}, {Bootstrap()}}, options);
   n1.Elect();
   n1.Propose();
   n1.Hear(kN3, Replied(Term(2), 1, Conflict{Index(3), Term(), Index(3)}));
+  if (after_empty_probe) n1.Do([](Raft* raft, Time) { raft->SendCatchUp("n3"); });
   for (const uint64_t match : answers) {
     for (int heartbeat = 0; heartbeat < 3; ++heartbeat) {
       n1.Propose();
@@ -173,6 +175,8 @@ TEST(Probing, EndsWithTheAnswerToAnyProbeButNotWithAnAnswerFromBeforeTheConflict
   EXPECT_TRUE(EndsProbing({.any_probe_counts = true}, {3}));
   EXPECT_FALSE(EndsProbing({.any_probe_counts = true}, {2}));
   EXPECT_TRUE(EndsProbing({.any_probe_counts = true}, {2, 3}));
+  EXPECT_FALSE(EndsProbing({.any_probe_counts = true}, {2}, /*after_empty_probe=*/true));
+  EXPECT_TRUE(EndsProbing({.any_probe_counts = true}, {3}, /*after_empty_probe=*/true));
 }
 
 TEST(Probing, OnStdinEndsOnlyWithTheAnswerToTheLatestProbe) {

@@ -121,6 +121,13 @@ bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
       request);
 }
 
+// The last problem may be that of an upstream which the replica has left since.
+bool IsAbout(const Upstream& upstream, const Options& options, const std::string& problem) {
+  const std::string name = Concat("the upstream ", options.upstreams[upstream.entry()], " ");
+  const bool has_address = problem.starts_with(name + "(");
+  return problem.starts_with(has_address ? Concat(name, "(", upstream.address(), ")") : name);
+}
+
 }  // namespace
 
 Forwards::Forwards(const Options* options, const server::StoreView* store,
@@ -335,7 +342,8 @@ void Forwards::Expire(Time until, const std::string& problem) {
       returned_.push_back(std::move(forward));
     } else if (forward.expires > store_.now()) {
       Fail(std::move(forward), "it is shutting down");
-    } else if (!problem.empty()) {
+    } else if (!problem.empty() &&
+               (forward.connection == 0 || IsAbout(*forward.upstream, options_, problem))) {
       Fail(std::move(forward), problem);
     } else if (forward.connection == 0) {
       Fail(std::move(forward), "no connection to an upstream was ready in time");

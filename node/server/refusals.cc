@@ -140,7 +140,7 @@ std::string WhatDidNotHappen(const NodeView& node, Awaited awaited) {
     case Awaited::kEntries:
       return "this node is behind, and did not catch up";
     case Awaited::kLink:
-      return "this node held the request back, because its link to the leader had no room";
+      return "this node held the request back, to limit the traffic on its link to the leader";
     case Awaited::kRegistration:
       return node.leads() ? "this node registers in the log before its first write, and no "
                             "majority of the voters stored that entry"

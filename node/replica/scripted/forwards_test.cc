@@ -180,6 +180,19 @@ TEST_F(Forwarding, DoesNotBlameTheUpstreamForARequestThatWasNeverSent) {
   EXPECT_TRUE(Has(error().text, "no connection to an upstream was ready"));
 }
 
+TEST_F(Forwarding, DoesNotBlameAFormerUpstreamForARequestThatWentToAnother) {
+  options_.upstreams = {"a", "b"};
+  options_.request_timeout = Ms(100);
+  StartAnew();
+  scripts_["b"].ignores = {kQuestion};
+  Kill("a");
+  ASSERT_TRUE(AdvanceUntil([this] { return statistics().upstream == "b"; }));
+  Send(Put());
+  EXPECT_EQ(Last(kForward).upstream, "b");
+  Advance(100);
+  EXPECT_TRUE(Has(error().text, "the upstream did not answer in time"));
+}
+
 TEST_F(Forwarding, CountsTheReadsThatAreHeldBack) {
   Mark();
   for (int i = 0; i < 9; ++i) Send(protocol::ScanRequest{protocol::Scan{.keys_only = true}});

@@ -85,7 +85,9 @@ class SharedLinkLimit final : public ForwardLimit {
     idle_ = idle_confirmed_ = {};
   }
   Time deadline() const override { return share_.deadline(); }
-  LinkStatus status() const override { return node_.leads() ? LinkStatus() : share_.status(); }
+  LinkStatus status() const override {
+    return node_.leads() || node_.leader().empty() ? LinkStatus() : share_.status();
+  }
 
  private:
   const NodeView& node_;

@@ -390,7 +390,8 @@ Awaited PendingRywReads::AwaitedBy(const OpenRead& read) const {
   }
   const bool lacks_read_index =
       by_freshness_.Has(&read) && freshness_.AwaitsLeaderFor(read.fresh_as_of);
-  const bool has_asked = node_.leads() ? by_read_id_.Has(&read) : read.asked == Asked::kServe;
+  const bool has_asked = node_.leads() ? by_read_id_.Has(&read)
+                                       : read.asked == Asked::kServe && read.was_sent_to_leader;
   return lacks_read_index || has_asked ? Awaited::kLeader : Awaited::kEntries;
 }
 

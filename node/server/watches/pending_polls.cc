@@ -43,7 +43,11 @@ void PendingRywReads::LeaderServedPoll(OpenRead* read, ReadServed* found,
       node_.Follows(raft::Behavior::kRelease06)) {
     auto page = KnownChanges(read->changes().watch, node_, history_);
     if (page && page->changes.empty()) return RepeatFrom(page->since, Remove(read).get());
-    if (page && read->need > node_.applied()) return;  // it is served when this node has caught up
+    if (page && read->need > node_.applied()) {
+      // The poll is served when this node has caught up, so a timeout must not blame the leader.
+      read->was_sent_to_leader = false;
+      return;
+    }
     if (page) *found = {.session = node_.session(), .changes = std::move(page)};
     if (!found->compacted) served = ServedHere(*read);
   }

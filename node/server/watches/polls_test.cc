@@ -129,6 +129,10 @@ TEST_F(NodePolls, AFollowerSuppliesTheChangesThatARestartedLeaderLacks) {
   EXPECT_EQ(Listed(own), R"("a"=1 )");
   EXPECT_FALSE(ChangesIn(own).complete);
   EXPECT_EQ(Listed(cluster_.Ask("n2", ChangesOf("a", after, 0, Within(0)))), R"("a"=2 )");
+  const protocol::Session ahead = Set("b", "2");
+  const protocol::Reply expired = cluster_.AskInSession("n2", ChangesOf("a", before), ahead);
+  EXPECT_TRUE(AsError(expired.body).text.starts_with("n2: this node is behind"))
+      << AsError(expired.body).text;
 }
 
 class NodePollsOfRelease05 : public NodePolls {
