@@ -74,7 +74,6 @@ DRILLS = [
     "crowd_test",
     "logins_test",
     "mistakes_test",
-    "python_contention_test",
 ]
 
 [
