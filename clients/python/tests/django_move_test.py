@@ -105,10 +105,12 @@ class Move(Case):
         """Runs the request `fast` in the middle of the request `slow`, and yields the user afterwards.
 
         Repeats this with a new user for each point at which `fast` can run: before and after each Redis call of `slow`.
+        `fast` may also be a function that takes the user.
         """
+        interrupt = fast if callable(fast) else lambda user: user.visit(*fast)
         for moment in itertools.count():
             ada, calls = User(0), itertools.count()
-            with around_redis(lambda: next(calls) == moment and ada.visit(*fast)):  # noqa: B023
+            with around_redis(lambda: next(calls) == moment and interrupt(ada)):  # noqa: B023
                 ada.visit(*slow)
             if next(calls) <= moment:
                 self.assertGreaterEqual(moment, 2)
@@ -140,6 +142,17 @@ class Move(Case):
             for order in (slow, (at, "/logout")), ((at, "/logout"), slow):
                 for ada in self.overlaps(*order):
                     self.assertEqual([ada.seen_at(number) for number in range(4)], [{}] * 4, order)
+
+    def test_a_stalled_copy_does_not_undo_a_logout_that_failed_at_first_and_was_repeated(self):
+        def log_out_twice(user):
+            with server(1):
+                self.faults.meddle = lambda _: problem(400, 12)
+                self.assertRaises(django_move.Error, django_move.SessionStore(user.id).flush)
+                self.faults.meddle = lambda one: one.forward()
+                django_move.SessionStore(user.id).flush()
+
+        for ada in self.overlaps((2, "/me"), log_out_twice):
+            self.assertEqual([ada.seen_at(number) for number in range(4)], [{}] * 4)
 
     def test_a_save_does_not_undo_a_concurrent_logout_on_a_redis_only_server(self):
         ada = User(0)
@@ -180,7 +193,9 @@ class Move(Case):
         ada = User(0)
         caches["default"].set(cache.KEY_PREFIX + ada.id, {"user": "ada", "_session_expiry": 5000})
         ada.visit(2, "/me")
-        self.assertAlmostEqual(next(self.db.scan(self.prefix)).ttl, 4900, delta=101)
+        session, marker = self.db.scan(self.prefix)
+        self.assertAlmostEqual(session.ttl, 4900, delta=101)
+        self.assertIsNone(marker.ttl)
 
     def test_resaving_an_unchanged_session_at_migration_step_1_renews_it_only_in_redis(self):
         ada = User(0)

@@ -10,6 +10,10 @@ A copy must not undo a concurrent logout or save, so each session id can have a 
 marker, then reads the old store, and commits only if the marker is unchanged. The marker is set to True when the
 session is copied or deleted, and from then on the old store is ignored for that id. A save that changes a session in
 the old store writes False to the marker, only to make a concurrent copy fail.
+
+A logout leaves no marker for an id that neither store knows, because clients can make ids up. But a failed logout may
+have deleted the session in the old store while a copy was under way. So a copy begins by writing False to the marker,
+which tells the repeated logout that the id is real.
 """
 
 import contextlib
@@ -151,8 +155,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             if (old_data := self._load_old(session_key)) is None:
                 return None
             try:
-                if self._step == 2 and self._copy(session_key, old_data, marker):
-                    break
+                if self._step == 2 and self._advance_copy(session_key, old_data, marker):
+                    continue
             except ConditionFailed:
                 continue
             self._in_old_store = copy.deepcopy(old_data)
@@ -168,8 +172,11 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             return False
         return True
 
-    def _copy(self, session_key: str, data: dict[str, Any], marker: Entry | None) -> bool:
-        """Copies the session to Tidemark. Returns False if the session has to stay in the old store."""
+    def _advance_copy(self, session_key: str, data: dict[str, Any], marker: Entry | None) -> bool:
+        """Creates the marker if there is none, and otherwise copies the session to Tidemark.
+
+        Returns False if the session has to stay in the old store.
+        """
         if not self._can_be_stored(data):
             return False
         key, marker_key = self._key(session_key), self._marker_key(session_key)
@@ -177,8 +184,11 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         try:
             # Pass a throwaway Session object. Otherwise this write would advance the user's session token, and a plain
             # page view would set a cookie.
-            plain.client().txn([("if_index", marker_key, marker.mod_index if marker else 0), ("w", key, value),
-                                ("set_ttl", key, round(ttl * 1000)), ("w", marker_key, True)], session=Session())
+            if marker is None:
+                plain.client().compare_and_set(marker_key, None, False, ttl=_IN_FLIGHT_SECONDS, session=Session())
+            else:
+                plain.client().txn([("if_index", marker_key, marker.mod_index), ("w", key, value),
+                                    ("set_ttl", key, round(ttl * 1000)), ("w", marker_key, True)], session=Session())
         except ConditionFailed:
             raise
         except Error as error:
@@ -285,7 +295,10 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
     def _needs_marker(self, session_key: str) -> bool:
         """Whether the id is real. A client can make up any number of ids, whose markers would fill the store."""
         marker = self._marker(session_key)
-        if (marker and marker.ttl is None) or self._fetch(self._key(session_key), max_staleness=0):
+        # Only the marker that is written below, True with a TTL, can belong to a made-up id.
+        if marker and (marker.ttl is None or not marker.value):
+            return True
+        if self._fetch(self._key(session_key), max_staleness=0):
             return True
         try:
             if (exists := self._exists_old(session_key)) is None:
