@@ -29,6 +29,11 @@ def over_ipv6(proxy):
     return socket.AF_INET6, 0, 0, "", ("::ffff:127.0.0.1", proxy.server_port, 0, 0)
 
 
+def refusing_ipv6():
+    """Returns an IPv6 result at which nobody listens. At ::1 the port is not reserved, and Bazel may listen there."""
+    return socket.AF_INET6, 0, 0, "", ("::ffff:127.0.0.1", STACK.port(), 0, 0)
+
+
 def naming(cluster):
     """Returns a proxy handler that answers probes as a ready node of `cluster`, and forwards other requests."""
     ready = 200, {"Tidemark-Cluster": cluster * 8, "Tidemark-Leader": "n1"}, b"{}"
@@ -146,7 +151,7 @@ class Names(Case):
         self.assertLessEqual(sum(call.args[1] for call in waits.call_args_list), 0.25)
 
     def test_the_client_connects_over_ipv4_if_the_ipv6_address_is_unreachable(self):
-        self.found = [(socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)), working := self.proxy()]
+        self.found = [refusing_ipv6(), working := self.proxy()]
         db = self.client(NAME, route="nearest")
         db.get(self.key)
         self.assertEqual((db.route, len(working.seen)), ((NAME, "first"), 1))
@@ -155,7 +160,7 @@ class Names(Case):
         hung, working = sorted((self.proxy(), self.proxy()), key=lambda one: one.server_address)
         never = self.gate()
         hung.meddle = lambda _: never.wait() and CUT
-        self.found = [(socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)), hung, working]
+        self.found = [refusing_ipv6(), hung, working]
         self.client(NAME, timeout=10).get(self.key)
         self.assertEqual((calls(hung), calls(working)), (1, 1))
 
@@ -190,7 +195,7 @@ class Names(Case):
         working, fallbacks = self.proxy(), [self.proxy(), self.proxy()]
         self.found, db = [over_ipv6(working), *fallbacks], self.client(NAME, route="nearest")
         db.get(self.key)
-        self.found.append((socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)))
+        self.found.append(refusing_ipv6())
         self.skipped += 60  # until the next lookup
         self.reads_until(db, lambda: len(working.seen) > calls(working) + 1, step=0.05)
         self.assertEqual([one.seen for one in fallbacks], [[], []])
