@@ -17,10 +17,15 @@ PROGRESS = re.compile(
 DETAIL = re.compile(rb"    (currently loading:|Fetching) ")
 
 
+def clock(seconds: float) -> bytes:
+    return b"%d:%02d" % divmod(int(seconds), 60)
+
+
 class Progress:
     def __init__(self) -> None:
         self.due_s: float = INTERVAL_S
         self._latest = b"starting Bazel"
+        self._latest_s = 0.0
         self.incomplete_line = b""
 
     def feed(self, received: bytes, elapsed_s: float) -> bytes:
@@ -29,11 +34,14 @@ class Progress:
         shown = []
         for line in lines:
             if PROGRESS.match(line):
-                self._latest = re.sub(rb"; \d+s .*", b"", line)
+                self._latest, self._latest_s = re.sub(rb"; \d+s .*", b"", line), elapsed_s
             elif not DETAIL.match(line):
                 shown.append(line)
         if elapsed_s >= self.due_s:
-            shown.append(b"%d:%02d %s" % (*divmod(int(elapsed_s), 60), self._latest))
+            # Without a terminal, Bazel reports ever more rarely. An old report must not look like a test that hangs.
+            is_old = self._latest_s < self.due_s - INTERVAL_S
+            age = b"still running; Bazel's last report, at %s: " % clock(self._latest_s) if is_old else b""
+            shown.append(b"%s %s%s" % (clock(elapsed_s), age, self._latest))
             self.due_s = (elapsed_s // INTERVAL_S + 1) * INTERVAL_S
         return b"".join(line + b"\n" for line in shown)
 

@@ -34,7 +34,8 @@ class WithoutATerminal(InFolder):
         self.assertEqual(progress.feed(b"Loading: \n[1 / 1,200] Compiling a.cc\n[2 / 1,2", 1), b"")
         self.assertEqual(progress.feed(b"00] Compiling b.cc; 7s linux-sandbox\n", 29), b"")
         self.assertEqual([progress.feed(b"", second) for second in (30, 59, 60)],
-                         [b"0:30 [2 / 1,200] Compiling b.cc\n", b"", b"1:00 [2 / 1,200] Compiling b.cc\n"])
+                         [b"0:30 [2 / 1,200] Compiling b.cc\n", b"",
+                          b"1:00 still running; Bazel's last report, at 0:29: [2 / 1,200] Compiling b.cc\n"])
 
     def test_a_start_with_nothing_to_build_is_silent(self):
         said = (b"Starting local Bazel server and connecting to it...\nLoading: 0 packages loaded\n    currently loading: a\n"
