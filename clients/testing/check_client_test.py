@@ -56,6 +56,11 @@ class CheckClient(unittest.TestCase):
         scenarios = ",".join(scenario for scenario, _ in MISTAKES.values())
         self.assert_passes("--only", scenarios, sys.executable, HERE / "faulty_driver.py", "none")
 
+    def test_a_client_need_not_take_the_token_of_a_hedged_attempt_that_lost(self):
+        status, said = check_client("--only", "own-write,killed-leader", sys.executable, HERE / "faulty_driver.py",
+                                    "none, but it hedges")
+        self.assertEqual((status, said.splitlines()[-1]), (0, "2 passed, 0 failed, 0 skipped"), said)
+
     def test_each_scenario_refers_to_an_existing_section_of_the_manual(self):
         source = (SERVER / "python/tidemark_server/check_client/_scenarios.py").read_text()
         named = set(re.findall(r'^@_scenario\("([^"]+)"', source, re.MULTILINE))

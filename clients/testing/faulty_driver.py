@@ -54,6 +54,9 @@ def call(session, method, target, body=None, once=None):
     deadline, may_have_happened = time.monotonic() + timeout, False
     for endpoint in endpoints[:1] if MISTAKE == "does not fail over" else itertools.cycle(endpoints):
         status, token, answer = attempt(endpoint, method, target, text, headers)
+        if MISTAKE == "none, but it hedges":
+            attempt(endpoint, "PUT", "/v1/key?key=other", "0", {"Content-Type": "application/json"})
+            attempt(endpoint, method, target, text, headers)  # this reply has a newer token, and loses the race
         if token:
             keep(session, token)
         if status in (200, 404):

@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 from .._cluster import Cluster
 from ._proxy import Proxy, Reply, Request, problem
-from ._trial import SECRET, TIMEOUT, Failure, Trial, describe, expect
+from ._trial import SECRET, TIMEOUT, Failure, Trial, describe, expect, index_of
 
 Run = Callable[[Trial], None]
 
@@ -35,11 +35,6 @@ def _scenario(section: str, rule: str) -> Callable[[Run], Run]:
     return add
 
 
-def _index_of(token: str) -> int:
-    parts = token.split(":")
-    return int(parts[1]) if len(parts) == 4 and parts[1].isdecimal() else 0
-
-
 def _signed(token: str, secret: str = SECRET) -> str:
     digest = hmac.digest(secret.encode(), f"tidemark-session:{token}".encode(), "sha256")
     return f"{token}.{base64.urlsafe_b64encode(digest).decode().rstrip('=')}"
@@ -61,8 +56,8 @@ def _use_new_cluster(trial: Trial) -> None:
 
 def _lengthen_index(trial: Trial) -> None:
     """Writes until the cluster's index has one more digit. Compared as text, the next token is then the lower one."""
-    limit = 10 ** len(str(_index_of(trial.last_token(trial.key))))
-    while _index_of(trial.store("filler", 0)) < limit:
+    limit = 10 ** len(str(index_of(trial.last_token(trial.key))))
+    while index_of(trial.store("filler", 0)) < limit:
         pass
 
 
@@ -72,8 +67,8 @@ def _expect_token(trial: Trial, token: str, op: str, session: str = "ada", **fie
     before = len(trial.naming(str(fields["key"])))
     value = trial.value(op, session, **fields)
     for request in trial.naming(str(fields["key"]))[before:]:
-        hint = ", whose index is higher only as text" if _index_of(request.token) and request.token > token else ""
-        expect(_index_of(request.token) >= _index_of(token),
+        hint = ", whose index is higher only as text" if index_of(request.token) and request.token > token else ""
+        expect(index_of(request.token) >= index_of(token),
                f"the session had got the token {token}, but its `{op}` carried {request.token or 'no token'}{hint}")
     return value
 
@@ -337,8 +332,8 @@ def swapped_cluster(trial: Trial) -> None:
 def signed_cookie(trial: Trial) -> None:
     trial.start(needs="cookie")
     trial.value("put", key=trial.key, value="new")
-    cookie, right = trial.value("sign"), _signed(trial.last_token(trial.key))
-    expect(urllib.parse.unquote(str(cookie)) == right, f"the cookie is {cookie!r} instead of {right!r}")
+    cookie, right = trial.value("sign"), [_signed(token) for token in trial.last_tokens(trial.key)]
+    expect(urllib.parse.unquote(str(cookie)) in right, f"the cookie is {cookie!r} instead of {right[0]!r}")
 
 
 @_scenario("keep-the-token-in-a-cookie", "another server's cookie continues the session")

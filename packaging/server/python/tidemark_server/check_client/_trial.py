@@ -34,6 +34,11 @@ def describe(answer: Answer) -> str:
     return f'the error "{answer["error"]}"' if answer.get("error") else json.dumps(answer.get("value"))
 
 
+def index_of(token: str) -> int:
+    parts = token.split(":")
+    return int(parts[1]) if len(parts) == 4 and parts[1].isdecimal() else 0
+
+
 class Trial(contextlib.ExitStack):
     def __init__(self, name: str, cluster: Cluster, command: Sequence[str], trace: Callable[[str], None]) -> None:
         super().__init__()
@@ -83,11 +88,19 @@ class Trial(contextlib.ExitStack):
     def naming(self, key: str) -> list[Request]:
         return [request for request in self.requests if request.names(key)]
 
+    def last_tokens(self, key: str) -> list[str]:
+        """Returns the session tokens that nodes sent for the attempts of the latest call about this key.
+
+        A client may have several attempts in flight, and needs to read only one of the replies.
+        """
+        answered = [((request.method, request.target, request.body), request.reply.token)
+                    for request in self.naming(key) if request.reply and request.reply.token]
+        expect(answered, f"no request for the key {key} has reached a node")
+        return [token for call, token in answered if call == answered[-1][0]]
+
     def last_token(self, key: str) -> str:
-        """Returns the session token that a node sent most recently in a reply about this key."""
-        tokens = [request.reply.token for request in self.naming(key) if request.reply and request.reply.token]
-        expect(tokens, f"no request for the key {key} has reached a node")
-        return tokens[-1]
+        """Returns the oldest session token with which the latest call about this key may have ended."""
+        return min(self.last_tokens(key), key=index_of)
 
     def at_first_attempts(self, *faults: Fault) -> None:
         left = list(faults)
