@@ -56,8 +56,9 @@ test("long polls leave the connections to other calls", async (t) => {
 test("calls that wait for an endpoint leave it when it fails", async (t) => {
   const { client, key } = await fixture(t);
   let asked = 0;
-  const silent = await listen(t, ({ url }) => url === "/readyz" || ++asked);
-  const db = client([silent, nodes.endpoints[0]], { maxConnections: 1, timeoutMs: 10_000, batchReads: false });
+  const makeOverdue = virtualTime(t);
+  const silent = await listen(t, ({ url }) => url === "/readyz" || (++asked, makeOverdue()));
+  const db = client([silent, nodes.endpoints[0]], { maxConnections: 1, timeoutMs: HOUR, batchReads: false });
   await Promise.all(times(20, () => db.get(key)));
   assert.equal(asked, 1);
 });
@@ -65,9 +66,11 @@ test("calls that wait for an endpoint leave it when it fails", async (t) => {
 test("a read that waits for a connection can be aborted, and loses none", async (t) => {
   const { client, proxy, key } = await fixture(t);
   const through = client(proxy.endpoint, { maxConnections: 1, timeoutMs: HOUR, batchReads: false });
-  const [stop, gate] = [new AbortController(), new Queue()];
-  proxy.script("GET", (request) => gate.get().then(request.forward));
-  const [first, aborted, last] = [through.get(key), through.get(key, { signal: stop.signal }), through.get(key)];
+  const [stop, arrived, gate] = [new AbortController(), new Queue(), new Queue()];
+  proxy.script("GET", (request) => (arrived.put(), gate.get().then(request.forward)));
+  const first = through.get(key);
+  await arrived.get(); // a read with a signal could otherwise get the connection first
+  const [aborted, last] = [through.get(key, { signal: stop.signal }), through.get(key)];
   setImmediate(() => stop.abort());
   await assert.rejects(aborted, { name: "AbortError" });
   gate.put();

@@ -67,12 +67,13 @@ test("only token reads that a node should serve by itself are sampled", async (t
 test("a refusal by the next endpoint does not fail a slow try", async (t) => {
   const [{ client, proxy, key }, { proxy: second }] = [await fixture(t), await fixture(t)];
   const [db, refusals] = [client([proxy.endpoint, second.endpoint], { timeoutMs: 10_000 }), new Queue()];
+  const makeOverdue = virtualTime(t);
   await db.put(key, 0);
   const { exchange } = Endpoint.prototype;
   t.mock.method(Endpoint.prototype, "exchange", function (...all) {
     return exchange.apply(this, all).finally(() => this.name === second.endpoint && refusals.put());
   });
-  proxy.meddle = (request) => refusals.get().then(request.forward);
+  proxy.meddle = (request) => (makeOverdue(), refusals.get().then(request.forward));
   second.meddle = () => DENIED;
   await db.put(key, 1);
   assert.deepEqual([await db.get(key), second.seen.length], [1, 2]);
@@ -80,12 +81,12 @@ test("a refusal by the next endpoint does not fail a slow try", async (t) => {
 
 test("a slow try is not closed only to be sent again when all connections are busy", async (t) => {
   const [{ client, proxy, key }, overdue] = [await fixture(t), new Queue()];
-  const { choose } = Tries.prototype;
+  const [{ choose }, makeOverdue] = [Tries.prototype, virtualTime(t)];
   t.mock.method(Tries.prototype, "choose", function (now) {
     if (this.open.length) overdue.put();
     return choose.call(this, now);
   });
-  proxy.script("GET", (request) => overdue.get().then(request.forward));
+  proxy.script("GET", (request) => (makeOverdue(), overdue.get().then(request.forward)));
   await client(proxy.endpoint, { timeoutMs: 10_000, maxConnections: 1 }).get(key);
   assert.equal(proxy.seen.length, 1);
 });

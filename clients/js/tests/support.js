@@ -122,17 +122,24 @@ function monotonicClock(t) {
 /**
  * Answers take no time, however slow the machine is, and the clock jumps over a call's pauses. The clock also jumps
  * over the wait for an endpoint for whose name `hangs` is true. Timers are `earlyMs` early.
+ * Returns a function that makes the waiting call's latest try overdue. A proxy calls it when it holds a request back.
  */
 function virtualTime(t, { hangs = () => false, earlyMs = 0 } = {}) {
   const [move, { wait }] = [monotonicClock(t), Tries.prototype];
+  let isOverdue = false;
   t.mock.method(Tries.prototype, "wait", async function (until) {
     while (!this.open.some((one) => one.result)) {
       if (this.open.every((one) => hangs(one.endpoint.name))) {
         return void move(Math.max(until - earlyMs - performance.now(), 0));
       }
+      if (isOverdue) {
+        isOverdue = false;
+        return void move(Math.ceil(this.open.at(-1).attempt.overdueAt - performance.now()));
+      }
       await wait.call(this, performance.now() + 10);
     }
   });
+  return () => void (isOverdue = true);
 }
 
 const indexOf = (token) => Number(token.split(":")[1]);

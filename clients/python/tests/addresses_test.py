@@ -14,7 +14,17 @@ from unittest import mock
 import nodes
 import tidemark
 from loopback import wait_for
-from support import CUT, STACK, Case, Proxy, bare, fake_clock, other_cluster, problem
+from support import (
+    CUT,
+    STACK,
+    Case,
+    Proxy,
+    bare,
+    fake_clock,
+    other_cluster,
+    problem,
+    virtual_time,
+)
 from tidemark._steps import Wait
 
 NAME = "localhost:1"  # nodes accept "localhost" in the Host header
@@ -57,6 +67,11 @@ class Names(Case):
 
         self.enterContext(mock.patch("socket.getaddrinfo", look_up))
 
+    def hanging(self):
+        """Starts virtual time. Returns a proxy handler that never answers, and makes the client's try overdue."""
+        make_overdue, never = self.enterContext(virtual_time()), self.gate()
+        return lambda _: make_overdue() or (never.wait() and CUT)
+
     def reads_until(self, db, condition, step=0.5):
         def read():
             self.skipped += step
@@ -98,10 +113,10 @@ class Names(Case):
         db.put(self.key, 2)
 
     def test_an_unresponsive_address_triggers_a_dns_lookup_before_the_next_try(self):
-        old, new, never = self.proxy(), self.proxy(), self.gate()
+        old, new, hang = self.proxy(), self.proxy(), self.hanging()
         self.found, db = [old], self.client(NAME, timeout=10)
         db.get(self.key)
-        self.found, old.meddle = [new], lambda _: never.wait() and CUT
+        self.found, old.meddle = [new], hang
         db.get(self.key)
         self.assertEqual(len(old.seen), 2)
 
@@ -158,8 +173,7 @@ class Names(Case):
 
     def test_the_client_tries_a_third_address_if_the_ipv6_address_fails_and_the_first_ipv4_address_hangs(self):
         hung, working = sorted((self.proxy(), self.proxy()), key=lambda one: one.server_address)
-        never = self.gate()
-        hung.meddle = lambda _: never.wait() and CUT
+        hung.meddle = self.hanging()
         self.found = [refusing_ipv6(), hung, working]
         self.client(NAME, timeout=10).get(self.key)
         self.assertEqual((calls(hung), calls(working)), (1, 1))
@@ -170,21 +184,21 @@ class Names(Case):
                 broken, working = ([self.proxy() for _ in range(count)] for _ in range(2))
                 for one in broken:
                     one.meddle = lambda _, answer=answer: answer
-                self.found, db = [*map(over_ipv6, broken), *working], self.client(NAME, route=route, timeout=20)
+                self.found, db = [*map(over_ipv6, broken), *working], self.client(NAME, route=route)
                 db.put(self.key, 1)
                 db.close()
                 self.assertEqual((db.get(self.key), list(map(calls, broken))), (1, [1] * count))
 
     def test_the_client_changes_to_ipv4_if_the_ipv6_address_hangs(self):
-        hung, never = self.proxy(), self.gate()
-        self.found, hung.meddle = [over_ipv6(hung), self.proxy()], lambda _: never.wait() and CUT
+        hung = self.proxy()
+        self.found, hung.meddle = [over_ipv6(hung), self.proxy()], self.hanging()
         self.client(NAME, timeout=10).get(self.key)
         self.assertEqual(calls(hung), 1)
 
     def test_two_concurrent_failures_do_not_lead_back_to_the_failed_ip_family(self):
         broken, both = self.proxy(), threading.Barrier(2, timeout=20)
         self.found, broken.meddle = [over_ipv6(broken), self.proxy()], lambda _: (both.wait(), CUT)[1]
-        db = self.client(NAME, timeout=20)
+        db = self.client(NAME)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(db.get, "ab"))
         db.close()

@@ -7,6 +7,7 @@ import itertools
 import socket
 import unittest
 import urllib.parse
+from unittest import mock
 
 import nodes
 import tidemark
@@ -68,6 +69,7 @@ class Faults(Case):
         self.assertRaises(tidemark.MayHaveHappened, self.through.put, self.key, 2, session=session)
         self.assertEqual(self.through.get(self.key, session=session), 2)
         self.assertTrue(self.through.mirror(self.prefix).wait(100))
+        self.enterContext(mock.patch("tidemark._lock._GRACE_SECONDS", 100))  # the last read may be slow too
         with self.assertRaises(tidemark.LockTimeout), self.through.lock(self.key, timeout=1):
             pass
         for one in list(self.faults.seen):

@@ -12,7 +12,7 @@ from django.urls import path
 
 settings.configure(TIDEMARK={"endpoints": sys.argv[2]}, MIDDLEWARE=["tidemark.django.middleware"],
                    SECRET_KEY="for this test only", ALLOWED_HOSTS=["127.0.0.1"], ROOT_URLCONF=__name__)
-db = tidemark.Client(sys.argv[2])
+db = tidemark.Client(sys.argv[2], timeout=600)  # a slow read must not be sent twice, because the test counts reads
 pool = concurrent.futures.ThreadPoolExecutor()
 jobs = []
 

@@ -108,8 +108,9 @@ class Routes(Case):
 
     def test_a_refusal_by_the_next_endpoint_does_not_fail_a_slow_try(self):
         db, has_refused, assess = self.client(self.both, timeout=10), self.gate(), tidemark._calls.Caller._assess
+        make_overdue = self.enterContext(virtual_time())
         db.put(self.key, 0)
-        self.first.meddle = lambda one: has_refused.wait() and one.forward()
+        self.first.meddle = lambda one: make_overdue() or (has_refused.wait() and one.forward())
         self.second.meddle = lambda _: DENIED
         with mock.patch("tidemark._calls.Caller._assess", lambda *given: (assess(*given), has_refused.set())[0]):
             for call in lambda: db.put(self.key, 1).value, lambda: db.get(self.key):
@@ -118,8 +119,8 @@ class Routes(Case):
         self.assertEqual((len(self.second.seen), db.route.reason), (2, "first"))
 
     def test_a_slow_try_is_not_closed_only_to_be_sent_again_when_all_connections_are_busy(self):
-        is_overdue, choose = self.gate(), Tries.choose
-        self.first.script("GET", lambda one: is_overdue.wait() and one.forward())
+        is_overdue, choose, make_overdue = self.gate(), Tries.choose, self.enterContext(virtual_time())
+        self.first.script("GET", lambda one: make_overdue() or (is_overdue.wait() and one.forward()))
         with mock.patch.object(Tries, "choose",
                                lambda tries, now: (tries.open and is_overdue.set()) or choose(tries, now)):
             self.client(self.first.endpoint, timeout=10, max_connections=1).get(self.key)

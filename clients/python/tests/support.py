@@ -139,19 +139,26 @@ def virtual_time(hangs=lambda _: False, early=0):
     """Answers take no time, however slow the machine is, and the clock jumps over a call's pauses.
 
     The clock also jumps over the wait for an endpoint for whose name `hangs` is true. Timers are `early` seconds early.
+    Yields a function that makes the waiting call's latest try overdue. A proxy calls it when it holds a request back.
     """
-    now, real_wait = time.monotonic(), Tries.wait
+    now, real_wait, overdue = time.monotonic(), Tries.wait, threading.Semaphore(0)
 
     def wait(tries, until):
         nonlocal now
         while not all(hangs(one.endpoint.name) for one in tries.open):
             if ended := (yield from real_wait(tries, now + 0.01)):
                 return ended
+            if overdue.acquire(blocking=False):
+                now = tries.open[-1].attempt.overdue_at
+                return None
+            resolver = tries.open[-1].endpoint.resolver
+            if now < until < now + 0.01 and not resolver.is_literal and not resolver.pending:
+                break  # the call polls for a DNS lookup, which has ended
         now = max(now, until - early)
         return None
 
     with fake_clock(lambda: now), mock.patch.object(Tries, "wait", wait):
-        yield
+        yield overdue.release
 
 
 class Blocking:
