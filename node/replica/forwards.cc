@@ -121,13 +121,6 @@ bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
       request);
 }
 
-// The last problem may be that of an upstream which the replica has left since.
-bool IsAbout(const Upstream& upstream, const Options& options, const std::string& problem) {
-  const std::string name = Concat("the upstream ", options.upstreams[upstream.entry()], " ");
-  const bool has_address = problem.starts_with(name + "(");
-  return problem.starts_with(has_address ? Concat(name, "(", upstream.address(), ")") : name);
-}
-
 }  // namespace
 
 Forwards::Forwards(const Options* options, const server::StoreView* store,
@@ -187,6 +180,7 @@ void Forwards::Send(Forward* forward) {
   ++upstream.forwarded;
   forward->number = upstream.Send(lane, std::move(onward));
   forward->connection = upstream.connection(lane);
+  forward->sent_at = store_.now();
   if (!forward->cost) return;
   reads_connections_.insert(forward->connection);
   share_.Sent(static_cast<uint64_t>(forward->number), *forward->cost);
@@ -335,22 +329,31 @@ void Forwards::Handle(const ConnectionLost& lost) {
   }
 }
 
-void Forwards::Expire(Time until, const std::string& problem) {
+void Forwards::Expire(Time until) {
   while (const Forward* const open = by_time_.TakeUpTo(until)) {
     Forward forward = Remove(open);
     if (forward.expires > until) {
       returned_.push_back(std::move(forward));
-    } else if (forward.expires > store_.now()) {
-      Fail(std::move(forward), "it is shutting down");
-    } else if (!problem.empty() &&
-               (forward.connection == 0 || IsAbout(*forward.upstream, options_, problem))) {
-      Fail(std::move(forward), problem);
-    } else if (forward.connection == 0) {
-      Fail(std::move(forward), "no connection to an upstream was ready in time");
     } else {
-      Fail(std::move(forward), "the upstream did not answer in time");
+      const std::string why = WhyExpired(forward);
+      Fail(std::move(forward), why);
     }
   }
+}
+
+std::string Forwards::WhyExpired(const Forward& forward) const {
+  if (forward.expires > store_.now()) return "it is shutting down";
+  const std::string& problem = upstreams_.problem();
+  if (forward.connection == 0)
+    return problem.empty() ? "no connection to an upstream was ready in time" : problem;
+  if (upstreams_.ProblemIsAbout(*forward.upstream)) return problem;
+  // A healthy upstream cannot answer a request that was held back until its time was nearly over.
+  const Duration here = forward.sent_at - forward.arrived;
+  const Duration upstream = std::max(forward.expires - forward.sent_at, Duration());
+  if (here <= upstream) return "the upstream did not answer in time";
+  return Concat("the request waited here for ", here.ToMillis(),
+                " ms before it could be forwarded, which left only ", upstream.ToMillis(),
+                " ms for the reply");
 }
 
 void Forwards::RefuseWaiting(const std::string& problem) {

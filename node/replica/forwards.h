@@ -37,8 +37,8 @@ class Forwards {
   // Call this before forwarding reads. If the replica no longer uses a connection on which it sent
   // reads, this tells LinkShare to stop waiting for all outstanding answers.
   void CheckConnection();
-  // Answers the requests whose time ends up to `until`. `problem` is that of the upstreams, if any.
-  void Expire(Time until, const std::string& problem);
+  // Answers the requests whose time ends up to `until`.
+  void Expire(Time until);
   // Answers the requests that wait for a connection.
   void RefuseWaiting(const std::string& problem);
   // Every reply that does not come from the copy leaves here: errors, and those of the upstream.
@@ -58,6 +58,7 @@ class Forwards {
   struct Forward : OpenRequest {
     Upstream* upstream = nullptr;
     ConnectionId connection = 0;  // zero: it was not sent
+    Time sent_at;
   };
   struct OpenWrites {
     Lane lane = Lane::kControl;
@@ -72,6 +73,7 @@ class Forwards {
   // `wake_at` is before its expiry if it is to be repeated then.
   void Enter(Forward&& forward, Time wake_at);
   Forward Remove(const Forward* open);
+  std::string WhyExpired(const Forward& forward) const;
   void Fail(Forward&& forward, const std::string& why);
   void RepeatOrFail(Forward&& forward, const std::string& why);
 

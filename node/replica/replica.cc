@@ -82,7 +82,7 @@ void Replica::Advance() {
   subscription_.Advance();
   UpdateUpstream();
   upstreams_.Advance(freshness_.renews(), freshness_.late_after());
-  forwards_.Expire(store_.now(), upstreams_.problem());
+  forwards_.Expire(store_.now());
   UpdateUpstream();
   failback_.Advance();
   UpdateUpstream();
@@ -90,7 +90,7 @@ void Replica::Advance() {
   data_limit_.Advance(subscription_.receives() ? upstreams_.feeder() : nullptr);
   reads_.Advance();
   // A read may have been forwarded at the very end of its time.
-  forwards_.Expire(store_.now(), upstreams_.problem());
+  forwards_.Expire(store_.now());
   if (upstreams_.misconfigured()) forwards_.RefuseWaiting(upstreams_.problem());
   feeds_.Advance();
   freshness_.Advance();
@@ -169,7 +169,7 @@ void Replica::Handle(Draining& /*draining*/) {
 
 void Replica::Handle(Stopping& /*stopping*/) {
   reads_.Stop();
-  forwards_.Expire(Time::Never(), upstreams_.problem());
+  forwards_.Expire(Time::Never());
   feeds_.EndAll("is shutting down");
 }
 
@@ -253,7 +253,7 @@ void Replica::Pass(ClientRequest& request) {
   if (request.time_left > Duration() &&
       std::holds_alternative<protocol::WriteRequest>(request.body))
     expires = std::min(expires, store_.now() + request.time_left);
-  OpenRequest open{std::move(request), expires};
+  OpenRequest open{.request = std::move(request), .expires = expires, .arrived = store_.now()};
   polls_.Arrived(&open);
   reads_.Add(std::move(open));
 }

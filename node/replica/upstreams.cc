@@ -202,7 +202,10 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
   if (needs_operator) failures_at_misconfigured_ = failures_;
   misconfigured_ =
       needs_operator || (misconfigured_ && failures_ - failures_at_misconfigured_ < all_.size());
-  if (needs_operator || !misconfigured_) problem_ = text;
+  if (needs_operator || !misconfigured_) {
+    problem_ = text;
+    problem_at_ = {at_->entry(), at_->address()};
+  }
   port_.Report(kind, std::move(text));
   if (denied_at_ && attempts_ - *denied_at_ >= all_.size())
     DropCopy("its access token was refused");
@@ -228,6 +231,10 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
     longest = std::max(longest, kSpreadPause);
   phase_ends_ = store_.now() + Duration{random_.Between(longest.us / 4, longest.us)};
   port_.WakeAt(phase_ends_);
+}
+
+bool Upstreams::ProblemIsAbout(const Upstream& upstream) const {
+  return !problem_.empty() && problem_at_ == std::pair(upstream.entry(), upstream.address());
 }
 
 int64_t Upstreams::patience() const {

@@ -138,6 +138,7 @@ class Upstreams {
   uint64_t attempts() const { return attempts_; }
   // Why the last one was, or empty if one has succeeded since.
   const std::string& problem() const { return problem_; }
+  bool ProblemIsAbout(const Upstream& upstream) const;
   // Whether all were tried in vain, and one of them is of no use until the operator acts.
   bool misconfigured() const { return misconfigured_ && failures_ >= all_.size(); }
 
@@ -196,6 +197,7 @@ class Upstreams {
   bool misconfigured_ = false;  // one of the upstreams was, in the last round
   uint64_t failures_at_misconfigured_ = 0;
   std::string problem_;
+  std::pair<size_t, std::string> problem_at_;  // that upstream's entry() and address()
 
   bool feeder_changed_ = false;
   bool control_changed_ = false;

@@ -193,6 +193,20 @@ TEST_F(Forwarding, DoesNotBlameAFormerUpstreamForARequestThatWentToAnother) {
   EXPECT_TRUE(Has(error().text, "the upstream did not answer in time"));
 }
 
+TEST_F(Forwarding, DoesNotBlameTheUpstreamForAReadThatWasHeldBackForMostOfItsTime) {
+  options_.request_timeout = Ms(100);
+  StartAnew();
+  Mark();
+  while (replica_->link_status().held_reads == 0)
+    Send(protocol::ScanRequest{protocol::Scan{.keys_only = true}});
+  Advance(90);
+  for (const auto& sent : All(kForward)) Answer(sent, protocol::ScanOk{}, At(10));
+  ASSERT_EQ(replica_->link_status().held_reads, 0);
+  Advance(10);
+  EXPECT_TRUE(Has(error().text, "waited here for 90 ms")) << error().text;
+  EXPECT_FALSE(Has(error().text, "did not answer"));
+}
+
 TEST_F(Forwarding, CountsTheReadsThatAreHeldBack) {
   Mark();
   for (int i = 0; i < 9; ++i) Send(protocol::ScanRequest{protocol::Scan{.keys_only = true}});
