@@ -1,8 +1,10 @@
 #include "client/describe.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
+#include "client/reply.h"
 #include "common/base/concat.h"
 
 namespace tidemark::client {
@@ -46,6 +48,23 @@ class Phrases {
   std::string text_;
 };
 
+// The last attempt may be a mere timeout, which would hide a cause such as a full disk. Each reason
+// is named once, and the reason of the reply not at all, because the caller shows the reply.
+void AddOtherErrors(const AttemptsResult& result, const EndpointWords& words, Phrases* phrases) {
+  if (result.decided) return;
+  std::vector<AttemptError> named;
+  if (const protocol::Error* const shown = result.reply ? ErrorIn(result.reply->typed) : nullptr)
+    named.push_back({result.reply->endpoint, shown->reason, shown->text});
+  for (const AttemptError& error : result.errors) {
+    const auto is_same = [&error](const AttemptError& other) {
+      return error.reason ? other.reason == error.reason : other.text == error.text;
+    };
+    if (std::ranges::any_of(named, is_same)) continue;
+    named.push_back(error);
+    phrases->Add(words.names.at(error.endpoint), " answered \"", error.text, "\"");
+  }
+}
+
 }  // namespace
 
 std::string DescribeProblems(const AttemptsResult& result, const EndpointWords& words) {
@@ -76,6 +95,7 @@ std::string DescribeProblems(const AttemptsResult& result, const EndpointWords& 
     phrases.Add(List(names), names.size() == 1 ? " runs" : " run",
                 " a release that does not know this request, and must be upgraded");
   }
+  AddOtherErrors(result, words, &phrases);
   return phrases.Take();
 }
 
@@ -96,6 +116,7 @@ std::string SummarizeProblems(const AttemptsResult& result, const EndpointWords&
   for (const auto& [detail, names] : WithProblem(Problem::Kind::kTooOld, result, words)) {
     phrases.Add(List(names), names.size() == 1 ? " runs" : " run", " an earlier release");
   }
+  AddOtherErrors(result, words, &phrases);
   return phrases.Take();
 }
 

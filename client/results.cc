@@ -138,11 +138,6 @@ WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words) 
   if (forgotten || (!attempts.decided && attempts.uncertain)) {
     std::string text =
         Concat("it is unknown whether the write took effect: ", TextOf(attempts, words));
-    // The last attempt may be a mere timeout, which would hide the cause.
-    for (const AttemptError& error : attempts.errors) {
-      if (text.find(error.text) != std::string::npos) continue;
-      ConcatTo(&text, "; ", words.names.at(error.endpoint), " answered: ", error.text);
-    }
     if (!forgotten) text += "; ask for its fate";
     return Unsettled{*result.write, std::move(text)};
   }

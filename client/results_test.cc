@@ -84,14 +84,27 @@ TEST_F(ResultsTest, AnUnknownOutcomeNamesEachEarlierRefusalOnce) {
     endpoints_.Play(name, {Replies{0, R"({"type": "error", "code": 11, "text": "disk full"})"}});
   }
   EXPECT_EQ(std::get<Unsettled>(Write()).text,
-            "it is unknown whether the write took effect: n3 has not answered within 900 ms; n1 "
-            "answered: disk full; ask for its fate");
+            "it is unknown whether the write took effect: n3 has not answered within 900 ms, n1 "
+            "answered \"disk full\"; ask for its fate");
   endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11, "text": "disk full"})"}});
   endpoints_.Play("n2", {Replies{0, R"({"type": "error", "code": 13, "text": "late"})"}});
   endpoints_.Play("n3", {Replies{0, R"({"type": "error", "code": 10, "text": "no access"})"}});
   EXPECT_EQ(std::get<Unsettled>(Write()).text,
-            "it is unknown whether the write took effect: late; n1 answered: disk full; n3 "
-            "answered: no access; ask for its fate");
+            "it is unknown whether the write took effect: late (n1 answered \"disk full\", n3 "
+            "answered \"no access\"); ask for its fate");
+}
+
+TEST_F(ResultsTest, AFailureNamesEachOtherReasonOnce) {
+  OpenClientId();
+  const auto refuses = [this](const std::string& name, const std::string& reason) {
+    endpoints_.Play(
+        name, {Replies{0, R"({"type": "error", "code": 11, "retry_after_ms": 5000, "reason": ")" +
+                              reason + R"(", "text": ")" + reason + " at " + name + R"("})"}});
+  };
+  refuses("n1", "disk_full");
+  refuses("n2", "timed_out");
+  refuses("n3", "timed_out");
+  EXPECT_EQ(std::get<Failure>(Write()).text, "timed_out at n3 (n1 answered \"disk_full at n1\")");
 }
 
 TEST_F(ResultsTest, AWriteWhoseOutcomeIsForgotten) {

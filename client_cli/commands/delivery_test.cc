@@ -169,7 +169,8 @@ TEST_F(DeliveryTest, AnUnknownOutcomeIsAskedFor) {
             R"(3 n2 <- {"type": "fate", "write_id": {"writer": 37, "seq": 2, )"
             R"("tag": "9a1045623fd07089"}, "session": {"cluster": "9f3a1c20", "index": 4, )"
             R"("term": 2, "stamp": "5be1c09a"}})");
-  EXPECT_EQ(told_, (Lines{"disconnected: n1 ended before it answered; asking for its outcome",
+  EXPECT_EQ(told_, (Lines{"disconnected: n1 ended before it answered, n2 answered \"no leader\"; "
+                          "asking for its outcome",
                           "it was committed at index 9 (n2, 4 ms)"}));
   EXPECT_EQ(session_.last_write_index(), 9u);
 }
