@@ -144,7 +144,11 @@ void ClientConnections::CheckTimeouts() {
     while (BuffersExceed(options_.buffered_bytes_for_refusals)) DisconnectTheLargest();
   }
   if (!BuffersExceed(options_.buffered_bytes_for_turns)) turns_.ResumeAll();
-  turns_.EndOldTurns();
+  if (!turns_.EndOldTurns()) return;
+  Log(logging::Level::kWarning,
+      Concat("long requests have to wait at ", options_.node,
+             ", because slow or hanging clients fill its buffers"),
+      "turns");
 }
 
 void ClientConnections::RecheckAccess() {

@@ -134,9 +134,12 @@ class FullBuffers : public TimeoutTest {
     }
     return std::move(client_);
   }
+  void LetTheThreadRead() {
+    for (int round = 0; round < 20; ++round) Run([] {});
+  }
   void ExpectBuffersToStayAt(size_t bytes) {
     EXPECT_TRUE(Await([&] { return counts_.buffered_bytes == bytes; }));
-    for (int round = 0; round < 20; ++round) Run([] {});
+    LetTheThreadRead();
     EXPECT_EQ(counts_.buffered_bytes, bytes);
   }
   void SendTextThatWaits(const std::string& text) {
@@ -170,6 +173,29 @@ TEST_F(FullBuffers, ALongRequestGetsTheTurnOfAClientThatHangs) {
   CheckTimeouts();
   AnswerWith("read");
   EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
+  EXPECT_EQ(counts_.disconnected, 0u);
+}
+
+TEST_F(FullBuffers, LongRequestsOvertakeACrowdOfClientsThatHang) {
+  std::vector<std::unique_ptr<Client>> crowd;
+  crowd.push_back(HangWithTheTurn());
+  for (int i = 0; i < 10; ++i) {
+    SendTextThatWaits(std::string(1'500, ' '));
+    crowd.push_back(std::move(client_));
+  }
+  SendLongRequestThatWaits();
+  for (int request = 0; request < 3; ++request) {
+    CheckTimeouts();
+    CheckTimeouts();
+    if (request > 0) {
+      // A client that has wasted its turn must not get the extra turn by sending another byte.
+      crowd[request - 1]->Send(" ");
+      LetTheThreadRead();
+      client_->Send(Concat(kBegin, std::string(5'000, 'x'), kEnd));
+    }
+    AnswerWith("read");
+    EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
+  }
   EXPECT_EQ(counts_.disconnected, 0u);
 }
 
@@ -231,6 +257,13 @@ TEST_F(FullBuffers, LongReadsAreRefusedUntilTheClientThatHangsIsDisconnected) {
     CheckTimeouts();
   }
   EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("read_ok")));
+}
+
+TEST_F(FullBuffers, TheLongestListOfTheClusterCanBeRead) {
+  options_.LimitBuffers(size_t{4} << 20);
+  limits_.Set({.value = 16 << 20});
+  Connect();
+  EXPECT_GT(LineFor(ValueOfSize(16'000'000)).value_or("").size(), 16'000'000u);
 }
 
 TEST_F(FullBuffers, TheLongestRequestAndAnswerOfTheClusterPass) {

@@ -59,7 +59,7 @@ class SharedLimits {
 
   void Set(const Limits& limits) {
     max_line_bytes_ = limits.line;
-    max_answer_bytes_ = limits.answer;
+    max_answer_bytes_ = std::max(limits.answer, limits.value);  // a read returns any value
     max_frame_bytes_ = MaxPeerLineBytes(limits);
   }
   uint64_t max_line_bytes() const { return max_line_bytes_.load(std::memory_order_relaxed); }
