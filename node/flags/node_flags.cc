@@ -77,7 +77,7 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
   app->add_option("--snapshot-log-bytes", flags->snapshot_log_bytes,
                   "write a snapshot of the state whenever the log has grown by this many bytes, "
                   "and drop the entries that it contains. By default: by the size of the state, "
-                  "and at least 16 MiB")
+                  "and at least 16 MiB, or less if a server has little memory")
       ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40));
   // Hidden. It lets tests of crashes take many snapshots in the default mode, with little data.
   app->add_option("--min-snapshot-log-bytes", flags->min_snapshot_log_bytes)

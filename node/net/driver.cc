@@ -84,20 +84,26 @@ absl::Status Driver::Start() {
   if (!security.ok()) return host::EndsWith(host::kExitUsage, security.status());
   security_ = *std::move(security);
   while (threads_.size() <= side_.io_threads) threads_.push_back(std::make_unique<IoThread>());
-  if (side_.memory) WatchMemory();
+  if (side_.memory) purger_.emplace(side_.memory);
+  WarnOfLittleMemory();
   absl::Status status = StartCore();
   if (!absl::IsCancelled(status)) return status;
   phase_ = Phase::kStopped;
   return absl::OkStatus();
 }
 
-void Driver::WatchMemory() {
-  purger_.emplace(side_.memory);
+// A replica or a joining node learns the cluster's size limits only after its start.
+void Driver::WarnOfLittleMemory() {
+  const uint64_t extra = limits_.extra_bytes();
+  if (!side_.memory || std::exchange(checked_extra_bytes_, extra) == extra) return;
   const uint64_t memory = side_.memory();
-  if (memory >= kLeastSafeMemory) return;
+  const uint64_t least = LeastSafeMemory(extra);
+  if (memory >= least) return;
   Log(logging::Level::kWarning,
       Concat(side_.id, " has only ", memory >> 20, " MiB of memory (--memory-guard), and may run ",
-             "out of it under load. Give it at least ", kLeastSafeMemory >> 20, " MiB"));
+             "out of it under load. Give it at least ", least >> 20, " MiB",
+             least > LeastSafeMemory(0) ? ", because the cluster's size limits allow long messages"
+                                        : ""));
 }
 
 std::function<void(std::string)> Driver::Warner() {
@@ -222,6 +228,7 @@ void Driver::SendToClient(protocol::Reply&& reply) {
 void Driver::EndStep(Duration took) {
   step_times_.Add(took);
   requests_.StepTook(took);
+  WarnOfLittleMemory();
   CheckShutdown(Now());
 }
 

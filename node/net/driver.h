@@ -125,7 +125,7 @@ class Driver {
 
  private:
   absl::Status Start();
-  void WatchMemory();
+  void WarnOfLittleMemory();
   // Waits until there is something to do. Returns whether a signal may have come.
   bool Wait();
   bool HasWork() const;
@@ -146,6 +146,7 @@ class Driver {
   std::string needs_https_;  // the response to HTTP without TLS, if there is a certificate
   http::Site monitor_site_;
   std::optional<PagePurger> purger_;
+  std::optional<uint64_t> checked_extra_bytes_;  // at the last WarnOfLittleMemory
   StepTimes step_times_;
   Phase phase_ = Phase::kRunning;
   Time phase_deadline_ = Time::Never();

@@ -26,8 +26,6 @@ constexpr uint64_t kReservedBacklogBytes = uint64_t{8} << 20;
 constexpr uint64_t kMemoryPerLogByte = 4;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 
-uint64_t MemoryForData(uint64_t memory) { return memory - ReserveOf(memory); }
-
 // Returns the peak memory of a state whose items and indexes take `bytes`, including fragmentation
 // and the reserve for old values during a snapshot.
 uint64_t WithGapsAndAside(uint64_t bytes) {
@@ -45,11 +43,13 @@ uint64_t AssumedBytes(uint64_t best, uint64_t data_bytes) {
 
 // A node that receives a snapshot has two states for a moment. Without a disk, it also has the
 // files of up to three snapshots.
-uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory) {
-  return MemoryForData(memory) / (snapshots_in_memory ? 4 : 2);
+uint64_t DataCapacity(uint64_t memory, uint64_t extra_message_bytes, bool snapshots_in_memory) {
+  return MemoryForData(memory, extra_message_bytes) / (snapshots_in_memory ? 4 : 2);
 }
 
-uint64_t DataCapacityOfReplica(uint64_t memory) { return MemoryForData(memory); }
+uint64_t DataCapacityOfReplica(uint64_t memory, uint64_t extra_message_bytes) {
+  return MemoryForData(memory, extra_message_bytes);
+}
 
 // `best` assumes two states that take just what the data counts. But the first has gaps too.
 // Gaps count with their bound, because they can appear while the data does not grow.

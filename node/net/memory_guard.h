@@ -17,11 +17,11 @@
 namespace tidemark::net {
 
 // Returns how much data a node can hold at best in `memory` bytes, if it has to build a second copy
-// when it receives a snapshot.
-uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory);
+// when it receives a snapshot. For `extra_message_bytes`, see MemoryForData.
+uint64_t DataCapacity(uint64_t memory, uint64_t extra_message_bytes, bool snapshots_in_memory);
 // Like DataCapacity, but for a read replica. A replica needs memory for only one copy of the data,
 // because it can drop the old copy while it loads a new one.
-uint64_t DataCapacityOfReplica(uint64_t memory);
+uint64_t DataCapacityOfReplica(uint64_t memory, uint64_t extra_message_bytes);
 // Returns what is left of that `best` capacity, given the `memory` that the present data takes.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 // Like ActualCapacity, but for a node that can drop its data before it loads a received snapshot.

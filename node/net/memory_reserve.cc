@@ -3,11 +3,31 @@
 #include <algorithm>
 
 namespace tidemark::net {
+namespace {
+
+constexpr uint64_t kMiB = uint64_t{1} << 20;
+// With less memory, the reserve is too small for a busy process.
+constexpr uint64_t kLeastSafeMemory = 256 * kMiB;
+// Each buffer on a message's way admits one message of any size, however low its bound is.
+constexpr uint64_t kCopiesOfMessage = 7;
+
+}  // namespace
 
 // The reserve grows ever more slowly: it is 112 of 256 MiB, 176 of 512, and 272 of 2,048.
 uint64_t ReserveOf(uint64_t memory) {
-  constexpr uint64_t kMiB = uint64_t{1} << 20;
   return std::min({memory / 16 * 7, 48 * kMiB + memory / 4, 144 * kMiB + memory / 16, 1024 * kMiB});
+}
+
+uint64_t MemoryForData(uint64_t memory, uint64_t extra_message_bytes) {
+  const uint64_t rest = memory - ReserveOf(memory);
+  return rest - std::min(kCopiesOfMessage * extra_message_bytes, rest / 2);
+}
+
+uint64_t LeastSafeMemory(uint64_t extra_message_bytes) {
+  uint64_t memory = kLeastSafeMemory;
+  while (MemoryForData(memory, 0) / 2 < kCopiesOfMessage * extra_message_bytes)
+    memory += kLeastSafeMemory;
+  return memory;
 }
 
 // The bounds in bytes add up to well below the reserve. Requests and entries take more memory than

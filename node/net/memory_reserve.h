@@ -8,10 +8,13 @@
 
 namespace tidemark::net {
 
-// With less memory, the reserve is too small for a busy process.
-inline constexpr uint64_t kLeastSafeMemory = uint64_t{256} << 20;
-
 uint64_t ReserveOf(uint64_t memory);
+
+// Returns what the reserve leaves for the data, in a cluster whose longest request and answer
+// exceed the defaults by `extra_message_bytes`. Such messages get at most half of that memory.
+uint64_t MemoryForData(uint64_t memory, uint64_t extra_message_bytes);
+// Returns the least memory that has room for such messages.
+uint64_t LeastSafeMemory(uint64_t extra_message_bytes);
 
 // What the reserve affords. Each bound lowers a default, and none raises one.
 struct ReserveBounds {

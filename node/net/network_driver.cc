@@ -94,7 +94,8 @@ NetworkDriver::NetworkDriver(NetworkOptions options, Signals* signals, logging::
       options_(std::move(options)),
       urgent_mailbox_(options_.mailbox_bytes, [this] { scheduler_.Announce(); }) {
   TM_ASSERT(options_.cluster.contains(options_.id));
-  if (options_.data_capacity) memory_guard_.emplace(options_.data_capacity);
+  if (options_.data_capacity)
+    memory_guard_.emplace([this] { return options_.data_capacity(limits_.extra_bytes()); });
 }
 
 NetworkDriver::~NetworkDriver() { StopThreads(); }

@@ -40,8 +40,9 @@ struct NetworkOptions : ClientSide {
   server::Options server;
   host::StartOptions start;
   std::optional<absl::Time> bootstrap_until;
-  bool has_other_data = false;              // another node's data keeps this one from bootstrapping
-  std::function<uint64_t()> data_capacity;  // for the MemoryGuard; null turns that off
+  bool has_other_data = false;  // another node's data keeps this one from bootstrapping
+  // For the MemoryGuard; null turns that off.
+  std::function<uint64_t(uint64_t extra_message_bytes)> data_capacity;
   // Whether the change history may grow beyond change_history_bytes. The MemoryGuard decides how
   // far.
   bool history_grows = false;

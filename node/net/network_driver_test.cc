@@ -88,7 +88,7 @@ class MemoryGuardAtFeatureLevel1Test : public DriverTest {
 
   static NetworkOptions WithGuardAtLevel1(NetworkOptions options) {
     options.server.raft.newest_level = raft::kFirstLevel;
-    options.data_capacity = [] { return uint64_t{1} << 20; };
+    options.data_capacity = [](uint64_t) { return uint64_t{1} << 20; };
     return options;
   }
 };

@@ -2,12 +2,14 @@
 """Tests the resident memory that connections take at a single node, and that the node gives back."""
 import itertools
 import json
+import re
 import resource
 import socket
 import ssl
 import subprocess
 import sys
 import unittest
+import urllib.request
 
 sys.dont_write_bytecode = True
 sys.path[:0] = "cluster", "verification/network"
@@ -88,6 +90,22 @@ class FullNode(Case):
         for client in clients:
             self.assertIn(b"in_reply_to", client.recv(1_000))
         self.assert_within_memory()
+
+
+class RaisedSizeLimits(Case):
+    def test_long_messages_get_memory_from_the_data_and_a_small_replica_says_how_much_memory_it_needs(self):
+        def capacity_mib(server):
+            with urllib.request.urlopen(f"http://{server.http}/metrics", timeout=TIMEOUT) as page:
+                return int(re.search(rb"(?m)^tidemark_data_capacity_bytes (\d+)", page.read())[1]) >> 20
+
+        self.start("--max-line-bytes", "16MiB", memory_mib=1024)
+        self.ask(type="write", key=0, value=0)
+        replica = Node(self.stack, "r1")
+        replica.start_replica([self.node.client], "--memory-guard", "512MiB")
+        wait_for(lambda: "at least 1024 MiB" in replica.log(), "the warning")
+        self.assertNotIn("may run out", self.node.log())
+        self.assertIn(capacity_mib(self.node), range(400, 1024 - 208 - 315))
+        self.assertIn(capacity_mib(replica), range(128, (512 - 176) // 2))
 
 
 class FreedMemory(Case):

@@ -219,8 +219,8 @@ Problem SetMemoryGuard(const ServeFlags& flags, NetworkOptions* options) {
   Problem problem = SetMemory(flags.memory_guard, flags.clients, kThreadsBesideIo,
                               std::max<size_t>(flags.nodes, 1), options);
   if (!options->memory) return problem;
-  options->data_capacity = [memory = options->memory, in_memory = flags.in_memory] {
-    return DataCapacity(memory(), in_memory);
+  options->data_capacity = [memory = options->memory, in_memory = flags.in_memory](uint64_t extra) {
+    return DataCapacity(memory(), extra, in_memory);
   };
   return "";
 }

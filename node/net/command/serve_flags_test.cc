@@ -162,12 +162,12 @@ TEST(ServeFlags, LittleMemoryLowersOnlyTheDefaultNumberOfTlsConnections) {
 }
 
 TEST(ServeFlags, DataCapacityIsLowerInMemoryOnlyModeOrOnASharedMachine) {
-  const uint64_t on_disk = OptionsOfServe("--memory-guard 1GiB").data_capacity();
+  const uint64_t on_disk = OptionsOfServe("--memory-guard 1GiB").data_capacity(0);
   EXPECT_LT(on_disk, 1u << 30);
-  EXPECT_GT(on_disk, OptionsOfServe("--memory-guard 512MiB").data_capacity());
-  EXPECT_GT(on_disk, OptionsOfServe("--memory-guard 1GiB", "--in-memory").data_capacity());
-  EXPECT_GT(OptionsOfServe("").data_capacity(),
-            2 * OptionsOfServe("--dev --nodes 3").data_capacity());
+  EXPECT_GT(on_disk, OptionsOfServe("--memory-guard 512MiB").data_capacity(0));
+  EXPECT_GT(on_disk, OptionsOfServe("--memory-guard 1GiB", "--in-memory").data_capacity(0));
+  EXPECT_GT(OptionsOfServe("").data_capacity(0),
+            2 * OptionsOfServe("--dev --nodes 3").data_capacity(0));
   EXPECT_FALSE(OptionsOfServe("--memory-guard off").data_capacity);
 }
 

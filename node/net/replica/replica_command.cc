@@ -197,7 +197,9 @@ Problem SetReplicaMemory(const ReplicaFlags& flags, ReplicaOptions* options) {
   Problem problem = SetMemory(flags.memory_guard, flags.clients, kReplicaThreadsBesideIo,
                               /*processes=*/1, options);
   if (!options->memory) return problem;
-  options->data_capacity = [memory = options->memory] { return DataCapacityOfReplica(memory()); };
+  options->data_capacity = [memory = options->memory](uint64_t extra) {
+    return DataCapacityOfReplica(memory(), extra);
+  };
   if (flags.max_open_bytes->count() > 0) return "";
   const ReserveBounds bounds = ReserveBoundsOf(options->memory());
   replica::Options& replica = options->replica;

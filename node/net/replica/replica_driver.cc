@@ -41,9 +41,12 @@ ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, lo
     : Driver(options, Limits(), signals, log),
       upstream_options_(options.upstreams),
       least_history_bytes_(options.replica.change_history_bytes),
-      data_capacity_(options.data_capacity),
       replica_(options.replica, host::SystemEntropy(), Now()) {
-  if (!options.history_grows || !data_capacity_) return;
+  if (!options.data_capacity) return;
+  data_capacity_ = [this, capacity = options.data_capacity] {
+    return capacity(limits_.extra_bytes());
+  };
+  if (!options.history_grows) return;
   // The guard expects the capacity of a node that needs memory for two copies of the data.
   memory_guard_.emplace([this] { return data_capacity_() / 2; });
 }

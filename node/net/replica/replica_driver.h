@@ -24,7 +24,7 @@ struct ReplicaOptions : ClientSide {
   // Whether the change history may grow beyond change_history_bytes while memory is free.
   bool history_grows = false;
   // Returns the current result of DataCapacityOfReplica. Null with --memory-guard=off.
-  std::function<uint64_t()> data_capacity;
+  std::function<uint64_t(uint64_t extra_message_bytes)> data_capacity;
 };
 
 class ReplicaDriver final : public Driver {
@@ -49,7 +49,7 @@ class ReplicaDriver final : public Driver {
 
   const UpstreamOptions upstream_options_;
   const uint64_t least_history_bytes_;
-  const std::function<uint64_t()> data_capacity_;
+  std::function<uint64_t()> data_capacity_;
   Time limit_again_at_;
   // On a replica, the guard only chooses the size of the change history. There is no guard unless
   // `history_grows` is set.
