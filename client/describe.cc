@@ -6,6 +6,7 @@
 
 #include "client/reply.h"
 #include "common/base/concat.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::client {
 namespace {
@@ -48,20 +49,27 @@ class Phrases {
   std::string text_;
 };
 
+// An error begins with its cause. The rest, such as "nothing was done: try again", is about one
+// attempt, and would be wrong advice for a write whose outcome is unknown.
+std::string CauseIn(const std::string& text) {
+  return text.substr(0, std::min(text.find("; "),
+                                 text.find(Concat(": ", protocol::phrases::kNothingDoneSentence))));
+}
+
 // The last attempt may be a mere timeout, which would hide a cause such as a full disk. Each reason
-// is named once, and the reason of the reply not at all, because the caller shows the reply.
-void AddOtherErrors(const AttemptsResult& result, const EndpointWords& words, Phrases* phrases) {
+// is named once, and the reason of `shown`, which may be null, not at all.
+void AddErrors(const AttemptsResult& result, const protocol::Error* shown,
+               const EndpointWords& words, Phrases* phrases) {
   if (result.decided) return;
   std::vector<AttemptError> named;
-  if (const protocol::Error* const shown = result.reply ? ErrorIn(result.reply->typed) : nullptr)
-    named.push_back({result.reply->endpoint, shown->reason, shown->text});
+  if (shown != nullptr) named.push_back({.reason = shown->reason, .text = shown->text});
   for (const AttemptError& error : result.errors) {
     const auto is_same = [&error](const AttemptError& other) {
       return error.reason ? other.reason == error.reason : other.text == error.text;
     };
     if (std::ranges::any_of(named, is_same)) continue;
     named.push_back(error);
-    phrases->Add(words.names.at(error.endpoint), " answered \"", error.text, "\"");
+    phrases->Add(words.names.at(error.endpoint), " answered \"", CauseIn(error.text), "\"");
   }
 }
 
@@ -95,7 +103,7 @@ std::string DescribeProblems(const AttemptsResult& result, const EndpointWords& 
     phrases.Add(List(names), names.size() == 1 ? " runs" : " run",
                 " a release that does not know this request, and must be upgraded");
   }
-  AddOtherErrors(result, words, &phrases);
+  AddErrors(result, /*shown=*/nullptr, words, &phrases);
   return phrases.Take();
 }
 
@@ -116,7 +124,7 @@ std::string SummarizeProblems(const AttemptsResult& result, const EndpointWords&
   for (const auto& [detail, names] : WithProblem(Problem::Kind::kTooOld, result, words)) {
     phrases.Add(List(names), names.size() == 1 ? " runs" : " run", " an earlier release");
   }
-  AddOtherErrors(result, words, &phrases);
+  AddErrors(result, result.reply ? ErrorIn(result.reply->typed) : nullptr, words, &phrases);
   return phrases.Take();
 }
 

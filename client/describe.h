@@ -18,7 +18,7 @@ struct EndpointWords {
 
 // Describes all endpoints that have not answered: "n2 and n3 have not answered within 300 ms, n1
 // disconnected before it answered (Connection reset by peer)". If no reply has decided the request,
-// also quotes the errors that `result.reply` would hide. Empty if there is nothing to say.
+// also quotes the errors of the attempts. Empty if there is nothing to say.
 std::string DescribeProblems(const AttemptsResult& result, const EndpointWords& words);
 // The same, to be shown beside another endpoint's answer: "n1 disconnected, n2 did not answer".
 std::string SummarizeProblems(const AttemptsResult& result, const EndpointWords& words);

@@ -78,15 +78,17 @@ TEST_F(ResultsTest, AWriteWhoseOutcomeIsUnknown) {
             "900 ms; ask for its fate");
 }
 
-TEST_F(ResultsTest, AnUnknownOutcomeNamesEachEarlierRefusalOnce) {
+TEST_F(ResultsTest, AnUnknownOutcomeNamesEachEarlierRefusalOnceWithoutItsAdvice) {
   OpenClientId();
   for (const char* name : {"n1", "n2"}) {
-    endpoints_.Play(name, {Replies{0, R"({"type": "error", "code": 11, "text": "disk full"})"}});
+    endpoints_.Play(name, {Replies{0, R"({"type": "error", "code": 11,
+        "text": "disk full: nothing was done. Try again"})"}});
   }
   EXPECT_EQ(std::get<Unsettled>(Write()).text,
             "it is unknown whether the write took effect: n3 has not answered within 900 ms, n1 "
             "answered \"disk full\"; ask for its fate");
-  endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11, "text": "disk full"})"}});
+  endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11,
+      "text": "disk full; nothing was done: try again"})"}});
   endpoints_.Play("n2", {Replies{0, R"({"type": "error", "code": 13, "text": "late"})"}});
   endpoints_.Play("n3", {Replies{0, R"({"type": "error", "code": 10, "text": "no access"})"}});
   EXPECT_EQ(std::get<Unsettled>(Write()).text,
