@@ -154,6 +154,22 @@ class Move(Case):
         for ada in self.overlaps((2, "/me"), log_out_twice):
             self.assertEqual([ada.seen_at(number) for number in range(4)], [{}] * 4)
 
+    def test_a_copy_that_begins_during_a_logout_does_not_undo_the_logout(self):
+        ada, data, markers = User(0), {"user": "ada"}, []
+
+        def begin_copy():
+            if not markers:
+                copier._advance_copy(ada.id, data, None)
+                markers.append(copier._marker(ada.id))
+                caches["default"].delete(cache.KEY_PREFIX + ada.id)  # by another logout, which has failed at Tidemark
+            return False
+
+        with server(2):
+            copier = django_move.SessionStore(ada.id)
+            with mock.patch.object(redis.Redis, "exists", lambda *_: begin_copy()):
+                django_move.SessionStore(ada.id).flush()
+            self.assertRaises(django_move.ConditionFailed, copier._advance_copy, ada.id, data, markers[0])
+
     def test_a_save_does_not_undo_a_concurrent_logout_on_a_redis_only_server(self):
         ada = User(0)
         with server(1):

@@ -94,6 +94,11 @@ def _is_final(marker: Entry | None) -> bool:
     return bool(marker and marker.value)
 
 
+def _is_of_real_id(marker: Entry | None) -> bool:
+    """Only a marker that is True and expires, as a logout leaves while the old store fails, can be of a made-up id."""
+    return bool(marker and (marker.ttl is None or not marker.value))
+
+
 class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the salt for signing session data
     def __init__(self, session_key: str | None = None) -> None:
         super().__init__(session_key)
@@ -295,10 +300,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
     def _needs_marker(self, session_key: str) -> bool:
         """Whether the id is real. A client can make up any number of ids, whose markers would fill the store."""
         marker = self._marker(session_key)
-        # Only the marker that is written below, True with a TTL, can belong to a made-up id.
-        if marker and (marker.ttl is None or not marker.value):
-            return True
-        if self._fetch(self._key(session_key), max_staleness=0):
+        if _is_of_real_id(marker) or self._fetch(self._key(session_key), max_staleness=0):
             return True
         try:
             if (exists := self._exists_old(session_key)) is None:
@@ -312,7 +314,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             except ConditionFailed:
                 return True  # another request has copied or saved the session
             raise
-        return exists
+        return exists or _is_of_real_id(self._marker(session_key))  # a copy may have begun meanwhile
 
     @classmethod
     def clear_expired(cls) -> None:
