@@ -85,19 +85,24 @@ absl::Status Driver::Start() {
   security_ = *std::move(security);
   while (threads_.size() <= side_.io_threads) threads_.push_back(std::make_unique<IoThread>());
   if (side_.memory) purger_.emplace(side_.memory);
-  WarnOfLittleMemory();
+  WarnOfLittleMemory(LeastSafeMemory(0));
   absl::Status status = StartCore();
   if (!absl::IsCancelled(status)) return status;
   phase_ = Phase::kStopped;
   return absl::OkStatus();
 }
 
-// A replica or a joining node learns the cluster's size limits only after its start.
-void Driver::WarnOfLittleMemory() {
-  const uint64_t extra = limits_.extra_bytes();
-  if (!side_.memory || std::exchange(checked_extra_bytes_, extra) == extra) return;
+bool Driver::SetLimits(const Limits& limits) {
+  if (std::exchange(cluster_limits_, limits) == limits) return false;
+  limits_.Set(limits);
+  const uint64_t least = LeastSafeMemory(limits_.extra_bytes());
+  if (least > LeastSafeMemory(0)) WarnOfLittleMemory(least);
+  return true;
+}
+
+void Driver::WarnOfLittleMemory(uint64_t least) {
+  if (!side_.memory) return;
   const uint64_t memory = side_.memory();
-  const uint64_t least = LeastSafeMemory(extra);
   if (memory >= least) return;
   Log(logging::Level::kWarning,
       Concat(side_.id, " has only ", memory >> 20, " MiB of memory (--memory-guard), and may run ",
@@ -228,7 +233,6 @@ void Driver::SendToClient(protocol::Reply&& reply) {
 void Driver::EndStep(Duration took) {
   step_times_.Add(took);
   requests_.StepTook(took);
-  WarnOfLittleMemory();
   CheckShutdown(Now());
 }
 

@@ -109,6 +109,8 @@ class Driver {
   void SendToClient(protocol::Reply&& reply);
   // The step has taken this long.
   void EndStep(Duration took);
+  // Takes the cluster's size limits in place of those of the flags. Returns whether they are new.
+  bool SetLimits(const Limits& limits);
   void Log(logging::Level level, std::string text);
   void StopThreads();
   Phase phase() const { return phase_; }
@@ -125,7 +127,7 @@ class Driver {
 
  private:
   absl::Status Start();
-  void WarnOfLittleMemory();
+  void WarnOfLittleMemory(uint64_t least);
   // Waits until there is something to do. Returns whether a signal may have come.
   bool Wait();
   bool HasWork() const;
@@ -146,7 +148,7 @@ class Driver {
   std::string needs_https_;  // the response to HTTP without TLS, if there is a certificate
   http::Site monitor_site_;
   std::optional<PagePurger> purger_;
-  std::optional<uint64_t> checked_extra_bytes_;  // at the last WarnOfLittleMemory
+  std::optional<Limits> cluster_limits_;
   StepTimes step_times_;
   Phase phase_ = Phase::kRunning;
   Time phase_deadline_ = Time::Never();

@@ -60,6 +60,8 @@ class MemoryGuard {
   explicit MemoryGuard(std::function<uint64_t()> capacity)
       : find_capacity_(std::move(capacity)), best_(find_capacity_()), capacity_(best_) {}
 
+  // Calls that function again now.
+  void UpdateCapacity() { best_ = find_capacity_(); }
   // Returns whether the data is growing and has nearly reached capacity(), with no limit near that.
   bool NeedsLimit(Time now, const Usage& usage);
   // The limit to set then, behind entries of `unapplied_bytes`. Nullopt if the present one is

@@ -94,7 +94,9 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
     if (!bootstrap_deadline_.Blocks(message)) peers_->Send(std::move(message));
   }
   void SendReply(protocol::Reply&& reply) override;
-  void AdoptLimits(const Limits& limits) override { limits_.Set(limits); }
+  void AdoptLimits(const Limits& limits) override {
+    if (SetLimits(limits) && memory_guard_) memory_guard_->UpdateCapacity();
+  }
 
   const NetworkOptions options_;
   Mailbox urgent_mailbox_;  // for the peers' urgent messages, which the last thread reads

@@ -100,6 +100,9 @@ class RaisedSizeLimits(Case):
 
         self.start("--max-line-bytes", "16MiB", memory_mib=1024)
         self.ask(type="write", key=0, value=0)
+        self.node.kill()
+        self.start("--segment-bytes", "128MiB", memory_mib=1024)  # the limits are the cluster's, whatever the flags say
+        self.ask(type="write", key=0, value=0)
         replica = Node(self.stack, "r1")
         replica.start_replica([self.node.client], "--memory-guard", "512MiB")
         wait_for(lambda: "at least 1024 MiB" in replica.log(), "the warning")

@@ -140,7 +140,9 @@ void ReplicaDriver::ResizeHistory(Time now) {
 
 void ReplicaDriver::CarryOut(replica::Output* out) {
   deadline_ = out->deadline;
-  if (const replica::Copy* const copy = replica_.copy()) limits_.Set(copy->limits());
+  const replica::Copy* const copy = replica_.copy();
+  if (copy != nullptr && SetLimits(copy->limits()) && memory_guard_)
+    memory_guard_->UpdateCapacity();
   for (protocol::Reply& reply : out->replies) SendToClient(std::move(reply));
   clients_->HandOver();
   upstreams_->CarryOut(out);
