@@ -257,19 +257,18 @@ class Packages(unittest.TestCase):
         self.assertEqual(image["config"]["Labels"]["org.opencontainers.image.version"], version)
         self.assertIn(f"tidemark:{version}-{image['architecture']}", manifest["RepoTags"])
 
-    def test_each_tool_builds_once_and_only_a_release_optimises_the_whole_harness(self):
+    def test_install_builds_once_and_a_release_twice(self):
         checkout = self.dir / "checkout"
         for name in "tools", "packaging":
             shutil.copytree(TOP / name, checkout / name)
         for name in "docs", "README.md", "LICENSE":
             (checkout / name).symlink_to(TOP / name)
-        bazel = f'[ "$1" != info ] || exec echo "{TOP}"; echo "bazel $*"'
+        bazel = f'[ "$1" != info ] || exec echo "{TOP}"; echo "bazel $*"; mkdir -p ~/.cache/tidemark/release-counts'
         for name, text in {"setup": "", "which_bazel": "echo tools/bazel", "bazel": bazel}.items():
             (checkout / "tools" / name).write_text(f"#!/bin/sh\n{text}\n")
-        for tool, flags, is_quick in ("install", [], True), ("release", [], False), ("release", ["--no-profile"], True):
-            output = self.call(checkout / "tools" / tool, *flags, "built")
-            builds = re.findall(r"^bazel .*--config=opt.*", output, re.MULTILINE)
-            self.assertEqual(["--config=install" in build for build in builds], [is_quick])
+        for tool, profiles in ("install", [[]]), ("release", [["generate"], ["use"]]):
+            builds = re.findall(r"^bazel .*--config=opt.*", self.call(checkout / "tools" / tool, "built"), re.MULTILINE)
+            self.assertEqual([re.findall(r"profile-(generate|use)=", build) for build in builds], profiles)
 
     def test_lintian_finds_no_error(self):
         self.need("lintian")

@@ -2,6 +2,7 @@
 
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
+load("//:tools/python_test.bzl", "python_test")
 
 package(
     default_testonly = True,
@@ -84,6 +85,29 @@ sh_binary(
         "//docs:manual",
         "//node/monitoring:testing",
     ],
+)
+
+sh_binary(
+    name = "typical_work",
+    srcs = ["typical_work.py"],
+    data = [
+        "session_work.py",
+        ":load",
+        ":nodes",
+        "//bench/node:throughput",
+        "//node",
+    ],
+)
+
+python_test(
+    name = "session_work_test",
+    data = [
+        "session_work.py",
+        "//cluster:loopback.py",
+        "//node",
+    ],
+    imports = ["cluster"],
+    tags = ["slow"],
 )
 
 cc_binary(
