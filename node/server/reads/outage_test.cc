@@ -65,6 +65,16 @@ TEST_F(Outage, BeginsAfterTwoElectionTimeoutsAndEndsWithARenewal) {
   EXPECT_EQ(BoundsOf(fresh), OrStale());
 }
 
+TEST_F(Outage, AReadThatLacksOnlyEntriesDoesNotBlameTheLeader) {
+  cluster_.lose = [](const PeerMessage& message) {
+    return std::holds_alternative<Question>(message.body);
+  };
+  RywReadRequest read = GetWith(OrStale(), /*index=*/99);
+  read.max_wait = Duration::Millis(60'000);
+  const protocol::Error error = AsError(cluster_.Ask("n2", read, 60'000));
+  EXPECT_TRUE(error.text.starts_with("n2: this node is behind")) << error.text;
+}
+
 TEST_F(Outage, AlsoAppliesToALeader) {
   cluster_.Ask("n1", GetWith(OrStale()));
   CutOffLeader();

@@ -389,7 +389,7 @@ Awaited PendingRywReads::AwaitedBy(const OpenRead& read) const {
     return read.was_sent_to_leader ? Awaited::kLeader : Awaited::kLink;
   }
   const bool lacks_read_index =
-      by_freshness_.Has(&read) && freshness_.AwaitsLeaderFor(read.fresh_as_of);
+      by_freshness_.Has(&read) && MayBeTooOld(read) && freshness_.AwaitsLeaderFor(read.fresh_as_of);
   const bool has_asked = node_.leads() ? by_read_id_.Has(&read)
                                        : read.asked == Asked::kServe && read.was_sent_to_leader;
   return lacks_read_index || has_asked ? Awaited::kLeader : Awaited::kEntries;
