@@ -33,7 +33,8 @@ is_installed() { [ -e "$1/installed-by-tools-setup" ]; }
 # Once the toolchain from conda-forge is installed, the tools use it.
 use_toolchain() { ! is_installed "$conda_toolchain" || export PATH=$conda_toolchain/bin:$PATH; }
 
-# try_bazel PROGRAM: if PROGRAM can build the project, sets `bazel` to it and `bazel_version` to its major version.
+# try_bazel PROGRAM: if PROGRAM can build the project, sets `bazel` to it, `bazel_release` to its version, and
+# `bazel_version` to its major version.
 try_bazel() {
   local version
   [[ -x $1 && ! $1 -ef ${BASH_SOURCE[0]%/*}/bazel ]] || return 1
@@ -46,7 +47,7 @@ try_bazel() {
     *) return 1 ;;
   esac
   # shellcheck disable=SC2034 # for the caller
-  bazel=$1 bazel_version=${version%%.*}
+  bazel=$1 bazel_release=$version bazel_version=${version%%.*}
 }
 
 # Takes the first that can build the project: the Bazel in BAZEL_REAL or else in PATH, Debian's, or that from conda-forge.

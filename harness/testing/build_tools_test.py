@@ -70,10 +70,18 @@ class Jobs(InFolder):
 
 
 class DiskCache(InFolder):
-    def cache_of(self, compiler):
-        self.write("bin/bazel", '#!/bin/sh\nif [ "$1" = --version ]; then echo bazel 4.2.3; else cat "${1#*=}"; fi')
+    def options_of(self, compiler, bazel="4.2.3"):
+        self.write("bin/bazel", f'#!/bin/sh\nif [ "$1" = --version ]; then echo bazel {bazel}; else cat "${{1#*=}}"; fi')
         self.write("bin/gcc", f"#!/bin/sh\necho {compiler}")
-        return pathlib.Path(re.search("--disk_cache=(.*)'", self.shell("tools/bazel build --config=ci").stdout)[1])
+        return self.shell("tools/bazel build --config=ci").stdout
+
+    def cache_of(self, compiler):
+        return pathlib.Path(re.search("--disk_cache=(.*)'", self.options_of(compiler))[1])
+
+    def test_each_bazel_guards_the_cache_with_the_flag_that_it_knows(self):
+        old, new = " --experimental_guard_against_concurrent_changes\n", " --guard_against_concurrent_changes=full\n"
+        for bazel, flag in [("4.2.3", old), ("8.2.1", old), ("8.3.0", new), ("8.10.0", new), ("9.0.0", new)]:
+            self.assertIn(flag, self.options_of("12.2.0", bazel), bazel)
 
     def test_each_compiler_has_a_cache_of_its_own(self):
         self.assertEqual(self.cache_of("12.2.0"), self.cache_of("12.2.0"))
