@@ -16,7 +16,7 @@ RUN jobs=$(awk '/MemTotal/ { print int($2 / 3000000) + 1 }' /proc/meminfo) && \
 FROM scratch
 COPY --from=build /image /
 LABEL org.opencontainers.image.title=Tidemark org.opencontainers.image.licenses=Apache-2.0
-LABEL org.opencontainers.image.version="0.9.0"
+LABEL org.opencontainers.image.version="0.10.0"
 ENV PATH=/usr/bin
 WORKDIR /var/lib/tidemark
 VOLUME /var/lib/tidemark
