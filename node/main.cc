@@ -46,7 +46,9 @@ extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_by
 //   large values would need new pages.
 // - Several threads make steps. With an arena each, one could not use what another has freed.
 //   Shards of the small size classes keep them from waiting for each other.
-#define TM_MALLOC_CONF "oversize_threshold:33554432,narenas:1,bin_shards:1-4096:4"
+// - Where transparent huge pages are `always`, as on Debian, the kernel fills in the pages that
+//   jemalloc has returned. The pools of the data still ask for huge pages.
+#define TM_MALLOC_CONF "oversize_threshold:33554432,narenas:1,bin_shards:1-4096:4,thp:never"
 extern "C" {
 const char* malloc_conf = TM_MALLOC_CONF;
 }
