@@ -11,6 +11,7 @@ cc_binary(
     deps = [
         ":commands",
         "//common/process",
+        "//common/process:interrupt",
         "//common/text",
         "//packaging/glibc",
         "//verification/commands",

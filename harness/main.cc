@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <string_view>
 
+#include "common/process/interrupt.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
@@ -31,5 +32,6 @@ int main(int argc, char** argv) {
   tidemark::ReturnToTypingFolder();
   const tidemark::VerificationCommands verification = {
       .add_explore = tidemark::AddExploreCommand, .add_simulate = tidemark::AddSimulateCommand};
-  return tidemark::FinishStdout(name, tidemark::RunCommand(argc, argv, verification));
+  const int status = tidemark::RunCommand(argc, argv, verification);
+  return tidemark::DieIfInterrupted(tidemark::FinishStdout(name, status));
 }

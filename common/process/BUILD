@@ -82,6 +82,12 @@ cc_library(
 )
 
 cc_library(
+    name = "interrupt",
+    srcs = ["interrupt.cc"],
+    hdrs = ["interrupt.h"],
+)
+
+cc_library(
     name = "cli_app",
     hdrs = ["cli_app.h"],
 )

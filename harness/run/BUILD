@@ -60,6 +60,7 @@ bundled_library(
         "//common/base:status_text",
         "//common/json",
         "//common/process",
+        "//common/process:interrupt",
         "//common/text",
         "//common/text:files",
         "//common/text:spelling",

@@ -4,18 +4,28 @@
 #include <csignal>
 #include <initializer_list>
 
+#include "common/process/interrupt.h"
+
 namespace tidemark::run {
 namespace {
 
 std::atomic<int> caught_signal = 0;
 
-void NoteSignal(int number) { caught_signal = number; }
+void NoteSignal(int number, siginfo_t* info, void* /*context*/) {
+  caught_signal = number;
+  NoteEndingSignal(number, info->si_code);
+}
 
 }  // namespace
 
 void CatchSignals() {
-  for (const int number : {SIGINT, SIGTERM, SIGQUIT}) std::signal(number, NoteSignal);
-  if (std::signal(SIGHUP, NoteSignal) == SIG_IGN) std::signal(SIGHUP, SIG_IGN);  // under nohup
+  struct sigaction action = {};
+  action.sa_flags = SA_SIGINFO | SA_RESTART;
+  action.sa_sigaction = NoteSignal;
+  for (const int number : {SIGINT, SIGTERM, SIGQUIT}) sigaction(number, &action, nullptr);
+  struct sigaction before = {};
+  sigaction(SIGHUP, &action, &before);
+  if (before.sa_handler == SIG_IGN) std::signal(SIGHUP, SIG_IGN);  // under nohup
 }
 
 int CaughtSignal() { return caught_signal; }

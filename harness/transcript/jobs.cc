@@ -25,6 +25,7 @@
 #include "cluster/spawn.h"
 #include "cluster/temp_dir.h"
 #include "common/base/concat.h"
+#include "common/process/interrupt.h"
 #include "common/process/processors.h"
 
 namespace tidemark::transcript {
@@ -53,7 +54,8 @@ class StopSignals {
   // this process.
   void Take() const {
     signalfd_siginfo info;
-    [[maybe_unused]] ssize_t got = read(fd_, &info, sizeof info);
+    if (read(fd_, &info, sizeof info) != sizeof info) return;
+    NoteEndingSignal(static_cast<int>(info.ssi_signo), info.ssi_code);
   }
   void Unblock() const { sigprocmask(SIG_SETMASK, &before_, nullptr); }
 
