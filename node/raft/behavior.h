@@ -39,7 +39,9 @@ enum class Behavior : uint8_t {
   // lists. A leader whose log is on disk keeps a bounded part of it in memory for an absent peer.
   // A timeout says what the request was waiting for. `serve` sets Options::any_probe_counts.
   kRelease09,
-  kNewest = kRelease09,
+  // With `serve`, writes that wait do not shut out other requests.
+  kRelease10,
+  kNewest = kRelease10,
 };
 
 }  // namespace tidemark::raft

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -71,6 +72,9 @@ struct Options {
   // Whether the answer to any probe since a conflict ends the probing, and not only the answer to
   // the latest probe. Off on stdin, where users' transcripts observe the timing.
   bool any_probe_counts = false;
+  // No further entries are sent to a peer that has not acknowledged so many bytes. Otherwise long
+  // entries overflow the front end's queue for that peer, which drops them.
+  std::optional<uint64_t> max_inflight_bytes;
 };
 
 // With infrequent snapshots, the log can grow too large for memory. These fields control which

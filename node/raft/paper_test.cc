@@ -122,6 +122,22 @@ TEST(Leader, SendsNoMoreThanItsWindow) {
   EXPECT_EQ(node.said(), 2 * (Options().max_inflight_messages - 1));
 }
 
+TEST(Leader, SendsNoMoreBytesThanItsWindow) {
+  constexpr uint64_t kBytes = 100;
+  NodeUnderTest node(Restored{HardState{Term(1), {}}, {}, {}, {Bootstrap()}},
+                     {.max_inflight_bytes = kBytes});
+  node.Elect();
+  for (int i = 0; i < 100; ++i) node.Propose();
+  const Log& log = node.raft().log();
+  const auto bytes_before = [&](Index next) {
+    return log.BytesAfter(Index(1)) - log.BytesAfter(next.Prev());
+  };
+  for (const Progress& peer : node.raft().peers()) {
+    EXPECT_GT(bytes_before(peer.next_index()), kBytes);
+    EXPECT_LE(bytes_before(peer.next_index().Prev()), kBytes);
+  }
+}
+
 TEST(ReadIndex, IsNotConfirmedByAnAcknowledgementOfAnEarlierRound) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Elect();

@@ -7,12 +7,15 @@
 
 namespace tidemark::raft {
 
-bool Progress::MaySendEntries(size_t max_inflight) const {
+bool Progress::MaySendEntries(size_t max_inflight, std::optional<uint64_t> max_bytes) const {
   if (is_sent_rollback_) return false;
-  return replicating() ? inflight_.size() < max_inflight : !probe_unanswered_;
+  if (!replicating()) return !probe_unanswered_;
+  uint64_t bytes = 0;
+  for (const Inflight& message : inflight_) bytes += message.bytes;
+  return inflight_.size() < max_inflight && bytes <= max_bytes.value_or(bytes);
 }
 
-void Progress::Sent(size_t entries, Index commit_index, bool any_probe_counts) {
+void Progress::Sent(size_t entries, uint64_t bytes, Index commit_index, bool any_probe_counts) {
   const Index last = next_index_.Plus(entries).Prev();
   sent_commit_ = std::max(sent_commit_, std::min(commit_index, last));
   if (!replicating()) {
@@ -26,7 +29,7 @@ void Progress::Sent(size_t entries, Index commit_index, bool any_probe_counts) {
   if (entries == 0) return;
   entries_sent_ = true;
   next_index_ = next_index_.Plus(entries);
-  inflight_.push_back(next_index_.Prev());
+  inflight_.push_back({next_index_.Prev(), bytes});
 }
 
 void Progress::SentNotice(Index committed) {
@@ -52,7 +55,7 @@ void Progress::Matched(Index match_index, const Log& log, Index log_base, uint64
   }
   match_index_ = std::max(match_index_, match_index);
   next_index_ = std::max(next_index_, match_index_.Next());
-  while (!inflight_.empty() && inflight_.front() <= match_index_) inflight_.pop_front();
+  while (!inflight_.empty() && inflight_.front().last <= match_index_) inflight_.pop_front();
   if (state_ == State::kProbe && match_index_ < probed_) return;
   if (state_ == State::kSnapshot && match_index_ < log_base) return;
   transfer_.reset();

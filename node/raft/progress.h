@@ -70,8 +70,8 @@ class Progress {
   bool notice_due() const { return notice_due_; }
 
   // Whether entries from next_index on may be sent now. At most `max_inflight` messages may be
-  // unanswered; while the leader probes, only one.
-  bool MaySendEntries(size_t max_inflight) const;
+  // unanswered; while the leader probes, only one. Only the last message may exceed `max_bytes`.
+  bool MaySendEntries(size_t max_inflight, std::optional<uint64_t> max_bytes) const;
   // Whether nothing has come back since the last probe, which may still be on its way.
   bool probe_is_open() const { return probe_is_open_; }
   Pings& pings() { return pings_; }
@@ -101,9 +101,9 @@ class Progress {
   // leader can send the entries after `log_base`.
   void EntriesAcknowledged(Time now, const Log& log, Index log_base, uint64_t kept);
 
-  // The peer was sent a message with `entries` entries after next_index - 1 and this commit index.
-  // See Options for `any_probe_counts`.
-  void Sent(size_t entries, Index commit_index, bool any_probe_counts);
+  // The peer was sent a message with `entries` entries after next_index - 1, which have `bytes`,
+  // and with this commit index. See Options for `any_probe_counts`.
+  void Sent(size_t entries, uint64_t bytes, Index commit_index, bool any_probe_counts);
   // The peer was sent a CommitNotice for `committed`.
   void SentNotice(Index committed);
   // Whether the peer was sent entries since the last heartbeat and has acknowledged everything.
@@ -170,6 +170,10 @@ class Progress {
   friend struct StateView;  // raft.h
 
   enum class State { kProbe, kReplicate, kSnapshot };
+  struct Inflight {
+    Index last;
+    uint64_t bytes = 0;
+  };
 
   void Probe(Index next);
 
@@ -188,7 +192,7 @@ class Progress {
   uint64_t rollback_round_ = 0;  // the last round that had begun when lost_entry_ was set
   Index next_index_;
   Index sent_commit_;
-  std::deque<Index> inflight_;  // the last index of each unanswered message with entries
+  std::deque<Inflight> inflight_;             // the unanswered messages with entries
   std::optional<SnapshotTransfer> transfer_;  // only in kSnapshot
   std::optional<ReceiverWatch> receiver_watch_;
   uint64_t acked_round_ = 0;

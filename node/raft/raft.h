@@ -247,6 +247,10 @@ class Raft {
   // Whether this node is a majority by itself, or will be after its bootstrap. It never waits for
   // another node.
   bool alone() const;
+  // Whether a snapshot that this node needs is arriving, or is being loaded.
+  bool receives_snapshot() const {
+    return installing_ || (incoming_ && incoming_->snapshot.last_included.index > commit_index_);
+  }
   // Requires leads().
   const std::vector<Progress>& peers() const;
   // Returns whether the answers of `peer` count: it has a vote, and its disk was not rolled back.

@@ -56,7 +56,7 @@ void Raft::SendAppendsTo(Progress* peer, bool must_send) {
   }
   if (peer->next_index().Prev() < SendableBase()) return SendSnapshot(peer, must_send);
   while (FindEntry(peer, peer->next_index()) != nullptr &&
-         peer->MaySendEntries(options_.max_inflight_messages)) {
+         peer->MaySendEntries(options_.max_inflight_messages, options_.max_inflight_bytes)) {
     const bool repeats = !peer->replicating() && peer->probe_is_open();
     const Index prev = std::max(peer->next_index().Prev(), log_.base().index);
     SendAppend(peer, !repeats || log_.BytesAfter(prev) <= kLongProbe);
@@ -87,13 +87,14 @@ void Raft::SendAppend(Progress* peer, bool with_entries) {
   for (Index i = prev.Next(); with_entries; i = i.Next()) {
     const EntryRef* const entry = FindEntry(peer, i);
     if (entry == nullptr) break;
-    bytes += (*entry)->SizeBytes();
+    const size_t with_entry = bytes + (*entry)->SizeBytes();
     const bool full = append.entries.size() == options_.max_entries_per_message ||
-                      bytes > options_.max_bytes_per_message;
+                      with_entry > options_.max_bytes_per_message;
     if (full && !append.entries.empty()) break;
     append.entries.push_back(*entry);
+    bytes = with_entry;
   }
-  peer->Sent(append.entries.size(), commit_index_, options_.any_probe_counts);
+  peer->Sent(append.entries.size(), bytes, commit_index_, options_.any_probe_counts);
   // This may be sent before the entries are on the leader's own disk, because the leader counts
   // itself only after that (dissertation §10.2.1).
   Send(peer->peer(), std::move(body), &ready_.send_now);

@@ -30,7 +30,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
          max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_piece_bytes,
          snapshot_window, limits, silent_until_contacted, may_bootstrap, peer_address,
          client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval, newest_level,
-         behavior, log_on_disk, fast_reads, preferred_leaders, any_probe_counts] = options;
+         behavior, log_on_disk, fast_reads, preferred_leaders, any_probe_counts,
+         max_inflight_bytes] = options;
   AsMicros{}(visit, "heartbeat", heartbeat);
   AsMicros{}(visit, "election_timeout_min", election_timeout_min);
   AsMicros{}(visit, "election_timeout_max", election_timeout_max);
@@ -63,6 +64,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
     protocol::DescribeTexts(visit, "preferred_leaders", preferred_leaders);
   }
   DescribeAddedFlag(visit, "any_probe_counts", any_probe_counts);
+  DescribeAdded(visit, "max_inflight_bytes", max_inflight_bytes, AsCount{});
   if (!visit.Has("behavior", true)) return;
   auto release = static_cast<uint64_t>(behavior);
   visit.Count("behavior", release, static_cast<uint64_t>(Behavior::kRelease02),
@@ -88,7 +90,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
          open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
          applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
          change_history_bytes, snapshot_log_bytes, state_check_interval, proved_reads,
-         request_catch_up, snapshot_state_percent, keep_fresh, wait_from_reply] = options;
+         request_catch_up, snapshot_state_percent, keep_fresh, wait_from_reply, max_feed_bytes] =
+      options;
   visit.Object("raft", raft);
   DescribeFlagOf(visit, "counts_short_terms", raft::Behavior::kRelease04, raft.behavior);
   AsMicros{}(visit, "bootstrap_delay", bootstrap_delay);
@@ -117,6 +120,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   for (const char* name : {"paces_by_work", "limits_forwarded_reads", "checks_connected_peers"})
     DescribeFlagOf(visit, name, raft::Behavior::kRelease05, raft.behavior);
   DescribeAddedFlag(visit, "wait_from_reply", wait_from_reply);
+  DescribeAdded(visit, "max_feed_bytes", max_feed_bytes, AsCount{});
 }
 
 template <typename Visitor>

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "node/replica/replica.h"
+#include "node/server/sizes.h"
 
 namespace tidemark::replica {
 
@@ -17,7 +18,8 @@ void Replica::CheckInvariants() const {
   const size_t watches = reads_.watches() + forwards_.watches();
   TM_ASSERT(watches <= open);
   TM_ASSERT(watches <= options_.max_waiting_changes);
-  TM_ASSERT(open - watches <= options_.max_open_requests);
+  TM_ASSERT(open - watches <=
+            options_.max_open_requests + options_.max_open_requests / server::kOpenPerReserved);
   TM_ASSERT(open > 0 || reads_.bytes() + forwards_.bytes() == 0);
   TM_ASSERT(copy() != nullptr || feeds_.subscribers() + feeds_.open_requests() == 0);
   TM_ASSERT(lazy_ == nullptr || lazy_->applied() <= store_.applied());

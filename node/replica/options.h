@@ -3,6 +3,8 @@
 #define TIDEMARK_NODE_REPLICA_OPTIONS_H_
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +31,7 @@ struct Options {
   size_t max_waiting_changes = 16'384;
   size_t answer_bytes_per_step = size_t{1} << 20;
   size_t change_history_bytes = size_t{16} << 20;
+  std::optional<uint64_t> max_feed_bytes;
   bool lazy = false;  // see lazy_copy.h
 };
 

@@ -233,10 +233,15 @@ void Replica::EndWatchesOf(const std::string& client) {
 bool Replica::HasRoomFor(const ClientRequest& request) const {
   const size_t watches = reads_.watches() + forwards_.watches();
   const size_t held = reads_.bytes() + forwards_.bytes();
-  if (held > 0 && held + server::HeldBytes(request) > options_.max_open_bytes) return false;
+  // Writes that wait for the upstream must not shut out the reads that the copy can serve.
+  const auto limit = [&request](size_t for_writes) {
+    const bool writes = std::holds_alternative<protocol::WriteRequest>(request.body);
+    return for_writes + (writes ? 0 : for_writes / server::kOpenPerReserved);
+  };
+  if (held > 0 && held + server::HeldBytes(request) > limit(options_.max_open_bytes)) return false;
   return std::holds_alternative<protocol::ChangesRequest>(request.body)
              ? watches < options_.max_waiting_changes
-             : reads_.size() + forwards_.size() - watches < options_.max_open_requests;
+             : reads_.size() + forwards_.size() - watches < limit(options_.max_open_requests);
 }
 
 void Replica::Pass(ClientRequest& request) {

@@ -146,7 +146,8 @@ class Replica final : private Subscription::Listener {
   Forwards forwards_{&options_, &store_, clients_, &upstreams_, &polls_, &share_};
   Reads reads_{&options_,      &store_, &changes_,  clients_, &upstreams_, &freshness_,
                &subscription_, &polls_, &forwards_, &share_,  lazy_.get()};
-  server::Feeds feeds_{options_.name, &store_, &changes_, clients_, &freshness_};
+  server::Feeds feeds_{options_.name, &store_,     &changes_,
+                       clients_,      &freshness_, options_.max_feed_bytes};
   Failback failback_{&options_, &upstreams_, &subscription_, &freshness_, &random_, &port_};
   Reporter reporter_{&feeds_.reports(), &port_};
   DataLimit data_limit_{&port_};

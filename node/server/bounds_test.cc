@@ -90,6 +90,19 @@ TEST_F(OpenRequestsOfServe, DoNotKeepTheMemoryGuardsLimitsOut) {
   EXPECT_EQ(Taken(WriteRequest{protocol::LimitKeptReads{1}}, 1), 1);
 }
 
+TEST_F(OpenRequestsOfServe, LeaveAShareForReadsWhenWritesFillTheLimit) {
+  EXPECT_EQ(Taken(reading_, 20), 2);
+  EXPECT_EQ(Taken(PutLong(), 1), 0);
+  const auto answer = [this](const RequestBody& body) {
+    return cluster_.Answer(cluster_.Send("n2", body));
+  };
+  const ReplyBody* const read = answer(RywReadRequest{"x", Index(), true, {}});
+  EXPECT_TRUE(read != nullptr && std::holds_alternative<protocol::RywReadOk>(*read));
+  EXPECT_EQ(Taken(ReadRequest{Long('k')}, 20), 1);
+  EXPECT_LT(Taken(ReadRequest{"k"}, 20), 20);
+  EXPECT_TRUE(std::holds_alternative<protocol::StatusOk>(*answer(StatusRequest())));
+}
+
 TEST_F(OpenRequests, WritesAreBoundedInBytes) {
   const int taken = Taken(PutLong(), 20);
   EXPECT_GE(taken, 5);

@@ -32,7 +32,8 @@ struct Options {
   // The highest number of open requests at this node. More are refused.
   size_t max_open_requests = 32'768;
   // The highest number of bytes that they may take. A request that would exceed it is refused,
-  // unless it is the only one.
+  // unless it is the only one. With `serve`, requests other than writes may always use an eighth of
+  // both limits.
   size_t max_open_bytes = size_t{64} << 20;
   // After this many bytes of answers, further answers wait for a later step (answer_budget.h).
   size_t answer_bytes_per_step = size_t{1} << 20;
@@ -65,6 +66,8 @@ struct Options {
   // If set, follower_wait counts from the leader's reply to a waiting read's question, and not from
   // the read's arrival (reads/commit_lag.h). It needs request_catch_up.
   bool wait_from_reply = false;
+  // If set, lowers the budget for the pages that read replicas have not acknowledged.
+  std::optional<uint64_t> max_feed_bytes;
 };
 
 struct StartParameters {

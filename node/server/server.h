@@ -240,7 +240,7 @@ class Server {
   PreferredLeader preferred_leader_{&node_, &log_, &events_};
   PendingBackups backups_{&node_, &clients_, &freshness_, &out_};
   SessionGate gate_{&node_, &clients_, &freshness_};
-  Feeds feeds_{raft_.self().id, &node_, &history_, clients_, &freshness_};
+  Feeds feeds_{raft_.self().id, &node_, &history_, clients_, &freshness_, options_.max_feed_bytes};
 
   bool serving_ = true;  // the value of sound() that the parts know
   // Whether the disk is marked as that of a rolled back, or of a removed, node. One mark is enough:

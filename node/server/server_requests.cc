@@ -67,6 +67,20 @@ bool LimitsMemory(const NodeView& node, const protocol::ClientRequest& request) 
           std::holds_alternative<protocol::LimitKeptReads>(write->operation));
 }
 
+// Writes can wait for long and fill the limits on open requests. Other requests then still have a
+// share, so that local reads and probes work. A status is answered at once.
+bool HasRoomBesideWrites(const NodeView& node, const ClientRequest& request, size_t other_requests,
+                         size_t other_bytes) {
+  const Options& options = node.options();
+  if (!node.Follows(raft::Behavior::kRelease10) || options.applied_bytes_per_step == 0 ||
+      std::holds_alternative<WriteRequest>(request.body)) {
+    return false;
+  }
+  if (std::holds_alternative<StatusRequest>(request.body) && !request.session) return true;
+  return other_requests < options.max_open_requests / kOpenPerReserved &&
+         other_bytes + HeldBytes(request) <= options.max_open_bytes / kOpenPerReserved;
+}
+
 }  // namespace
 
 void Server::Handle(ClientRequest& request) {
@@ -79,7 +93,9 @@ void Server::Take(ClientRequest& request) {
   if (NeedsTrust(request.body) && !sound()) {
     return clients_.Reply(std::move(request.from), OfThisTry(Untrusted(node_), has_clients_id));
   }
-  if (Overloads(request) && !LimitsMemory(node_, request)) {
+  if (Overloads(request) && !LimitsMemory(node_, request) &&
+      !HasRoomBesideWrites(node_, request, open_requests().limited() - open_requests().writes,
+                           held_bytes() - writes_.bytes())) {
     return clients_.Reply(std::move(request.from), OfThisTry(TooManyOpen(node_), has_clients_id));
   }
   if (!gate_.Admit(&request)) return;

@@ -10,6 +10,9 @@
 
 namespace tidemark::server {
 
+// When writes fill the limits on open requests, other requests may use this fraction of them again.
+inline constexpr size_t kOpenPerReserved = 8;
+
 // The bytes that a request takes while it is open: its texts and the structs around them.
 size_t HeldBytes(const protocol::ClientRequest& request);
 size_t HeldBytes(const protocol::Operation& operation);

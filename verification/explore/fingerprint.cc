@@ -220,7 +220,7 @@ void raft::StateView::Add(const Progress& progress) const {
       .Add(Distance(now, last_followed))
       .Add(Distance(now, last_answered))
       .Add(uint64_t{inflight.size()});
-  for (const Index last : inflight) digest->Add(last);
+  for (const auto& [last, bytes] : inflight) digest->Add(last);  // the log determines the bytes
   if (transfer) Add(*transfer);
   digest->Add(uint64_t{receiver_watch.has_value()});
   if (receiver_watch) Add(*receiver_watch);

@@ -40,6 +40,16 @@ TEST_F(ReplicaItself, LimitsTheBytesOfOpenRequestsButTakesAnySingleOne) {
   EXPECT_EQ(Result(Send(Put(std::string(195, '1')))), "open");
 }
 
+TEST_F(ReplicaItself, HasRoomForReadsWhenWritesFillTheLimit) {
+  options_.max_open_requests = 8;
+  Start();
+  Advance(10);
+  for (int i = 0; i < 8; ++i) EXPECT_EQ(Result(Send(Put())), "open");
+  EXPECT_EQ(Result(Send(Put())), "overloaded");
+  EXPECT_EQ(Result(Send(Get("x"), At(11))), "open");
+  EXPECT_EQ(Result(Send(Get("x"), At(11))), "overloaded");
+}
+
 TEST_F(ReplicaItself, RefusesAdministrationAndAnswersAnEcho) {
   Start();
   for (const RequestBody& body : {RequestBody(protocol::TransferRequest()),

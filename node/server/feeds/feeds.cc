@@ -21,7 +21,7 @@ constexpr size_t kMaxSubscribers = 1'024;
 constexpr size_t kMaxQuestions = 8 * kMaxSubscribers;
 constexpr size_t kMaxFeedTextBytes = size_t{32} << 10;
 // Beyond so many unacknowledged bytes of all subscribers, each has only the smallest window.
-constexpr size_t kFeedBudgetBytes = 4 * protocol::kMaxFeedWindow;
+constexpr uint64_t kFeedBudgetBytes = 4 * protocol::kMaxFeedWindow;
 constexpr size_t kKeysPerLoad = 2'000;
 constexpr size_t kBytesPerLoad = size_t{256} << 10;
 // The core does not learn when a connection ends. A subscriber asks at least once a second.
@@ -57,12 +57,13 @@ void CheckSubscribers(const auto& subscribers, size_t credits, size_t unacknowle
 }  // namespace
 
 Feeds::Feeds(NodeId name, const StoreView* store, ChangeHistory* history, const ReplyPort& clients,
-             FreshnessSource* freshness)
+             FreshnessSource* freshness, std::optional<uint64_t> max_feed_bytes)
     : name_(std::move(name)),
       store_(*store),
       history_(*history),
       clients_(clients.For(RequestClass::kFeed)),
-      freshness_(*freshness) {}
+      freshness_(*freshness),
+      budget_bytes_(std::min(kFeedBudgetBytes, max_feed_bytes.value_or(kFeedBudgetBytes))) {}
 
 Feeds::~Feeds() = default;
 
@@ -206,7 +207,8 @@ bool Feeds::AnswerQuestions() {
 
 bool Feeds::HasRoom(const Subscriber& subscriber) const {
   uint64_t window = subscriber.wants.window != 0 ? subscriber.wants.window : protocol::kFeedWindow;
-  if (unacknowledged_bytes_ >= kFeedBudgetBytes) window = 0;
+  // One subscriber that hangs must leave a part of the budget to the others.
+  window = unacknowledged_bytes_ >= budget_bytes_ ? 0 : std::min(window, budget_bytes_ / 2);
   return subscriber.unacknowledged_bytes <
          std::clamp(window, protocol::kMinFeedWindow, protocol::kMaxFeedWindow);
 }

@@ -41,9 +41,9 @@ class FreshnessSource {
 
 class Feeds {
  public:
-  // All must outlive this object. `name` is for errors.
+  // All must outlive this object. `name` is for errors. See Options for `max_feed_bytes`.
   Feeds(NodeId name, const StoreView* store, ChangeHistory* history, const ReplyPort& clients,
-        FreshnessSource* freshness);
+        FreshnessSource* freshness, std::optional<uint64_t> max_feed_bytes = {});
   ~Feeds();
 
   void Add(protocol::ClientRef&& from, protocol::FeedRequest&& request);
@@ -103,6 +103,7 @@ class Feeds {
   ChangeHistory& history_;
   ReplyPort clients_;
   FreshnessSource& freshness_;
+  const uint64_t budget_bytes_;
 
   Subscribers subscribers_;
   std::string first_;  // the subscriber that comes first in the next step

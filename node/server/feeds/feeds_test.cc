@@ -18,7 +18,9 @@ class Feeding : public ::testing::Test, public FreshnessSource {
   using Why = protocol::Reason;
 
   // The state is at index 2, and has no keys.
-  explicit Feeding(size_t bytes_per_step = SIZE_MAX) : budget_(bytes_per_step, true) {
+  explicit Feeding(size_t bytes_per_step = SIZE_MAX, std::optional<uint64_t> feed_bytes = {})
+      : budget_(bytes_per_step, true),
+        feeds_("n1", &store_, &history_, {&budget_, RequestClass::kRead, &out_}, this, feed_bytes) {
     state_.BeginTerm(1, 1, 7);
     state_.Configure(1, 9, Limits());
     state_.ReachLevel(2);
@@ -84,7 +86,7 @@ class Feeding : public ::testing::Test, public FreshnessSource {
   ChangeHistory history_{size_t{64} << 20};
   AnswerBudget budget_;
   std::vector<protocol::Reply> out_, sent_;
-  Feeds feeds_{"n1", &store_, &history_, {&budget_, RequestClass::kRead, &out_}, this};
+  Feeds feeds_;
   int64_t requests_ = 0;
   size_t answered_ = 0;
   bool has_asked_ = false;
@@ -280,6 +282,20 @@ TEST_F(Feeding, SharesOneBudgetAndTakesBackTheShareOfAnEndedSubscriber) {
   EXPECT_EQ(pages("r5"), 1);
   Add({.since = At(99)}, "r1");
   EXPECT_EQ(Flush(), 5 + 15) << "the credits of r1, and pages for r5";
+}
+
+class FeedingWithLittleMemory : public Feeding {
+ protected:
+  FeedingWithLittleMemory() : Feeding(SIZE_MAX, 8 << 20) {}
+};
+
+TEST_F(FeedingWithLittleMemory, GivesOneSubscriberHalfOfTheBudget) {
+  for (int i = 0; i < 18; ++i) Write("1", 1 << 20);
+  for (const auto& [client, pages] : {std::pair("r1", 4), {"r2", 4}, {"r3", 1}}) {
+    Add({.since = At(2), .resumes = true}, client);
+    Grant(20, {.window = 99 << 20}, client);
+    EXPECT_EQ(Flush(), pages);
+  }
 }
 
 TEST_F(Feeding, AnswersAQuestionOnceItIsFreshEnoughWithTheAgeAtItsArrival) {
