@@ -319,10 +319,19 @@ void Describe(Visitor& visit, FieldRef<Visitor, PeerProgress> progress) {
 }
 
 template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, CertificateStatus> certificate) {
+  auto& [port, remaining_seconds, lifetime_seconds, blocks_start] = certificate;
+  visit.Name("port", port);
+  AsSigned{}(visit, "remaining_seconds", remaining_seconds);
+  AsSigned{}(visit, "lifetime_seconds", lifetime_seconds);
+  DescribeFlag(visit, "blocks_start", blocks_start);
+}
+
+template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   auto& [node, cluster, role, unlisted, term, leader, last_index, commit_index, applied_index,
          peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits, learner, version,
-         level, knows_level, data_bytes, max_data_bytes] = status;
+         level, knows_level, data_bytes, max_data_bytes, certificates] = status;
   visit.Name("node_id", node.id);
   visit.Identity("incarnation", node.incarnation);
   visit.IdentityOrNull("cluster", cluster);
@@ -358,6 +367,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
     if (visit.Has("max_data_bytes", max_data_bytes != 0)) {
       visit.Count("max_data_bytes", max_data_bytes);
     }
+    if (visit.Has("certificates", !certificates.empty())) visit.Rows("certificates", certificates);
   }
 }
 

@@ -319,6 +319,16 @@ struct PeerProgress {  // what a leader knows of a peer
   bool operator==(const PeerProgress&) const = default;
 };
 
+// The certificate or CA of a port that expires first.
+struct CertificateStatus {
+  std::string port;               // "clients", "peers" or "upstreams"
+  int64_t remaining_seconds = 0;  // negative once it has expired
+  int64_t lifetime_seconds = 0;
+  // An expired certificate of this port would keep the process from returning after a stop.
+  bool blocks_start = false;
+  bool operator==(const CertificateStatus&) const = default;
+};
+
 struct StatusOk {
   Member node;
   ClusterId cluster;
@@ -346,6 +356,7 @@ struct StatusOk {
   // limit.
   std::optional<uint64_t> data_bytes;
   uint64_t max_data_bytes = 0;
+  std::vector<CertificateStatus> certificates;  // the front end adds one for each port with TLS
   bool operator==(const StatusOk&) const = default;
 };
 

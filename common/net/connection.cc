@@ -27,6 +27,7 @@ Connection::~Connection() {
 }
 
 void Connection::Start() {
+  started_ = true;
   timeout_ = UnacknowledgedLimit(fd());
   ContinueHandshake();
 }
@@ -117,6 +118,7 @@ void Connection::ResumeReading() {
 void Connection::OnReadable() {
   awaits_readable_ = false;
   if (!open()) return;
+  if (!started_) return OnFirstInput();
   if (!handshake_done_) return ContinueHandshake();
   if (!MayRead()) return;
   const size_t max_bytes = BeginRead();

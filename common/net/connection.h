@@ -39,11 +39,15 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   // Starts the handshake. Reading begins when it has succeeded. The connection ends if the other
   // machine does not answer within the socket's Liveness, but not if it only has no room.
   void Start();
+  // Waits for the first bytes instead, and then calls OnFirstInput.
+  void AwaitFirstInput() { AwaitReadable(); }
+  bool started() const { return started_; }
   bool open() const { return socket_.fd() >= 0; }
   bool handshake_done() const { return handshake_done_; }
   const std::string& remote_address() const { return remote_address_; }
   // The number of bytes that the other side has not accepted yet.
   size_t unsent_bytes() const { return out_.size(); }
+  void ShrinkOutput() { out_.Shrink(); }
 
   // Reads on after MayRead has returned false. Does nothing if it still does.
   void ResumeReading();
@@ -57,6 +61,8 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   void OnWritable() final;
 
  protected:
+  // Must lead to Start, now or later.
+  virtual void OnFirstInput() { Start(); }
   // Called when the handshake has succeeded.
   virtual void OnOpen() {}
   // Called with the bytes that have arrived. They are valid during the call only.
@@ -111,6 +117,7 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   Duration timeout_;               // Liveness::unacknowledged; zero if there is no limit
   bool watches_delivery_ = false;  // in place of the system
   Time unanswered_since_ = Time::Never();
+  bool started_ = false;
   bool has_read_ = false;
   bool was_lost_ = false;
   bool handshake_done_ = false;

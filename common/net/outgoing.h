@@ -19,6 +19,13 @@ class Outgoing {
   size_t size() const { return bytes_.size() - sent_; }
   bool empty() const { return size() == 0; }
 
+  // Frees the memory of sent bytes and unused capacity, if that exceeds a quarter of the rest.
+  void Shrink() {
+    if (empty() || bytes_.capacity() - size() <= size() / 4) return;
+    std::string(unsent()).swap(bytes_);
+    sent_ = 0;
+  }
+
   // Removes the first `bytes` unsent bytes. Memory is given back: an idle connection uses none, and
   // a connection that always has unsent bytes does not grow.
   void Remove(size_t bytes) {

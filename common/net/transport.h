@@ -30,6 +30,8 @@ class Transport {
 
   // Must be repeated until it returns kDone, before any other function is called.
   virtual IoResult Handshake() = 0;
+  // Whether the handshake takes milliseconds of processor time.
+  virtual bool HasCostlyHandshake() const { return false; }
   virtual IoResult Read(absl::Span<char> into) = 0;
   virtual IoResult Write(std::string_view bytes) = 0;
   // Whether a Read may return bytes although the socket is not readable.

@@ -63,7 +63,7 @@ Validity ValidityOf(const X509* certificate) {
   return {EndOf(certificate), SecondsOf(X509_get0_notBefore(certificate))};
 }
 
-// The text changes once a day, and at the end.
+// The text changes once a day, also after the end, so that the warning is logged each day.
 void WarnOfEnd(std::string_view what, std::time_t end, std::time_t now,
                std::vector<std::string>* warnings) {
   if (end - now > kWarnsBefore) return;
@@ -71,7 +71,9 @@ void WarnOfEnd(std::string_view what, std::time_t end, std::time_t now,
   const std::string when = end <= now  ? "has expired"
                            : days == 1 ? "expires within a day"
                                        : Concat("expires within ", days, " days");
-  warnings->push_back(Concat(what, " ", when, ", at ", DateOf(end),
+  const std::time_t past = (now - end) / kDay;
+  const std::string ago = past < 1 ? "" : Concat(" (", past, past == 1 ? " day" : " days", " ago)");
+  warnings->push_back(Concat(what, " ", when, ", at ", DateOf(end), ago,
                              ": renew it. No new connection is accepted with an expired one"));
 }
 
@@ -207,29 +209,31 @@ bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
   return false;
 }
 
-bool Trust::IsInUse(const X509* ca, std::time_t now) const {
+bool Trust::IsInUse(X509* ca, std::time_t now, const Identity* own) const {
   const bool renewed = std::any_of(cas_.begin(), cas_.end(), [ca](const X509* other) {
     return X509_NAME_cmp(X509_get_subject_name(ca), X509_get_subject_name(other)) == 0 &&
            EndOf(other) > EndOf(ca);
   });
-  const bool left_over = cas_.size() > 1 && EndOf(ca) < now - kWarnsBefore;
-  return !renewed && !left_over;
+  const bool has_successor = std::any_of(
+      cas_.begin(), cas_.end(), [ca](const X509* other) { return EndOf(other) > EndOf(ca); });
+  const bool left_over = has_successor && EndOf(ca) < now - kWarnsBefore;
+  return !renewed && (!left_over || (own != nullptr && own->IsIssuedBy(ca)));
 }
 
-Validity Trust::FirstToExpire(std::time_t now) const {
+Validity Trust::FirstToExpire(std::time_t now, const Identity* own) const {
   Validity first;
-  for (const X509* const ca : cas_) {
-    if (IsInUse(ca, now)) first = std::min(first, ValidityOf(ca));
+  for (X509* const ca : cas_) {
+    if (IsInUse(ca, now, own)) first = std::min(first, ValidityOf(ca));
   }
   return first;
 }
 
 // While a list is replaced, the file has the old one too.
-void Trust::Warn(std::time_t now, std::vector<std::string>* warnings) const {
+void Trust::Warn(std::time_t now, const Identity* own, std::vector<std::string>* warnings) const {
   if (!skipped_.empty())
     warnings->push_back(Concat("a part of ", file_, " is not used: ", skipped_));
-  for (const X509* const ca : cas_) {
-    if (IsInUse(ca, now)) WarnOfEnd(Concat("a CA in ", file_), EndOf(ca), now, warnings);
+  for (X509* const ca : cas_) {
+    if (IsInUse(ca, now, own)) WarnOfEnd(Concat("a CA in ", file_), EndOf(ca), now, warnings);
   }
   const auto is_current = [now](const X509_CRL* list) {
     const ASN1_TIME* const next = X509_CRL_get0_nextUpdate(list);
@@ -259,7 +263,7 @@ absl::StatusOr<std::shared_ptr<const Identity>> Identity::Read(const TlsFiles& f
                     "It has to be in PEM, and readable");
   }
   if (absl::Status read = ReadKey(files, own->holder_.get()); !read.ok()) return read;
-  if (EndOf(own->certificate()) <= std::time(nullptr)) {
+  if (own->HasExpired(std::time(nullptr))) {
     return absl::InvalidArgumentError(
         Concat("the certificate in ", files.certificate, " has expired: renew it"));
   }
@@ -270,6 +274,14 @@ STACK_OF(X509) * Identity::chain() const {
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(holder_.get(), &chain);
   return chain;
+}
+
+bool Identity::IsIssuedBy(X509* ca) const {
+  STACK_OF(X509)* const cas = chain();
+  for (int i = 0; i < sk_X509_num(cas); ++i) {
+    if (X509_check_issued(ca, sk_X509_value(cas, i)) == X509_V_OK) return true;
+  }
+  return X509_check_issued(ca, certificate()) == X509_V_OK;
 }
 
 std::string Identity::Flaw(Side side) const {
@@ -296,6 +308,8 @@ void Identity::Warn(std::time_t now, std::vector<std::string>* warnings) const {
               warnings);
   }
 }
+
+bool Identity::HasExpired(std::time_t now) const { return EndOf(certificate()) <= now; }
 
 Validity Identity::FirstToExpire() const {
   Validity first = ValidityOf(certificate());

@@ -13,6 +13,8 @@
 
 namespace tidemark::net {
 
+class Identity;
+
 // The CAs of the other side's certificates, and their revocation lists.
 class Trust {
  public:
@@ -23,13 +25,14 @@ class Trust {
   bool Verify(X509_STORE_CTX* verification) const;
   enum class Dates { kChecked, kIgnored };
   bool Accepts(X509* certificate, STACK_OF(X509) * chain, Dates dates) const;
-  // Appends what has expired at `now`, or will soon.
-  void Warn(std::time_t now, std::vector<std::string>* warnings) const;
-  Validity FirstToExpire(std::time_t now) const;
+  // Appends what has expired at `now`, or will soon. `own` may be null.
+  void Warn(std::time_t now, const Identity* own, std::vector<std::string>* warnings) const;
+  Validity FirstToExpire(std::time_t now, const Identity* own) const;
 
  private:
-  // While a CA is replaced, the file has the old one too.
-  bool IsInUse(const X509* ca, std::time_t now) const;
+  // While a CA is replaced, the file has the old one too. The CA of `own` is not left over, however
+  // long ago that CA has expired.
+  bool IsInUse(X509* ca, std::time_t now, const Identity* own) const;
   bool IsRevoked(STACK_OF(X509) * chain) const;
   X509* IssuerOf(X509* certificate) const;
 
@@ -49,11 +52,14 @@ class Identity {
 
   X509* certificate() const { return SSL_CTX_get0_certificate(holder_.get()); }
   STACK_OF(X509) * chain() const;
+  bool IsIssuedBy(X509* ca) const;  // directly, or through the chain
   EVP_PKEY* key() const { return SSL_CTX_get0_privatekey(holder_.get()); }
   // Returns why the other side would refuse it, whichever CA that trusts; empty if it would not.
   std::string Flaw(Side side) const;
   void Warn(std::time_t now, std::vector<std::string>* warnings) const;
   Validity FirstToExpire() const;
+  // Of the certificate itself, without its chain.
+  bool HasExpired(std::time_t now) const;
 
  private:
   std::string file_;

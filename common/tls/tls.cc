@@ -1,5 +1,6 @@
 #include "common/tls/tls.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -219,6 +220,8 @@ class Tls::Connection final : public Transport {
     return result;
   }
 
+  bool HasCostlyHandshake() const override { return true; }
+
   // Reads several records at once, because they are short.
   IoResult Read(absl::Span<char> into) override {
     TM_ASSERT(!into.empty());
@@ -307,7 +310,10 @@ class Tls::Connection final : public Transport {
     }
     first_byte_checked_ = true;
     if (got <= 0) return {State::kEndOfInput};  // somebody has only checked whether we listen
-    if (first == '\x16') return {State::kDone};
+    // A client that has closed its side cannot finish the handshake. If those that have given up
+    // cost a handshake each, a long queue would never end.
+    pollfd closed{fd_, POLLRDHUP, 0};
+    if (first == '\x16') return {poll(&closed, 1, 0) > 0 ? State::kEndOfInput : State::kDone};
     const std::string& refusal = *refusal_;
     if (!refusal.empty()) (void)send(fd_, refusal.data(), refusal.size(), MSG_NOSIGNAL);
     problem_ = "it does not speak TLS";
@@ -361,7 +367,7 @@ Reloaded Tls::Reload(bool always) { return shared_->Reload(always); }
 std::vector<std::string> Tls::Warnings(std::time_t now) const {
   const std::shared_ptr<const Credentials> used = shared_->Get();
   std::vector<std::string> warnings;
-  if (used->trust != nullptr) used->trust->Warn(now, &warnings);
+  if (used->trust != nullptr) used->trust->Warn(now, used->own.get(), &warnings);
   if (used->own == nullptr) return warnings;
   used->own->Warn(now, &warnings);
   std::string flaw = used->own->Flaw(shared_->use.side);
@@ -374,8 +380,17 @@ std::vector<std::string> Tls::Warnings(std::time_t now) const {
 
 Validity Tls::FirstToExpire(std::time_t now) const {
   const std::shared_ptr<const Credentials> used = shared_->Get();
-  return std::min(used->own != nullptr ? used->own->FirstToExpire() : Validity(),
-                  used->trust != nullptr ? used->trust->FirstToExpire(now) : Validity());
+  return std::min(
+      used->own != nullptr ? used->own->FirstToExpire() : Validity(),
+      used->trust != nullptr ? used->trust->FirstToExpire(now, used->own.get()) : Validity());
+}
+
+bool Tls::ExpiryBlocksStart(std::time_t now) const {
+  const std::shared_ptr<const Credentials> used = shared_->Get();
+  if (used->own == nullptr || FirstToExpire(now).end > now) return false;
+  if (used->own->HasExpired(now)) return true;
+  return shared_->use.side == Side::kBoth &&
+         !Distrust(*used->own, used->trust.get(), shared_->files).empty();
 }
 
 std::unique_ptr<Transport> Tls::Accept(int fd, const std::string* refusal) const {

@@ -73,6 +73,9 @@ class Tls {
   // Of the certificates about which Warnings would warn, the one that expires first. REQUIRES:
   // there is a certificate or a CA.
   Validity FirstToExpire(std::time_t now) const;
+  // Whether Load would fail because the own certificate has expired, or peers would refuse that
+  // certificate because its CA has expired.
+  bool ExpiryBlocksStart(std::time_t now) const;
   // These are like NewPlainTransport. The transports may outlive this object.
   // A `refusal` takes the place of the one in TlsUse, and must outlive the transport.
   std::unique_ptr<Transport> Accept(int fd, const std::string* refusal = nullptr) const;

@@ -185,6 +185,29 @@ TEST(Tls, WarnsFromThirtyDaysBeforeTheEnd) {
       Contains(AllOf(HasSubstr("a CA in"), HasSubstr("within 5 days"))));
 }
 
+TEST(Tls, AnExpiredCaIsIgnoredOnlyIfItHasASuccessorAndHasNotSignedTheOwnCertificate) {
+  const auto warns_of_ca = [](Parts own, Parts ca, int days) {
+    const auto warnings = Server(own, ca)->Warnings(std::time(nullptr) + days * 86'400L);
+    return ::testing::Value(warnings, Contains(HasSubstr("a CA in")));
+  };
+  EXPECT_FALSE(warns_of_ca({"by-root"}, {"root", "issuer"}, 3'100));
+  EXPECT_TRUE(warns_of_ca({"by-issuer"}, {"root", "issuer"}, 3'100));
+  EXPECT_TRUE(warns_of_ca({"by-stranger"}, {"root", "issuer"}, 4'000));
+}
+
+TEST(Tls, AClientThatHasLeftGetsNoHandshake) {
+  const auto server = Server({"by-root"}, {"root"});
+  int fds[2];
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+  EXPECT_EQ(Caller({"by-root"}, {"root"})->Connect(fds[1])->Handshake().state,
+            State::kAwaitsReadable);
+  shutdown(fds[1], SHUT_WR);
+  EXPECT_EQ(server->Accept(fds[0])->Handshake().state, State::kEndOfInput);
+  char byte = 0;
+  EXPECT_EQ(read(fds[1], &byte, 1), -1) << "the server has answered";
+  for (const int fd : fds) close(fd);
+}
+
 TEST(Tls, WarnsOfWhatItUsesAllTheSame) {
   const auto warnings = [](Parts own, Parts ca) {
     return Loaded("peer", Side::kBoth, own, ca)->Warnings(std::time(nullptr));

@@ -41,6 +41,8 @@ WELL = {
     'tidemark_requests_total,type="probe",outcome="unavailable"': "0+30x40",
     'tidemark_certificate_remaining_seconds,port="peers"': "2000000x40",
     "tidemark_reload_failed": "0x10 1 0x28",
+    "tidemark_connections": "1000x30 2000x4 1000x4",
+    "tidemark_max_connections": "2000x40",
     # And of a read replica that has lost its copy once.
     "tidemark_replica_has_copy": "1x10 0 1x28",
     "tidemark_replica_age_seconds": "0.3x10 stale 0.3x28",
@@ -80,6 +82,7 @@ FAULTS = [
     ("TidemarkStateDiverged", {"tidemark_diverged": "0x38 1 1"}),
     ("TidemarkRequestsFail", {'tidemark_requests_total,type="write",outcome="unavailable"': "0+20x40"}),
     ("TidemarkCertificateExpires", {'tidemark_certificate_remaining_seconds,port="peers"': "1000000x40"}),
+    ("TidemarkConnectionsNearLimit", {"tidemark_max_connections": "2000x10 1100x29"}),
     (None, {REMAINING: "28000x40", LIFETIME: "86400x40"}),
     (None, {LIFETIME: "31536000x40"}),
     ("TidemarkCertificateExpires", {REMAINING: "20000x40", LIFETIME: "86400x40"}),

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
-#include <map>
 #include <optional>
 #include <string_view>
 
@@ -108,18 +107,15 @@ void ExposeTokenRequests(const net::Tokens* tokens, Exposition* out) {
 }
 
 void ExposeCertificates(const net::Security& security, Exposition* out) {
-  const std::time_t now = std::time(nullptr);
-  std::map<std::string_view, net::Validity> ports;
-  if (const net::Tls* tls = security.tls_for_clients()) ports["clients"] = tls->FirstToExpire(now);
-  if (const net::Tls* tls = security.tls_for_peers()) ports["peers"] = tls->FirstToExpire(now);
+  const std::vector<protocol::CertificateStatus> all = security.CertificatesAt(std::time(nullptr));
   out->Metric("tidemark_certificate_remaining_seconds",
               "The time until the first certificate or CA of a port expires.");
-  for (const auto& [port, valid] : ports) {
-    out->Add(Duration::Millis((valid.end - now) * 1'000), {{"port", port}});
+  for (const protocol::CertificateStatus& one : all) {
+    out->Add(Duration::Millis(one.remaining_seconds * 1'000), {{"port", one.port}});
   }
   out->Metric("tidemark_certificate_lifetime_seconds", "The whole lifetime of that certificate.");
-  for (const auto& [port, valid] : ports) {
-    out->Add(Duration::Millis((valid.end - valid.begin) * 1'000), {{"port", port}});
+  for (const protocol::CertificateStatus& one : all) {
+    out->Add(Duration::Millis(one.lifetime_seconds * 1'000), {{"port", one.port}});
   }
 }
 
@@ -220,7 +216,8 @@ void ExposeClients(const net::ClientPort& clients, Exposition* out) {
   out->Metric("tidemark_requests_rejected_total", "Requests that were unreadable or lacked access.")
       .Add(counts.refused_lines.load());
   out->Metric("tidemark_connections", "The open connections of clients.").Add(counts.sockets());
-  out->Metric("tidemark_max_connections", "How many there may be.").Add(clients.max_connections());
+  out->Metric("tidemark_max_connections", "How many there may be now.")
+      .Add(clients.connection_limit());
   out->Metric("tidemark_disconnects_total", "Clients that were disconnected, as for being slow.")
       .Add(counts.disconnected.load());
   // The live page does not show these, and a note between nodes must stay short.

@@ -25,6 +25,8 @@ constexpr Duration kFinishTimeout = Duration::Millis(3'000);
 constexpr Duration kGiveUpTimeout = Duration::Millis(500);
 constexpr std::chrono::seconds kExitTimeout(5);
 constexpr int kShutdownPollMs = 10;
+// Without the memory guard, the clients' buffers get as much as 250 sockets can hold in the kernel.
+constexpr uint64_t kUnguardedClientBytes = uint64_t{1} << 30;
 
 // The port of --monitor-listen has no TLS, so it must not ask for an access token.
 http::Site MonitorSite(http::Site site) {
@@ -85,6 +87,7 @@ absl::Status Driver::Start() {
   security_ = *std::move(security);
   while (threads_.size() <= side_.io_threads) threads_.push_back(std::make_unique<IoThread>());
   if (side_.memory) purger_.emplace(side_.memory);
+  if (!side_.memory) limits_.set_free_memory(kUnguardedClientBytes);
   WarnOfLittleMemory(LeastSafeMemory(0));
   absl::Status status = StartCore();
   if (!absl::IsCancelled(status)) return status;
@@ -98,6 +101,15 @@ bool Driver::SetLimits(const Limits& limits) {
   const uint64_t least = LeastSafeMemory(limits_.extra_bytes());
   if (least > LeastSafeMemory(0)) WarnOfLittleMemory(least);
   return true;
+}
+
+// In whole MiB, so that most steps change nothing.
+void Driver::SetMemoryForClients(uint64_t bytes) {
+  const uint64_t before = limits_.free_memory();
+  const uint64_t now = bytes >> 20 << 20;
+  if (now == before) return;
+  limits_.set_free_memory(now);
+  if (now < before) clients_->FitIntoMemory();
 }
 
 void Driver::WarnOfLittleMemory(uint64_t least) {
@@ -154,7 +166,8 @@ void Driver::ServeHttp(const Ports& ports) {
   }
   monitor_site_ = MonitorSite(site_);
   for (const ListeningSocket& socket : ports.monitor) {
-    clients_->ListenOn(socket.fd, NewPlainTransport, http::ProtocolOf(&monitor_site_));
+    clients_->ListenOn(socket.fd, NewPlainTransport,
+                       http::ProtocolOf(&monitor_site_, ClientPortKind::kMonitor));
     Log(logging::Level::kInfo,
         Concat(side_.id, " serves probes and metrics on ", socket.endpoint.ToString()));
   }
@@ -226,6 +239,7 @@ std::vector<server::Input> Driver::Unpack(MailboxContents contents) {
 void Driver::SendToClient(protocol::Reply&& reply) {
   if (auto* status = std::get_if<protocol::StatusOk>(&reply.body)) {
     status->rejected_messages += clients_->counts().refused_lines;
+    status->certificates = security_->CertificatesAt(std::time(nullptr));
   }
   clients_->Send(std::move(reply));
 }

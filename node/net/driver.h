@@ -111,6 +111,8 @@ class Driver {
   void EndStep(Duration took);
   // Takes the cluster's size limits in place of those of the flags. Returns whether they are new.
   bool SetLimits(const Limits& limits);
+  // See SharedLimits::free_memory. REQUIRES: ServeClients was called.
+  void SetMemoryForClients(uint64_t bytes);
   void Log(logging::Level level, std::string text);
   void StopThreads();
   Phase phase() const { return phase_; }

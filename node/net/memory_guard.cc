@@ -93,10 +93,7 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
   const uint64_t held = usage.memory.present + lasting_outcome_bytes_;
   if (usage.is_current) lowest_ = std::min(lowest_.value_or(held), held);
   const bool grows = usage.is_current && held > *lowest_ + best_ / 64;
-  // At a limit nothing grows, and that is when operators add memory.
-  const bool is_limited = limit_ != 0 || usage.max_kept_read_bytes != 0;
-  const bool keeps_much = usage.outcome_bytes > lasting_outcome_bytes_;
-  if ((grows || is_limited || keeps_much) && now >= find_again_at_) {
+  if (now >= find_again_at_) {
     find_again_at_ = now + kCapacityInterval;
     best_ = find_capacity_();
   }
@@ -130,6 +127,15 @@ uint64_t MemoryGuard::SpareMemory(const Usage& usage) const {
   const uint64_t taken = WithGapsAndAside(usage.memory.present) +
                          2 * (usage.outcome_bytes + usage.extra_history_bytes);
   return 2 * best_ - std::min(2 * best_, taken);
+}
+
+// Clients give way to all other uses of the spare memory. A quarter stays free, because the data
+// can grow while their connections are being closed. The memory that an arriving snapshot will take
+// is not known.
+uint64_t MemoryGuard::MemoryForClients(const Usage& usage) const {
+  if (usage.receives_snapshot) return 0;
+  const uint64_t taken = usage.memory.aside + kMemoryPerLogByte * usage.backlog_bytes;
+  return (std::max(SpareMemory(usage), taken) - taken) / 4 * 3;
 }
 
 // During a snapshot, the old values of overwritten and deleted keys stay in memory (`aside`).

@@ -53,9 +53,10 @@ class MemoryGuard {
     uint64_t extra_history_bytes = 0;
     bool takes_snapshot = false;
     uint64_t backlog_bytes = 0;  // of the entries that are committed, and not applied yet
+    bool receives_snapshot = false;
   };
 
-  // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
+  // `capacity` returns a DataCapacity. It is called again every ten seconds, because a container
   // can be resized.
   explicit MemoryGuard(std::function<uint64_t()> capacity)
       : find_capacity_(std::move(capacity)), best_(find_capacity_()), capacity_(best_) {}
@@ -78,6 +79,8 @@ class MemoryGuard {
   // Returns the memory available for loading a received snapshot while the current state is still
   // in memory. Call NeedsLimit first.
   uint64_t SpareMemory(const Usage& usage) const;
+  // Returns how much memory the clients' connections may use beyond the reserve.
+  uint64_t MemoryForClients(const Usage& usage) const;
   // Whether writes must wait, because the backlog or the old values that are kept for a snapshot
   // have used up the memory. Both shrink without new entries. Call NeedsLimit first.
   bool NeedsBackpressure(const Usage& usage) const;

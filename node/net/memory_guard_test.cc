@@ -167,6 +167,25 @@ TEST_F(GuardedMemory, NoticesMoreMemoryWhileTheDataStandsAtItsLimit) {
   EXPECT_EQ(guard_.capacity(), 12'800u);
 }
 
+TEST_F(GuardedMemory, NoticesLessMemoryWhileTheDataIsSteadyAndHasNoLimit) {
+  EXPECT_FALSE(NeedsLimit(1'000));
+  capacity_ /= 2;
+  EXPECT_FALSE(NeedsLimit(1'000));
+  EXPECT_EQ(guard_.capacity(), 3'200u);
+}
+
+TEST_F(GuardedMemory, ClientsGetOnlyMemoryThatNothingElseNeeds) {
+  NeedsLimit(0);
+  EXPECT_EQ(guard_.MemoryForClients(usage_), 9'600u);
+  usage_.memory.aside = 400;
+  usage_.backlog_bytes = 100;
+  EXPECT_EQ(guard_.MemoryForClients(usage_), 9'000u);
+  usage_.receives_snapshot = true;
+  EXPECT_EQ(guard_.MemoryForClients(usage_), 0u);
+  NeedsLimit(12'800);
+  EXPECT_EQ(guard_.MemoryForClients(usage_), 0u);
+}
+
 class ChangeHistoryMemory : public GuardedMemory {
  protected:
   static constexpr uint64_t kMiB = uint64_t{1} << 20;

@@ -34,13 +34,12 @@ uint64_t LeastSafeMemory(uint64_t extra_message_bytes) {
 // is counted for them, and the history of changes and the disk's buffers need room too.
 ReserveBounds ReserveBoundsOf(uint64_t memory) {
   constexpr uint64_t kFixedBytes = uint64_t{48} << 20;  // what a node takes without clients
-  // OpenSSL's state, and a record in each direction. An idle connection takes half of that.
-  constexpr uint64_t kBusyTlsConnectionBytes = uint64_t{64} << 10;
   const uint64_t reserve = ReserveOf(std::max(memory, kLeastSafeMemory));
   return {.mailbox_bytes = reserve / 64,
           .open_bytes = reserve / 12,
           .open_requests = reserve / (8 << 10),
           .client_buffer_bytes = reserve / 4,
+          .feed_bytes = reserve / 8,  // the pages lie in those buffers
           .tls_connections = (reserve - kFixedBytes) / 3 * 2 / kBusyTlsConnectionBytes,
           .peer_buffer_bytes = reserve / 8,
           .log_bytes = reserve / 24};

@@ -8,6 +8,9 @@
 
 namespace tidemark::net {
 
+// OpenSSL's state, and a record in each direction. An idle connection takes half of that.
+inline constexpr uint64_t kBusyTlsConnectionBytes = uint64_t{64} << 10;
+
 uint64_t ReserveOf(uint64_t memory);
 
 // Returns what the reserve leaves for the data, in a cluster whose longest request and answer
@@ -22,6 +25,7 @@ struct ReserveBounds {
   size_t open_bytes;
   size_t open_requests;
   size_t client_buffer_bytes;
+  uint64_t feed_bytes;
   size_t tls_connections;
   size_t peer_buffer_bytes;
   uint64_t log_bytes;

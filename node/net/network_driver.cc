@@ -268,6 +268,7 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
     return;
   }
   std::optional<MemoryGuard::Usage> known = UsageOf(server, options_.server.change_history_bytes);
+  SetMemoryForClients(known ? memory_guard_->MemoryForClients(*known) : 0);
   if (!known) return;
   MemoryGuard::Usage& usage = *known;
   usage.all_load_in_place = peers_->links().AllLoadInPlace();

@@ -68,6 +68,11 @@ absl::StatusOr<std::unique_ptr<Security>> Security::Load(const NodeId& node,
     if (!tls.ok()) return tls.status();
     security->peers_ = *std::move(tls);
   }
+  if (!options.upstreams.ca.empty()) {
+    absl::StatusOr<std::unique_ptr<Tls>> tls = Tls::Load(options.upstreams);
+    if (!tls.ok()) return tls.status();
+    security->upstreams_ = *std::move(tls);
+  }
   if (!options.tokens.empty()) {
     (void)Sha256("");  // if OpenSSL is missing, the start fails, and not the first `auth`
     const auto read = [&] {
@@ -113,6 +118,19 @@ TransportFactory Security::client_transport(const std::string* refusal) const {
   return [tls = clients_.get(), refusal](int fd) { return tls->Accept(fd, refusal); };
 }
 
+std::vector<protocol::CertificateStatus> Security::CertificatesAt(std::time_t now) const {
+  std::vector<protocol::CertificateStatus> all;
+  const auto add = [&](const char* port, const Tls* tls) {
+    if (tls == nullptr) return;
+    const Validity first = tls->FirstToExpire(now);
+    all.push_back({port, first.end - now, first.end - first.begin, tls->ExpiryBlocksStart(now)});
+  };
+  add("clients", clients_.get());
+  add("peers", peers_.get());
+  add("upstreams", upstreams_.get());
+  return all;
+}
+
 Security::Reloaded Security::Reload(bool always) {
   Reloaded all;
   const auto note = [&all](const net::Reloaded& part, std::string_view files,
@@ -137,13 +155,18 @@ Security::Reloaded Security::Reload(bool always) {
     note(peers_->Reload(always), "the certificates for other nodes",
          "certificate for other nodes stays", &all.for_peers);
   }
+  if (upstreams_ != nullptr) {
+    bool taken = false;  // the next connection uses the new files
+    note(upstreams_->Reload(always), "the certificates for upstreams",
+         "certificate for upstreams stays", &taken);
+  }
   reload_failed_ = !all.problems.empty();
   return all;
 }
 
 std::vector<std::string> Security::NewWarnings(std::time_t now) {
   std::set<std::string> present;
-  for (const Tls* const tls : {clients_.get(), peers_.get()}) {
+  for (const Tls* const tls : {clients_.get(), peers_.get(), upstreams_.get()}) {
     if (tls == nullptr) continue;
     for (std::string& warning : tls->Warnings(now)) present.insert(std::move(warning));
   }

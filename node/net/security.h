@@ -17,6 +17,7 @@
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/tokens.h"
 #include "node/net/peers/peer_context.h"
+#include "protocol/requests.h"
 
 namespace tidemark::net {
 
@@ -25,6 +26,7 @@ struct SecurityOptions {
   // authenticate with certificates.
   TlsFiles clients;
   TlsFiles peers;
+  TlsFiles upstreams;     // of a read replica, which uses TLS if there is a CA
   std::string peer_name;  // a certificate with this name may be that of any node; may be empty
   std::string tokens;     // the file with the clients' tokens; may be empty
   bool insecure_network = false;
@@ -47,9 +49,10 @@ class Security {
   // See Tls::Accept for `refusal`.
   TransportFactory client_transport(const std::string* refusal = nullptr) const;
 
-  // Null for a port without TLS.
-  const Tls* tls_for_clients() const { return clients_.get(); }
-  const Tls* tls_for_peers() const { return peers_.get(); }
+  // Null without TLS.
+  const Tls* tls_for_upstreams() const { return upstreams_.get(); }
+  // For any thread.
+  std::vector<protocol::CertificateStatus> CertificatesAt(std::time_t now) const;
 
   struct Reloaded {
     bool for_clients = false;  // their certificates or tokens were read, and are in use now
@@ -72,8 +75,9 @@ class Security {
   explicit Security(const SecurityOptions& options);
 
   const SecurityOptions options_;
-  std::unique_ptr<Tls> clients_;  // these three may be null
+  std::unique_ptr<Tls> clients_;  // these four may be null
   std::unique_ptr<Tls> peers_;
+  std::unique_ptr<Tls> upstreams_;
   std::unique_ptr<Tokens> tokens_;
   WatchedFiles token_file_;
   std::set<std::string> warned_;

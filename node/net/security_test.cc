@@ -91,6 +91,29 @@ TEST(SecurityFilesTest, EachWarningComesOnce) {
   EXPECT_THAT(after(360), ElementsAre(HasSubstr("n1.pem expires within 5 days")));
   EXPECT_THAT(after(360), IsEmpty());
   EXPECT_THAT(after(361), ElementsAre(HasSubstr("within 4 days")));
+  EXPECT_THAT(after(365), ElementsAre(HasSubstr("has expired")));
+  EXPECT_THAT(after(369), ElementsAre(HasSubstr("4 days ago")));
+  EXPECT_THAT(after(370), ElementsAre(HasSubstr("5 days ago")));
+}
+
+TEST(SecurityFilesTest, TheCertificatesOfAllRolesAreWatchedBeyondTheirExpiry) {
+  const auto security = Security::Load("n1", {.clients = FilesOf("n1-client", ""),
+                                              .peers = FilesOf("n1", "peer-ca"),
+                                              .upstreams = FilesOf("read", "client-ca")});
+  ASSERT_TRUE(security.ok());
+  for (const int days : {360, 369}) {
+    const std::time_t now = std::time(nullptr) + days * 86'400L;
+    EXPECT_THAT(
+        (*security)->NewWarnings(now),
+        ElementsAre(HasSubstr("n1-client.pem"), HasSubstr("n1.pem"), HasSubstr("read.pem")));
+    std::vector<std::string> ports;
+    for (const protocol::CertificateStatus& one : (*security)->CertificatesAt(now)) {
+      ports.push_back(one.port);
+      EXPECT_NEAR(one.remaining_seconds, (365 - days) * 86'400, 3'600);
+      EXPECT_EQ(one.blocks_start, days > 365);
+    }
+    EXPECT_THAT(ports, ElementsAre("clients", "peers", "upstreams"));
+  }
 }
 
 TEST(SecurityFilesTest, AMalformedLineOfTokensIsNamed) {

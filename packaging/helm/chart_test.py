@@ -130,6 +130,13 @@ class WithoutACluster(unittest.TestCase):
             [container] = objects[name]["spec"]["template"]["spec"]["containers"]
             self.assertIn({"name": "TIDEMARK_HTTP_MAX_CONNECTION_AGE_MS", "value": "30s"}, container["env"])
 
+    def test_the_limit_on_connections_is_fixed_only_if_it_is_given(self):
+        for values, expected in ("maxConnections=null", []), ("maxConnections=0", []), ("maxConnections=1000000", ["1000000"]):
+            objects = render(values)
+            for name in "StatefulSet/tidemark", REPLICAS:
+                [container] = objects[name]["spec"]["template"]["spec"]["containers"]
+                self.assertEqual([one["value"] for one in container["env"] if one["name"] == "TIDEMARK_MAX_CONNECTIONS"], expected)
+
     def test_the_maximum_age_is_written_as_for_prometheus_or_systemd(self):
         for age in "0s", "1d", "1h 30min", "1.1sec500msec":
             [container] = render(f"maxConnectionAge={age}")[REPLICAS]["spec"]["template"]["spec"]["containers"]

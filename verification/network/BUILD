@@ -139,7 +139,7 @@ python_test(
     ("connection_memory_test", "connection_memory_test.py", "slow", ""),
     ("memory_test", "memory_test.py", "slow", "Memory.test_growing_values Memory.test_megabyte_values"),
     ("memory_full_test", "memory_test.py", "full", ""),
-    ("full_nodes_test", "full_nodes_test.py", "slow", "53"),
+    ("full_nodes_test", "full_nodes_test.py", "slow", "--tls 53"),
     ("full_nodes_full_test", "full_nodes_test.py", "full", "--voters=3 --noise --phases=6 1 2 3"),
 ]]
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tests the resident memory that connections take at a single node, and that the node gives back."""
+import http.client
 import itertools
 import json
 import re
@@ -14,9 +15,10 @@ import urllib.request
 sys.dont_write_bytecode = True
 sys.path[:0] = "cluster", "verification/network"
 from loopback import TIMEOUT, Node, Stack, members, wait_for
-from resident import peak_mib, present_mib
+from resident import container_mib, peak_mib, present_mib
 
 MEMORY_MIB = 256
+RESERVED, SPARE = 682, 32  # connections with TLS
 
 
 def line(**body):
@@ -66,9 +68,26 @@ class Case(unittest.TestCase):
                 break
         self.assertEqual(reply.get("reason"), "data_full")
 
+    def get(self, path, headers=""):
+        """Returns the connection, and the beginning of the response."""
+        client = self.connect(self.node.http_port)
+        client.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n{headers}\r\n".encode())
+        return client, client.recv(1_000)
+
+    def watch(self):
+        """Returns the stream, or None if the node has refused it."""
+        client, head = self.get("/v1/changes?key=watched", "Accept: text/event-stream\r\n")
+        return client if b"Tidemark-Session" in head else None
+
+    def metric(self, name):
+        connection = http.client.HTTPConnection("localhost")
+        connection.sock = self.connect(self.node.http_port)
+        connection.request("GET", "/metrics", headers={"Connection": "close"})
+        return int(re.search(rf"(?m)^tidemark_{name} (\d+)", connection.getresponse().read().decode())[1])
+
     def assert_within_memory(self):
         self.assertEqual(self.ask(type="delete", key=0)["type"], "delete_ok")
-        peak = peak_mib(self.node.process.pid)
+        peak = max(peak_mib(self.node.process.pid), container_mib(self.node.process.pid))
         print(f"{self.id()}: at most {peak} MiB resident", flush=True)
         self.assertLess(peak, MEMORY_MIB)
 
@@ -77,11 +96,8 @@ class FullNode(Case):
     def test_all_tls_clients_that_the_node_accepts_fit_into_its_memory(self):
         self.start_with_tls()
         self.fill()
-        clients = []
-        with self.assertRaises((ssl.SSLError, ConnectionError)):
-            while peak_mib(self.node.process.pid) < MEMORY_MIB:
-                clients.append(self.connect(self.node.client_port))
-        self.assertGreater(len(clients), 500)
+        clients = [self.connect(self.node.client_port) for _ in range(self.metric("max_connections") + SPARE // 2)]
+        self.assertGreater(len(clients), RESERVED)
         wait_for(lambda: "as many connections as it accepts" in self.node.log(), "the warning")
         request = line(type="echo", echo="v" * 40_000)
         for part in request[:-1], request[-1:]:
@@ -90,6 +106,40 @@ class FullNode(Case):
         for client in clients:
             self.assertIn(b"in_reply_to", client.recv(1_000))
         self.assert_within_memory()
+
+
+class FreeMemory(Case):
+    def test_watchers_get_the_memory_until_the_data_needs_it_and_shut_out_neither_probes_nor_operators(self):
+        self.start_with_tls()
+        self.ask(type="write", key="watched", value=0)
+        self.assertTrue(all(self.watch() for _ in range(RESERVED + 500)))
+        self.fill()
+        self.assertIn(self.metric("max_connections"), range(RESERVED, RESERVED + 300))
+        wait_for(lambda: not self.watch(), "the watchers that come back to take all slots")
+        self.assertIn(self.metric("connections"), range(RESERVED, RESERVED + 300))
+        self.assertTrue(self.get("/readyz?member=true")[1].startswith(b"HTTP/1.1 200"))
+        self.first = self.connect(self.node.client_port)
+        self.replies = self.enterContext(self.first.makefile("rb"))
+        self.assert_within_memory()
+
+    def test_paused_watchers_cause_no_refusal_and_lose_nothing(self):
+        self.start(memory_mib=1024)
+        self.ask(type="write", key="watched", value=0)
+        watchers = [self.watch() for _ in range(200)]
+        for value in "v" * 900_000, "w" * 900_000, "last":
+            self.ask(type="write", key="watched", value=value)
+            self.ask(type="write", key="long", value="v" * 900_000)
+            self.first.sendall(line(type="read", key="long"))
+            self.assertEqual(json.loads(self.replies.readline())["type"], "read_ok")
+        for watcher in watchers:
+            with watcher.makefile("rb") as events:
+                self.assertTrue(any(b'"last"' in event for event in events))
+
+    def test_a_client_may_send_megabytes_of_requests_before_it_reads(self):
+        self.start()
+        self.ask(type="write", key=0, value=0)
+        self.first.sendall(300 * line(type="echo", echo="v" * 10_000) + line(type="write", key="last", value=1))
+        wait_for(lambda: self.node.ask(type="read", key="last").get("value"), "the last request")
 
 
 class RaisedSizeLimits(Case):

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Runs random workloads on full nodes and a read replica. No peak of resident memory may reach --memory-guard.
+After each phase, the memory with the sockets' buffers and with huge pages may not reach it either.
 
-    full_nodes_test.py [--memory MIB] [--voters N] [--noise] [--phases N] SEED...
+    full_nodes_test.py [--memory MIB] [--voters N] [--noise] [--tls] [--phases N] SEED...
 
 No rlimit is set, because under one the node configures its allocator differently than in a container. A seed fixes the
 workload, but not its timing.
@@ -10,18 +11,21 @@ import argparse
 import asyncio
 import base64
 import collections
+import contextlib
 import itertools
 import json
 import os
 import random
 import signal
+import socket
+import ssl
 import subprocess
 import sys
 
 sys.dont_write_bytecode = True
 sys.path[:0] = "cluster", "verification/network"
 from loopback import TIMEOUT, Node, Stack, members, wait_for
-from resident import peak_mib
+from resident import container_mib, peak_mib
 
 MIB = 1 << 20
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
@@ -31,12 +35,31 @@ FACTORS = {"grow a little": 1.04, "grow": 3, "shrink a little": 0.6, "shrink": 0
 CHANGES = *FACTORS, "append", "delete", "expire"
 EVENTS = "snapshot", "catch-up", "kill"
 CONNECTIONS = 400
+STALLED_WATCHERS = 200
+LOADING_REPLICAS = 3
 # What each connection sends without waiting: the kind of request, their number, and the length of the value.
 CROWDS = [("write", 60, 8_000), ("write", 1, LONGEST), ("write", 500, 10), ("read", 3, LONGEST), ("put", 1, LONGEST),
           ("txn", 2, LONGEST)]
 
 # `length` is that of the key's value afterwards, and `weight` what the operation adds to the request or its answer.
 Operation = collections.namedtuple("Operation", "text key length weight")
+
+
+class Server(Node):
+    """A node or replica whose clients use `tls`, unless that is None."""
+
+    def __init__(self, stack, name, tls):
+        super().__init__(stack, name)
+        self.tls = tls
+
+    def connect(self, port):
+        plain = socket.create_connection((self.host, port), TIMEOUT)
+        return self.tls.wrap_socket(plain, server_hostname=self.host) if self.tls else plain
+
+    def ask(self, **body):
+        with self.connect(self.client_port) as connection, connection.makefile("rb") as lines:
+            connection.sendall(json.dumps({"msg_id": 1, **body}).encode() + b"\n")
+            return json.loads(lines.readline())
 
 
 def decided(node, **body):
@@ -66,7 +89,7 @@ def outcome(line):
 def with_connections(count, node, port, talk):
     """Runs `talk` on each connection. All connections stay open until the last one is done."""
     async def run():
-        links = [await asyncio.open_connection(node.host, port, limit=4 * MIB) for _ in range(count)]
+        links = [await asyncio.open_connection(node.host, port, limit=4 * MIB, ssl=node.tls) for _ in range(count)]
         await asyncio.wait_for(asyncio.gather(*itertools.starmap(talk, links)), 10 * TIMEOUT)
         for _, writer in links:
             writer.close()
@@ -80,19 +103,30 @@ class Workload:
         self.plan, self.random = random.Random(seed), random.Random(seed)
         self.text = base64.b64encode(self.random.randbytes(6 * MIB)) if options.noise else b"v" * MIB
         self.lengths, self.new_keys, self.peak = {}, itertools.count(), 0
-        self.nodes = [Node(stack, f"n{i + 1}") for i in range(max(options.voters, 2))]
-        self.replica = Node(stack, "r1")
-        self.all = [*self.nodes, self.replica]
+        self.tls, self.client_flags, self.server_flags = None, [], []
+        if options.tls:
+            self.use_tls(stack.dir / "certs")
+        self.nodes = [Server(stack, f"n{i + 1}", self.tls) for i in range(max(options.voters, 2))]
+        self.all = [*self.nodes, Server(stack, "r1", self.tls)]
         for node in self.all:
             self.start(node)
         for length in {length for _, _, length in CROWDS}:
             decided(self.nodes[0], type="write", key=str(length), value=self.value(length).decode())
         self.settle("start")
 
-    def start(self, node):
-        flags = "--memory-guard", self.options.memory * MIB, "--io-threads", 2
-        if node is self.replica:
-            node.start_replica([one.client for one in self.nodes], *flags)
+    def use_tls(self, certs):
+        subprocess.run(["tools/certs", certs, "n1"], check=True, capture_output=True)
+        ca, own, key = certs / "client-ca.pem", certs / "admin.pem", certs / "admin.key"
+        self.tls = ssl.create_default_context(cafile=ca)
+        self.tls.load_cert_chain(own, key)
+        self.client_flags = ["--ca", ca, "--cert", own, "--key", key]
+        self.server_flags = ["--client-cert", certs / "n1-client.pem", "--client-key", certs / "n1-client.key",
+                             "--client-ca", ca]
+
+    def start(self, node, upstreams=()):
+        flags = "--memory-guard", self.options.memory * MIB, "--io-threads", 2, *self.server_flags
+        if node not in self.nodes:
+            node.start_replica([one.client for one in upstreams or self.nodes], *self.client_flags, *flags)
             return
         roles = ("--learners", "n2") if self.options.voters == 1 else ("--election-timeout-ms", 2000, 3000)
         node.start("--cluster", members(self.nodes), "--bootstrap", "--data-dir", self.stack.dir, *roles, *flags)
@@ -103,7 +137,7 @@ class Workload:
         index = decided(self.leader, type="txn", txn=[["delete", "nothing"]])["commit_index"]
         for node in self.all:
             wait_for(lambda one=node: one.ask(type="status").get("applied_index", 0) >= index, f"{node.name}'s data")
-        peaks = {node.name: peak_mib(node.process.pid) for node in self.all}
+        peaks = {node.name: max(peak_mib(node.process.pid), container_mib(node.process.pid)) for node in self.all}
         self.data = self.leader.ask(type="status", meta=True)["data_bytes"] // MIB
         print(f"  {what}: {self.data} MiB of data, peaks {peaks}", flush=True)
         self.peak = max(self.peak, *peaks.values())
@@ -161,11 +195,11 @@ class Workload:
             growth += operation.length - length
             yield operation
 
-    def begin_backup(self):
-        file = self.stack.dir / "backup"
+    def begin_backup(self, command="backup"):
+        file = self.stack.dir / command
         file.unlink(missing_ok=True)
-        backup = subprocess.Popen([CLIENT, "--connect", self.leader.client, "--timeout-ms", "600000", "backup", file],
-                                  stdout=subprocess.DEVNULL)
+        backup = subprocess.Popen([CLIENT, "--connect", self.leader.client, *self.client_flags, "--timeout-ms", "600000",
+                                   command, file], stdout=subprocess.DEVNULL)
         self.stack.callback(backup.kill)
         return backup
 
@@ -212,6 +246,31 @@ class Workload:
         assert outcomes["ok"], outcomes
         self.settle(f"{CONNECTIONS} x {count} {kind}s of {length} bytes at {node.name}, {dict(outcomes)}")
 
+    def stall_watchers(self, node):
+        """The watchers get megabytes of changes, and read nothing."""
+        request = b"GET /v1/changes?key=%d HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n" % LONGEST
+        with contextlib.ExitStack() as watchers:
+            for _ in range(STALLED_WATCHERS):
+                watcher = watchers.enter_context(node.connect(node.http_port))
+                watcher.sendall(request)
+                assert watcher.recv(100).startswith(b"HTTP/1.1 200")
+            for _ in range(5):
+                decided(self.leader, type="write", key=str(LONGEST), value=self.value(LONGEST).decode())
+            self.settle(f"{STALLED_WATCHERS} stalled watchers at {node.name}")
+
+    def copy_all_at_once(self):
+        """An export, a backup and several new replicas read all data from the leader."""
+        commands = [self.begin_backup(command) for command in ("export", "backup")]
+        replicas = [Server(self.stack, f"r{i + 2}", self.tls) for i in range(LOADING_REPLICAS)]
+        for replica in replicas:
+            self.start(replica, [self.leader])
+        self.all += replicas
+        assert [command.wait() for command in commands] == [0, 0]
+        self.settle(f"an export, a backup and {LOADING_REPLICAS} loads")
+        for replica in replicas:
+            replica.kill()
+            self.all.remove(replica)
+
     def run(self):
         self.settle(self.fill())
         assert self.data > self.options.memory / 4, "the cluster admits too little"
@@ -220,6 +279,9 @@ class Workload:
             self.phase(next(events))
             self.crowd(next(nodes), *next(crowds))
         self.crowd(self.leader, *CROWDS[0])
+        self.copy_all_at_once()
+        for node in self.leader, self.all[-1]:
+            self.stall_watchers(node)
         self.restart(self.leader)
         return self.peak
 
@@ -230,6 +292,7 @@ def main():
     parser.add_argument("--memory", type=int, default=256, help="of each process, in MiB")
     parser.add_argument("--voters", type=int, default=1, help="a single voter gets a learner")
     parser.add_argument("--noise", action="store_true", help="write values that hardly compress")
+    parser.add_argument("--tls", action="store_true", help="clients and replicas use TLS")
     parser.add_argument("--phases", type=int, default=3)
     options = parser.parse_args()
     for seed in options.seeds:

@@ -1,4 +1,6 @@
 """Measures the memory for which a container would kill a process."""
+import contextlib
+import os
 import pathlib
 import re
 
@@ -15,3 +17,42 @@ def peak_mib(pid: int) -> int:
     """Returns the highest resident memory so far, without the program's file, whose pages the system can drop."""
     sizes = _sizes_kib(pid)
     return (int(sizes["VmHWM"]) - int(sizes["RssFile"])) >> 10
+
+
+def socket_mib(pid: int) -> int:
+    """Returns what the kernel holds for the receivers of the process's TCP sockets. A container counts that too."""
+    own = set()
+    for descriptor in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            own.add(str(descriptor.readlink()))
+    rows = [line.split() for line in pathlib.Path(f"/proc/{pid}/net/tcp").read_text().splitlines()[1:]]
+    return sum(int(row[4].partition(":")[0], 16) for row in rows if f"socket:[{row[9]}]" in own) >> 20
+
+
+def huge_page_mib(pid: int) -> int:
+    """Returns how much the kernel would add where transparent huge pages are set to `always`.
+
+    It fills up each huge page that has a resident page, unless the process has opted out. That takes minutes, so the
+    result is computed from the page map.
+    """
+    size_file = pathlib.Path("/sys/kernel/mm/transparent_hugepage/hpage_pmd_size")
+    if not size_file.exists():
+        return 0
+    page, huge = os.sysconf("SC_PAGESIZE"), int(size_file.read_text())
+    areas = re.findall(r"(?ms)^(\w+)-(\w+) rw-p \w+ 00:00 .*?^VmFlags:([^\n]*)",
+                       pathlib.Path(f"/proc/{pid}/smaps").read_text())
+    added = 0
+    with open(f"/proc/{pid}/pagemap", "rb", 0) as page_map:
+        for begin, end, flags in areas:
+            if "nh" in flags.split():
+                continue
+            for address in range(-(-int(begin, 16) // huge) * huge, int(end, 16) - huge + 1, huge):
+                entries = os.pread(page_map.fileno(), huge // page * 8, address // page * 8)
+                present = sum(entry >> 63 for entry in memoryview(entries).cast("Q"))
+                added += -present * page % huge
+    return added >> 20
+
+
+def container_mib(pid: int) -> int:
+    """Returns what a container would count for the process as it is now, with any setting of huge pages."""
+    return present_mib(pid) + socket_mib(pid) + huge_page_mib(pid)

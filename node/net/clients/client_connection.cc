@@ -57,8 +57,8 @@ void ClientConnection::OnOpen() { rights_ = Rights(AccessWithoutToken()); }
 // The node limits the requests that wait for changes. Here they would hold up all others.
 bool ClientConnection::MustWait() const {
   return waits_after_failure_ || requests_.count() - requests_.waiting() >= MaxRequests() ||
-         requests_.bytes() >= owner()->options().max_request_bytes ||
-         unsent_bytes() >= kMaxUnsentToRead || owner()->core_is_busy();
+         requests_.bytes() >= owner()->options().max_request_bytes || HasTooMuchToRead() ||
+         owner()->core_is_busy();
 }
 
 size_t ClientConnection::MaxRequests() const {
@@ -144,10 +144,11 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
   }
   const auto* const changes = std::get_if<protocol::ChangesRequest>(&request->body);
   const auto* const feed = std::get_if<protocol::FeedRequest>(&request->body);
-  if (feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kSubscribe) {
-    compresses_keys_ = feed->zstd;
-  }
-  const bool waits = (changes != nullptr && changes->max_wait > Duration()) || feed != nullptr;
+  const bool watches = changes != nullptr && changes->max_wait > Duration();
+  const bool subscribes = feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kSubscribe;
+  if (is_spare() && (watches || subscribes)) return Disconnect(owner()->TooManyConnections());
+  if (subscribes) compresses_keys_ = feed->zstd;
+  const bool waits = watches || feed != nullptr;
   const size_t place =
       requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_,
                      waits, CountedTypeOf(request->body), permission.hides_value, lines_read_at_});
@@ -294,7 +295,8 @@ void ClientConnection::CheckTimeouts(Time now) {
                                      ": it was ignored. A message must end with a newline")));
   }
   if (CloseIfItStaysSlow()) return;
-  if (std::exchange(waits_after_failure_, false)) return Continue();
+  // HasTooMuchToRead may have changed with the free memory.
+  if (std::exchange(waits_after_failure_, false) || unsent_bytes() > 0) return Continue();
   owner()->UpdateBufferedBytes(this);
 }
 

@@ -34,6 +34,7 @@ class ClientConnection final : public ServedConnection {
   size_t buffered_bytes() const override {
     return lines_.buffered_bytes() + waiting_lines_.size() + unsent_bytes();
   }
+  bool has_open_request() const override { return requests_.unanswered() > 0; }
   // Handles no more lines. Once the open requests are answered, sends `error` and closes the
   // connection.
   void Disconnect(const protocol::Error& error);

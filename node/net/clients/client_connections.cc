@@ -57,30 +57,15 @@ void ClientConnections::Add(int fd, std::unique_ptr<Transport> transport,
   Start({.owner = this, .fd = fd, .transport = std::move(transport)}, protocol);
 }
 
-// The oldest one gives way, so that clients that connect and send nothing cannot keep a probe out.
-void ClientConnections::AddSpare(int fd, std::unique_ptr<Transport> transport,
-                                 const Protocol& protocol) {
-  if (spare_.size() >= kSpareConnections) {
-    const std::shared_ptr<ServedConnection> oldest = spare_.front();
-    oldest->Drop(TooManyConnections());
-  }
-  Start({.owner = this, .fd = fd, .transport = std::move(transport), .is_spare = true}, protocol);
-}
-
-protocol::Error ClientConnections::TooManyConnections() const {
-  return {.code = protocol::ErrorCode::kUnavailable,
-          .text = Concat(options_.node, " has as many connections as it accepts (",
-                         options_.max_connections, "): ask another node, or try later"),
-          .reason = protocol::Reason::kOverloaded,
-          .retry_after_ms = 1'000};
-}
-
 void ClientConnections::Start(NewConnection accepted, const Protocol& protocol) {
   accepted.number = std::exchange(next_number_, next_number_ + thread_.count);
+  accepted.port = protocol.port;
+  const bool queues = accepted.transport->HasCostlyHandshake();
   const auto connection = protocol.serve(std::move(accepted));
+  *connection->active_at() = second_;
   connections_.emplace(connection->number(), connection);
   if (connection->is_spare()) spare_.push_back(connection);
-  connection->Start();
+  queues ? connection->AwaitFirstInput() : connection->Start();
   if (finishing_) connection->Continue();  // another thread has accepted it a moment ago
 }
 
@@ -91,6 +76,7 @@ void ClientConnections::SendReplies(std::vector<protocol::Reply> replies) {
     const auto found = connections_.find(ConnectionOf(reply.to));
     if (found == connections_.end()) continue;
     if (BuffersExceed(options_.buffered_bytes_for_refusals)) RefuseIfLongRead(&reply);
+    *found->second->active_at() = second_;
     found->second->AddReply(std::move(reply));
     if (answered.empty() || answered.back() != found->second) answered.push_back(found->second);
   }
@@ -137,13 +123,20 @@ void ClientConnections::ResumeReading() {
 
 void ClientConnections::CheckTimeouts() {
   const Time now = Now();
-  for (const auto& connection : AllConnections()) connection->CheckTimeouts(now);
+  ++second_;
+  int64_t idle = 0;
+  for (const auto& connection : AllConnections()) {
+    connection->CheckTimeouts(now);
+    idle += connection->open() && GivesWay(connection.get()) ? 1 : 0;
+  }
+  idle_ = idle;
+  FitIntoMemory();
   // Otherwise clients that have stopped reading would block the long reads of all others for good.
   if (!BuffersExceed(options_.buffered_bytes_for_refusals)) seconds_of_refusals_ = 0;
   if (seconds_of_refusals_ > 0 && ++seconds_of_refusals_ > kMaxSecondsOfRefusals) {
     while (BuffersExceed(options_.buffered_bytes_for_refusals)) DisconnectTheLargest();
   }
-  if (!BuffersExceed(options_.buffered_bytes_for_turns)) turns_.ResumeAll();
+  if (!buffers_fill_up()) turns_.ResumeAll();
   if (!turns_.EndOldTurns()) return;
   Log(logging::Level::kWarning,
       Concat("long requests have to wait at ", options_.node,
@@ -157,12 +150,18 @@ void ClientConnections::RecheckAccess() {
 
 void ClientConnections::Finish() {
   finishing_ = true;
-  for (const auto& connection : AllConnections()) connection->Continue();
+  for (const auto& connection : AllConnections()) {
+    connection->LetKernelBuffer();
+    connection->Continue();
+  }
 }
 
 void ClientConnections::Abandon() {
   finishing_ = true;
-  for (const auto& connection : AllConnections()) connection->Abandon();
+  for (const auto& connection : AllConnections()) {
+    connection->LetKernelBuffer();
+    connection->Abandon();
+  }
 }
 
 const wire::GatewayOptions& ClientConnections::gateway_options() {
@@ -173,7 +172,8 @@ const wire::GatewayOptions& ClientConnections::gateway_options() {
 // Beyond the limit, half as much again is divided among all connections, and another half among
 // those that have a turn. These read in small pieces too, so that they stop soon after a request.
 size_t ClientConnections::BytesToRead(ServedConnection* connection) {
-  if (!BuffersExceed(options_.buffered_bytes_for_turns)) return io_.buffer.size();
+  *connection->active_at() = second_;
+  if (!buffers_fill_up()) return io_.buffer.size();
   const size_t half = options_.buffered_bytes_for_turns / thread_.count / 2;
   const size_t share = std::max(half / connections_.size(), kShortBytes);
   const size_t input = connection->buffered_bytes() - connection->unsent_bytes();
@@ -216,14 +216,23 @@ void ClientConnections::Log(logging::Level level, std::string text, std::string 
 void ClientConnections::UpdateBufferedBytes(ServedConnection* connection) {
   if (!connection->open()) return;
   CountBufferedBytes(connection, connection->buffered_bytes());
+  // Shrinking copies the output, so it is done only when the reserve begins to fill up.
+  if (buffered_bytes_ > options_.buffered_bytes_for_turns / thread_.count)
+    connection->ShrinkOutput();
   // The request may have ended with a refusal.
   if (*connection->counted_bytes() == connection->unsent_bytes()) turns_.End(connection);
   // If another thread has more than its share, that thread sees it within a second.
   if (BuffersExceed(options_.max_buffered_bytes)) DisconnectTheLargest();
 }
 
-// Each limit leaves room for the longest request and answer that the cluster allows.
+// Each limit leaves room for the longest request and answer that the cluster allows. A buffer takes
+// up to a quarter more memory than it counts (Outgoing::Shrink).
 bool ClientConnections::BuffersExceed(size_t bytes) const {
+  if (buffered_bytes_ <= bytes / thread_.count) return false;
+  const size_t unreserved = std::max<size_t>(counts_->connections, options_.reserved_connections) -
+                            options_.reserved_connections;
+  const uint64_t taken = unreserved * options_.bytes_per_connection;
+  bytes += (std::max(limits_->free_memory(), taken) - taken) / 5 * 4;
   return buffered_bytes_ > bytes / thread_.count &&
          counts_->buffered_bytes > bytes + 2 * limits_->extra_bytes();
 }
@@ -262,6 +271,7 @@ void ClientConnections::Linger(int fd, bool still_writes) {
 void ClientConnections::Remove(ServedConnection* connection) {
   CountBufferedBytes(connection, 0);
   turns_.Remove(connection);
+  handshakes_.Remove(connection);
   ClientLeft(connection->number(), /*may_read=*/false);
   if (connection->is_spare()) {
     std::erase_if(spare_, [connection](const auto& one) { return one.get() == connection; });

@@ -15,6 +15,7 @@
 #include "common/net/connection.h"
 #include "node/net/clients/client_connection.h"
 #include "node/net/clients/client_options.h"
+#include "node/net/clients/handshake_queue.h"
 #include "node/net/clients/read_turns.h"
 #include "node/net/clients/request_counts.h"
 #include "node/net/clients/request_times.h"
@@ -53,9 +54,17 @@ class ClientConnections {
 
   // Takes ownership of `fd`, a new connection.
   void Add(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol = LineProtocol());
-  // The same for a connection beyond --max-connections, which is not counted. It gets one answer,
-  // and is closed earlier if kSpareConnections newer ones are open.
-  void AddSpare(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol);
+  // The same for a connection beyond the limit, which is not counted. If the port has
+  // kSpareConnections already, one of those gives way. Returns false, and does not take `fd`, if
+  // none does.
+  [[nodiscard]] bool AddSpare(int fd, std::unique_ptr<Transport> transport,
+                              const Protocol& protocol, Slot slot);
+  // Any thread may call this. Returns whether CloseIdlest will probably succeed once more.
+  bool ClaimIdle() { return idle_.fetch_sub(1, std::memory_order_relaxed) > 0; }
+  // Closes the HTTP connection that has been idle longest. Returns false if none is idle.
+  bool CloseIdlest();
+  // To be called when the free memory has shrunk. Closes the connections that no longer fit.
+  void FitIntoMemory();
   // Sends each reply to the connection that the request came from. If that is closed, the reply is
   // dropped.
   void SendReplies(std::vector<protocol::Reply> replies);
@@ -82,6 +91,8 @@ class ClientConnections {
   protocol::Error TooManyConnections() const;
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
+  bool buffers_fill_up() const { return BuffersExceed(options_.buffered_bytes_for_turns); }
+  void QueueHandshake(ServedConnection* connection) { handshakes_.Add(connection); }
   // How much `connection` may read at once. Zero means that it now waits for its turn.
   size_t BytesToRead(ServedConnection* connection);
   // AddRequest collects requests, and SubmitRequests gives them to the core. `number` is the
@@ -115,9 +126,14 @@ class ClientConnections {
   // Returns a copy, because a call to a connection may remove it.
   std::vector<std::shared_ptr<ServedConnection>> AllConnections() const;
   void CountBufferedBytes(ServedConnection* connection, size_t now);
-  // Whether the connections of all threads buffer more than `bytes`, and those of this thread more
-  // than its share.
+  // Whether the connections of all threads buffer more than `bytes` and the free memory, and those
+  // of this thread more than its share.
   bool BuffersExceed(size_t bytes) const;
+  size_t connection_limit() const { return options_.ConnectionLimit(limits_->free_memory()); }
+  bool IsIdle(ServedConnection* connection) const;
+  // Whether the connection would be closed to admit a new one.
+  bool GivesWay(ServedConnection* connection) const;
+  void CloseSurplus();
   void RefuseIfLongRead(protocol::Reply* reply);
   void DisconnectTheLargest();
 
@@ -134,6 +150,10 @@ class ClientConnections {
   uint64_t next_number_;
   size_t buffered_bytes_ = 0;  // of this thread's connections
   ReadTurns turns_;
+  HandshakeQueue handshakes_{io_.loop};
+  int64_t second_ = 0;  // counts the calls of CheckTimeouts
+  std::atomic<int64_t> idle_ =
+      0;  // how many connections gave way at the last call, less the claims
   // For how many seconds long reads have been refused without a break. Zero if they are served.
   int seconds_of_refusals_ = 0;
   Random random_{1};

@@ -259,6 +259,27 @@ TEST_F(FullBuffers, LongReadsAreRefusedUntilTheClientThatHangsIsDisconnected) {
   EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("read_ok")));
 }
 
+TEST_F(FullBuffers, FreeMemoryRaisesTheLimitsUntilTheMemoryIsNeeded) {
+  options_.buffered_bytes_for_refusals = options_.max_buffered_bytes = 9'000;
+  limits_.set_free_memory(100'000);
+  const auto hanging = HangWithTheTurn();
+  Connect();
+  EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("read_ok")));
+  EXPECT_EQ(counts_.disconnected, 0u);
+  limits_.set_free_memory(0);
+  Run([this] { connections_->FitIntoMemory(); });
+  EXPECT_THAT(hanging->Line(), Optional(HasSubstr("this one the most")));
+}
+
+TEST_F(FullBuffers, ConnectionsBeyondTheReserveTakeTheirMemoryFromTheBuffers) {
+  options_.buffered_bytes_for_refusals = 9'000;
+  options_.bytes_per_connection = 50'000;
+  limits_.set_free_memory(100'000);
+  const auto hanging = HangWithTheTurn();
+  Connect();
+  EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("overloaded")));
+}
+
 TEST_F(FullBuffers, TheLongestListOfTheClusterCanBeRead) {
   options_.LimitBuffers(size_t{4} << 20);
   limits_.Set({.value = 16 << 20});

@@ -15,8 +15,12 @@
 
 namespace tidemark::net {
 
-// Connections of HTTP that are accepted beyond max_connections, for health probes and metrics.
+// How many connections each kind of port accepts beyond the limit. See Slot.
 inline constexpr size_t kSpareConnections = 32;
+// The kernel would take 4 MiB for each client that stops reading. A container counts that memory,
+// and the node could not take it back. So these bytes wait in the node's own buffers.
+inline constexpr size_t kUnsentInKernel = size_t{128} << 10;
+inline constexpr size_t kUnsentInPlaceOfKernel = size_t{4} << 20;
 
 struct ClientOptions {
   NodeId node;  // this node's name
@@ -27,6 +31,13 @@ struct ClientOptions {
   bool certificates = false;       // clients may show certificates
   bool authenticates() const { return tokens != nullptr || certificates; }
   size_t max_connections = 10'000;
+  // Each connection beyond the reserved ones needs so many bytes of SharedLimits::free_memory.
+  size_t reserved_connections = 0;
+  size_t bytes_per_connection = 0;
+  size_t ConnectionLimit(uint64_t free_memory) const {
+    if (bytes_per_connection == 0) return max_connections;
+    return std::min(max_connections, reserved_connections + free_memory / bytes_per_connection);
+  }
   // Limits for one connection. While it has so many unanswered requests, or requests of so many
   // bytes, nothing more is read from it.
   size_t first_requests = 16;  // before the first answer
@@ -37,7 +48,8 @@ struct ClientOptions {
   size_t max_lines_per_turn = 1'024;
   // Limits for all connections together: unfinished lines, and answers that the clients have not
   // read. Beyond the first, long requests are read in turns. Beyond the second, reads with long
-  // answers are refused. Beyond the last, the client that holds the most is disconnected.
+  // answers are refused. Beyond the last, the client that holds the most is disconnected. The free
+  // memory that the connections leave raises all three.
   size_t buffered_bytes_for_turns = size_t{64} << 20;
   size_t buffered_bytes_for_refusals = size_t{160} << 20;
   size_t max_buffered_bytes = size_t{256} << 20;
@@ -52,7 +64,7 @@ struct ClientOptions {
   Duration line_timeout = Duration::Millis(30'000);
 };
 
-// The limits of the cluster that the I/O threads need. The core sets them.
+// The limits of the cluster and of the memory that the I/O threads need. The core sets them.
 class SharedLimits {
  public:
   explicit SharedLimits(const Limits& limits) { Set(limits); }
@@ -66,10 +78,14 @@ class SharedLimits {
   // The longest message of a peer.
   uint64_t max_frame_bytes() const { return max_frame_bytes_.load(std::memory_order_relaxed); }
   // The most bytes of answers that a client may leave unread: two of the longest answers, and at
-  // least 8 MiB.
+  // least 8 MiB, beside what the kernel would hold.
   uint64_t max_unread_bytes() const {
-    return std::max(2 * max_answer_bytes_.load(std::memory_order_relaxed), uint64_t{8} << 20);
+    return std::max(2 * max_answer_bytes_.load(std::memory_order_relaxed), uint64_t{8} << 20) +
+           kUnsentInPlaceOfKernel;
   }
+  // How much memory the clients may use beyond the reserve. It shrinks as the data grows.
+  uint64_t free_memory() const { return free_memory_.load(std::memory_order_relaxed); }
+  void set_free_memory(uint64_t bytes) { free_memory_ = bytes; }
   // How much longer than by default a line and an answer may be together.
   uint64_t extra_bytes() const {
     constexpr uint64_t kUsual = Limits().line + Limits().answer;
@@ -81,6 +97,7 @@ class SharedLimits {
   std::atomic<uint64_t> max_line_bytes_;
   std::atomic<uint64_t> max_answer_bytes_;
   std::atomic<uint64_t> max_frame_bytes_;
+  std::atomic<uint64_t> free_memory_ = 0;
 };
 
 }  // namespace tidemark::net

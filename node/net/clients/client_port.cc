@@ -26,6 +26,7 @@ ClientPort::ClientPort(std::vector<IoThread*> threads, int listening_fd,
                        TransportFactory new_transport, Mailbox* core)
     : threads_(std::move(threads)),
       options_(options),
+      limits_(limits),
       new_transport_(std::move(new_transport)),
       core_(core),
       outboxes_(threads_.size()) {
@@ -61,30 +62,54 @@ void ClientPort::ListenOn(int listening_fd, TransportFactory new_transport, Prot
 }
 
 void ClientPort::Accept(int fd, const std::shared_ptr<const Acceptor>& acceptor) {
-  if (counts_.sockets() >= options_.max_connections) {
-    return RefuseConnection(fd, *acceptor);
+  ConfigureSocket(fd, kClientLiveness);
+  LimitUnsentBytes(fd, kUnsentInKernel);
+  if (counts_.sockets() >= options_.max_connections || counts_.connections >= connection_limit()) {
+    if (!ReplaceIdle(fd, acceptor)) AcceptBeyondLimit(fd, *acceptor);
+    return;
   }
   ++counts_.connections;
-  ConfigureSocket(fd, kClientLiveness);
   const size_t index = next_thread_++ % threads_.size();
   threads_[index]->loop()->Post([this, index, fd, acceptor] {
     connections_[index]->Add(fd, acceptor->new_transport(fd), acceptor->protocol);
   });
 }
 
-void ClientPort::RefuseConnection(int fd, const Acceptor& acceptor) {
+// The closed sockets linger, so their number needs a bound too.
+bool ClientPort::ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acceptor) {
+  if (counts_.sockets() >= options_.max_connections + kSpareConnections) return false;
+  for (size_t i = 0; i < threads_.size(); ++i) {
+    const size_t index = next_thread_++ % threads_.size();
+    if (!connections_[index]->ClaimIdle()) continue;
+    ++counts_.connections;
+    threads_[index]->loop()->Post([this, index, fd, acceptor] {
+      if (connections_[index]->CloseIdlest())
+        return connections_[index]->Add(fd, acceptor->new_transport(fd), acceptor->protocol);
+      --counts_.connections;
+      threads_[0]->loop()->Post([this, fd, acceptor] { AcceptBeyondLimit(fd, *acceptor); });
+    });
+    return true;
+  }
+  return false;
+}
+
+void ClientPort::AcceptBeyondLimit(int fd, const Acceptor& acceptor) {
   ClientConnections* const of_this_thread = connections_[0].get();
   const protocol::Error error = of_this_thread->TooManyConnections();
-  const bool is_spare = acceptor.protocol.refusal == nullptr;
-  core_->Put(LogMessage{
-      {logging::Level::kWarning,
-       Concat("refused a connection of ", RemoteEndpoint(fd).ToString(),
-              is_spare ? ", unless it asks for /livez or /metrics" : "", ": ", error.text)},
-      "too many connections"});
-  if (is_spare) {
-    ConfigureSocket(fd, kClientLiveness);
-    return of_this_thread->AddSpare(fd, acceptor.new_transport(fd), acceptor.protocol);
+  const bool lacks_memory =
+      connection_limit() < options_.max_connections && counts_.sockets() < options_.max_connections;
+  const std::string client = RemoteEndpoint(fd).ToString();
+  const auto warn = [&](const char* unless) {
+    core_->Put(LogMessage{{logging::Level::kWarning,
+                           Concat("refused a connection of ", client, unless, ": ", error.text)},
+                          "too many connections"});
+  };
+  if ((lacks_memory || acceptor.protocol.refusal == nullptr) &&
+      of_this_thread->AddSpare(fd, acceptor.new_transport(fd), acceptor.protocol,
+                               lacks_memory ? Slot::kSpare : Slot::kMonitoring)) {
+    return warn(lacks_memory ? " if it watches keys" : ", unless it asks for /livez or /metrics");
   }
+  warn("");
   // Clients that use TLS see a failed handshake. To tell them more would cost a handshake.
   const std::string refusal = acceptor.protocol.refusal(error);
   (void)send(fd, refusal.data(), refusal.size(), MSG_NOSIGNAL);
@@ -153,6 +178,14 @@ void ClientPort::RunInEachThread(const std::function<void(ClientConnections*)>& 
 
 void ClientPort::ResumeReading() {
   RunInEachThread([](ClientConnections* connections) { connections->ResumeReading(); });
+}
+
+void ClientPort::FitIntoMemory() {
+  if (counts_.connections <= connection_limit() &&
+      counts_.buffered_bytes <= options_.max_buffered_bytes) {
+    return;
+  }
+  RunInEachThread([](ClientConnections* connections) { connections->FitIntoMemory(); });
 }
 
 void ClientPort::RecheckAccess() {

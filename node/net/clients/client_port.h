@@ -49,6 +49,8 @@ class ClientPort {
 
   // To be called when the mailbox was full and has been emptied.
   void ResumeReading();
+  // To be called when SharedLimits::free_memory has shrunk.
+  void FitIntoMemory();
   // To be called when tokens or certificates were reloaded.
   void RecheckAccess();
   // Runs `task` in an I/O thread after `delay`, for a request that must not wait for ever.
@@ -62,7 +64,7 @@ class ClientPort {
   uint64_t DataFullRefusals() const;
   RequestTimes::Histogram TimesOf(RequestType type) const;
   const Tokens* tokens() const { return options_.tokens; }  // may be null
-  size_t max_connections() const { return options_.max_connections; }
+  size_t connection_limit() const { return options_.ConnectionLimit(limits_->free_memory()); }
 
  private:
   struct Outbox {
@@ -75,12 +77,15 @@ class ClientPort {
   };
 
   void Accept(int fd, const std::shared_ptr<const Acceptor>& acceptor);
-  void RefuseConnection(int fd, const Acceptor& acceptor);
+  // Returns false if no thread has an idle connection to close for `fd`.
+  bool ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acceptor);
+  void AcceptBeyondLimit(int fd, const Acceptor& acceptor);
   // Runs `task` in each thread with its connections.
   void RunInEachThread(const std::function<void(ClientConnections*)>& task);
 
   const std::vector<IoThread*> threads_;
   const ClientOptions options_;
+  const SharedLimits* const limits_;
   const TransportFactory new_transport_;
   Mailbox* const core_;
   ClientCounts counts_;

@@ -531,7 +531,7 @@ TEST_F(ClientPortTest, AfterFinishNewRequestsAreRefusedAndOpenOnesAnswered) {
   })) << "the port is free again";
 }
 
-// More than the client's system takes unless it reads, and less than the node's does.
+// More than the client's system takes unless it reads, and less than that of a node that stops.
 constexpr int kUnreadAnswers = 40;
 
 class UnreadAnswersTest : public ClientPortTest {
@@ -547,6 +547,9 @@ class UnreadAnswersTest : public ClientPortTest {
   void ExpectAllAnswers(Client* client) {
     ASSERT_TRUE(Await([this] { return port_->counts().connections == 0; }));
     EXPECT_EQ(port_->counts().sockets(), 1u) << "the process has to wait";
+    SendBeforeReadingAllAnswers(client);
+  }
+  void SendBeforeReadingAllAnswers(Client* client) {
     client->Send(Echo(kUnreadAnswers, "1"));
     for (int i = 0; i < kUnreadAnswers; ++i) {
       ASSERT_THAT(client->Line(), Optional(EndsWith("x\"}}"))) << i;
@@ -565,6 +568,14 @@ TEST_F(UnreadAnswersTest, ArriveWhenTheNodeIsToldToStop) {
   EXPECT_EQ(client.problem(), "");
 }
 
+TEST_F(UnreadAnswersTest, WaitInTheNodeAndNotInTheKernel) {
+  Listen();
+  Client client(at_);
+  AskAndAnswer(&client);
+  ASSERT_TRUE(Await([this] { return port_->counts().buffered_bytes > 200'000; }));
+  EXPECT_LT(UndeliveredBytes(AcceptedAt(at_)), 2 * kUnsentInKernel);
+}
+
 TEST_F(UnreadAnswersTest, ArriveWhenTheNodeFails) {
   Listen();
   Client client(at_);
@@ -581,7 +592,8 @@ TEST_F(UnreadAnswersTest, ArriveWhenTheClientIsDisconnected) {
   Client client(at_);
   AskAndAnswer(&client);
   client.Send("{");
-  ExpectAllAnswers(&client);
+  ASSERT_TRUE(Await([this] { return port_->counts().disconnected == 1; }));
+  SendBeforeReadingAllAnswers(&client);
   EXPECT_THAT(client.Line(), Optional(HasSubstr("a line had no end after")));
 }
 

@@ -16,7 +16,8 @@ ServedConnection::ServedConnection(NewConnection accepted)
       owner_(accepted.owner),
       number_(accepted.number),
       opened_at_(Now()),
-      is_spare_(accepted.is_spare) {}
+      slot_(accepted.slot),
+      port_(accepted.port) {}
 
 Access ServedConnection::AccessWithoutToken() const {
   return owner_->options().authenticates() ? AccessOfCertificate(transport().CertificateUris())
@@ -63,6 +64,25 @@ bool ServedConnection::CloseIfItStaysSlow() {
   return true;
 }
 
+// A client may send all its requests before it reads an answer. That works as far as with the
+// kernel's own buffers, unless memory is short.
+bool ServedConnection::HasTooMuchToRead() const {
+  constexpr size_t kMaxUnsent = size_t{256} << 10;
+  return unsent_bytes() >= kMaxUnsent &&
+         (unsent_bytes() >= kMaxUnsent + kUnsentInPlaceOfKernel || owner_->buffers_fill_up());
+}
+
+void ServedConnection::DropIdle(const protocol::Error& error) {
+  was_idle_ = true;
+  Drop(error);
+}
+
+void ServedConnection::LetKernelBuffer() {
+  if (open()) LimitUnsentBytes(fd(), kUnsentInPlaceOfKernel);
+}
+
+void ServedConnection::OnFirstInput() { owner_->QueueHandshake(this); }
+
 size_t ServedConnection::BeginRead() { return owner_->BytesToRead(this); }
 
 void ServedConnection::StopAwaitingTurn() {
@@ -104,7 +124,8 @@ void ServedConnection::TurnAway(const WrongProtocol& wrong) {
 
 // A socket that lingers would take the place of a client's.
 void ServedConnection::CloseSocket(int fd) {
-  is_spare_ ? Connection::CloseSocket(fd) : owner_->Linger(fd, StillWrites());
+  if (slot_ == Slot::kMonitoring) return Connection::CloseSocket(fd);
+  owner_->Linger(fd, was_idle_ || StillWrites());
 }
 
 void ServedConnection::OnClosed(const std::string& reason) {

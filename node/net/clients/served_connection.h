@@ -18,12 +18,26 @@ namespace tidemark::net {
 class ClientConnections;
 struct WrongProtocol;
 
+// A crowd at one kind of port does not keep out the clients of another.
+enum class ClientPortKind { kLines, kHttp, kMonitor };
+inline constexpr size_t kClientPortKinds = 3;
+
+// What a connection may do. Only regular ones count towards the limit.
+enum class Slot {
+  kRegular,
+  // Beyond what the memory affords. Anything but to watch, because watchers that were closed come
+  // back and would take all of these slots from operators and probes.
+  kSpare,
+  kMonitoring,  // beyond --max-connections: one request for /livez or /metrics
+};
+
 struct NewConnection {
   ClientConnections* owner = nullptr;  // must outlive the open connection
   uint64_t number = 0;                 // no other connection has it during the life of the process
   int fd = -1;
   std::unique_ptr<Transport> transport;
-  bool is_spare = false;  // see ClientConnections::AddSpare
+  Slot slot = Slot::kRegular;
+  ClientPortKind port = ClientPortKind::kLines;
 };
 
 class ServedConnection : public Connection {
@@ -31,7 +45,9 @@ class ServedConnection : public Connection {
   explicit ServedConnection(NewConnection accepted);
 
   uint64_t number() const { return number_; }
-  bool is_spare() const { return is_spare_; }
+  Slot slot() const { return slot_; }
+  bool is_spare() const { return slot_ != Slot::kRegular; }
+  ClientPortKind port() const { return port_; }
 
   // Adds the reply to what is to be sent. After one or more calls the caller must call Continue.
   virtual void AddReply(protocol::Reply&& reply) = 0;
@@ -43,12 +59,20 @@ class ServedConnection : public Connection {
   virtual void RecheckAccess() = 0;
   // Closes the connection at once, to free its memory. Sends `error` if the client reads.
   virtual void Drop(const protocol::Error& error) = 0;
+  // The same for an idle connection, whose client may be about to send a request. Such a client
+  // reads `error`, instead of failing to write.
+  void DropIdle(const protocol::Error& error);
   // Closes the connection when the replies that it has got are sent. No more will come.
   void Abandon() { CloseWhenSent(); }
+  // For a process that ends: the kernel goes on delivering what it has accepted.
+  void LetKernelBuffer();
 
   // The memory that this client's slowness costs: an unfinished request, those that wait until
   // fewer are open, and replies that were not read.
   virtual size_t buffered_bytes() const = 0;
+  virtual bool has_open_request() const = 0;
+  // Where the owner keeps the second of the last input or reply, by its own count.
+  int64_t* active_at() { return &active_at_; }
   // Where the owner keeps how much of buffered_bytes() it has counted.
   size_t* counted_bytes() { return &counted_bytes_; }
   // For ReadTurns. Nothing is read between these calls.
@@ -57,8 +81,8 @@ class ServedConnection : public Connection {
   bool awaits_turn() const { return awaits_turn_; }
 
  protected:
-  // No further request is handled for a client that has so many bytes to read.
-  static constexpr size_t kMaxUnsentToRead = size_t{256} << 10;
+  // Whether the client has so much to read that no further request of it is handled.
+  bool HasTooMuchToRead() const;
 
   ClientConnections* owner() const { return owner_; }
   Time opened_at() const { return opened_at_; }
@@ -85,6 +109,7 @@ class ServedConnection : public Connection {
   virtual bool StillWrites() const { return false; }
 
  private:
+  void OnFirstInput() final;
   size_t BeginRead() final;
   void CloseSocket(int fd) final;
   void OnClosed(const std::string& reason) final;
@@ -93,21 +118,25 @@ class ServedConnection : public Connection {
   ClientConnections* const owner_;
   const uint64_t number_;
   const Time opened_at_;
-  const bool is_spare_;
+  const Slot slot_;
+  const ClientPortKind port_;
+  bool was_idle_ = false;
   bool continues_later_ = false;
   bool disconnects_ = false;
   bool awaits_turn_ = false;
   // What the client had to read at the last CloseIfItStaysSlow; zero if that was not too much.
   size_t too_much_unread_ = 0;
   size_t counted_bytes_ = 0;
+  int64_t active_at_ = 0;
 };
 
 // What a port speaks. Both are called by several threads.
 struct Protocol {
   std::function<std::shared_ptr<ServedConnection>(NewConnection)> serve;
   // Returns what is sent to a connection beyond --max-connections. If this is null, such a
-  // connection is served as a spare one.
+  // connection gets Slot::kMonitoring.
   std::function<std::string(const protocol::Error&)> refusal;
+  ClientPortKind port = ClientPortKind::kLines;
 };
 
 }  // namespace tidemark::net

@@ -128,7 +128,7 @@ void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
          "--max-connections", flags->max_connections,
          Concat("how many clients may be connected; further ones are refused with error 11. "
                 "Without this flag ",
-                ClientOptions().max_connections, ", or as many with TLS as the memory affords"))
+                ClientOptions().max_connections, ", or fewer with TLS while memory is short"))
       ->check(CLI::Range(size_t{1}, size_t{1'000'000}));
 }
 
@@ -228,7 +228,8 @@ Problem SetMemory(const std::string& text, const ClientFlags& flags, uint64_t th
   side->mailbox_bytes = std::min(side->mailbox_bytes, bounds.mailbox_bytes);
   side->clients.LimitBuffers(bounds.client_buffer_bytes);
   if (flags.max_connections == 0 && !side->security.clients.certificate.empty()) {
-    side->clients.max_connections = std::min(side->clients.max_connections, bounds.tls_connections);
+    side->clients.reserved_connections = bounds.tls_connections;
+    side->clients.bytes_per_connection = kBusyTlsConnectionBytes;
   }
   return "";
 }

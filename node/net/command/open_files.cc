@@ -32,7 +32,7 @@ struct ConnectionLimits {
 ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads, bool serves_http) {
   constexpr size_t kPerThread = 4;  // what an event loop needs
   // The node connects to each of the others three times. Of a low limit this gets half,
-  // which suffices unless the cluster is huge.
+  // which suffices unless the cluster is huge. It also covers further spare connections.
   constexpr size_t kToOthers = 3 * (kMaxMembers + Links::kMaxStrangers);
   constexpr size_t kForTheRest = 64;  // files, the standard streams
   constexpr size_t kMinPeers = 16;

@@ -238,6 +238,9 @@ void SetCore(const ServeFlags& flags, NetworkOptions* options) {
   }
   options->peers.max_unsent_bytes =
       std::min(options->peers.max_unsent_bytes, bounds.peer_buffer_bytes);
+  // The rest of the queue is for the frames' own bytes, and for messages without entries.
+  server.raft.max_inflight_bytes = options->peers.max_unsent_bytes / 8 * 7;
+  server.max_feed_bytes = bounds.feed_bytes;
   options->start = flags::StartOptionsOf(node);
 }
 

@@ -140,6 +140,8 @@ TEST(ServeFlags, LittleMemoryLowersTheDefaultBoundsButNoGivenOne) {
                 small.server.raft.max_log_bytes + small.clients.max_buffered_bytes +
                 small.peers.max_unsent_bytes,
             70u << 20);
+  EXPECT_LT(small.server.raft.max_inflight_bytes.value(), small.peers.max_unsent_bytes);
+  EXPECT_LT(small.server.max_feed_bytes.value(), small.clients.buffered_bytes_for_refusals);
   EXPECT_EQ(small.start.storage.resident_log_bytes, small.server.snapshot_log_bytes);
   for (const char* flags :
        {"--memory-guard 256MiB --max-open-bytes 67108864 --snapshot-log-bytes 16777216",
@@ -151,14 +153,18 @@ TEST(ServeFlags, LittleMemoryLowersTheDefaultBoundsButNoGivenOne) {
 }
 
 TEST(ServeFlags, LittleMemoryLowersOnlyTheDefaultNumberOfTlsConnections) {
-  const auto with_tls = [](const std::string& flags) {
-    return OptionsOfServe("--client-cert c --client-key k " + flags).clients.max_connections;
+  const auto with_tls = [](const std::string& flags, uint64_t free_memory = 0) {
+    return OptionsOfServe("--client-cert c --client-key k " + flags)
+        .clients.ConnectionLimit(free_memory);
   };
   EXPECT_EQ(with_tls("--memory-guard 256MiB"), 682u);
   EXPECT_EQ(with_tls("--memory-guard 256MiB --max-connections 10000"), 10'000u);
+  EXPECT_EQ(with_tls("--memory-guard 256MiB", 64 << 20), 682u + 1'024);
+  EXPECT_EQ(with_tls("--memory-guard 1GiB", 600 << 20), 10'000u);
+  EXPECT_EQ(with_tls("--memory-guard 1GiB --max-connections 7", 600 << 20), 7u);
   EXPECT_EQ(with_tls("--memory-guard 14GiB"), 10'000u);
   EXPECT_EQ(with_tls("--memory-guard off"), 10'000u);
-  EXPECT_EQ(OptionsOfServe("--memory-guard 256MiB").clients.max_connections, 10'000u);
+  EXPECT_EQ(OptionsOfServe("--memory-guard 256MiB").clients.ConnectionLimit(0), 10'000u);
 }
 
 TEST(ServeFlags, DataCapacityIsLowerInMemoryOnlyModeOrOnASharedMachine) {

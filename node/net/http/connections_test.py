@@ -235,6 +235,20 @@ class Framing(WithCluster):
 
 
 class Limits(WithCluster):
+    def take_slot(self):
+        """Returns a function that asks over a connection of the line protocol, which never gives way, or None."""
+        connection = self.enterContext(socket.create_connection(("127.0.0.1", self.node.started.client_port), TIMEOUT))
+        replies = self.enterContext(connection.makefile("rb"))
+
+        def ask(**body):
+            connection.sendall(json.dumps({"msg_id": 1, **body}).encode() + b"\n")
+            return json.loads(replies.readline())
+
+        try:
+            return ask if ask(type="echo", echo=1).get("type") == "echo_ok" else None
+        except ConnectionError:
+            return None
+
     def test_a_client_that_goes_away_frees_its_connection(self):
         self.start("--max-connections", "1", "--http-hosts", "*")
 
@@ -254,9 +268,8 @@ class Limits(WithCluster):
 
     def test_a_node_without_room_for_a_client_is_alive_and_has_metrics(self):
         self.start("--max-connections", "1")
-        kept = self.node.connect()
-        self.addCleanup(kept.close)
-        wait_for(lambda: self.node.ask("PUT", "/v1/keys/x", 1, over=kept).status == 200)
+        kept = wait_for(self.take_slot)
+        self.assertEqual(kept(type="write", key="x", value=1)["type"], "write_ok")
         silent = [self.send(b"") for _ in range(100)]
         for method in "GET", "OPTIONS":
             alive = self.node.ask(method, "/livez")
@@ -267,7 +280,20 @@ class Limits(WithCluster):
         self.assertEqual(self.events("").next()["data"]["reason"], "overloaded")
         self.assertEqual(statuses(self.say(b"GET /livez" + HOST + b"\r\n" + PUT + b"Content-Length: 1\r\n\r\n1")), [200])
         self.assertEqual([statuses(rest(connection)) for connection in silent], [[503]] * 100)
-        self.assertEqual(self.node.ask("GET", "/v1/keys", over=kept).json["items"], [{"key": "x", "value": 1}])
+        self.assertEqual(kept(type="scan")["items"], [{"key": "x", "value": 1}])
+
+    def test_an_idle_connection_gives_way_and_a_request_that_crosses_its_end_is_told_to_try_again(self):
+        self.start("--max-connections", "1")
+
+        def admitted():
+            connection = self.node.connect()
+            self.addCleanup(connection.close)
+            return self.node.ask("GET", "/readyz", over=connection).status == 200 and connection
+
+        idle = wait_for(admitted)
+        wait_for(admitted)
+        refused = self.node.ask("DELETE", "/v1/keys/x", over=idle)
+        self.assertEqual((refused.status, refused.json["effect"]), (503, "none"))
 
     def test_a_node_that_is_cut_off_says_so(self):
         self.start(size=3)

@@ -142,7 +142,12 @@ void Conversation::Finish(Problem why) {
 }
 
 void Conversation::ServeOnlyMonitoring(Problem why) {
-  only_monitoring_ = std::move(why);
+  ServeAllButWatches(std::move(why));
+  only_monitoring_ = true;
+}
+
+void Conversation::ServeAllButWatches(Problem why) {
+  spare_refusal_ = std::move(why);
   exchange_.closes_ = true;
 }
 
@@ -222,7 +227,7 @@ void Conversation::HandleHead() {
   exchange_.closes_ = true;
   ended_within_request_ = Admit() == nullptr;
   if (ended_within_request_) return;
-  exchange_.closes_ = only_monitoring_.has_value();
+  exchange_.closes_ = spare_refusal_.has_value();
   exchange_.state_ = State::kIdle;
   channel_->Output()->append("HTTP/1.1 100 Continue\r\n\r\n");
 }
@@ -244,8 +249,9 @@ const Route* Conversation::Admit() {
   const Route* const route = FindRoute(path);
   const RouteTraits traits = route == nullptr ? RouteTraits() : route->traits;
   exchange_.wants_events_ = traits.has_events && WantsEvents(request);
-  if (finish_ || (only_monitoring_ && !traits.for_monitoring)) {
-    exchange_.Fail(finish_ ? *finish_ : *only_monitoring_);
+  const bool needs_regular_slot = only_monitoring_ ? !traits.for_monitoring : traits.has_events;
+  if (finish_ || (spare_refusal_ && needs_regular_slot)) {
+    exchange_.Fail(finish_ ? *finish_ : *spare_refusal_);
     return nullptr;
   }
   if (const std::optional<Problem> problem =

@@ -43,6 +43,8 @@ class Conversation {
   // For a spare connection: it ends after one request, which gets `why` unless it is for
   // monitoring.
   void ServeOnlyMonitoring(Problem why);
+  // Likewise, but only a request for changes gets `why`.
+  void ServeAllButWatches(Problem why);
   // The same as Finish, but the body of a response is not completed either.
   void Revoke(Problem why);
   // To be called once a second. `reads` is false if the node has not read from the client. Returns
@@ -61,6 +63,10 @@ class Conversation {
   bool ended_within_request() const { return ended_within_request_; }
   // Whether a request has arrived whose response is not complete.
   bool is_answering() const { return exchange_.state_ != Exchange::State::kIdle; }
+  bool is_receiving() const { return exchange_.state_ == State::kIdle && parser_.begun(); }
+  // Whether a response is being sent in pieces, and whether the pieces are changes.
+  bool streams() const { return exchange_.in_body(); }
+  bool watches() const { return streams() && exchange_.wants_events_; }
   bool wants_input() const { return over_ || unread().size() <= kMaxHeadBytes; }
   size_t buffered_bytes() const;
 
@@ -68,7 +74,6 @@ class Conversation {
   using State = Exchange::State;
 
   std::string_view unread() const { return std::string_view(input_).substr(read_); }
-  bool is_receiving() const { return exchange_.state_ == State::kIdle && parser_.begun(); }
   // Returns false if more input is needed.
   bool ReadRequest();
   void HandleHead();
@@ -93,7 +98,8 @@ class Conversation {
   bool in_body_ = false;
   bool input_ended_ = false;
   std::optional<Problem> finish_;
-  std::optional<Problem> only_monitoring_;
+  std::optional<Problem> spare_refusal_;
+  bool only_monitoring_ = false;
   bool is_retired_ = false;
   bool revoked_ = false;
   bool over_ = false;

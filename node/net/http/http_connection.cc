@@ -30,6 +30,10 @@ bool SameSecret(std::string_view one, std::string_view other) {
 constexpr Duration kSpareTimeout = Duration::Millis(2'000);
 // Less than this fits into the receiver's buffer, however slowly that is read.
 constexpr size_t kLongOutputBytes = size_t{32} << 10;
+// The next piece of a body is fetched below these. Watchers are many, and one that has stopped
+// reading should hold only one page.
+constexpr size_t kMaxUnsentEvents = size_t{16} << 10;
+constexpr size_t kMaxUnsentBody = size_t{256} << 10;
 
 std::string_view CurrentDate() {
   thread_local time_t formatted = 0;
@@ -66,7 +70,10 @@ class HttpConnection final : public net::ServedConnection, private Channel {
       : ServedConnection(std::move(accepted)),
         conversation_(site, this),
         retires_at_(RetirementTime(opened_at(), site->max_connection_age)) {
-    if (is_spare()) conversation_.ServeOnlyMonitoring(ProblemOf(owner()->TooManyConnections()));
+    if (!is_spare()) return;
+    Problem why = ProblemOf(owner()->TooManyConnections());
+    slot() == net::Slot::kMonitoring ? conversation_.ServeOnlyMonitoring(std::move(why))
+                                     : conversation_.ServeAllButWatches(std::move(why));
   }
 
   void AddReply(protocol::Reply&& reply) override {
@@ -129,6 +136,9 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   }
 
   size_t buffered_bytes() const override { return conversation_.buffered_bytes() + unsent_bytes(); }
+  bool has_open_request() const override {
+    return conversation_.is_answering() || conversation_.is_receiving() || has_long_output_;
+  }
 
  private:
   // The system calls a socket writable only when a third of its buffer is free, which takes a slow
@@ -175,7 +185,10 @@ class HttpConnection final : public net::ServedConnection, private Channel {
 
   // Channel
   std::string* Output() override { return out(); }
-  bool Congested() const override { return unsent_bytes() >= kMaxUnsentToRead; }
+  bool Congested() const override {
+    if (conversation_.watches()) return unsent_bytes() >= kMaxUnsentEvents;
+    return conversation_.streams() ? unsent_bytes() >= kMaxUnsentBody : HasTooMuchToRead();
+  }
   uint64_t MaxBodyBytes() const override { return owner()->limits().max_line_bytes(); }
   std::string_view Date() const override { return CurrentDate(); }
 
@@ -238,12 +251,13 @@ class HttpConnection final : public net::ServedConnection, private Channel {
 
 }  // namespace
 
-net::Protocol ProtocolOf(const Site* site) {
+net::Protocol ProtocolOf(const Site* site, net::ClientPortKind port) {
   return {.serve =
               [site](net::NewConnection accepted) {
                 return std::make_shared<HttpConnection>(std::move(accepted), site);
               },
-          .refusal = nullptr};
+          .refusal = nullptr,
+          .port = port};
 }
 
 }  // namespace tidemark::http

@@ -8,7 +8,7 @@
 namespace tidemark::http {
 
 // For ClientPort::ListenOn. `site` must outlive the connections.
-net::Protocol ProtocolOf(const Site* site);
+net::Protocol ProtocolOf(const Site* site, net::ClientPortKind port = net::ClientPortKind::kHttp);
 
 }  // namespace tidemark::http
 

@@ -50,19 +50,18 @@ struct ReplicaFlags {
   logging::Options log;
 };
 
-void DescribeUpstreamSecurity(CLI::App* app, UpstreamOptions* upstreams) {
+void DescribeUpstreamSecurity(CLI::App* app, UpstreamOptions* upstreams, TlsFiles* tls) {
   const auto file = [app](const char* name, std::string* path, const char* description) {
     app->add_option(name, *path, description)->type_name("FILE");
   };
   file("--token-file", &upstreams->token_file,
        "the access token for the upstreams. With one that may only read, the replica refuses "
        "writes");
-  file("--ca", &upstreams->tls.ca,
-       "the CA of the upstreams' certificates; with it, the replica uses TLS");
-  file("--cert", &upstreams->tls.certificate,
+  file("--ca", &tls->ca, "the CA of the upstreams' certificates; with it, the replica uses TLS");
+  file("--cert", &tls->certificate,
        "a client certificate for the upstreams, in place of an access token");
-  file("--key", &upstreams->tls.key, "the key of --cert");
-  file("--key-password-file", &upstreams->tls.key_password,
+  file("--key", &tls->key, "the key of --cert");
+  file("--key-password-file", &tls->key_password,
        "its first line is the password of --key, if that is encrypted");
 }
 
@@ -117,7 +116,7 @@ void DescribeReplica(CLI::App* app, ReplicaFlags* flags) {
                 "token allows, so that a lost token shows. Only on loopback");
   DescribeClientPorts(app, &flags->clients);
   group("TLS and access at the upstreams");
-  DescribeUpstreamSecurity(app, &flags->upstreams);
+  DescribeUpstreamSecurity(app, &flags->upstreams, &flags->clients.security.upstreams);
   group("TLS and access of this replica's clients");
   DescribeClientSecurity(app, &flags->clients);
   group("Network");
@@ -150,7 +149,7 @@ Problem ParseUpstreams(const ReplicaFlags& flags, ReplicaOptions* options) {
     upstreams.addresses.push_back(address);
     options->replica.upstreams.push_back(ToString(address));
   }
-  const TlsFiles& tls = upstreams.tls;
+  const TlsFiles& tls = flags.clients.security.upstreams;
   if (tls.certificate.empty() != tls.key.empty())
     return "--cert and --key belong together: give both or none";
   if (!tls.certificate.empty() && tls.ca.empty())
@@ -200,9 +199,10 @@ Problem SetReplicaMemory(const ReplicaFlags& flags, ReplicaOptions* options) {
   options->data_capacity = [memory = options->memory](uint64_t extra) {
     return DataCapacityOfReplica(memory(), extra);
   };
-  if (flags.max_open_bytes->count() > 0) return "";
   const ReserveBounds bounds = ReserveBoundsOf(options->memory());
   replica::Options& replica = options->replica;
+  replica.max_feed_bytes = bounds.feed_bytes;
+  if (flags.max_open_bytes->count() > 0) return "";
   replica.max_open_bytes = std::min(replica.max_open_bytes, bounds.open_bytes);
   replica.max_open_requests = std::min(replica.max_open_requests, bounds.open_requests);
   return "";
@@ -243,9 +243,6 @@ int PrintReplicaConfig(ReplicaFlags flags, const flags::Settings& settings) {
   ReplicaOptions options;
   Problem problem = ToOptions(flags, &options);
   if (problem.empty()) problem = CheckSecurity(options, /*peer_listen=*/nullptr);
-  if (problem.empty() && !options.upstreams.tls.ca.empty()) {
-    problem = MessageOf(Tls::Load(options.upstreams.tls).status());
-  }
   return PrintConfig(settings, problem, has_upstreams ? "" : "--from");
 }
 

@@ -41,12 +41,12 @@ ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, lo
     : Driver(options, Limits(), signals, log),
       upstream_options_(options.upstreams),
       least_history_bytes_(options.replica.change_history_bytes),
+      history_grows_(options.history_grows),
       replica_(options.replica, host::SystemEntropy(), Now()) {
   if (!options.data_capacity) return;
   data_capacity_ = [this, capacity = options.data_capacity] {
     return capacity(limits_.extra_bytes());
   };
-  if (!options.history_grows) return;
   // The guard expects the capacity of a node that needs memory for two copies of the data.
   memory_guard_.emplace([this] { return data_capacity_() / 2; });
 }
@@ -54,9 +54,6 @@ ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, lo
 ReplicaDriver::~ReplicaDriver() { StopThreads(); }
 
 absl::Status ReplicaDriver::StartCore() {
-  absl::StatusOr<std::unique_ptr<Tls>> tls = std::unique_ptr<Tls>();
-  if (!upstream_options_.tls.ca.empty()) tls = Tls::Load(upstream_options_.tls);
-  if (!tls.ok()) return host::EndsWith(host::kExitUsage, tls.status());
   const absl::StatusOr<Ports> ports =
       OpenPorts(side_, nullptr, *security_, threads_[0]->loop(), signals_, Warner());
   if (!ports.ok()) return ports.status();
@@ -67,7 +64,7 @@ absl::Status ReplicaDriver::StartCore() {
       for (replica::Input& input : arrived) arrived_.Add(std::move(input));
     });
   };
-  upstreams_ = std::make_unique<UpstreamPort>(upstream_options_, *std::move(tls),
+  upstreams_ = std::make_unique<UpstreamPort>(upstream_options_, security_->tls_for_upstreams(),
                                               AdmitThreads().back(), deliver);
   ServeClients(*ports);
   monitoring::AddReplicaRoutes(
@@ -99,7 +96,7 @@ void ReplicaDriver::Step() {
   const Time begun_at = Now();
   log_->PassDeadline(begun_at);
   LimitCopies(begun_at);
-  ResizeHistory(begun_at);
+  ShareFreeMemory(begun_at);
   CarryOut(&replica_.Step(begun_at, inputs_));
   inputs_.clear();
   for (auto& notice : link_notices_.Update(side_.id, begun_at, replica_.link_status()))
@@ -114,7 +111,7 @@ void ReplicaDriver::Step() {
 //
 // data_capacity_ already leaves room for a change history of the default size, so only a larger
 // configured size reduces the limit. Automatic growth of the history does not count, because
-// ResizeHistory shrinks the history before the memory is needed.
+// ShareFreeMemory shrinks the history before the memory is needed.
 void ReplicaDriver::LimitCopies(Time now) {
   if (!data_capacity_ || replica_.loading() == nullptr || now < limit_again_at_) return;
   limit_again_at_ = now + kLimitCopiesInterval;
@@ -123,15 +120,20 @@ void ReplicaDriver::LimitCopies(Time now) {
   replica_.set_memory_for_copies(std::max(data_capacity_(), extra_history) - extra_history);
 }
 
-void ReplicaDriver::ResizeHistory(Time now) {
-  if (!memory_guard_ || replica_.copy() == nullptr) return;
-  MemoryGuard::Usage usage{.is_current = true, .all_load_in_place = true};
+void ReplicaDriver::ShareFreeMemory(Time now) {
+  if (!memory_guard_) return;
+  const uint64_t history = std::max<uint64_t>(replica_.max_history_bytes(), least_history_bytes_);
+  MemoryGuard::Usage usage{.is_current = true,
+                           .all_load_in_place = true,
+                           .extra_history_bytes = history - least_history_bytes_};
   for (const replica::Copy* const copy : {replica_.copy(), replica_.loading()}) {
     if (copy == nullptr) continue;
     usage.data_bytes += copy->data_bytes();
     usage.memory.present += copy->data().memory().present;
   }
   memory_guard_->NeedsLimit(now, usage);
+  SetMemoryForClients(memory_guard_->MemoryForClients(usage));
+  if (!history_grows_ || replica_.copy() == nullptr) return;
   if (const std::optional<uint64_t> bytes =
           memory_guard_->HistoryBytes(usage, least_history_bytes_, replica_.max_history_bytes())) {
     replica_.ResizeHistory(*bytes);

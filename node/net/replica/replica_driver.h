@@ -44,15 +44,16 @@ class ReplicaDriver final : public Driver {
   bool HasHandedOver() const override { return replica_.has_signed_off(); }
 
   void LimitCopies(Time now);
-  void ResizeHistory(Time now);
+  // Among the clients and the change history.
+  void ShareFreeMemory(Time now);
   void CarryOut(replica::Output* out);
 
   const UpstreamOptions upstream_options_;
   const uint64_t least_history_bytes_;
+  const bool history_grows_;
   std::function<uint64_t()> data_capacity_;
   Time limit_again_at_;
-  // On a replica, the guard only chooses the size of the change history. There is no guard unless
-  // `history_grows` is set.
+  // On a replica, the guard only says how much memory is free.
   std::optional<MemoryGuard> memory_guard_;
   replica::Replica replica_;
   std::unique_ptr<UpstreamPort> upstreams_;

@@ -149,12 +149,9 @@ class UpstreamPort::UpstreamConnection final : public Connection {
   bool denied_ = false;
 };
 
-UpstreamPort::UpstreamPort(UpstreamOptions options, std::unique_ptr<Tls> tls, IoThread* thread,
+UpstreamPort::UpstreamPort(UpstreamOptions options, const Tls* tls, IoThread* thread,
                            Deliver deliver)
-    : options_(std::move(options)),
-      tls_(std::move(tls)),
-      thread_(thread),
-      deliver_(std::move(deliver)) {
+    : options_(std::move(options)), tls_(tls), thread_(thread), deliver_(std::move(deliver)) {
   thread_->loop()->Post([this] {
     RefreshNames();
     if (!options_.token_file.empty()) RefreshToken();

@@ -21,7 +21,6 @@ namespace tidemark::net {
 struct UpstreamOptions {
   std::vector<Address> addresses;
   std::string token_file;  // is read again and again, so that it can be replaced; may be empty
-  TlsFiles tls;            // TLS is used if there is a CA
   bool insecure_network = false;
 };
 
@@ -33,9 +32,9 @@ class UpstreamPort {
   // Gets the inputs for the core, in `thread`.
   using Deliver = std::function<void(std::vector<replica::Input>)>;
 
-  // `tls` may be null. `thread` must be stopped before this object is destroyed.
-  UpstreamPort(UpstreamOptions options, std::unique_ptr<Tls> tls, IoThread* thread,
-               Deliver deliver);
+  // `tls` may be null, and must outlive this object. `thread` must be stopped before this object is
+  // destroyed.
+  UpstreamPort(UpstreamOptions options, const Tls* tls, IoThread* thread, Deliver deliver);
   ~UpstreamPort();
 
   // For the core: takes the connects, requests and closes of `out`.
@@ -61,7 +60,7 @@ class UpstreamPort {
   void Lose(replica::ConnectionLost lost);
 
   const UpstreamOptions options_;
-  const std::unique_ptr<Tls> tls_;
+  const Tls* const tls_;
   IoThread* const thread_;
   const Deliver deliver_;
   std::map<replica::ConnectionId, Link> links_;

@@ -101,6 +101,14 @@ groups:
           summary: "{{ $labels.instance }} cannot serve {{ humanizePercentage $value }} of its requests"
           manual: docs/monitor.md#tidemarkrequestsfail
 
+      - alert: TidemarkConnectionsNearLimit
+        expr: tidemark_connections / tidemark_max_connections > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ humanizePercentage $value }} of the connections that it accepts"
+          manual: docs/monitor.md#tidemarkconnectionsnearlimit
+
       # Short-lived certificates are usually renewed when a third of their lifetime is left.
       - alert: TidemarkCertificateExpires
         expr: >-

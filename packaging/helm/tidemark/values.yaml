@@ -22,6 +22,9 @@ insecure: false
 # pods get their share of the requests. 0s turns this off.
 maxConnectionAge: 30s
 
+# A fixed limit on each pod's client connections. With 0, the limit is 10000, or less with TLS while memory is short.
+maxConnections: 0
+
 # If set, the voters' and replicas' Services prefer pods near the client, and the replicas are spread over the zones.
 # The values are PreferClose (Kubernetes 1.31), and PreferSameZone or PreferSameNode (1.35).
 trafficDistribution: ""

@@ -128,6 +128,9 @@ because --reuse-values ignores new values.
 {{- define "tidemark.serverEnv" -}}
 - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 - {name: TIDEMARK_HTTP_MAX_CONNECTION_AGE_MS, value: {{ .Values.maxConnectionAge | default "30s" | quote }}}
+{{- with .Values.maxConnections }}
+- {name: TIDEMARK_MAX_CONNECTIONS, value: {{ int . | quote }}}
+{{- end }}
 {{- end }}
 
 {{/* Lets the program `tidemark` reach the voters without any flag. */}}

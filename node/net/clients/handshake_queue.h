@@ -1,0 +1,37 @@
+// The TLS handshakes that clients have asked an I/O thread for. A handshake takes milliseconds, so
+// the thread serves its other connections between two of them. Otherwise a crowd of clients that
+// reconnect would keep the node from its peers.
+#ifndef TIDEMARK_NODE_NET_CLIENTS_HANDSHAKE_QUEUE_H_
+#define TIDEMARK_NODE_NET_CLIENTS_HANDSHAKE_QUEUE_H_
+
+#include <array>
+#include <cstddef>
+#include <deque>
+
+#include "common/net/event_loop.h"
+#include "node/net/clients/served_connection.h"
+
+namespace tidemark::net {
+
+class HandshakeQueue {
+ public:
+  // `loop` must be stopped before this object is destroyed.
+  explicit HandshakeQueue(EventLoop* loop) : loop_(loop) {}
+
+  // Calls connection->Start later, unless the connection is removed first.
+  void Add(ServedConnection* connection);
+  void Remove(ServedConnection* connection);
+
+ private:
+  void PostNext();
+  void StartNext();
+
+  EventLoop* const loop_;
+  std::array<std::deque<ServedConnection*>, kClientPortKinds> waiting_;  // the oldest first
+  size_t last_port_ = 0;
+  bool is_posted_ = false;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_CLIENTS_HANDSHAKE_QUEUE_H_
