@@ -292,8 +292,9 @@ class Limits(WithCluster):
 
         idle = wait_for(admitted)
         wait_for(admitted)
-        refused = self.node.ask("DELETE", "/v1/keys/x", over=idle)
-        self.assertEqual((refused.status, refused.json["effect"]), (503, "none"))
+        idle.request("DELETE", "/v1/keys/x")
+        refused = idle.getresponse()
+        self.assertEqual((refused.status, json.load(refused)["effect"]), (503, "none"))
 
     def test_a_node_that_is_cut_off_says_so(self):
         self.start(size=3)
