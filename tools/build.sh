@@ -11,7 +11,7 @@ available_memory_mib() {
     group+=/
     while [[ $group == /* ]]; do
       group=${group%/*}
-      for file in "${1:-}/sys/fs/cgroup/$controllers$group"/memory.{max,limit_in_bytes}; do
+      for file in "${1:-}/sys/fs/cgroup/$controllers$group"/memory.{max,high,limit_in_bytes}; do
         if [ -r "$file" ] && read -r bytes <"$file" && [[ $bytes == [0-9]* ]] && ((bytes >> 20 < mib)); then
           mib=$((bytes >> 20))
         fi
@@ -30,8 +30,9 @@ job_limit() {
 
 # run_bazel COMMAND ARGUMENT...: a --jobs in the arguments or in a bazelrc of the user takes precedence over the limit.
 run_bazel() {
-  local jobs=''
-  grep -qsE '^[^#]*--jobs' "$root/user.bazelrc" "${HOME:-}/.bazelrc" || jobs=$(job_limit "$(nproc)" "$(available_memory_mib '')")
+  local jobs='' cores
+  cores=$(env -u OMP_NUM_THREADS -u OMP_THREAD_LIMIT nproc)  # nproc obeys these variables, and Bazel does not
+  grep -qsE '^[^#]*--jobs' "$root/user.bazelrc" "${HOME:-}/.bazelrc" || jobs=$(job_limit "$cores" "$(available_memory_mib '')")
   if [ -t 2 ]; then
     "$bazel" "$1" ${jobs:+"$jobs"} "${@:2}"
   else

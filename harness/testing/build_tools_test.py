@@ -60,11 +60,17 @@ class Jobs(InFolder):
         self.write(".bazelrc", "build --jobs=1")
         self.assertEqual(self.shell("run_bazel build").stdout, "build --color=no --curses=no\n")
 
+    def test_the_variables_of_openmp_hide_no_cores(self):
+        self.write("bin/bazel", '#!/bin/sh\necho "$@"')
+        self.write("bin/nproc", '#!/bin/sh\necho "${OMP_NUM_THREADS:-${OMP_THREAD_LIMIT:-100000}}"')
+        self.assertIn("--jobs=", self.shell("export OMP_NUM_THREADS=1 OMP_THREAD_LIMIT=1; run_bazel build").stdout)
+
     def test_the_smallest_limit_of_the_machine_and_the_cgroups_counts(self):
         self.write("proc/meminfo", "MemTotal: 16777216 kB\nMemAvailable: 8388608 kB")
         self.write("proc/self/cgroup", "4:memory:/old\n0::/outer/inner")
         for file, limit, mib in [("outer/inner/memory.max", "max", 8192), ("outer/memory.max", 4 * GIB, 4096),
-                                 ("memory.max", 3 * GIB, 3072), ("memory/old/memory.limit_in_bytes", GIB, 1024)]:
+                                 ("memory.max", 3 * GIB, 3072), ("outer/inner/memory.high", 2 * GIB, 2048),
+                                 ("memory/old/memory.limit_in_bytes", GIB, 1024)]:
             self.write(f"sys/fs/cgroup/{file}", limit)
             self.assertEqual(self.shell('available_memory_mib "$HOME"').stdout, f"{mib}\n")
 
