@@ -56,7 +56,7 @@ stage() {
   umask 022
   if [ -z "$programs" ]; then
     programs=$work/release
-    echo "$tool: building the programs, which takes about ten minutes on two cores" >&2
+    echo "$tool: building the programs, which takes 10 to 30 minutes on two cores" >&2
     "$root/tools/release" --arch "$machine" "${@:2}" "$programs" >/dev/null
     use_toolchain # it may be new
     find_programs
