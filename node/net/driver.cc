@@ -300,7 +300,7 @@ void Driver::CheckShutdown(Time now) {
       return;
     case Phase::kFinishing:
     case Phase::kGivingUp:
-      if (clients_->counts().sockets() == 0 || (late && phase_ == Phase::kGivingUp)) {
+      if (clients_->counts().all_closed() || (late && phase_ == Phase::kGivingUp)) {
         phase_ = Phase::kStopped;
       } else if (late) {
         Enter(Phase::kGivingUp, kGiveUpTimeout);
@@ -315,7 +315,7 @@ void Driver::DeliverLastAnswers() {
   clients_->Flush();
   clients_->Abandon();
   const Time deadline = Now() + kGiveUpTimeout;
-  while (clients_->counts().sockets() > 0 && Now() < deadline) poll(nullptr, 0, kShutdownPollMs);
+  while (!clients_->counts().all_closed() && Now() < deadline) poll(nullptr, 0, kShutdownPollMs);
 }
 
 }  // namespace tidemark::net

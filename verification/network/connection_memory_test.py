@@ -135,6 +135,15 @@ class FreeMemory(Case):
             with watcher.makefile("rb") as events:
                 self.assertTrue(any(b'"last"' in event for event in events))
 
+    def test_a_paused_watcher_gets_megabytes_that_the_history_has_forgotten_meanwhile(self):
+        self.start("--change-history-bytes", "2MiB")
+        self.ask(type="write", key="watched", value=0)
+        watcher = self.watch()
+        for key, value in *[("watched", "v" * 100_000)] * 20, ("watched", "last"), *[("other", "v" * 100_000)] * 100:
+            self.ask(type="write", key=key, value=value)
+        with watcher.makefile("rb") as events:
+            self.assertTrue(any(b'"last"' in event for event in events))
+
     def test_a_client_may_send_megabytes_of_requests_before_it_reads(self):
         self.start()
         self.ask(type="write", key=0, value=0)

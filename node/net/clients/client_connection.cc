@@ -146,7 +146,8 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
   const auto* const feed = std::get_if<protocol::FeedRequest>(&request->body);
   const bool watches = changes != nullptr && changes->max_wait > Duration();
   const bool subscribes = feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kSubscribe;
-  if (is_spare() && (watches || subscribes)) return Disconnect(owner()->TooManyConnections());
+  if (is_spare() && (watches || subscribes) && !owner()->MakeRegular(this))
+    return Disconnect(owner()->TooManyConnections());
   if (subscribes) compresses_keys_ = feed->zstd;
   const bool waits = watches || feed != nullptr;
   const size_t place =

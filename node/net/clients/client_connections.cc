@@ -65,6 +65,7 @@ void ClientConnections::Start(NewConnection accepted, const Protocol& protocol) 
   *connection->active_at() = second_;
   connections_.emplace(connection->number(), connection);
   if (connection->is_spare()) spare_.push_back(connection);
+  if (connection->is_spare()) ++counts_->spare;
   queues ? connection->AwaitFirstInput() : connection->Start();
   if (finishing_) connection->Continue();  // another thread has accepted it a moment ago
 }
@@ -127,6 +128,7 @@ void ClientConnections::CheckTimeouts() {
   int64_t idle = 0;
   for (const auto& connection : AllConnections()) {
     connection->CheckTimeouts(now);
+    ShrinkIfNeeded(connection.get());
     idle += connection->open() && GivesWay(connection.get()) ? 1 : 0;
   }
   idle_ = idle;
@@ -215,24 +217,29 @@ void ClientConnections::Log(logging::Level level, std::string text, std::string 
 
 void ClientConnections::UpdateBufferedBytes(ServedConnection* connection) {
   if (!connection->open()) return;
+  const bool has_doubled = connection->buffered_bytes() / 2 > *connection->counted_bytes();
   CountBufferedBytes(connection, connection->buffered_bytes());
-  // Shrinking copies the output, so it is done only when the reserve begins to fill up.
-  if (buffered_bytes_ > options_.buffered_bytes_for_turns / thread_.count)
-    connection->ShrinkOutput();
+  if (has_doubled) ShrinkIfNeeded(connection);
   // The request may have ended with a refusal.
   if (*connection->counted_bytes() == connection->unsent_bytes()) turns_.End(connection);
   // If another thread has more than its share, that thread sees it within a second.
   if (BuffersExceed(options_.max_buffered_bytes)) DisconnectTheLargest();
 }
 
-// Each limit leaves room for the longest request and answer that the cluster allows. A buffer takes
-// up to a quarter more memory than it counts (Outgoing::Shrink).
-bool ClientConnections::BuffersExceed(size_t bytes) const {
+// Shrinking copies the output, so it is done only when the reserve begins to fill up, and not after
+// each short reply.
+void ClientConnections::ShrinkIfNeeded(ServedConnection* connection) const {
+  if (buffered_bytes_ > options_.buffered_bytes_for_turns / thread_.count)
+    connection->ShrinkOutput();
+}
+
+// Each limit leaves room for the longest request and answer that the cluster allows.
+bool ClientConnections::BuffersExceed(size_t bytes, size_t percent_of_free) const {
   if (buffered_bytes_ <= bytes / thread_.count) return false;
   const size_t unreserved = std::max<size_t>(counts_->connections, options_.reserved_connections) -
                             options_.reserved_connections;
   const uint64_t taken = unreserved * options_.bytes_per_connection;
-  bytes += (std::max(limits_->free_memory(), taken) - taken) / 5 * 4;
+  bytes += (std::max(limits_->free_memory(), taken) - taken) / 100 * percent_of_free;
   return buffered_bytes_ > bytes / thread_.count &&
          counts_->buffered_bytes > bytes + 2 * limits_->extra_bytes();
 }
@@ -275,6 +282,7 @@ void ClientConnections::Remove(ServedConnection* connection) {
   ClientLeft(connection->number(), /*may_read=*/false);
   if (connection->is_spare()) {
     std::erase_if(spare_, [connection](const auto& one) { return one.get() == connection; });
+    --counts_->spare;
   } else {
     --counts_->connections;
   }

@@ -32,8 +32,11 @@ struct ClientCounts {
     const size_t open = connections;
     return open + lingering;
   }
+  // What a process that ends waits for.
+  bool all_closed() const { return spare == 0 && sockets() == 0; }
 
   std::atomic<size_t> connections = 0;      // open now
+  std::atomic<size_t> spare = 0;            // open beyond the limit
   std::atomic<size_t> lingering = 0;        // closed, but their last answers are on their way
   std::atomic<size_t> buffered_bytes = 0;   // see ServedConnection::buffered_bytes
   std::atomic<uint64_t> refused_lines = 0;  // malformed, misdirected
@@ -55,8 +58,8 @@ class ClientConnections {
   // Takes ownership of `fd`, a new connection.
   void Add(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol = LineProtocol());
   // The same for a connection beyond the limit, which is not counted. If the port has
-  // kSpareConnections already, one of those gives way. Returns false, and does not take `fd`, if
-  // none does.
+  // kSpareConnections in such slots already, one of those gives way. Returns false, and does not
+  // take `fd`, if none does.
   [[nodiscard]] bool AddSpare(int fd, std::unique_ptr<Transport> transport,
                               const Protocol& protocol, Slot slot);
   // Any thread may call this. Returns whether CloseIdlest will probably succeed once more.
@@ -91,7 +94,10 @@ class ClientConnections {
   protocol::Error TooManyConnections() const;
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
-  bool buffers_fill_up() const { return BuffersExceed(options_.buffered_bytes_for_turns); }
+  // Half of the free memory stays for the answers that clients have asked for already.
+  bool may_buffer_ahead() const { return !BuffersExceed(options_.buffered_bytes_for_turns, 40); }
+  // Gives a spare connection a regular slot. Returns false if none is free.
+  bool MakeRegular(ServedConnection* connection);
   void QueueHandshake(ServedConnection* connection) { handshakes_.Add(connection); }
   // How much `connection` may read at once. Zero means that it now waits for its turn.
   size_t BytesToRead(ServedConnection* connection);
@@ -126,13 +132,17 @@ class ClientConnections {
   // Returns a copy, because a call to a connection may remove it.
   std::vector<std::shared_ptr<ServedConnection>> AllConnections() const;
   void CountBufferedBytes(ServedConnection* connection, size_t now);
-  // Whether the connections of all threads buffer more than `bytes` and the free memory, and those
-  // of this thread more than its share.
-  bool BuffersExceed(size_t bytes) const;
+  // Whether the connections of all threads buffer more than `bytes` and a part of the free memory,
+  // and those of this thread more than its share. A buffer takes up to a quarter more memory than
+  // it counts.
+  bool BuffersExceed(size_t bytes, size_t percent_of_free = 80) const;
+  bool buffers_fill_up() const { return BuffersExceed(options_.buffered_bytes_for_turns); }
+  void ShrinkIfNeeded(ServedConnection* connection) const;
   size_t connection_limit() const { return options_.ConnectionLimit(limits_->free_memory()); }
   bool IsIdle(ServedConnection* connection) const;
   // Whether the connection would be closed to admit a new one.
   bool GivesWay(ServedConnection* connection) const;
+  void CloseIdle(ServedConnection* connection);
   void CloseSurplus();
   void RefuseIfLongRead(protocol::Reply* reply);
   void DisconnectTheLargest();

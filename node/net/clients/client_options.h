@@ -38,6 +38,8 @@ struct ClientOptions {
     if (bytes_per_connection == 0) return max_connections;
     return std::min(max_connections, reserved_connections + free_memory / bytes_per_connection);
   }
+  // How far the sockets may exceed max_connections while idle connections give way.
+  size_t max_replaced_sockets() const { return std::clamp<size_t>(max_connections / 2, 8, 128); }
   // Limits for one connection. While it has so many unanswered requests, or requests of so many
   // bytes, nothing more is read from it.
   size_t first_requests = 16;  // before the first answer

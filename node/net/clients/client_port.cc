@@ -77,7 +77,7 @@ void ClientPort::Accept(int fd, const std::shared_ptr<const Acceptor>& acceptor)
 
 // The closed sockets linger, so their number needs a bound too.
 bool ClientPort::ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acceptor) {
-  if (counts_.sockets() >= options_.max_connections + kSpareConnections) return false;
+  if (counts_.sockets() >= options_.max_connections + options_.max_replaced_sockets()) return false;
   for (size_t i = 0; i < threads_.size(); ++i) {
     const size_t index = next_thread_++ % threads_.size();
     if (!connections_[index]->ClaimIdle()) continue;
@@ -104,11 +104,12 @@ void ClientPort::AcceptBeyondLimit(int fd, const Acceptor& acceptor) {
                            Concat("refused a connection of ", client, unless, ": ", error.text)},
                           "too many connections"});
   };
-  if ((lacks_memory || acceptor.protocol.refusal == nullptr) &&
-      of_this_thread->AddSpare(fd, acceptor.new_transport(fd), acceptor.protocol,
-                               lacks_memory ? Slot::kSpare : Slot::kMonitoring)) {
-    return warn(lacks_memory ? " if it watches keys" : ", unless it asks for /livez or /metrics");
-  }
+  const auto add = [&](Slot slot) {
+    return of_this_thread->AddSpare(fd, acceptor.new_transport(fd), acceptor.protocol, slot);
+  };
+  if (lacks_memory && add(Slot::kSpare)) return warn(" if it watches keys");
+  if (acceptor.protocol.refusal == nullptr && add(Slot::kMonitoring))
+    return warn(", unless it asks for /livez or /metrics");
   warn("");
   // Clients that use TLS see a failed handshake. To tell them more would cost a handshake.
   const std::string refusal = acceptor.protocol.refusal(error);

@@ -33,24 +33,32 @@ bool ClientConnections::GivesWay(ServedConnection* connection) const {
          connection->handshake_done() && IsIdle(connection);
 }
 
+// The socket waits for a late request only while there are descriptors for that.
+void ClientConnections::CloseIdle(ServedConnection* connection) {
+  const bool lingers =
+      counts_->sockets() <= options_.max_connections + options_.max_replaced_sockets() / 4;
+  lingers ? connection->DropIdle(TooManyConnections()) : connection->Drop(TooManyConnections());
+}
+
 bool ClientConnections::CloseIdlest() {
   std::shared_ptr<ServedConnection> idlest;
   for (const auto& [number, connection] : connections_) {
     if (!GivesWay(connection.get())) continue;
     if (idlest == nullptr || *connection->active_at() < *idlest->active_at()) idlest = connection;
   }
-  if (idlest != nullptr) idlest->DropIdle(TooManyConnections());
+  if (idlest != nullptr) CloseIdle(idlest.get());
   return idlest != nullptr;
 }
 
 // The connection on which the least work is lost gives way, and the oldest among equals. So clients
-// that connect and send nothing cannot keep a probe out. A client of the line protocol stays for
-// many requests, and is not displaced while it is active: it would come back and displace the next.
+// that connect and send nothing cannot keep a probe out. A request that may be a write is never cut
+// off. An active client of the line protocol stays too, or it would come back and displace the
+// next.
 bool ClientConnections::AddSpare(int fd, std::unique_ptr<Transport> transport,
                                  const Protocol& protocol, Slot slot) {
   std::vector<std::shared_ptr<ServedConnection>> of_port;
   for (const auto& one : spare_) {
-    if (one->port() == protocol.port) of_port.push_back(one);
+    if (one->port() == protocol.port && one->slot() == slot) of_port.push_back(one);
   }
   if (of_port.size() >= kSpareConnections) {
     const auto cheapest = std::ranges::min(of_port, {}, [this](const auto& one) {
@@ -58,10 +66,22 @@ bool ClientConnections::AddSpare(int fd, std::unique_ptr<Transport> transport,
                         one->has_open_request());
     });
     const bool is_active = cheapest->handshake_done() && !IsIdle(cheapest.get());
-    if (protocol.port == ClientPortKind::kLines && is_active) return false;
+    const bool stays =
+        protocol.port == ClientPortKind::kLines ? is_active : cheapest->has_open_request();
+    if (slot == Slot::kSpare && stays) return false;
     cheapest->Drop(TooManyConnections());
   }
   Start({.owner = this, .fd = fd, .transport = std::move(transport), .slot = slot}, protocol);
+  return true;
+}
+
+bool ClientConnections::MakeRegular(ServedConnection* connection) {
+  if (counts_->connections >= connection_limit() || counts_->sockets() >= options_.max_connections)
+    return false;
+  ++counts_->connections;
+  --counts_->spare;
+  connection->MakeRegular();
+  std::erase_if(spare_, [connection](const auto& one) { return one.get() == connection; });
   return true;
 }
 
@@ -93,7 +113,7 @@ void ClientConnections::CloseSurplus() {
     const auto found = connections_.find(number);
     if (found == connections_.end()) continue;
     const std::shared_ptr<ServedConnection> connection = found->second;
-    is_idle ? connection->DropIdle(TooManyConnections()) : connection->Drop(TooManyConnections());
+    is_idle ? CloseIdle(connection.get()) : connection->Drop(TooManyConnections());
   }
 }
 

@@ -145,11 +145,27 @@ TEST_F(ConnectionSlots, ShrinkingMemoryClosesIdleConnectionsThenWatchersButNoRes
   EXPECT_THAT(Closed(), ElementsAre(0, 1, 2, 5));
 }
 
-TEST_F(ConnectionSlots, ASpareSlotServesAnythingButAWatcher) {
+TEST_F(ConnectionSlots, ASpareConnectionMayWatchOnlyOnceARegularSlotIsFree) {
+  ShrinkTo(0);
+  for (int i = 0; i < 2; ++i) Connect(kPause);
   Connect(kWatch, ClientPortKind::kLines, Slot::kSpare);
   Connect(kRequest, ClientPortKind::kLines, Slot::kSpare);
-  EXPECT_THAT(Closed(), ElementsAre(0));
-  EXPECT_EQ(core_.TakeAll().inputs.size(), 1u);
+  EXPECT_THAT(Closed(), ElementsAre(2));
+  ShrinkTo(1);
+  Send(3, kWatch);
+  EXPECT_THAT(Closed(), ElementsAre(2));
+  EXPECT_EQ(core_.TakeAll().inputs.size(), 2u);
+  EXPECT_TRUE(counts_.connections == 3 && counts_.spare == 0);
+}
+
+TEST_F(ConnectionSlots, NeitherANewClientNorAStopCutsOffTheRequestOfASpareConnection) {
+  for (int i = 0; i < kSpares; ++i) Connect(kRequest, ClientPortKind::kHttp, Slot::kSpare);
+  Settle();
+  EXPECT_FALSE(Connect("", ClientPortKind::kHttp, Slot::kSpare));
+  EXPECT_TRUE(Connect("", ClientPortKind::kHttp, Slot::kMonitoring));
+  connections_.Finish();
+  EXPECT_THAT(Closed(), ElementsAre(kSpares, kSpares + 1));
+  EXPECT_FALSE(counts_.all_closed());
 }
 
 TEST_F(ConnectionSlots, ACrowdDisplacesNeitherAnActiveClientNorThoseOfAnotherPort) {

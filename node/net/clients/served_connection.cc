@@ -64,12 +64,11 @@ bool ServedConnection::CloseIfItStaysSlow() {
   return true;
 }
 
-// A client may send all its requests before it reads an answer. That works as far as with the
-// kernel's own buffers, unless memory is short.
-bool ServedConnection::HasTooMuchToRead() const {
-  constexpr size_t kMaxUnsent = size_t{256} << 10;
-  return unsent_bytes() >= kMaxUnsent &&
-         (unsent_bytes() >= kMaxUnsent + kUnsentInPlaceOfKernel || owner_->buffers_fill_up());
+// A client may send all its requests before it reads an answer, and a watcher may pause. That works
+// as far as with the kernel's own buffers, unless memory is short.
+bool ServedConnection::HasTooMuchToRead(size_t least) const {
+  return unsent_bytes() >= least && (unsent_bytes() >= kMaxUnsentToRead + kUnsentInPlaceOfKernel ||
+                                     !owner_->may_buffer_ahead());
 }
 
 void ServedConnection::DropIdle(const protocol::Error& error) {

@@ -47,6 +47,7 @@ class ServedConnection : public Connection {
   uint64_t number() const { return number_; }
   Slot slot() const { return slot_; }
   bool is_spare() const { return slot_ != Slot::kRegular; }
+  void MakeRegular() { slot_ = Slot::kRegular; }
   ClientPortKind port() const { return port_; }
 
   // Adds the reply to what is to be sent. After one or more calls the caller must call Continue.
@@ -81,8 +82,10 @@ class ServedConnection : public Connection {
   bool awaits_turn() const { return awaits_turn_; }
 
  protected:
-  // Whether the client has so much to read that no further request of it is handled.
-  bool HasTooMuchToRead() const;
+  static constexpr size_t kMaxUnsentToRead = size_t{256} << 10;
+  // Whether the client has so much to read that nothing more is prepared for it. It may have
+  // `least` bytes however short memory is.
+  bool HasTooMuchToRead(size_t least = kMaxUnsentToRead) const;
 
   ClientConnections* owner() const { return owner_; }
   Time opened_at() const { return opened_at_; }
@@ -118,7 +121,7 @@ class ServedConnection : public Connection {
   ClientConnections* const owner_;
   const uint64_t number_;
   const Time opened_at_;
-  const Slot slot_;
+  Slot slot_;
   const ClientPortKind port_;
   bool was_idle_ = false;
   bool continues_later_ = false;

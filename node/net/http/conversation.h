@@ -64,9 +64,8 @@ class Conversation {
   // Whether a request has arrived whose response is not complete.
   bool is_answering() const { return exchange_.state_ != Exchange::State::kIdle; }
   bool is_receiving() const { return exchange_.state_ == State::kIdle && parser_.begun(); }
-  // Whether a response is being sent in pieces, and whether the pieces are changes.
-  bool streams() const { return exchange_.in_body(); }
-  bool watches() const { return streams() && exchange_.wants_events_; }
+  // Whether a stream of events is being sent.
+  bool watches() const { return exchange_.in_body() && exchange_.wants_events_; }
   bool wants_input() const { return over_ || unread().size() <= kMaxHeadBytes; }
   size_t buffered_bytes() const;
 

@@ -30,10 +30,8 @@ bool SameSecret(std::string_view one, std::string_view other) {
 constexpr Duration kSpareTimeout = Duration::Millis(2'000);
 // Less than this fits into the receiver's buffer, however slowly that is read.
 constexpr size_t kLongOutputBytes = size_t{32} << 10;
-// The next piece of a body is fetched below these. Watchers are many, and one that has stopped
-// reading should hold only one page.
+// Watchers are many. So when memory is short, one that has stopped reading holds only one page.
 constexpr size_t kMaxUnsentEvents = size_t{16} << 10;
-constexpr size_t kMaxUnsentBody = size_t{256} << 10;
 
 std::string_view CurrentDate() {
   thread_local time_t formatted = 0;
@@ -186,8 +184,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   // Channel
   std::string* Output() override { return out(); }
   bool Congested() const override {
-    if (conversation_.watches()) return unsent_bytes() >= kMaxUnsentEvents;
-    return conversation_.streams() ? unsent_bytes() >= kMaxUnsentBody : HasTooMuchToRead();
+    return HasTooMuchToRead(conversation_.watches() ? kMaxUnsentEvents : kMaxUnsentToRead);
   }
   uint64_t MaxBodyBytes() const override { return owner()->limits().max_line_bytes(); }
   std::string_view Date() const override { return CurrentDate(); }
