@@ -85,7 +85,10 @@ bool EntryHolds::Admit(Message* message, Time now) {
   const auto found = held_.find(message->to);
   if (found == held_.end()) return true;
   Held& held = found->second;
-  if (type == "install_snapshot") return false;  // the leader repeats it
+  if (type == "install_snapshot") {  // the leader repeats it
+    ++kept_[message->to];
+    return false;
+  }
   // With these the node would give up waiting before the entries come.
   if (held.ends != Time::Never() && (type == "catch_up_reply" || type == "read_served")) {
     held.answers.push_back(*message);
@@ -95,6 +98,7 @@ bool EntryHolds::Admit(Message* message, Time now) {
   json::Json* const body = json.ok() ? MemberOf(&*json, "body") : nullptr;
   json::Json* const entries = MemberOf(body, "entries");
   if (entries == nullptr || !entries->is_array() || entries->items().empty()) return true;
+  ++kept_[message->to];
   const bool is_of_tidemark = type == "append_entries" && body->Find("incarnation") != nullptr;
   if (!is_of_tidemark) {
     if (held.whole.size() < kMaxWholeMessages) held.whole.push_back(*message);

@@ -37,6 +37,9 @@ class EntryHolds {
   // Whether Admit may keep or change a message from or to this node.
   bool Affects(const std::string& node) const { return Has(node) || answers_at_.contains(node); }
 
+  // How many messages with entries or a snapshot have been kept from this node, in all its holds.
+  uint64_t Kept(const std::string& node) const { return kept_.contains(node) ? kept_.at(node) : 0; }
+
   // A client has sent this node a line, which may be a read.
   void Asked(const std::string& node, std::string_view line, Time now, bool in_real_time);
   // The node has said something to the client.
@@ -66,6 +69,7 @@ class EntryHolds {
   void NoteReaction(const std::string& node, Time now);
 
   std::map<std::string, Held> held_;
+  std::map<std::string, uint64_t> kept_;
   // Nodes that have just got their entries, and have not answered the read yet. On a busy machine,
   // an answer of the leader that arrived right behind the entries would be used first.
   std::map<std::string, Time> answers_at_;

@@ -31,13 +31,11 @@ void FaultState::Apply(const Fault& fault) {
                    dropped_.clear();
                    entry_holds_.clear();
                  },
-                 [this](const Hold& hold) { holds_.emplace_back(hold.link, Holding::kHeld); },
-                 [this](const Overtake& overtake) {
-                   holds_.emplace_back(overtake.link, Holding::kOvertaken);
-                 },
+                 [this](const Hold& hold) { AddHold(hold.link, Holding::kHeld); },
+                 [this](const Overtake& overtake) { AddHold(overtake.link, Holding::kOvertaken); },
                  [this](const Release& release) {
                    if (release.link.empty()) return holds_.clear();
-                   holds_.emplace_back(release.link, Holding::kNone);
+                   AddHold(release.link, Holding::kNone);
                  },
                  [this](const Pause& pause) {
                    if (Is(pause.node, Condition::kRunning)) Set(pause.node, Condition::kPaused);
@@ -49,6 +47,14 @@ void FaultState::Apply(const Fault& fault) {
                  [this](const Restart& restart) { Set(restart.node, Condition::kRunning); },
              },
              fault);
+}
+
+// Forgets what the new entry makes irrelevant, because each message searches the whole list.
+void FaultState::AddHold(const std::vector<std::string>& names, Holding holding) {
+  std::erase_if(holds_, [&](const auto& old) {
+    return old.first == names && (holding != Holding::kOvertaken || old.second == holding);
+  });
+  holds_.emplace_back(names, holding);
 }
 
 void FaultState::Set(const std::string& node, Condition condition) {

@@ -45,6 +45,7 @@ class FaultState {
   const std::map<std::string, bool>& entry_holds() const { return entry_holds_; }
 
  private:
+  void AddHold(const std::vector<std::string>& names, Holding holding);
   void Set(const std::string& node, Condition condition);
   bool IsBetweenNodes(const Link& link) const;
   size_t GroupOf(const std::string& name) const;

@@ -40,6 +40,7 @@ bool Network::Intercepted(const Link& link) const {
 
 void Network::Send(std::string_view from, std::string_view to, std::string_view line, Time now) {
   Link link{from, to};
+  ++traffic_[link];
   if (observer_ != nullptr) observer_->Sent(sent_, now);
   if (tap_) tap_(link, line);
   if (intercepts_ == link) {
@@ -55,6 +56,11 @@ void Network::Send(std::string_view from, std::string_view to, std::string_view 
   in_flight_.try_emplace(
       {last_arrival, sent_++},
       Message{{std::move(link.first), std::move(link.second), std::string(line)}});
+}
+
+uint64_t Network::Traffic(const Link& link) const {
+  const auto traffic = traffic_.find(link);
+  return traffic == traffic_.end() ? 0 : traffic->second;
 }
 
 Time Network::NextDelivery() const {
@@ -79,6 +85,7 @@ std::optional<Network::Delivery> Network::TakeDue(Time now) {
     const uint64_t number = due.key().second;
     Delivery& delivery = due.mapped().delivery;
     const Link link = {delivery.from, delivery.to};
+    ++traffic_[link];
     const bool holds = Holds(link) && !due.mapped().was_held;
     if (IsCut(link) || (holds && held_[link].size() >= kMaxHeld)) {
       if (observer_ != nullptr) observer_->Lost(number, delivery, now);

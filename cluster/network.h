@@ -71,6 +71,9 @@ class Network {
   // Sends a line at the time `now`.
   void Send(std::string_view from, std::string_view to, std::string_view line, Time now);
 
+  // Grows with each message that is sent on the link, or is due there, whatever becomes of it.
+  uint64_t Traffic(const Link& link) const;
+
   // Returns when the next message is due; Never if none is in flight.
   Time NextDelivery() const;
   // Takes the next message that is due by `now` and is not lost, ordered by time and then by the
@@ -99,6 +102,7 @@ class Network {
   FaultLog faults_;
   EntryHolds entry_holds_;
   std::map<Link, Time> last_arrival_;
+  std::map<Link, uint64_t> traffic_;
   Observer* observer_ = nullptr;
   uint64_t sent_ = 0;
   Messages in_flight_;
