@@ -61,20 +61,25 @@ void PassAllIndexes(Trial* trial, Probes* probes, const std::string& leader, Tim
 void ReadAt(Trial* trial, const std::string& node, Duration timeout,
             std::vector<WrittenKey>* keys) {
   constexpr size_t kAtOnce = 32;
-  std::vector<WrittenKey*> left;
-  for (WrittenKey& key : *keys) left.push_back(&key);
-  for (bool answers = true; answers && !left.empty() && !trial->over();) {
+  std::map<Client*, std::deque<WrittenKey*>> queues;  // a client has one request at a time
+  for (WrittenKey& key : *keys) queues[key.client].push_back(&key);
+  std::set<WrittenKey*> next;  // the first of each queue, in the order of `keys`
+  for (const auto& [client, queue] : queues) next.insert(queue.front());
+  for (bool answers = true; answers && !next.empty() && !trial->over();) {
     std::map<Client*, WrittenKey*> asked;
-    std::erase_if(left, [&](WrittenKey* key) {
-      if (asked.size() == kAtOnce || !asked.emplace(key->client, key).second) return false;
+    while (asked.size() < kAtOnce && !next.empty()) {
+      WrittenKey* const key = next.extract(next.begin()).value();
+      asked.emplace(key->client, key);
       key->last_read =
           &trial->clients().Ask(key->client, node, {ReadOf(trial->workload()), key->key}, timeout);
-      return true;
-    });
+    }
     answers = false;
     for (const auto& [client, key] : asked) {
       key->served |= trial->Await(*key->last_read);
       answers |= key->last_read->reply.has_value();
+      std::deque<WrittenKey*>& queue = queues[client];
+      queue.pop_front();
+      if (!queue.empty()) next.insert(queue.front());
     }
   }
 }

@@ -47,6 +47,8 @@ bool Trial::Await(const Call& call, Duration limit) {
 // No message moves during a check, so checks get at most a tenth of the time.
 void Trial::Judge() {
   if (judged_ == served_ || violated()) return;
+  constexpr size_t kLongHistory = 200;
+  if (in_batches_ && judged_ >= kLongHistory && served_ < judged_ + judged_ / 8) return;
   const Time began = Now();
   Check(200'000);
   next_check_ = Now() + std::max(Duration::Millis(10), (Now() - began) * 10);

@@ -59,6 +59,9 @@ class Trial {
 
   // Checks the history if it has new answers. Until does that too, unless it only just did.
   void Judge();
+  // From now on, Judge leaves a long history alone until that has grown by an eighth. Otherwise a
+  // caller that judges after each answer takes quadratic time.
+  void JudgeLongHistoriesInBatches() { in_batches_ = true; }
   // Something that the verdict should mention.
   void Note(std::string text) { notes_.push_back(std::move(text)); }
   // Gives up the open requests, and judges the whole history.
@@ -76,6 +79,7 @@ class Trial {
   size_t served_ = 0;
   size_t judged_ = 0;  // `served_` at the last check
   Time next_check_;
+  bool in_batches_ = false;
 };
 
 }  // namespace tidemark::workload
