@@ -6,7 +6,7 @@ Another repository loads these rules as `@tidemark//harness:golden.bzl`. See doc
 _SCRIPT = """#!/bin/sh
 # Reports name these commands to the user.
 export HARNESS_COMMAND={harness_command} GOLDEN_TEST={label}
-exec {harness} replay --jobs=1 --match={match} --clock={clock} --node="$PWD"/{node} {srcs} "$@"
+exec {harness} replay --jobs=1 --match={match} --clock={clock} {flags}--node="$PWD"/{node} {srcs} "$@"
 """
 
 def _quoted(text):
@@ -36,6 +36,7 @@ def _golden_test_impl(ctx):
     ctx.actions.write(
         output = ctx.outputs.executable,
         content = _SCRIPT.format(
+            flags = "--fail-on-warning " if ctx.attr.fail_on_warning else "",
             srcs = " ".join([_quoted(src.short_path) for src in srcs]),
             **{name: _quoted(word) for name, word in words.items()}
         ),
@@ -60,6 +61,9 @@ Options of `harness replay` can be added in `args`, or on the command line:
             default = "virtual",
             values = ["virtual", "real"],
             doc = "`real` for a node that does not follow the harness's virtual clock, as most do.",
+        ),
+        "fail_on_warning": attr.bool(
+            doc = "Fails a transcript that gets a warning, for example because one of its lines checks nothing.",
         ),
         "harness": attr.label(
             default = Label("//harness"),

@@ -75,7 +75,8 @@ void GroupOptions(CLI::App* app) {
               {"--scenario", "--only", "--list-scenarios", "--print-scenario", "--strict"});
   CLI::App* const replay = app->get_subcommand("replay");
   MoveToGroup(replay, "Choosing transcripts", {"--name", "--note", "--shard"});
-  MoveToGroup(replay, "For a test suite", {"--strict", "--repeat", "--junit", "--jobs"});
+  MoveToGroup(replay, "For a test suite",
+              {"--strict", "--fail-on-warning", "--repeat", "--junit", "--jobs"});
 }
 
 void PrintHelp(const CLI::App& app, int argc, const char* const* argv) {

@@ -1,5 +1,6 @@
 #include "harness/replay_command.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -40,6 +41,7 @@ struct ReplayArguments {
   bool update = false;
   bool trace = false;
   bool strict = false;
+  bool fail_on_warning = false;
   std::string junit;
   std::string report;  // empty: none
   PlayerOptions player;
@@ -64,6 +66,7 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
     options.play.match = transcript::MatchMode::kBytes;
   }
   options.update = arguments.update;
+  options.fail_on_warning = arguments.fail_on_warning;
   options.confirmations = arguments.repeat;
   options.update_command = [repeated = Repeated(arguments.player)](const std::string& path) {
     return UpdateCommand(repeated, path);
@@ -75,10 +78,11 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
   return options;
 }
 
-absl::StatusOr<std::vector<std::string>> FindFiles(const ReplayArguments& arguments) {
+absl::StatusOr<std::vector<std::string>> FindFiles(const ReplayArguments& arguments,
+                                                   std::vector<transcript::LeftOut>* left_out) {
   std::vector<std::string> paths;
   for (const std::string& path : arguments.paths) paths.push_back(transcript::PathNamed(path));
-  absl::StatusOr<std::vector<std::string>> files = transcript::FindTranscripts(paths);
+  absl::StatusOr<std::vector<std::string>> files = transcript::FindTranscripts(paths, left_out);
   if (!files.ok()) return files;
   if (files->empty()) return absl::NotFoundError("the folder contains no *.jsonl files");
   transcript::Selection selection = arguments.selection;
@@ -91,7 +95,13 @@ absl::StatusOr<std::vector<std::string>> FindFiles(const ReplayArguments& argume
 int Replay(const ReplayArguments& arguments) {
   ReserveStdoutFor(arguments.junit);
   ReserveStdoutFor(arguments.report);
-  const absl::StatusOr<std::vector<std::string>> files = FindFiles(arguments);
+  const int repeat = arguments.update ? 1 : arguments.repeat;  // an update repeats its runs itself
+  ReplaySummary summary(repeat);
+  std::vector<transcript::LeftOut> left_out;
+  const absl::StatusOr<std::vector<std::string>> files = FindFiles(arguments, &left_out);
+  std::ranges::sort(left_out, {}, &transcript::LeftOut::path);
+  for (const transcript::LeftOut& file : left_out)
+    summary.AddLeftOut(file, arguments.fail_on_warning);
   if (!files.ok()) return FailReplay(arguments, Verdict::kUnreadable, MessageOf(files.status()));
   for (const std::string& output : {arguments.junit, arguments.report}) {
     if (const absl::Status spared = transcript::CheckSparesInputs(output, *files); !spared.ok())
@@ -106,12 +116,10 @@ int Replay(const ReplayArguments& arguments) {
     std::printf("shard %s is empty, because there are fewer transcripts than shards\n",
                 arguments.shard.c_str());
   }
-  const int repeat = arguments.update ? 1 : arguments.repeat;  // an update repeats its runs itself
   std::vector<std::string> runs;
   for (const std::string& file : *files) {
     runs.insert(runs.end(), static_cast<size_t>(repeat), file);
   }
-  ReplaySummary summary(repeat);
   const int jobs = arguments.jobs > 0 ? arguments.jobs : static_cast<int>(UsableProcessors());
   absl::Status status =
       transcript::ReplayAll(runs, *options, jobs, [&](const transcript::Finished& finished) {
@@ -121,8 +129,8 @@ int Replay(const ReplayArguments& arguments) {
   if (absl::IsCancelled(status)) return kInterrupted;
   Progress::Hide();
   if (status.ok() && !arguments.junit.empty()) {
-    status =
-        transcript::WriteFileAtomically(arguments.junit, transcript::JunitXml(summary.results()));
+    status = transcript::WriteFileAtomically(arguments.junit,
+                                             transcript::JunitXml(summary.AllResults()));
   }
   if (status.ok() && !arguments.report.empty()) {
     status = DrawReplay(summary.results(), options->play, arguments.report);
@@ -164,6 +172,9 @@ void AddReplayCommand(CLI::App* app, int* exit_status) {
   replay->add_flag(
       "--strict", arguments->strict,
       "Fail a checked transcript if a step, such as an election, cannot be carried out");
+  replay->add_flag("--fail-on-warning", arguments->fail_on_warning,
+                   "Fail a transcript that gets a warning, for example because a fault touched "
+                   "nothing. With --update: leave that transcript as it is");
   replay->add_flag("--trace", arguments->trace,
                    "Print the whole conversation, also if everything is as expected");
   replay

@@ -2,9 +2,11 @@
 #ifndef TIDEMARK_HARNESS_REPLAY_SUMMARY_H_
 #define TIDEMARK_HARNESS_REPLAY_SUMMARY_H_
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
+#include "harness/transcript/files.h"
 #include "harness/transcript/junit.h"
 #include "harness/transcript/replay.h"
 
@@ -17,18 +19,25 @@ class ReplaySummary {
 
   // Adds one run. After the last run of a transcript, prints its result: the first failure, if any.
   void Add(const std::string& path, const transcript::Replayed& replayed, double ms);
+  // Warns of a file that is not replayed. If `fails` is true, the file counts as a failure.
+  void AddLeftOut(const transcript::LeftOut& file, bool fails);
   // Prints how many transcripts passed. Returns the worst verdict.
   transcript::Verdict Finish() const;
   // One for each transcript.
   const std::vector<transcript::Result>& results() const { return results_; }
+  // These, and one for each file that was left out.
+  std::vector<transcript::Result> AllResults() const;
 
  private:
-  void Print() const;
+  void Print();
 
   const int runs_;
   int run_ = 0;          // of the last transcript
   int failed_runs_ = 0;  // of the last transcript
   std::vector<transcript::Result> results_;
+  std::vector<transcript::Result> left_out_;
+  std::string first_failure_;  // its path
+  std::string since_failure_;  // the output from there on
 };
 
 }  // namespace tidemark

@@ -75,7 +75,7 @@ class Transcripts(unittest.TestCase):
 
     def test_tidemark_carries_out_every_step_of_every_scenario(self):
         for node in NODE, f"{NODE} --maelstrom":
-            self.assertNotIn("not carried out", self.harness(0, "replay", "--node", node, SCENARIOS))
+            self.assertNotIn("not carried out", self.harness(0, "replay", "--fail-on-warning", "--node", node, SCENARIOS))
 
     def test_each_scenario_leaves_room_for_a_note_and_a_latency(self):
         """The line with the rule is not copied into the test of a failure."""

@@ -10,6 +10,7 @@ golden_suite(
         ["*.jsonl"],
         exclude = ["real_time.jsonl"],
     ),
+    fail_on_warning = True,
     node = "//cluster/testing:fake_node",
 )
 
@@ -18,6 +19,7 @@ golden_suite(
     srcs = ["real_time.jsonl"],
     args = ["--timeout-ms=60000"],
     clock = "real",
+    fail_on_warning = True,
     match = "json",
     node = "//cluster/testing:fake_node",
 )
@@ -47,6 +49,14 @@ sh_test(
 
 python_test(
     name = "golden_workflow_test",
+    data = [
+        "//harness",
+        "//node",
+    ],
+)
+
+python_test(
+    name = "warnings_test",
     data = [
         "//harness",
         "//node",

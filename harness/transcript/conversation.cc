@@ -37,9 +37,9 @@ void Conversation::Send(Time now, const std::string& bytes, bool is_message) {
   if (recording_ != nullptr && is_message) recording_->Message(now, bytes);
 }
 
-void Conversation::Ask(size_t line, const RequestName& request) {
-  requests_.Add(line, request);
-  clients_.insert(request.src);
+size_t Conversation::Ask(Request request) {
+  clients_.insert(request.name.src);
+  return requests_.Add(std::move(request));
 }
 
 size_t Conversation::Hear(cluster::World* world, size_t line,

@@ -40,8 +40,8 @@ class Conversation {
   // To be called for what is sent to a node. `is_message` is false for a `raw`, which can be
   // anything.
   void Send(Time now, const std::string& bytes, bool is_message);
-  // To be called for a request, with its line's index in the script.
-  void Ask(size_t line, const RequestName& request);
+  // To be called for a request. Returns its number in requests().
+  size_t Ask(Request request);
   // To be called when a node is killed: it answers no request any more.
   void Lose(const std::string& node) { requests_.Lose(node); }
 

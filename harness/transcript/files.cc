@@ -1,32 +1,69 @@
 #include "harness/transcript/files.h"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
+#include <fstream>
 #include <iterator>
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "common/base/concat.h"
 #include "common/process/workspace_path.h"
 #include "common/text/whole_file.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/script/directive.h"
 
 namespace tidemark::transcript {
 namespace {
 
 namespace fs = std::filesystem;
 
-absl::Status AddFolder(const std::string& folder, std::vector<std::string>* files) {
+// Returns whether the first line of the file is a message or a directive.
+bool BeginsLikeTranscript(const fs::path& path) {
+  std::string begin(size_t{1} << 16, '\0');
+  std::ifstream file(path, std::ios::binary);
+  file.read(begin.data(), static_cast<std::streamsize>(begin.size()));
+  begin.resize(static_cast<size_t>(file.gcount()));
+  for (const std::string_view line : SplitLines(begin)) {
+    if (line.empty()) continue;
+    const json::Json json = ParseLines({line})[0];
+    if (json.Find("src") != nullptr) return json.Find("body") != nullptr;
+    return json.is_object() && ParseDirective(json).ok();
+  }
+  return false;
+}
+
+// Returns why the user may miss this file among the transcripts; empty if there is no such reason.
+std::string WhyMissed(const fs::path& path, const fs::file_status& status) {
+  const std::string name = absl::AsciiStrToLower(path.filename().string());
+  const auto has_ending = [&](std::string_view ending) { return name.ends_with(ending); };
+  if (std::ranges::none_of(std::array{".jsonl", ".json", ".ndjson", ".jsonl.txt"}, has_ending))
+    return "";
+  if (!fs::exists(status)) return "this link leads to no file. Repair or remove the link";
+  if (!fs::is_regular_file(status) || !BeginsLikeTranscript(path)) return "";
+  return "only files that end in .jsonl are taken from a folder. Rename this transcript";
+}
+
+absl::Status AddFolder(const std::string& folder, std::vector<std::string>* files,
+                       std::vector<LeftOut>* left_out) {
   std::vector<std::string> found;
   std::error_code error;
   fs::recursive_directory_iterator it(folder, fs::directory_options::follow_directory_symlink,
                                       error);
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
-    if (it->path().extension() != ".jsonl") continue;
-    // A file of an unknown type is tried, so that the error is shown.
+    const std::string name = it->path().filename();
+    if (name.starts_with("._") || name.starts_with(".#")) continue;
     std::error_code ignored;
     const fs::file_status status = it->status(ignored);
-    if (fs::is_regular_file(status) || !fs::status_known(status)) {
+    // A file of an unknown type is tried, so that the error is shown.
+    if (it->path().extension() == ".jsonl" &&
+        (fs::is_regular_file(status) || !fs::status_known(status))) {
       found.push_back(it->path().lexically_normal());
+    } else if (left_out != nullptr) {
+      std::string why = WhyMissed(it->path(), status);
+      if (!why.empty()) left_out->push_back({it->path().lexically_normal(), std::move(why)});
     }
   }
   if (error) return absl::NotFoundError(Concat("cannot list ", folder, ": ", error.message()));
@@ -45,12 +82,13 @@ std::string PathNamed(const std::string& name) {
   return is_here || (!fs::exists(typed, error) && fs::exists(completed, error)) ? completed : typed;
 }
 
-absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::string>& paths) {
+absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::string>& paths,
+                                                         std::vector<LeftOut>* left_out) {
   std::vector<std::string> files;
   for (const std::string& path : paths) {
     std::error_code error;
     if (fs::is_directory(path, error)) {
-      if (absl::Status status = AddFolder(path, &files); !status.ok()) return status;
+      if (absl::Status status = AddFolder(path, &files, left_out); !status.ok()) return status;
     } else if (fs::exists(path, error)) {
       files.push_back(path);
     } else if (error) {

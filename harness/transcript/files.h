@@ -15,9 +15,16 @@ namespace tidemark::transcript {
 // Returns the path of the file or folder that the user has named. The name may lack ".jsonl".
 std::string PathNamed(const std::string& name);
 
+struct LeftOut {
+  std::string path;
+  std::string why;  // with a remedy
+};
+
 // Returns the given files, and all *.jsonl at any depth of the given directories, sorted by name.
-// Errors: NotFound.
-absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::string>& paths);
+// Leaves out what macOS and Emacs keep beside a file. Adds each other file that seems to be a
+// transcript to `left_out`, which may be null. Errors: NotFound.
+absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::string>& paths,
+                                                         std::vector<LeftOut>* left_out = nullptr);
 
 // To be called before `output`, a file or a folder, is written or removed. It may be empty. Errors:
 // InvalidArgument if it is one of the files `inputs` under any name, or contains one.

@@ -76,6 +76,7 @@ struct Worker {
 
 struct JobEnd {
   Verdict verdict = Verdict::kPassed;
+  size_t warnings = 0;
   size_t text_bytes = 0;
 };
 
@@ -178,7 +179,8 @@ class Pool {
     size_t file = 0;
     while (read(fd, &file, sizeof file) == sizeof file) {
       const Replayed replayed = ReplayIn(Concat(dir_, "/", file), files_[file], options_);
-      WriteAll(fd, BytesOf(JobEnd{replayed.verdict, replayed.text.size()}) + replayed.text);
+      WriteAll(fd, BytesOf(JobEnd{replayed.verdict, replayed.warnings, replayed.text.size()}) +
+                       replayed.text);
     }
     _exit(1);
   }
@@ -208,7 +210,7 @@ class Pool {
     if (worker->said.size() < sizeof result) return;
     std::memcpy(&result, worker->said.data(), sizeof result);
     if (worker->said.size() < sizeof result + result.text_bytes) return;
-    Finish(worker, {result.verdict, worker->said.substr(sizeof result)});
+    Finish(worker, {result.verdict, worker->said.substr(sizeof result), result.warnings});
   }
 
   void TakeDeath(Worker* worker) {

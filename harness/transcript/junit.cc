@@ -48,13 +48,13 @@ std::vector<std::string> CaseNames(const std::vector<Result>& results) {
     paths[attributes(result.path, std::filesystem::path(result.path).stem())].insert(result.path);
   std::vector<std::string> names;
   std::set<std::string> taken;
+  std::map<std::string, int> repeats;
   for (const Result& result : results) {
     const std::filesystem::path path = result.path;
     std::string plain = attributes(path, path.stem());
     if (paths[plain].size() > 1) plain = attributes(path, path.filename());
     std::string name = plain;
-    for (int number = 2; !taken.insert(name).second; ++number)
-      name = Concat(plain, " (", number, ")");
+    while (!taken.insert(name).second) name = Concat(plain, " (", ++repeats[plain] + 1, ")");
     names.push_back(name + "\"");
   }
   return names;
@@ -65,6 +65,10 @@ std::string Case(const Result& result, const std::string& name) {
   if (result.skipped) {
     return Concat(begin, ">\n    <skipped message=\"", Escaped(result.text),
                   "\"/>\n  </testcase>\n");
+  }
+  if (result.verdict == Verdict::kPassed && result.warnings > 0) {
+    return Concat(begin, ">\n    <system-out>", Escaped(result.text),
+                  "</system-out>\n  </testcase>\n");
   }
   if (result.verdict == Verdict::kPassed) return begin + "/>\n";
   const std::string_view kind = result.verdict == Verdict::kMismatch ? "failure" : "error";

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_JUNIT_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_JUNIT_H_
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,7 @@ struct Result {
   std::string text;  // the report, which may have colours
   double ms = 0;
   bool skipped = false;  // of one that has not failed; `text` says why
+  size_t warnings = 0;   // how many `text` reports
 };
 
 // Returns a JUnit report with one test case per result. A case's class is the transcript's folder,

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
 #include "common/text/text_file.h"
 
@@ -14,6 +16,13 @@ Lines SplitLines(std::string_view text) {
   Lines lines;
   for (const TextLine& line : AllTextLines(text)) lines.push_back(line.text);
   return lines;
+}
+
+std::vector<json::Json> ParseLines(const Lines& lines) {
+  std::vector<json::Json> jsons;
+  for (const std::string_view line : lines)
+    jsons.push_back(json::ParseJson(line, json::kNestedLimits).value_or(json::Json()));
+  return jsons;
 }
 
 LineWriter::LineWriter(std::string_view old) {
@@ -53,7 +62,7 @@ std::string Shortened(std::string_view line, size_t max_bytes) {
 }
 
 Pairs CommonLines(const Lines& before, const Lines& after) {
-  constexpr size_t kMaxPairs = 4'000'000;
+  constexpr size_t kMaxPairs = 250'000;
   const size_t shorter = std::min(before.size(), after.size());
   size_t begin = 0, end = 0;
   while (begin < shorter && before[begin] == after[begin]) ++begin;
@@ -64,11 +73,25 @@ Pairs CommonLines(const Lines& before, const Lines& after) {
   Pairs common;
   for (size_t i = 0; i < begin; ++i) common.emplace_back(i, i);
   const size_t olds = before.size() - begin - end, news = after.size() - begin - end;
-  if (news == 0 || olds <= kMaxPairs / news) {
-    const auto same = [&](size_t i, size_t j) { return before[begin + i] == after[begin + j]; };
-    for (const auto& [i, j] : LongestCommon(olds, news, same)) {
-      common.emplace_back(begin + i, begin + j);
+  const auto same = [&](size_t i, size_t j) { return before[begin + i] == after[begin + j]; };
+  const auto equal_texts = [&] {
+    Candidates candidates = {news, {}, {}};
+    std::map<std::string_view, size_t> lists;
+    const auto list_of = [&](std::string_view text) {
+      const size_t list = lists.try_emplace(text, lists.size()).first->second;
+      candidates.lists.resize(lists.size());
+      return list;
+    };
+    for (size_t i = 0; i < olds; ++i) candidates.list_of.push_back(list_of(before[begin + i]));
+    for (size_t j = 0; j < news; ++j) {
+      const size_t list = list_of(after[begin + j]);
+      candidates.lists[list].push_back(j);
     }
+    return candidates;
+  };
+  for (const auto& [i, j] : olds* news <= kMaxPairs ? LongestCommon(olds, news, same)
+                                                    : LongCommon(olds, news, same, equal_texts)) {
+    common.emplace_back(begin + i, begin + j);
   }
   for (size_t i = end; i > 0; --i) common.emplace_back(before.size() - i, after.size() - i);
   return common;

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/json/json.h"
 #include "harness/transcript/match/common.h"
 
 namespace tidemark::transcript {
@@ -15,6 +16,9 @@ using Lines = std::vector<std::string_view>;
 
 // Returns the lines of `text` as text_file.h reads them, also the empty ones.
 Lines SplitLines(std::string_view text);
+
+// Returns each line as JSON, or null if the line is not JSON.
+std::vector<json::Json> ParseLines(const Lines& lines);
 
 // Writes a new version of a text. The lines that stay keep their bytes, new ones end as those of
 // the old version do, and its byte-order mark stays at the beginning.
@@ -40,8 +44,8 @@ bool EndsWithNewline(std::string_view text);
 // if it was cut.
 std::string Shortened(std::string_view line, size_t max_bytes);
 
-// Returns the positions of equal lines, in order: as many as possible, or only those at the
-// beginnings and ends if the texts between them are too long to compare.
+// Returns the positions of equal lines, in order: as many as possible, or nearly so if the texts
+// are long.
 Pairs CommonLines(const Lines& before, const Lines& after);
 
 }  // namespace tidemark::transcript

@@ -1,6 +1,7 @@
 #include "harness/transcript/more_mismatches.h"
 
 #include <algorithm>
+#include <map>
 #include <variant>
 
 #include "absl/status/statusor.h"
@@ -8,6 +9,7 @@
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
+#include "harness/transcript/lines.h"
 #include "harness/transcript/match/diff.h"
 #include "harness/transcript/match/difference_text.h"
 #include "harness/transcript/match/match.h"
@@ -17,14 +19,55 @@ namespace {
 
 using json::Json;
 
+// Only what a node has really sent is called actual.
+std::string_view LabelOf(const std::string& new_line) {
+  return HasPattern(ParseLines({new_line})[0]) ? "  new       " : "  actual    ";
+}
+
 std::string Replaced(const std::string& before, const std::string& after, bool colour) {
-  const absl::StatusOr<Json> one = json::ParseJson(before, json::kNestedLimits),
-                             other = json::ParseJson(after, json::kNestedLimits);
-  if (one.ok() && other.ok()) {
-    const Difference difference = DiffPlain(*one, *other);
-    if (!difference.fields.empty()) return DifferenceText(difference, colour);
+  const std::vector<Json> both = ParseLines({before, after});
+  Difference difference;
+  if (both[0].is_object() && both[1].is_object()) difference = DiffPlain(both[0], both[1]);
+  if (difference.fields.empty()) difference = DiffBytes(before, after);
+  return DifferenceText(difference, colour, LabelOf(after));
+}
+
+std::string HeadlineOf(std::string_view path, const Change& change, size_t count, bool colour) {
+  const std::string place = Coloured(colour, "1", Concat(OneLine(path), ":", change.line, ": "));
+  if (!change.before) {
+    return Concat(place, change.after == kAnyOrder
+                             ? "the messages after this line may come in any order\n"
+                             : "an unexpected message came after this line\n");
   }
-  return DifferenceText(DiffBytes(before, after), colour);
+  if (!change.after) return Concat(place, "no message came\n");
+  if (count == 1) return Concat(place, "a different message came\n");
+  return Concat(place, count, " messages differ only in their msg_id. The first is:\n");
+}
+
+// Returns the message that came for each expected line of the new text, by the line's number.
+std::map<size_t, std::string> MessagesByLine(const Settled& settled) {
+  std::map<size_t, std::string> messages;
+  const absl::StatusOr<Script> script = ParseScript(settled.text);
+  if (!script.ok()) return messages;
+  for (const ScriptLine& line : script->lines) {
+    const size_t next = messages.size();
+    if (std::holds_alternative<Expected>(line.step) && next < settled.messages.size())
+      messages[line.number] = settled.messages[next];
+  }
+  return messages;
+}
+
+// Returns the lines that compare `message` with what `script` expects in its place; empty if they
+// would show no difference.
+std::string WhatCame(const Script& script, const Played& played, const Change& change,
+                     const std::string& message, bool colour) {
+  if (!change.before)
+    return Concat("  actual    ", Coloured(colour, "32", Shortened(message)), "\n");
+  const auto* const expected = std::get_if<Expected>(&script.lines[change.line - 1].step);
+  if (expected == nullptr) return "";
+  const Difference difference =
+      DiffJson(WithValues(expected->json, played.last_captures), ParseLines({message})[0]);
+  return difference.fields.empty() ? "" : DifferenceText(difference, colour);
 }
 
 // Returns true if the line expects this message, or one that came in its place in another run.
@@ -53,25 +96,38 @@ bool IsShownBy(const Mismatch& mismatch, const Change& change) {
 std::string DescribeChange(std::string_view path, const std::vector<Change>& changes,
                            const std::vector<size_t>& group, bool colour) {
   const Change& change = changes[group.front()];
-  const std::string place = Coloured(colour, "1", Concat(OneLine(path), ":", change.line, ": "));
-  if (!change.before && *change.after == kAnyOrder) {
-    return Concat(place, "the messages after this line may come in any order\n  new       ",
-                  Coloured(colour, "32", kAnyOrder), "\n");
+  const std::string headline = HeadlineOf(path, change, group.size(), colour);
+  if (change.before && change.after)
+    return headline + Replaced(*change.before, *change.after, colour);
+  if (change.before) {
+    return Concat(headline, "  expected  ", Coloured(colour, "31", Shortened(*change.before)),
+                  "\n");
   }
-  if (!change.before) {
-    return Concat(place, "an unexpected message came after this line\n  actual    ",
-                  Coloured(colour, "32", Shortened(*change.after)), "\n");
+  const std::string line = change.after.value_or("");
+  return Concat(headline, line == kAnyOrder ? "  new       " : LabelOf(line),
+                Coloured(colour, "32", Shortened(line)), "\n");
+}
+
+std::string DescribeChanges(std::string_view path, const Script& script, const Settled& settled,
+                            const std::vector<Change>& changes, bool colour) {
+  constexpr size_t kMaxShown = 20;  // a node that floods its clients could fill every log
+  const std::vector<std::vector<size_t>> groups = GroupChanges(changes);
+  const std::map<size_t, std::string> messages = MessagesByLine(settled);
+  const size_t shown = std::min(groups.size(), kMaxShown);
+  std::string text;
+  for (size_t i = 0; i < shown; ++i) {
+    const Change& change = changes[groups[i].front()];
+    const auto message = messages.find(change.new_line);
+    const bool is_known =
+        change.after && message != messages.end() && ExpectsExactly(*change.after, message->second);
+    const std::string came =
+        is_known ? WhatCame(script, settled.played, change, message->second, colour) : "";
+    ConcatTo(&text, "\n",
+             came.empty() ? DescribeChange(path, changes, groups[i], colour)
+                          : HeadlineOf(path, change, groups[i].size(), colour) + came);
   }
-  if (!change.after) {
-    return Concat(place, "no message came\n  expected  ",
-                  Coloured(colour, "31", Shortened(*change.before)), "\n");
-  }
-  return Concat(
-      place,
-      group.size() == 1
-          ? "a different message came\n"
-          : Concat(group.size(), " messages differ only in their msg_id. The first is:\n"),
-      Replaced(*change.before, *change.after, colour));
+  if (shown < groups.size()) ConcatTo(&text, "\n… and ", groups.size() - shown, " more\n");
+  return text;
 }
 
 std::vector<Change> OtherThan(const Mismatch& mismatch, std::vector<Change> changes) {

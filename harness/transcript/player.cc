@@ -1,9 +1,12 @@
 #include "harness/transcript/player.h"
 
 #include <algorithm>
+#include <iterator>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
+#include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/progress.h"
@@ -15,6 +18,20 @@
 
 namespace tidemark::transcript {
 namespace {
+
+// Returns whether the step may send something to a node, or let time pass.
+bool Acts(const Step& step) {
+  return std::visit(
+      []<typename One>(const One&) {
+        return !(std::is_same_v<One, Silent> || std::is_same_v<One, cluster::Fault> ||
+                 std::is_same_v<One, AnyOrder> || std::is_same_v<One, Redact> ||
+                 std::is_same_v<One, CheckReplies> || std::is_same_v<One, Unanswered> ||
+                 std::is_same_v<One, Never> || std::is_same_v<One, RetryMs> ||
+                 std::is_same_v<One, InTurn> || std::is_same_v<One, Show> ||
+                 std::is_same_v<One, IfServed>);
+      },
+      step);
+}
 
 // Plays a transcript line by line. This class carries out the directives that control the nodes and
 // the network. It passes the other lines to GoldenSteps and CheckedSteps.
@@ -31,11 +48,18 @@ class Player {
       std::visit([this](const auto& step) { Do(step); }, script_.lines[i].step);
       play_.Listen();
       checked_.Judge();
+      if (play_.has_world() && Acts(script_.lines[i].step)) play_.faults().NoteAction();
     }
     Played& played = play_.played();
     played.stopped_at = play_.stopped() ? play_.line() : script_.lines.size();
     if (!play_.stopped()) End();
     checked_.Finish();
+    if (play_.stopped() || played.mismatch || !play_.has_world()) {
+      played.warnings.clear();
+    } else {
+      Warn();
+    }
+    played.last_captures = play_.comparer().captures();
     played.captures = play_.comparer().TakeKnown();
     if (play_.options().trace) played.trace = play_.conversation().exchanges().TakeAll();
     played.follows_clock = play_.has_world() && play_.world().follows_clock();
@@ -123,13 +147,27 @@ class Player {
     checked_.BeforeFault();
     for (std::string* name : cluster::NamesIn(&fault)) *name = play_.ValueOf(*name);
     const std::string node = cluster::NodeOf(fault) != nullptr ? *cluster::NodeOf(fault) : "";
-    const absl::Status status = play_.world().Inject(fault);
+    if (play_.options().tolerant) NoteOvertaken(fault);
+    const absl::Status status = play_.faults().Inject(fault, &play_.current());
     if (absl::IsFailedPrecondition(status)) return play_.Cannot(MessageOf(status), node);
     if (!play_.Check(status)) return;
     const bool restarts = std::holds_alternative<cluster::Restart>(fault);
     if (restarts || std::holds_alternative<cluster::Kill>(fault)) play_.conversation().Lose(node);
     if (restarts && init_ && !play_.Check(play_.world().Init(node)))
       play_.played().ended_at_init = !play_.world().Running(node);
+  }
+
+  // A request that has had a second is waiting for something, and may be meant to meet the fault.
+  void NoteOvertaken(const cluster::Fault& fault) {
+    if (!cluster::KindOf(fault) || std::holds_alternative<cluster::Delay>(fault)) return;
+    const OpenRequests& requests = play_.conversation().requests();
+    for (auto open = requests.all().lower_bound(requests_before_fault_);
+         open != requests.all().end(); ++open) {
+      const Request& request = open->second;
+      if (!request.lost && play_.world().Now() - request.sent < Duration::Millis(1000))
+        play_.played().overtaken.push_back({request, play_.line()});
+    }
+    requests_before_fault_ = requests.count();
   }
 
   void Do(const CloseStdin& close) {
@@ -145,6 +183,20 @@ class Player {
     checked_.AwaitReplies();
     if (play_.options().tolerant) AwaitLateAnswers(&play_, &golden_);
     if (!play_.stopped()) golden_.End();
+  }
+
+  // After skipped lines, a fault or a `never` may have had nothing to do through no mistake of its
+  // own.
+  void Warn() {
+    Played& played = play_.played();
+    checked_.Warn();
+    if (checked_.skips()) return;
+    for (const auto& [number, request] : play_.conversation().requests().all()) {
+      const auto message = cluster::ParseEnvelope(script_.lines[request.line].text);
+      play_.prohibitions().NoteSilence(request.name, message ? message->type() : "");
+    }
+    std::ranges::copy(play_.prohibitions().Warnings(), std::back_inserter(played.warnings));
+    std::ranges::copy(play_.faults().Finish(), std::back_inserter(played.warnings));
   }
 
   // Prepares for a directive, and returns whether to carry it out. This function does not record
@@ -180,6 +232,7 @@ class Player {
   std::vector<std::string> names_;  // of the cluster's first nodes
   bool init_ = false;               // nodes are initialised when they are restarted, too
   bool ended_at_init_ = false;
+  size_t requests_before_fault_ = 0;  // how many had been sent at the last fault
 };
 
 }  // namespace

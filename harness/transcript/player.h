@@ -50,6 +50,9 @@ struct PlayOptions {
   // peer that the transcript plays, since only the transcript's author knows how that peer would
   // answer.
   bool tolerant = false;
+  // With `tolerant` in virtual time: also continue after a line that has waited in vain, although
+  // everything then happens later than it will without that line.
+  bool skips_missing_lines = false;
   bool trace = false;  // return the whole conversation
   // If it is not null, everything that happens is recorded there.
   Recording* recording = nullptr;
@@ -91,6 +94,12 @@ struct Block {
   std::vector<Actual> actual;
 };
 
+// A request that was still under way when a fault began.
+struct Overtaken {
+  Request request;
+  size_t fault_line = 0;  // index in the script
+};
+
 struct Played {
   absl::Status run;                  // an error if a node could not be run
   std::optional<Mismatch> mismatch;  // the first one
@@ -105,6 +114,11 @@ struct Played {
   std::vector<std::string> not_carried_out = {};  // "LINE: why" for each such step
   int raced_line =
       0;  // the first request that was sent before its client's previous one was answered
+  // The lines that turned out to check nothing, in the form of Script::warnings. Empty unless the
+  // script has passed.
+  std::vector<std::string> warnings = {};
+  Captures last_captures = {};            // their values at the end
+  std::vector<Overtaken> overtaken = {};  // only with PlayOptions::tolerant
 };
 
 // Plays the script. Reads and prints nothing. The nodes that it has started have ended when it

@@ -1,7 +1,12 @@
 #include "harness/transcript/replay.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <iterator>
+#include <map>
 #include <optional>
+#include <system_error>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -21,6 +26,7 @@
 #include "harness/transcript/report.h"
 #include "harness/transcript/script/script.h"
 #include "harness/transcript/update/changes.h"
+#include "harness/transcript/update/doubts.h"
 #include "harness/transcript/update/line_diff.h"
 #include "harness/transcript/update/pending.h"
 #include "harness/transcript/update/settle.h"
@@ -30,7 +36,38 @@ namespace tidemark::transcript {
 namespace {
 
 constexpr int kStderrLines = 10;
-constexpr size_t kMaxShown = 20;  // changes after the first mismatch
+
+int LineOfWarning(const std::string& warning) {
+  return static_cast<int>(std::strtol(warning.c_str(), nullptr, 10));
+}
+
+std::vector<std::string> Appended(std::vector<std::string> all,
+                                  const std::vector<std::string>& more) {
+  all.insert(all.end(), more.begin(), more.end());
+  return all;
+}
+
+// Gives warnings about one version of a transcript the line numbers of another version. A line that
+// has no counterpart counts as the line above it.
+std::vector<std::string> Renumbered(std::vector<std::string> warnings, std::string_view from,
+                                    std::string_view to) {
+  if (warnings.empty() || from == to) return warnings;
+  std::map<size_t, size_t> numbers = {{0, 1}};
+  for (const auto& [old, now] : CommonLines(SplitLines(from), SplitLines(to)))
+    numbers[old + 1] = now + 1;
+  for (std::string& warning : warnings) {
+    const size_t number = std::prev(numbers.upper_bound(LineOfWarning(warning)))->second;
+    warning.replace(0, warning.find(':'), Concat(number));
+  }
+  return warnings;
+}
+
+// Returns the warnings about what an update of `before` would write, by the lines of
+// `settled.script`.
+std::vector<std::string> DoubtsAbout(const std::string& before, const Settled& settled) {
+  return Appended(settled.warnings, OvertakenRequests(settled.script, settled.played,
+                                                      FindChanges(before, settled.text)));
+}
 
 // Plays one transcript, and, for an update, rewrites it until it matches.
 class Replay {
@@ -51,6 +88,7 @@ class Replay {
     if (const absl::Status kind = RefuseMergedRun(*script); !kind.ok()) return Unreadable(kind);
     const Played played = Play(*script, options_.play);
     Replayed replayed = Judge(*script, played);
+    std::vector<std::string> warnings = Appended(script->warnings, played.warnings);
     if ((replayed.verdict == Verdict::kPassed || Violates(played)) && options_.keep_pending)
       ForgetPending(path_);
     const bool only_checked = script->check && !script->expects;
@@ -63,9 +101,14 @@ class Replay {
           Settle(text, options_.play, options_.play.real_clock ? 0 : 1);
       if (settled.ok() && AnswersMore(*settled, *played.mismatch))
         replayed = std::move(with_advice);
-      replayed.text += Rest(text, *played.mismatch, std::move(settled));
+      if (settled.ok()) {
+        warnings = Appended(std::move(warnings),
+                            Renumbered(DoubtsAbout(text, *settled), settled->script.bytes, text));
+      }
+      replayed.text += Rest(*script, *played.mismatch, std::move(settled));
     }
     if (played.mismatch) replayed.text += HoldHint(*script, played);
+    AddWarnings(std::move(warnings), &replayed);
     replayed.text.insert(0, TraceText(played.trace));
     return replayed;
   }
@@ -100,14 +143,16 @@ class Replay {
   }
 
   // Reports all mismatches but the first, and keeps the changes that would resolve them.
-  std::string Rest(const std::string& text, const Mismatch& first,
+  std::string Rest(const Script& script, const Mismatch& first,
                    absl::StatusOr<Settled> settled) const {
     if (!settled.ok()) return Concat("\n", OneLine(MessageOf(settled.status())), "\n");
+    const std::string& text = script.bytes;
     const std::vector<Change> changes = FindChanges(text, settled->text);
     std::string rest;
     // Without an answer to a request, everything up to the end was as expected.
     const bool all_shown = first.kind == Mismatch::Kind::kUnanswered;
-    if (!all_shown) rest += Described(OtherThan(first, changes));
+    if (!all_shown)
+      rest += DescribeChanges(path_, script, *settled, OtherThan(first, changes), options_.colour);
     if (!settled->finished) rest += WhereItEnded(text, first, &*settled);
     if (changes.empty() || Violates(settled->played)) return rest;
     if (const std::string exit = UnexpectedExit(changes);
@@ -117,18 +162,6 @@ class Replay {
                     ". Fix the node, or change what the transcript sends to it.\n");
     }
     return rest + HowToAccept(text, *settled, GroupChanges(changes).size());
-  }
-
-  // A node that floods its clients could fill every log.
-  std::string Described(const std::vector<Change>& changes) const {
-    std::string text;
-    const std::vector<std::vector<size_t>> groups = GroupChanges(changes);
-    const size_t shown = std::min(groups.size(), kMaxShown);
-    for (size_t i = 0; i < shown; ++i) {
-      ConcatTo(&text, "\n", DescribeChange(path_, changes, groups[i], options_.colour));
-    }
-    if (shown < groups.size()) ConcatTo(&text, "\n… and ", groups.size() - shown, " more\n");
-    return text;
   }
 
   // Reports the line after which nothing could be compared, under its number in the file, unless
@@ -167,14 +200,32 @@ class Replay {
       return {Verdict::kMismatch, About(": ", settled.status())};
     }
     if (!settled.ok()) return Unreadable(settled.status());
-    if (!settled->finished) return NotUpdated(*settled);
-    return Write(before, settled->text, settled->script, settled->played);
+    const Script& script = settled->script;
+    const std::vector<std::string> warnings = Appended(
+        Appended(script.warnings, settled->played.warnings), DoubtsAbout(before, *settled));
+    const bool refuses = options_.fail_on_warning && !warnings.empty() && settled->text != before;
+    if (!settled->finished || refuses) {
+      Replayed replayed = Judge(script, settled->played);
+      AddWarnings(Renumbered(warnings, script.bytes, before), &replayed);
+      ConcatTo(&replayed.text, OneLine(path_), " was not updated.\n");
+      return replayed;
+    }
+    if (settled->text != before && WasEdited(before, settled->text)) {
+      return {Verdict::kMismatch,
+              Concat(OneLine(path_), " has been changed since the update began, so it was not ",
+                     "updated. Run the update again.\n")};
+    }
+    Replayed replayed = Write(before, settled->text, script, settled->played);
+    AddWarnings(Renumbered(warnings, script.bytes, settled->text), &replayed);
+    return replayed;
   }
 
-  Replayed NotUpdated(const Settled& settled) const {
-    Replayed replayed = Judge(settled.script, settled.played);
-    ConcatTo(&replayed.text, OneLine(path_), " was not updated.\n");
-    return replayed;
+  // Returns whether the file has neither text by now. Another job may have written the second.
+  bool WasEdited(const std::string& before, const std::string& after) const {
+    std::error_code error;
+    if (std::filesystem::is_other(path_, error)) return false;  // a pipe can be read only once
+    const absl::StatusOr<std::string> now = ReadWholeFile(path_);
+    return !now.ok() || (*now != before && *now != after);
   }
 
   // Writes the updated file, and reports what has changed and what is still wrong.
@@ -234,14 +285,26 @@ class Replay {
                   R"(To make it wait, write {"in_turn": true} above it.)", "\n");
   }
 
-  Replayed Judge(const Script& script, const Played& played, bool advises_update = false) const {
-    Replayed replayed = VerdictOn(script, played, advises_update);
-    for (const std::string& warning : script.warnings)
-      ConcatTo(&replayed.text, OneLine(Concat(path_, ":", warning)), "\n");
-    return replayed;
+  void AddWarnings(std::vector<std::string> warnings, Replayed* replayed) const {
+    constexpr size_t kMaxWarnings = 20;
+    if (warnings.empty()) return;
+    std::ranges::stable_sort(warnings, {}, LineOfWarning);
+    std::string text;
+    for (size_t i = 0; i < std::min(warnings.size(), kMaxWarnings); ++i)
+      ConcatTo(&text, OneLine(Concat(path_, ":", warnings[i])), "\n");
+    if (warnings.size() > kMaxWarnings)
+      ConcatTo(&text, "… and ", warnings.size() - kMaxWarnings, " more warnings\n");
+    replayed->warnings = warnings.size();
+    if (options_.fail_on_warning && replayed->verdict == Verdict::kPassed) {
+      replayed->verdict = Verdict::kMismatch;
+      replayed->text =
+          Concat(text, "With --fail-on-warning, a warning is a failure.\n", replayed->text);
+    } else {
+      replayed->text += text;
+    }
   }
 
-  Replayed VerdictOn(const Script& script, const Played& played, bool advises_update) const {
+  Replayed Judge(const Script& script, const Played& played, bool advises_update = false) const {
     if (!played.run.ok()) {
       return {Verdict::kCannotRun,
               Concat(About(":", played.run), Stderrs(script), OtherClock(played))};

@@ -26,6 +26,8 @@ struct ReplayOptions {
   // If there is a mismatch, keep what came as pending changes (pending.h).
   bool keep_pending = false;
   bool colour = false;
+  // A transcript with a warning does not pass, and is not updated.
+  bool fail_on_warning = false;
 };
 
 struct Replayed {
@@ -33,6 +35,7 @@ struct Replayed {
   // For the user: what is wrong, what was updated, or the conversation (PlayOptions::trace). May be
   // empty.
   std::string text;
+  size_t warnings = 0;  // how many `text` reports
 };
 
 // Replays the transcript at `path`, and rewrites it if options.update is set.

@@ -1,31 +1,46 @@
 #include "harness/transcript/requests.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace tidemark::transcript {
 
-bool OpenRequests::Remove(const RequestName& name) {
-  auto found = std::find_if(open_.begin(), open_.end(),
-                            [&](const Request& request) { return request.name == name; });
-  if (found == open_.end()) return false;
-  open_.erase(found);
-  return true;
+size_t OpenRequests::Add(Request request) {
+  const RequestName& name = request.name;
+  asked_.insert(name);
+  keys_.emplace(name.src, name.msg_id, name.dest, count_);
+  by_node_[name.dest].push_back(count_);
+  open_.emplace(count_, std::move(request));
+  return count_++;
+}
+
+std::optional<Request> OpenRequests::Remove(const RequestName& name) {
+  const auto key = keys_.lower_bound({name.src, name.msg_id, name.dest, 0});
+  if (key == keys_.end() || open_.at(std::get<size_t>(*key)).name != name) return std::nullopt;
+  return std::move(open_.extract(std::get<size_t>(keys_.extract(key).value())).mapped());
 }
 
 void OpenRequests::Answer(const RequestName& name) {
   if (Remove(name) || asked_.contains(name)) return;
-  const auto passed_on = std::find_if(open_.begin(), open_.end(), [&](const Request& request) {
-    return request.name.src == name.src && request.name.msg_id == name.msg_id;
-  });
-  if (passed_on != open_.end()) open_.erase(passed_on);
+  size_t passed_on = count_;
+  for (auto key = keys_.lower_bound({name.src, name.msg_id, "", 0}); key != keys_.end(); ++key) {
+    const auto& [src, msg_id, dest, number] = *key;
+    if (src != name.src || msg_id != name.msg_id) break;
+    passed_on = std::min(passed_on, number);
+  }
+  if (passed_on != count_) Remove(RequestName(open_.at(passed_on).name));
 }
 
 void OpenRequests::Lose(const std::string& node) {
-  for (Request& request : open_) request.lost |= request.name.dest == node;
+  for (const size_t number : std::exchange(by_node_[node], {})) {
+    if (const auto request = open_.find(number); request != open_.end())
+      request->second.lost = true;
+  }
 }
 
-bool OpenRequests::MayBeAnswered() const {
-  return std::any_of(open_.begin(), open_.end(), [](const Request& one) { return !one.lost; });
+bool OpenRequests::MayBeAnswered(size_t number) const {
+  const auto request = open_.find(number);
+  return request != open_.end() && !request->second.lost;
 }
 
 }  // namespace tidemark::transcript

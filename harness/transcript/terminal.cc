@@ -26,6 +26,11 @@ size_t TerminalColumns() {
   return known ? size.ws_col : 80;
 }
 
+size_t TerminalRows() {
+  winsize size = {};
+  return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_row : 0;
+}
+
 char ReadKey() {
   constexpr char kCtrlC = 3, kCtrlD = 4;
   termios before = {};

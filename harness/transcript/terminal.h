@@ -13,6 +13,8 @@ bool HasTerminal();
 bool ShowsColours();
 // Returns the width of the terminal; 80 if it is unknown.
 size_t TerminalColumns();
+// Returns the height of the terminal; 0 if stdout is none, or if the height is unknown.
+size_t TerminalRows();
 // Waits for a key and returns it, without a need to press Enter. 'q' after Ctrl-C or Ctrl-D, or if
 // the terminal is gone.
 char ReadKey();

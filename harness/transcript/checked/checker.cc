@@ -65,6 +65,7 @@ Checker::Checker(Playback* playback)
     }
   }
   trial_.clients().ReserveIds(last_id);
+  trial_.JudgeLongHistoriesInBatches();
 }
 
 Checker::~Checker() { play_.on_message = nullptr; }
@@ -124,6 +125,7 @@ absl::Status Checker::Ask(const CheckedRequest& step, const std::string& node) {
   const Call& call = trial_.clients().Ask(client, node, step.request, workload::kNoTimeout);
   last = {&call,
           call.invoked + (step.wait_ms ? Duration::Millis(*step.wait_ms) : probes_.timeout())};
+  awaited_.insert(step.client);
   if (step.has_expected_line)
     needs_no_line_.erase({step.client, call.request.Find("msg_id")->AsInt64().value_or(0)});
   return absl::OkStatus();
@@ -143,7 +145,7 @@ void Checker::AwaitReply(const LastRequest& last) {
 }
 
 void Checker::AwaitReplies() {
-  for (const auto& [client, last] : last_) AwaitReply(last);
+  for (const std::string& client : std::exchange(awaited_, {})) AwaitReply(last_[client]);
 }
 
 bool Checker::LastWasServed(const std::string& client) const {

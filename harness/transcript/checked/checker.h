@@ -74,6 +74,7 @@ class Checker final : private workload::Transport {
   int64_t last_client_ = 100;
   std::set<std::pair<std::string, int64_t>> needs_no_line_;  // by client and msg_id
   std::map<std::string, LastRequest> last_;                  // by client
+  std::set<std::string> awaited_;  // the clients that have asked since the last AwaitReplies
 };
 
 }  // namespace tidemark::transcript

@@ -1,6 +1,8 @@
 #include "harness/transcript/match/assign.h"
 
 #include <algorithm>
+#include <numeric>
+#include <utility>
 
 namespace tidemark::transcript {
 namespace {
@@ -8,50 +10,138 @@ namespace {
 // Finds augmenting paths (Kuhn's algorithm).
 class Assignment {
  public:
-  Assignment(size_t lines, size_t messages, const MayPair& may_pair)
-      : may_pair_(may_pair), line_of_(messages, kNoPartner), partners_(lines, kNoPartner) {}
-
-  std::vector<size_t> Find() {
+  Assignment(const Candidates& candidates, const MayPair& may_pair, std::vector<size_t> partners)
+      : candidates_(candidates),
+        may_pair_(may_pair),
+        partners_(std::move(partners)),
+        line_of_(candidates.messages, kNoPartner),
+        tried_in_(candidates.messages),
+        untried_(candidates.lists.size()),
+        first_unused_(candidates.lists.size()) {
+    partners_.resize(candidates.list_of.size(), kNoPartner);
     for (size_t line = 0; line < partners_.size(); ++line) {
-      tried_.assign(line_of_.size(), false);
-      Place(line);
+      if (partners_[line] != kNoPartner) line_of_[partners_[line]] = line;
+    }
+  }
+
+  // If `all_or_none` is true, gives up at the first line that can have no partner.
+  std::vector<size_t> Find(bool all_or_none) {
+    // A long list is assigned greedily where possible, the choosiest lines first. A short one is
+    // not, because that changes which of several fitting values a capture gets in a transcript.
+    constexpr size_t kShortList = 100;
+    const bool is_long = partners_.size() > kShortList;
+    std::vector<size_t> lines(partners_.size());
+    std::iota(lines.begin(), lines.end(), 0);
+    if (is_long)
+      std::ranges::stable_sort(lines, {}, [this](size_t line) { return ListOf(line).size(); });
+    for (const size_t line : lines) {
+      // The messages that a failed search has tried are of no use to the next search either.
+      if ((is_long && TakeUnused(line)) || Place(line)) {
+        ++search_;
+      } else if (all_or_none) {
+        break;
+      }
+    }
+    return partners_;
+  }
+
+  std::vector<size_t> FindGreedily() {
+    for (size_t line = 0; line < partners_.size(); ++line) {
+      if (partners_[line] == kNoPartner) TakeUnused(line);
     }
     return partners_;
   }
 
  private:
-  // Gives `line` a message. May move other lines to other messages for that.
-  bool Place(size_t line) {
-    for (size_t message = 0; message < line_of_.size(); ++message) {
-      if (tried_[message] || !may_pair_(line, message)) continue;
-      tried_[message] = true;
-      if (line_of_[message] != kNoPartner && !Place(line_of_[message])) continue;
-      line_of_[message] = line;
-      partners_[line] = message;
+  // A line on the path, and the position in its list of the message that the line would take.
+  struct Move {
+    size_t line = 0;
+    size_t at = 0;
+  };
+  // All messages of a list before this position have been tried in this search.
+  struct Untried {
+    size_t search = 0;
+    size_t from = 0;
+  };
+
+  const std::vector<size_t>& ListOf(size_t line) const {
+    return candidates_.lists[candidates_.list_of[line]];
+  }
+
+  // Gives `line` the first unused message that it may have.
+  bool TakeUnused(size_t line) {
+    const std::vector<size_t>& list = ListOf(line);
+    size_t& first = first_unused_[candidates_.list_of[line]];
+    while (first < list.size() && line_of_[list[first]] != kNoPartner) ++first;
+    for (size_t at = first; at < list.size(); ++at) {
+      if (line_of_[list[at]] != kNoPartner || !may_pair_(line, list[at])) continue;
+      line_of_[list[at]] = line;
+      partners_[line] = list[at];
       return true;
     }
     return false;
   }
 
+  // Gives `line` a message. May move other lines to other messages for that.
+  bool Place(size_t line) {
+    for (std::vector<Move> path = {Move{line, 0}}; !path.empty();) {
+      const size_t message = TryNext(&path.back());
+      if (message == kNoPartner) {
+        path.pop_back();
+      } else if (line_of_[message] != kNoPartner) {
+        path.push_back({line_of_[message], 0});
+      } else {
+        for (const Move& move : path) {
+          partners_[move.line] = ListOf(move.line)[move.at];
+          line_of_[partners_[move.line]] = move.line;
+        }
+        return true;
+      }
+    }
+    return false;
+  }
+
+  // Returns the next untried message that the line may have, or kNoPartner.
+  size_t TryNext(Move* move) {
+    const std::vector<size_t>& list = ListOf(move->line);
+    Untried& untried = untried_[candidates_.list_of[move->line]];
+    if (untried.search != search_) untried = {search_, 0};
+    while (untried.from < list.size() && tried_in_[list[untried.from]] == search_) ++untried.from;
+    for (move->at = std::max(move->at, untried.from); move->at < list.size(); ++move->at) {
+      const size_t message = list[move->at];
+      if (tried_in_[message] == search_ || !may_pair_(move->line, message)) continue;
+      tried_in_[message] = search_;
+      return message;
+    }
+    return kNoPartner;
+  }
+
+  const Candidates& candidates_;
   const MayPair& may_pair_;
-  std::vector<size_t> line_of_;
   std::vector<size_t> partners_;
-  std::vector<bool> tried_;
+  std::vector<size_t> line_of_;
+  std::vector<size_t> tried_in_;      // by message: the last search that tried it
+  std::vector<Untried> untried_;      // by list
+  std::vector<size_t> first_unused_;  // by list
+  size_t search_ = 1;
 };
 
 }  // namespace
 
-std::vector<size_t> Assign(size_t lines, size_t messages, const MayPair& may_pair) {
-  return Assignment(lines, messages, may_pair).Find();
+std::vector<size_t> Assign(const Candidates& candidates, const MayPair& may_pair) {
+  return Assignment(candidates, may_pair, {}).Find(/*all_or_none=*/false);
 }
 
-void AssignRest(size_t messages, const MayPair& may_pair, std::vector<size_t>* partners) {
-  for (size_t line = 0; line < partners->size(); ++line) {
-    for (size_t message = 0; (*partners)[line] == kNoPartner && message < messages; ++message) {
-      const bool used = std::count(partners->begin(), partners->end(), message) > 0;
-      if (!used && may_pair(line, message)) (*partners)[line] = message;
-    }
-  }
+std::optional<std::vector<size_t>> AssignAll(const Candidates& candidates,
+                                             const MayPair& may_pair) {
+  std::vector<size_t> partners = Assignment(candidates, may_pair, {}).Find(/*all_or_none=*/true);
+  if (std::ranges::count(partners, kNoPartner) > 0) return std::nullopt;
+  return partners;
+}
+
+void AssignRest(const Candidates& candidates, const MayPair& may_pair,
+                std::vector<size_t>* partners) {
+  *partners = Assignment(candidates, may_pair, *partners).FindGreedily();
 }
 
 }  // namespace tidemark::transcript

@@ -1,16 +1,29 @@
 #include "harness/transcript/match/assign.h"
 
+#include <algorithm>
+#include <cstdint>
+#include <numeric>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "harness/transcript/match/common.h"
+#include "harness/transcript/match/match.h"
 
 namespace tidemark::transcript {
 namespace {
 
+// Every line has every message as a candidate.
+Candidates AllCandidates(size_t lines, size_t messages) {
+  std::vector<size_t> all(messages);
+  std::iota(all.begin(), all.end(), 0);
+  return {messages, {all}, std::vector<size_t>(lines)};
+}
+
 // table[line][message] is 'x' if the two may be paired.
 std::vector<size_t> Assigned(const std::vector<std::string>& table) {
-  return Assign(table.size(), table[0].size(),
+  return Assign(AllCandidates(table.size(), table[0].size()),
                 [&](size_t line, size_t message) { return table[line][message] == 'x'; });
 }
 
@@ -24,8 +37,57 @@ TEST(Assign, LeavesOutWhatFitsNothing) {
   EXPECT_EQ(Assigned({"...", "x..", "x.."}), (std::vector<size_t>{kNoPartner, 0, kNoPartner}));
   std::vector<size_t> partners = {kNoPartner, 0, kNoPartner};
   AssignRest(
-      3, [](size_t, size_t message) { return message != 1; }, &partners);
+      AllCandidates(3, 3), [](size_t, size_t message) { return message != 1; }, &partners);
   EXPECT_EQ(partners, (std::vector<size_t>{2, 0, kNoPartner}));
+}
+
+TEST(Assign, MovesLinesOfALongListToMakeRoom) {
+  constexpr size_t kSize = 300;
+  // The last line fits only the first message, and every other line its own and the next.
+  const std::vector<size_t> partners =
+      Assign(AllCandidates(kSize, kSize), [](size_t line, size_t message) {
+        return line == kSize - 1 ? message == 0 : message == line || message == line + 1;
+      });
+  for (size_t line = 0; line < kSize; ++line) EXPECT_EQ(partners[line], (line + 1) % kSize);
+}
+
+TEST(Assign, ComparesEachLineOfALongListWithFewMessages) {
+  constexpr int64_t kSize = 2000;
+  const auto reply = [](json::Json id) {
+    return json::Json::Object({{"type", json::Json::String("ok")}, {"id", std::move(id)}});
+  };
+  std::vector<json::Json> lines, messages;
+  for (int64_t i = 0; i < kSize; ++i) {
+    lines.push_back(reply(i < kSize / 2 ? json::Json::String("<any>") : json::Json::Number(i)));
+    messages.push_back(reply(json::Json::Number(kSize - 1 - i)));
+  }
+  int64_t comparisons = 0;
+  const std::vector<size_t> partners =
+      Assign(FindCandidates(lines, messages), [&](size_t line, size_t message) {
+        ++comparisons;
+        return SameJson(lines[line], messages[message], nullptr);
+      });
+  EXPECT_EQ(std::ranges::count(partners, kNoPartner), 0);
+  EXPECT_LE(comparisons, 2 * kSize);
+}
+
+TEST(LongCommon, FindsWhatStaysOfLongSequencesWithFewComparisons) {
+  constexpr int64_t kSize = 2000;
+  std::vector<json::Json> before, after = {json::Json::Number(kSize - 1)};  // moved to the front
+  for (int64_t i = 0; i < kSize; ++i) {
+    before.push_back(json::Json::Number(i));
+    if (i % 2 == 0) after.push_back(before.back());
+  }
+  int64_t comparisons = 0;
+  const auto same = [&](size_t i, size_t j) {
+    ++comparisons;
+    return before[i] == after[j];
+  };
+  const Pairs pairs =
+      LongCommon(before.size(), after.size(), same, [&] { return FindCandidates(before, after); });
+  ASSERT_EQ(pairs.size(), kSize / 2);
+  for (size_t i = 0; i < pairs.size(); ++i) EXPECT_EQ(pairs[i], std::pair(2 * i, i + 1));
+  EXPECT_LE(comparisons, 2 * kSize);
 }
 
 }  // namespace

@@ -1,11 +1,12 @@
 #include "harness/transcript/match/comparer.h"
 
 #include <optional>
+#include <set>
 #include <variant>
 
 #include "common/base/concat.h"
 #include "common/json/json.h"
-#include "common/json/nested_limits.h"
+#include "harness/transcript/lines.h"
 #include "harness/transcript/match/assign.h"
 
 namespace tidemark::transcript {
@@ -20,44 +21,59 @@ bool Comparer::Compare(size_t line, const std::string& actual, Captures* capture
   return Matches(ExpectedText(script_.lines[line]), JsonOf(line), actual, mode_, captures);
 }
 
-bool Comparer::Same(size_t line, const std::string& actual) {
-  if (!captures_.empty()) known_[line] = captures_;
-  Captures captures = captures_;
-  if (!Compare(line, actual, &captures)) return false;
-  captures_ = std::move(captures);
-  return true;
+std::vector<Json> Comparer::JsonsOf(const std::vector<size_t>& lines) const {
+  std::vector<Json> jsons;
+  jsons.reserve(lines.size());
+  for (const size_t line : lines) jsons.push_back(WithValues(JsonOf(line), captures_));
+  return jsons;
 }
 
-bool Comparer::IsForbidden(size_t line, const std::string& actual) const {
-  const absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
-  Captures captures = captures_;
-  return json.ok() && SameJson(std::get<Never>(script_.lines[line].step).json, *json, &captures);
+bool Comparer::Same(size_t line, const std::string& actual) {
+  Captures captures = CapturesIn(JsonOf(line), captures_);
+  if (!captures.empty()) known_[line] = captures;
+  if (!Compare(line, actual, &captures)) return false;
+  captures_.merge(captures);
+  return true;
 }
 
 std::vector<size_t> Comparer::PairUp(const std::vector<size_t>& lines,
                                      const std::vector<std::string>& actual) const {
-  // Each message is compared with many lines.
-  std::vector<absl::StatusOr<Json>> jsons;
-  for (const std::string& text : actual)
-    jsons.push_back(json::ParseJson(text, json::kNestedLimits));
+  const std::vector<Json> expected = JsonsOf(lines);
+  const std::vector<Json> jsons = ParseLines({actual.begin(), actual.end()});
   const auto matches = [&](size_t line, size_t message) {
-    Captures captures = captures_;
+    Captures captures = CapturesIn(JsonOf(lines[line]), captures_);
     if (mode_ == MatchMode::kBytes) return Compare(lines[line], actual[message], &captures);
-    return jsons[message].ok() && SameJson(JsonOf(lines[line]), *jsons[message], &captures);
+    return SameJson(JsonOf(lines[line]), jsons[message], &captures);
   };
   const auto may_replace = [&](size_t line, size_t message) {
-    return jsons[message].ok() && SameExchange(JsonOf(lines[line]), *jsons[message]);
+    return SameExchange(JsonOf(lines[line]), jsons[message]);
   };
-  std::vector<size_t> partners = Assign(lines.size(), actual.size(), matches);
-  AssignRest(actual.size(), may_replace, &partners);
-  AssignRest(
-      actual.size(), [](size_t, size_t) { return true; }, &partners);
+  std::vector<size_t> partners = Assign(FindCandidates(expected, jsons), matches);
+  AssignRest(FindExchangeCandidates(expected, jsons), may_replace, &partners);
+  size_t unused = 0;
+  const std::set<size_t> used(partners.begin(), partners.end());
+  for (size_t& partner : partners) {
+    while (used.contains(unused)) ++unused;
+    if (partner == kNoPartner && unused < actual.size()) partner = unused++;
+  }
   return partners;
 }
 
-void Comparer::Learn(size_t line, const std::string& actual) {
-  const absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
-  if (json.ok() && SameExchange(JsonOf(line), *json)) WithPatterns(JsonOf(line), *json, &captures_);
+void Comparer::Learn(const std::vector<size_t>& lines, const std::vector<std::string>& actual) {
+  const std::vector<Json> jsons = ParseLines({actual.begin(), actual.end()});
+  const Candidates candidates = FindExchangeCandidates(JsonsOf(lines), jsons);
+  for (size_t i = 0; i < lines.size(); ++i) {
+    const Json& expected = JsonOf(lines[i]);
+    for (const size_t message : candidates.lists[candidates.list_of[i]]) {
+      bool knows_all = true;
+      ForEachString(expected, [&](const std::string& text) {
+        knows_all &= CaptureName(text).empty() || captures_.contains(CaptureName(text));
+      });
+      if (knows_all) break;
+      if (SameExchange(expected, jsons[message]))
+        WithPatterns(expected, jsons[message], &captures_);
+    }
+  }
 }
 
 absl::StatusOr<std::string> Comparer::NodeNamed(const std::string& name) const {

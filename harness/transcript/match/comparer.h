@@ -14,7 +14,7 @@
 
 namespace tidemark::transcript {
 
-// For each expected line (index in the script) the captures that had values before it, if any had.
+// For each expected line (index in the script) those of its captures that had values before it.
 using KnownCaptures = std::map<size_t, Captures>;
 
 class Comparer {
@@ -23,15 +23,14 @@ class Comparer {
 
   // Compares a message with the expected line. If they match, captures take their values.
   bool Same(size_t line, const std::string& actual);
-  // Returns true if the message matches the `never` at this line.
-  bool IsForbidden(size_t line, const std::string& actual) const;
   // Returns the message for each of these lines (assign.h): one that matches, or else, if possible,
   // another answer to the same request.
   std::vector<size_t> PairUp(const std::vector<size_t>& lines,
                              const std::vector<std::string>& actual) const;
 
-  // Takes the values of the line's captures from a message that may replace it (SameExchange).
-  void Learn(size_t line, const std::string& actual);
+  // Takes the values of these lines' captures from messages that may replace the lines
+  // (SameExchange).
+  void Learn(const std::vector<size_t>& lines, const std::vector<std::string>& actual);
   // Returns the node that `name` names, directly or as a capture. Errors: NotFound if that has no
   // value or no string.
   absl::StatusOr<std::string> NodeNamed(const std::string& name) const;
@@ -44,6 +43,8 @@ class Comparer {
 
  private:
   const json::Json& JsonOf(size_t line) const;
+  // Returns the lines with the values of their captures.
+  std::vector<json::Json> JsonsOf(const std::vector<size_t>& lines) const;
   bool Compare(size_t line, const std::string& actual, Captures* captures) const;
 
   const Script& script_;

@@ -5,6 +5,7 @@
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
 #include "harness/transcript/match/match.h"
+#include "harness/transcript/match/member_index.h"
 #include "harness/transcript/script/pattern.h"
 
 namespace tidemark::transcript {
@@ -61,11 +62,6 @@ class Marker {
     return mine_is_expected_ ? comparison_.ByItem(mine, other) : comparison_.ByItem(other, mine);
   }
 
-  // Returns whether the other may lack this member.
-  bool MayBeMissing(const Json& mine, const Json& other, std::string_view key) const {
-    return mine_is_expected_ ? comparison_.IsFurther(mine, key) : comparison_.MayHaveMore(other);
-  }
-
   void Value(const Json& mine, const Json* other) {
     const bool both_objects = other != nullptr && mine.is_object() && other->is_object();
     if (both_objects) {
@@ -82,10 +78,12 @@ class Marker {
   void Members(const Json& mine, const Json& other) {
     out_.text += '{';
     const char* separator = "";
+    const MemberIndex counterparts(other);
+    const bool other_is_open = !mine_is_expected_ && comparison_.MayHaveMore(other);
     for (const auto& [key, value] : mine.members()) {
       out_.text += separator;
       separator = ", ";
-      const Json* counterpart = other.Find(key);
+      const Json* counterpart = counterparts.Find(key);
       const size_t begin = out_.text.size();
       json::AppendQuoted(key, &out_.text);
       out_.text += ": ";
@@ -93,7 +91,8 @@ class Marker {
         Value(value, counterpart);
       } else {
         value.AppendSpaced(&out_.text);
-        if (!MayBeMissing(mine, other, key)) AddMark(begin);
+        const bool is_further = mine_is_expected_ && comparison_.IsFurther(mine, key);
+        if (!other_is_open && !is_further) AddMark(begin);
       }
     }
     out_.text += '}';
@@ -138,12 +137,13 @@ class Lister {
 
   void Members(const std::string& path, const Json& expected, const Json& actual) {
     auto inner = [&path](const std::string& key) { return path.empty() ? key : path + "." + key; };
+    const MemberIndex named(expected), came(actual);
     for (const auto& [key, value] : expected.members()) {
-      if (!comparison_.IsFurther(expected, key)) Value(inner(key), &value, actual.Find(key));
+      if (!comparison_.IsFurther(expected, key)) Value(inner(key), &value, came.Find(key));
     }
     if (comparison_.MayHaveMore(expected)) return;
     for (const auto& [key, value] : actual.members()) {
-      if (expected.Find(key) == nullptr) Value(inner(key), nullptr, &value);
+      if (named.Find(key) == nullptr) Value(inner(key), nullptr, &value);
     }
   }
 

@@ -60,9 +60,10 @@ std::string WithoutColours(std::string_view report) {
 
 std::string Shortened(std::string_view text) { return Shortened(text, kMaxLine); }
 
-std::string DifferenceText(const Difference& difference, bool colour) {
+std::string DifferenceText(const Difference& difference, bool colour,
+                           std::string_view actual_label) {
   std::string text = Concat(MarkedLine("  expected  ", "31", difference.expected, colour),
-                            MarkedLine("  actual    ", "32", difference.actual, colour));
+                            MarkedLine(actual_label, "32", difference.actual, colour));
   const size_t shown = std::min(difference.fields.size(), kMaxFields);
   for (size_t i = 0; i < shown; ++i)
     ConcatTo(&text, "  differs   ", OneLine(difference.fields[i]), "\n");

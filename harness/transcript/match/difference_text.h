@@ -19,7 +19,8 @@ std::string Shortened(std::string_view text);
 
 // Returns the lines "expected …" and "actual …", with the differing parts marked by colour or by a
 // line of "^" below, and then "differs …" for each field. Each line has its newline.
-std::string DifferenceText(const Difference& difference, bool colour);
+std::string DifferenceText(const Difference& difference, bool colour,
+                           std::string_view actual_label = "  actual    ");
 
 }  // namespace tidemark::transcript
 

@@ -12,6 +12,7 @@
 #include "common/json/nested_limits.h"
 #include "common/text/text_file.h"
 #include "harness/transcript/match/assign.h"
+#include "harness/transcript/match/member_index.h"
 
 namespace tidemark::transcript {
 
@@ -21,28 +22,22 @@ namespace {
 
 constexpr std::string_view kFurther = "...";
 
-bool HasPattern(const Json& expected) {
-  if (expected.is_string()) return IsPattern(expected.string_value());
-  if (expected.is_array()) {
-    return std::any_of(expected.items().begin(), expected.items().end(), HasPattern);
-  }
-  return expected.is_object() &&
-         std::any_of(expected.members().begin(), expected.members().end(),
-                     [](const Json::Member& member) { return HasPattern(member.second); });
-}
-
 // Compares the items after "<any_order>" with a list.
 bool SameItemsInAnyOrder(const Json& expected, const Json& actual, Captures* captures) {
   const std::span items = std::span(expected.items()).subspan(1);
   if (items.size() != actual.items().size()) return false;
-  const std::vector<size_t> partners =
-      Assign(items.size(), items.size(), [&](size_t item, size_t other) {
-        Captures tried = captures == nullptr ? Captures() : *captures;
+  std::vector<Json> known(items.begin(), items.end());
+  if (captures != nullptr) {
+    for (Json& item : known) item = WithValues(std::move(item), *captures);
+  }
+  const std::optional<std::vector<size_t>> partners =
+      AssignAll(FindCandidates(known, actual.items()), [&](size_t item, size_t other) {
+        Captures tried = captures == nullptr ? Captures() : CapturesIn(items[item], *captures);
         return SameJson(items[item], actual.items()[other], captures == nullptr ? nullptr : &tried);
       });
+  if (!partners) return false;
   for (size_t i = 0; i < items.size(); ++i) {
-    if (partners[i] == kNoPartner) return false;
-    if (!SameJson(items[i], actual.items()[partners[i]], captures)) return false;
+    if (!SameJson(items[i], actual.items()[(*partners)[i]], captures)) return false;
   }
   return true;
 }
@@ -58,9 +53,10 @@ bool SameMembers(const Json& expected, const Json& actual, Captures* captures) {
   const bool open = IsOpen(expected);
   const size_t named = expected.members().size() - (open ? 1 : 0);
   if (open ? actual.members().size() < named : actual.members().size() != named) return false;
+  const MemberIndex members(actual);
   for (const auto& [key, value] : expected.members()) {
     if (open && key == kFurther) continue;
-    const Json* other = actual.Find(key);
+    const Json* other = members.Find(key);
     if (other == nullptr || !SameJson(value, *other, captures)) return false;
   }
   return true;
@@ -88,9 +84,10 @@ bool MatchesBytes(std::string_view expected, const Json& json, std::string_view 
 
 // Returns the members of `actual` that an open object names, followed by the rest of that object.
 Json OpenWithPatterns(const Json& expected, Json actual, Captures* captures) {
+  const MemberIndex named(expected);
   std::vector<Json::Member> members;
   for (auto& [key, value] : actual.mutable_members()) {
-    const Json* other = key == kFurther ? nullptr : expected.Find(key);
+    const Json* other = key == kFurther ? nullptr : named.Find(key);
     if (other == nullptr) continue;
     members.emplace_back(key, WithPatterns(*other, std::move(value), captures));
   }
@@ -152,8 +149,9 @@ Json WithPatterns(const Json& expected, Json actual, Captures* captures) {
   }
   if (expected.is_object() && actual.is_object()) {
     if (IsOpen(expected)) return OpenWithPatterns(expected, std::move(actual), captures);
+    const MemberIndex named(expected);
     for (auto& [key, value] : actual.mutable_members()) {
-      const Json* other = expected.Find(key);
+      const Json* other = named.Find(key);
       value = other == nullptr ? EscapeLiteral(std::move(value))
                                : WithPatterns(*other, std::move(value), captures);
     }

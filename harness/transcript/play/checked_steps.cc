@@ -1,6 +1,7 @@
 #include "harness/transcript/play/checked_steps.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -8,8 +9,35 @@
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "harness/transcript/script/warnings.h"
 
 namespace tidemark::transcript {
+namespace {
+
+// Returns why the checker could not have found a stale read among these calls, and a remedy; empty
+// if it could.
+std::string WhyNothingWasJudged(const workload::Result& result, bool has_expected_lines) {
+  std::set<std::string> written;
+  bool served = false;
+  for (const workload::Call& call : result.calls) {
+    if (call.served && call.function != check::Function::kWrite) {
+      served = true;
+      const bool follows_write = result.workload != workload::Workload::kRyw || call.index_from ||
+                                 call.request.Find("session") != nullptr;
+      if (has_expected_lines || (follows_write && written.contains(call.key().Canonical())))
+        return "";
+    }
+    if (!call.IsRead()) written.insert(call.key().Canonical());
+  }
+  if (!served) {
+    return R"(no read was served, so the checker had no read to judge. Add {"read_back": true}, )"
+           "or a read at a node that can serve it";
+  }
+  return "no read that was served could be stale. Let a client read a key after its own write of "
+         "that key has been acknowledged";
+}
+
+}  // namespace
 
 void CheckedSteps::Do(const CheckedRequest& request) {
   Require(checker().Ask(request, play_.ValueOf(request.node)));
@@ -54,7 +82,23 @@ void CheckedSteps::Do(const Elect& elect) {
 void CheckedSteps::Do(const IfServed& condition) {
   if (checker().LastWasServed(condition.client)) return;
   skips_ = true;
-  if (!condition.otherwise.empty()) Require(absl::DeadlineExceededError(condition.otherwise));
+  if (condition.otherwise.empty()) return WarnOfSkippedChecks(condition);
+  Require(absl::DeadlineExceededError(condition.otherwise));
+}
+
+void CheckedSteps::WarnOfSkippedChecks(const IfServed& condition) {
+  const std::vector<ScriptLine>& lines = play_.script().lines;
+  for (size_t i = play_.line(); i < lines.size(); ++i) {
+    const Step& step = lines[i].step;
+    const auto* const asked = std::get_if<CheckedRequest>(&step);
+    const bool reads = asked != nullptr && asked->request.function != check::Function::kWrite;
+    if (!reads && !std::holds_alternative<Expected>(step)) continue;
+    return play_.played().warnings.push_back(WarningAt(
+        play_.current(),
+        Concat("the last request of ", condition.client, " was not served, so line ",
+               lines[i].number, R"( was skipped. Give that request a longer "wait_ms", or add )",
+               R"("else": "REASON" here if the skip is expected)")));
+  }
 }
 
 void CheckedSteps::Do(const Roles& roles) {
@@ -119,6 +163,31 @@ void CheckedSteps::Finish() {
                                     : absl::UnavailableError(result.unjudged));
     Require(checker().elections().CheckSplitVote());
   }
+}
+
+void CheckedSteps::Warn() {
+  Played& played = play_.played();
+  if (!played.checked) return;
+  for (const workload::Call& call : played.checked->calls) {
+    if (call.reply) continue;
+    play_.prohibitions().NoteSilence(
+        {call.client, call.node, call.request.Find("msg_id")->AsInt64().value_or(0)},
+        call.request.Find("type")->string_value());
+  }
+  const Script& script = play_.script();
+  const auto is_check = [](const ScriptLine& line) {
+    return std::holds_alternative<CheckReplies>(line.step);
+  };
+  const auto reads_back = [](const ScriptLine& line) {
+    return std::holds_alternative<ReadBack>(line.step);
+  };
+  // A design without elections may serve nothing after a fault, and that has been reported.
+  const bool excused =
+      !played.not_carried_out.empty() && std::ranges::any_of(script.lines, reads_back);
+  if (excused || !HasCheckedRead(script)) return;
+  const std::string why = WhyNothingWasJudged(*played.checked, script.expects);
+  if (!why.empty())
+    played.warnings.push_back(WarningAt(*std::ranges::find_if(script.lines, is_check), why));
 }
 
 Checker& CheckedSteps::checker() { return checker_ ? *checker_ : checker_.emplace(&play_); }

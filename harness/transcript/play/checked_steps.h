@@ -41,10 +41,15 @@ class CheckedSteps {
   void Judge();
   // Call this last, even if the playback has stopped early.
   void Finish();
+  // Adds the warnings about the `check`. Call this after Finish, if the script has passed.
+  void Warn();
+  // Whether any lines have been left out.
+  bool skips() const { return skips_; }
 
  private:
   Checker& checker();
   void EndFaults();
+  void WarnOfSkippedChecks(const IfServed& condition);
   // Reports `status` through CarriedOut. If the transcript step could not be carried out, all later
   // steps are skipped, except a `read_back` step that reads from all nodes.
   void Require(const absl::Status& status) { skips_ |= !CarriedOut(status); }

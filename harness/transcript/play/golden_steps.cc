@@ -7,6 +7,7 @@
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "harness/transcript/match/assign.h"
+#include "harness/transcript/script/warnings.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -49,25 +50,18 @@ void GoldenSteps::Do(const Input& input) {
   const bool is_message = input.bytes == play_.current().text;
   const Time retry_until = play_.world().Now() + std::exchange(retry_for_, Duration{0});
   sent_ = {play_.line(), node, bytes, is_message, input.request, retry_until};
-  if (input.request) {
-    last_request_[input.request->src] = play_.line();
-    play_.NoteUncheckedRequest();
-  }
+  if (input.request) play_.NoteUncheckedRequest();
   Send();
 }
 
 void GoldenSteps::AwaitTurn(const std::string& client, const std::string& bytes) {
   constexpr Duration kMaxTurnWait = Duration::Millis(5000);
   const auto last = last_request_.find(client);
-  const auto is_open = [&] {
-    return std::ranges::any_of(conversation_.requests().all(), [&](const Request& request) {
-      return request.line == last->second && !request.lost;
-    });
-  };
+  const auto is_open = [&] { return conversation_.requests().MayBeAnswered(last->second.number); };
   if (last == last_request_.end()) return;
   if (!in_turn_) {
     int& raced_line = play_.played().raced_line;
-    if (raced_line == 0 && is_open() && MayConflict(script_.lines[last->second].text, bytes))
+    if (raced_line == 0 && is_open() && MayConflict(script_.lines[last->second.line].text, bytes))
       raced_line = play_.current().number;
     return;
   }
@@ -80,7 +74,9 @@ void GoldenSteps::AwaitTurn(const std::string& client, const std::string& bytes)
 void GoldenSteps::Send() {
   conversation_.Send(play_.world().Now(), sent_.bytes, sent_.is_message);
   if (sent_.request) {
-    conversation_.Ask(sent_.line, {sent_.request->src, sent_.node, sent_.request->msg_id});
+    const RequestName name = {sent_.request->src, sent_.node, sent_.request->msg_id};
+    last_request_[name.src] = {sent_.line,
+                               conversation_.Ask({sent_.line, name, play_.world().Now()})};
   }
   play_.Check(play_.world().Send(sent_.node, sent_.bytes));
 }
@@ -158,6 +154,7 @@ void GoldenSteps::Missing(size_t line) {
     wait_ = options_.wait / 10;
     return;
   }
+  if (options_.tolerant && options_.skips_missing_lines) return;
   const json::Json* src = std::get<Expected>(script_.lines[line].step).json.Find("src");
   const std::string node = src != nullptr && src->is_string() ? src->string_value() : "";
   const std::string unfinished(play_.world().UnfinishedLine(node));
@@ -202,26 +199,41 @@ void GoldenSteps::CheckAnswers() {
     if (unanswered == nullptr) continue;
     excuses_lost |= unanswered->requests.empty();
     for (const RequestName& name : unanswered->requests) {
-      if (open.Remove({name.src, play_.ValueOf(name.dest), name.msg_id})) continue;
+      if (const auto request = open.Remove({name.src, play_.ValueOf(name.dest), name.msg_id})) {
+        WarnIfSilenceIsCertain(i, *request);
+        continue;
+      }
       play_.set_line(i);
       return play_.Cannot(Concat("there is no unanswered request ", name.msg_id, " of ", name.src,
                                  " to ", name.dest),
                           name.dest);
     }
   }
-  for (const Request& request : std::vector(open.all())) {
-    if (excuses_lost && request.lost) open.Remove(request.name);
+  std::vector<Request> left;
+  for (const auto& [number, request] : open.all()) {
+    if (!excuses_lost || !request.lost) left.push_back(request);
   }
-  if (open.all().empty()) return;
-  const Request& first = open.all().front();
+  if (left.empty()) return;
+  const Request& first = left.front();
   play_.Note({Mismatch::Kind::kUnanswered,
               first.line,
               std::string(play_.world().UnfinishedLine(first.name.dest)),
               first.name.dest,
               play_.world().Now(),
               {},
-              open.all()},
+              left},
              conversation_.exchanges().count());
+}
+
+// A node without running peers has nobody to wait for, so even its immediate silence says
+// something.
+void GoldenSteps::WarnIfSilenceIsCertain(size_t line, const Request& request) {
+  if (request.lost || script_.run.size() == 1 || request.sent < play_.world().Now()) return;
+  play_.played().warnings.push_back(WarningAt(
+      script_.lines[line],
+      Concat("no time passes after the request in line ", script_.lines[request.line].number,
+             ", so an answer that needs another node cannot come. ",
+             R"(Write {"advance_ms": 1000} below that request)")));
 }
 
 }  // namespace tidemark::transcript

@@ -43,6 +43,11 @@ class GoldenSteps {
     Time retry_until;
   };
 
+  struct LastRequest {
+    size_t line = 0;
+    size_t number = 0;  // see OpenRequests
+  };
+
   void AwaitTurn(const std::string& client, const std::string& bytes);
   void Send();
   bool Retries(size_t line, const Arrival& arrival);
@@ -53,6 +58,7 @@ class GoldenSteps {
   void Missing(size_t line);
   void Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival);
   void CheckAnswers();
+  void WarnIfSilenceIsCertain(size_t line, const Request& request);
 
   Playback& play_;
   const Script& script_;
@@ -64,9 +70,9 @@ class GoldenSteps {
   bool in_turn_;
   Duration wait_;              // how long to wait for an expected line
   std::vector<size_t> group_;  // expected lines that are compared together with the next one
-  // For each client, the index of the transcript line with the client's last request. Requests that
-  // the history checker judges are not recorded here.
-  std::map<std::string, size_t> last_request_;
+  // For each client, its last request. Requests that the history checker judges are not recorded
+  // here.
+  std::map<std::string, LastRequest> last_request_;
 };
 
 }  // namespace tidemark::transcript

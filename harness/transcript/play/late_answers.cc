@@ -1,22 +1,34 @@
 #include "harness/transcript/play/late_answers.h"
 
+#include <map>
 #include <variant>
+#include <vector>
 
 namespace tidemark::transcript {
 namespace {
 
-// Returns whether any request may still be answered. Ignores the requests that the script declares
-// `unanswered`.
-bool AnswersMayCome(Playback* playback) {
-  OpenRequests open = playback->conversation().requests();
+// Returns the numbers of the open requests, without those that the script declares `unanswered`.
+std::vector<size_t> AwaitedRequests(Playback* playback) {
+  std::map<RequestName, size_t> excused;
   for (const ScriptLine& line : playback->script().lines) {
     const auto* unanswered = std::get_if<Unanswered>(&line.step);
     if (unanswered == nullptr) continue;
-    for (const RequestName& name : unanswered->requests) {
-      open.Remove({name.src, playback->ValueOf(name.dest), name.msg_id});
-    }
+    for (const RequestName& name : unanswered->requests)
+      ++excused[{name.src, playback->ValueOf(name.dest), name.msg_id}];
   }
-  return open.MayBeAnswered();
+  const std::map<size_t, Request>& open = playback->conversation().requests().all();
+  std::map<RequestName, size_t> left;
+  for (const auto& [number, request] : open) {
+    size_t& excuses = excused[request.name];
+    if (!request.lost) ++left[request.name];
+    if (request.lost && excuses > 0) --excuses;
+  }
+  // Answers close the requests of one name in their order, so the last ones stay open.
+  std::vector<size_t> awaited;
+  for (const auto& [number, request] : open) {
+    if (!request.lost && left[request.name]-- > excused[request.name]) awaited.push_back(number);
+  }
+  return awaited;
 }
 
 }  // namespace
@@ -25,8 +37,15 @@ void AwaitLateAnswers(Playback* playback, GoldenSteps* golden) {
   cluster::World& world = playback->world();
   const Time limit = world.Now() + playback->options().wait;
   golden->TakeUnexpected();
-  while (!playback->stopped() && !playback->conversation().peer_spoken_to() &&
-         AnswersMayCome(playback) && world.Now() < limit) {
+  if (playback->stopped() || playback->conversation().peer_spoken_to()) return;
+  std::vector<size_t> awaited = AwaitedRequests(playback);
+  const auto answers_may_come = [&] {
+    const OpenRequests& requests = playback->conversation().requests();
+    while (!awaited.empty() && !requests.MayBeAnswered(awaited.back())) awaited.pop_back();
+    return !awaited.empty();
+  };
+  while (!playback->stopped() && !playback->conversation().peer_spoken_to() && answers_may_come() &&
+         world.Now() < limit) {
     if (!playback->Check(world.Poll(limit - world.Now()))) return;
     golden->TakeUnexpected();
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -15,6 +16,7 @@ Playback::Playback(const Script& script, const PlayOptions& options)
     : script_(script),
       options_(options),
       comparer_(script, options.match),
+      prohibitions_(script, comparer_.captures()),
       conversation_(options.trace, options.recording) {
   played_.blocks.emplace_back();
 }
@@ -31,6 +33,7 @@ void Playback::Begin(const Start& start) {
     std::filesystem::remove(StderrFile(options_, node), error);
   }
   world_ = MakeWorld(options_, start, script_.restarts_with_data, script_.check.has_value());
+  faults_ = std::make_unique<FaultEffects>(script_, world_.get());
   tracer_ = std::make_unique<Tracer>(*world_, options_.recording);
   cluster::Network::Observer* const recording = options_.recording;
   world_->network().set_observer(script_.check ? tracer_.get() : recording);
@@ -42,7 +45,7 @@ bool Playback::NeedWorld() {
 
 void Playback::Inject(const cluster::Fault& fault) {
   conversation_.RecordDirective(world_->Now(), cluster::FaultLine(fault));
-  Check(world_->Inject(fault));
+  Check(faults_->Inject(fault, nullptr));
 }
 
 void Playback::TakeStep(Time limit) {
@@ -74,9 +77,8 @@ void Playback::Listen() {
 }
 
 void Playback::CheckNever(const Arrival& arrival) {
-  for (const size_t line : never_) {
-    if (comparer_.IsForbidden(line, arrival.text)) Note(Mismatch::Kind::kForbidden, line, arrival);
-  }
+  if (const std::optional<size_t> line = prohibitions_.Check(arrival.text))
+    Note(Mismatch::Kind::kForbidden, *line, arrival);
 }
 
 // --- Captures ---
@@ -112,11 +114,14 @@ std::string Playback::Filled(const std::string& bytes) {
 // paired expected lines with the wrong messages, which leaves variables unset. So this function
 // tries each expected line against every message that was received for the same input line.
 void Playback::LearnCaptures() {
-  for (const Block& block : played_.blocks) {
-    for (const Actual& actual : block.actual) {
-      for (const size_t line : block.expected) comparer_.Learn(line, actual.text);
-    }
+  for (size_t i = learned_blocks_; i < played_.blocks.size(); ++i) {
+    const Block& block = played_.blocks[i];
+    std::vector<std::string> texts;
+    texts.reserve(block.actual.size());
+    for (const Actual& actual : block.actual) texts.push_back(actual.text);
+    comparer_.Learn(block.expected, texts);
   }
+  learned_blocks_ = played_.blocks.size() - 1;
 }
 
 // --- Blocks ---

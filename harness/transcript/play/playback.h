@@ -12,6 +12,8 @@
 #include "absl/status/status.h"
 #include "cluster/world.h"
 #include "harness/transcript/conversation.h"
+#include "harness/transcript/play/fault_effects.h"
+#include "harness/transcript/play/prohibitions.h"
 #include "harness/transcript/player.h"
 #include "harness/transcript/tracer.h"
 
@@ -42,9 +44,10 @@ class Playback {
   bool has_world() const { return world_ != nullptr; }
   // Returns has_world(). If that is false, also stops the replay with an error.
   bool NeedWorld();
-  // REQUIRES, for both accessors: has_world().
+  // REQUIRES, for these accessors: has_world().
   cluster::World& world() { return *world_; }
   Tracer& tracer() { return *tracer_; }
+  FaultEffects& faults() { return *faults_; }
   // Injects a fault that a step needs, but that has no line of its own in the transcript.
   void Inject(const cluster::Fault& fault);
 
@@ -57,7 +60,8 @@ class Playback {
   std::function<bool(const cluster::Line&, const Arrival&)> on_message;
 
   // Activates the current line's `never` directive: from now on, a matching message is a mismatch.
-  void Forbid() { never_.push_back(line_); }
+  void Forbid() { prohibitions_.Add(line_); }
+  Prohibitions& prohibitions() { return prohibitions_; }
   // Records a mismatch if the message matches an active `never` directive.
   void CheckNever(const Arrival& arrival);
   // Call after sending a request whose reply the history checker does not judge. After this call,
@@ -101,12 +105,14 @@ class Playback {
   const PlayOptions& options_;
   std::unique_ptr<cluster::World> world_;
   std::unique_ptr<Tracer> tracer_;  // observes the network only if the script has a `check`
+  std::unique_ptr<FaultEffects> faults_;
   Comparer comparer_;
+  Prohibitions prohibitions_;
   Conversation conversation_;
   Played played_;
   size_t line_ = 0;
   bool stopped_ = false;
-  std::vector<size_t> never_;  // the line indexes of the active `never` directives
+  size_t learned_blocks_ = 0;  // LearnCaptures has seen so many complete blocks
   bool has_unchecked_request_ = false;
 };
 

@@ -1,5 +1,9 @@
 #include "harness/transcript/script/checked_request.h"
 
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -79,26 +83,34 @@ absl::StatusOr<Step> ParseCheckedRequest(const Json& message, workload::Workload
 
 // An expected line belongs to the nearest request above it that it can answer.
 void FindExpectedLines(std::vector<ScriptLine>* lines) {
-  for (size_t i = 0; i < lines->size(); ++i) {
-    const auto* const expected = std::get_if<Expected>(&(*lines)[i].step);
+  // A client's last requests: the last of all, and the last with each msg_id or without one.
+  struct Last {
+    ScriptLine* of_all = nullptr;
+    std::map<std::optional<int64_t>, ScriptLine*> by_id;
+  };
+  std::map<std::string, Last> clients;
+  for (ScriptLine& line : *lines) {
+    const auto note = [&](const std::string& client, std::optional<int64_t> msg_id) {
+      Last& last = clients[client];
+      last.of_all = last.by_id[msg_id] = &line;
+    };
+    if (const auto* input = std::get_if<Input>(&line.step); input != nullptr && input->request)
+      note(input->request->src, input->request->msg_id);
+    if (const auto* checked = std::get_if<CheckedRequest>(&line.step))
+      note(checked->client, checked->request.msg_id);
+    const auto* const expected = std::get_if<Expected>(&line.step);
     const Json* const dest = expected == nullptr ? nullptr : expected->json.Find("dest");
-    if (dest == nullptr) continue;
+    if (dest == nullptr || !dest->is_string()) continue;
     const Json* const body = expected->json.Find("body");
     const Json* const id = body == nullptr ? nullptr : body->Find("in_reply_to");
-    const auto answers = [&](const std::string& client, std::optional<int64_t> msg_id) {
-      return *dest == Json::String(client) &&
-             (id == nullptr || !id->is_number() || !msg_id || id->AsInt64() == msg_id);
-    };
-    for (size_t above = i; above-- > 0;) {
-      const auto* const input = std::get_if<Input>(&(*lines)[above].step);
-      if (input != nullptr && input->request &&
-          answers(input->request->src, input->request->msg_id))
-        break;
-      auto* const checked = std::get_if<CheckedRequest>(&(*lines)[above].step);
-      if (checked == nullptr || !answers(checked->client, checked->request.msg_id)) continue;
+    Last& last = clients[dest->string_value()];
+    ScriptLine* const request =
+        id == nullptr || !id->is_number()
+            ? last.of_all
+            : std::max(last.by_id[id->AsInt64()], last.by_id[std::nullopt], std::less<>());
+    if (request == nullptr) continue;
+    if (auto* checked = std::get_if<CheckedRequest>(&request->step))
       checked->has_expected_line = true;
-      break;
-    }
   }
 }
 

@@ -164,6 +164,39 @@ std::optional<Json> ValueOf(std::string_view capture, const Captures& captures) 
   return Json::Number(sum);
 }
 
+void ForEachString(const Json& value, const std::function<void(const std::string&)>& take) {
+  if (value.is_string()) {
+    take(value.string_value());
+  } else if (value.is_array()) {
+    for (const Json& item : value.items()) ForEachString(item, take);
+  } else if (value.is_object()) {
+    for (const auto& [key, member] : value.members()) ForEachString(member, take);
+  }
+}
+
+bool HasPattern(const Json& value) {
+  bool found = false;
+  ForEachString(value, [&](const std::string& text) { found = found || IsPattern(text); });
+  return found;
+}
+
+Captures CapturesIn(const Json& expected, const Captures& captures) {
+  Captures named;
+  ForEachString(expected, [&](const std::string& text) {
+    if (const auto found = captures.find(CaptureName(text)); found != captures.end())
+      named.insert(*found);
+  });
+  return named;
+}
+
+bool MatchesEveryText(std::string_view text) {
+  if (FormOf(text) != Form::kRegex) return false;
+  std::string printable;
+  for (char c = ' '; c <= '~'; ++c) printable += c;
+  const Regex regex(RegexIn(text));
+  return regex.Matches("") && regex.Matches("x") && regex.Matches(printable + "\u00e9" + printable);
+}
+
 bool Fits(std::string_view pattern, const Json& actual, Captures* captures) {
   switch (FormOf(pattern)) {
     case Form::kAny:

@@ -12,6 +12,7 @@
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_PATTERN_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_PATTERN_H_
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -41,6 +42,16 @@ std::string_view CaptureName(std::string_view text);
 // Returns the value that a capture stands for. It has none if nothing was captured under this name,
 // or no integer to which something can be added.
 std::optional<json::Json> ValueOf(std::string_view capture, const Captures& captures);
+
+// Calls `take` with each string in `value`, at any depth. Keys do not count.
+void ForEachString(const json::Json& value, const std::function<void(const std::string&)>& take);
+// Returns whether any of these strings is a pattern.
+bool HasPattern(const json::Json& value);
+// Returns those of `captures` that `expected` names. A comparison that may fail works on this copy,
+// which is small even if the transcript has thousands of captures.
+Captures CapturesIn(const json::Json& expected, const Captures& captures);
+// Returns whether `text` is a regular expression that seems to match every text.
+bool MatchesEveryText(std::string_view text);
 
 // Returns whether `actual` is what the pattern stands for. A capture without a value takes `actual`
 // as its value. If `captures` is null, captures match any value.

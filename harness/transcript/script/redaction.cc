@@ -7,26 +7,8 @@
 #include "harness/transcript/script/pattern.h"
 
 namespace tidemark::transcript {
-namespace {
 
 using json::Json;
-
-void RedactFrom(Json* value, const Redaction& redaction, size_t depth) {
-  if (depth == redaction.path.size()) {
-    *value = Json::String(redaction.pattern);
-    return;
-  }
-  const std::string& part = redaction.path[depth];
-  if (value->is_object()) {
-    for (auto& [key, member] : value->mutable_members()) {
-      if (part == "*" || part == key) RedactFrom(&member, redaction, depth + 1);
-    }
-  } else if (value->is_array() && part == "*") {
-    for (Json& item : value->mutable_items()) RedactFrom(&item, redaction, depth + 1);
-  }
-}
-
-}  // namespace
 
 absl::StatusOr<Redaction> ParseRedaction(std::string_view path, std::string_view pattern) {
   Redaction redaction{{}, std::string(pattern)};
@@ -47,9 +29,50 @@ absl::StatusOr<Redaction> ParseRedaction(std::string_view path, std::string_view
   return redaction;
 }
 
-Json Redacted(Json message, const std::vector<Redaction>& redactions) {
-  for (const Redaction& redaction : redactions) RedactFrom(&message, redaction, 0);
+Redactor::Redactor(const std::vector<Redaction>& redactions) : branches_(1) {
+  for (const Redaction& redaction : redactions) {
+    size_t branch = 0;
+    for (const std::string& part : redaction.path) {
+      branch = branches_[branch].next.try_emplace(part, branches_.size()).first->second;
+      if (branch == branches_.size()) branches_.emplace_back();
+    }
+    branches_[branch].redaction = &redaction;
+  }
+}
+
+Json Redactor::Apply(Json message, Paths* used) const {
+  Descend(&message, {0}, used);
   return message;
+}
+
+// `branches` are those that fit the path to `value`.
+void Redactor::Descend(Json* value, const std::vector<size_t>& branches, Paths* used) const {
+  const auto enter = [&](const std::string& key, Json* inner) {
+    std::vector<size_t> further;
+    for (const size_t branch : branches) {
+      const std::map<std::string, size_t>& next = branches_[branch].next;
+      if (next.contains("*")) further.push_back(next.at("*"));
+      if (key != "*" && next.contains(key)) further.push_back(next.at(key));
+    }
+    if (!further.empty()) Descend(inner, further, used);
+  };
+  if (value->is_object()) {
+    for (auto& [key, member] : value->mutable_members()) enter(key, &member);
+  } else if (value->is_array()) {
+    for (Json& item : value->mutable_items()) enter("*", &item);
+  }
+  const Redaction* last = nullptr;
+  for (const size_t branch : branches) {
+    const Redaction* const redaction = branches_[branch].redaction;
+    if (redaction == nullptr) continue;
+    if (used != nullptr) used->insert(redaction->path);
+    if (last == nullptr || redaction > last) last = redaction;
+  }
+  if (last != nullptr) *value = Json::String(last->pattern);
+}
+
+Json Redacted(Json message, const std::vector<Redaction>& redactions) {
+  return Redactor(redactions).Apply(std::move(message));
 }
 
 }  // namespace tidemark::transcript

@@ -2,6 +2,9 @@
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_REDACTION_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_REDACTION_H_
 
+#include <cstddef>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,7 +25,31 @@ struct Redaction {
 // empty, or if `pattern` is none.
 absl::StatusOr<Redaction> ParseRedaction(std::string_view path, std::string_view pattern);
 
-// Returns the message with the patterns in the fields that it has.
+// Applies redactions to many messages. If several concern one field, the last one counts.
+class Redactor {
+ public:
+  using Paths = std::set<std::vector<std::string>>;
+
+  // `redactions` must outlive this object.
+  explicit Redactor(const std::vector<Redaction>& redactions);
+
+  // Puts the patterns into the fields that the message has. Adds the paths of these redactions to
+  // `used`, which may be null.
+  json::Json Apply(json::Json message, Paths* used = nullptr) const;
+
+ private:
+  // The paths form a tree, whose root is the first of `branches_`.
+  struct Branch {
+    std::map<std::string, size_t> next;
+    const Redaction* redaction = nullptr;  // the last one whose path ends here
+  };
+
+  void Descend(json::Json* value, const std::vector<size_t>& branches, Paths* used) const;
+
+  std::vector<Branch> branches_;
+};
+
+// The same for a single message.
 json::Json Redacted(json::Json message, const std::vector<Redaction>& redactions);
 
 }  // namespace tidemark::transcript

@@ -9,7 +9,6 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
-#include "common/text/spelling.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
 #include "harness/transcript/lines.h"
@@ -17,6 +16,7 @@
 #include "harness/transcript/script/directive.h"
 #include "harness/transcript/script/fill_in.h"
 #include "harness/transcript/script/pattern.h"
+#include "harness/transcript/script/warnings.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -200,11 +200,6 @@ class Parser {
     if (!script_.starts_itself)
       return absl::InvalidArgumentError(R"("check" needs a "start" above the first request)");
     checked_clients_.insert(step.client);
-    if (step.has_index) {
-      script_.warnings.push_back(
-          Concat(line_->number, R"(: warning: with "check", this last_write_index is not sent. )",
-                 "The harness sends the index of the client's last write instead"));
-    }
     absl::Status status = CheckNode(step.node);
     if (step.request.msg_id) status.Update(CheckId(step.client, *step.request.msg_id));
     return status;
@@ -391,73 +386,13 @@ absl::Status CheckRetries(const std::vector<ScriptLine>& lines) {
   return absl::OkStatus();
 }
 
-// For each capture's name, the line of each of its occurrences.
-using Occurrences = std::map<std::string, std::vector<const ScriptLine*>>;
-
-void FindCaptures(const Json& value, const ScriptLine& line, Occurrences* found) {
-  if (value.is_string()) {
-    const std::string name(CaptureName(value.string_value()));
-    if (!name.empty()) (*found)[name].push_back(&line);
-  } else if (value.is_array()) {
-    for (const Json& item : value.items()) FindCaptures(item, line, found);
-  } else if (value.is_object()) {
-    for (const auto& [key, member] : value.members()) FindCaptures(member, line, found);
-  }
-}
-
-// Allows more errors than DidYouMean, because names get abbreviated, such as $index to $idx.
-std::string SuggestCapture(const std::string& name, const Occurrences& captures) {
-  constexpr size_t kMaxName = 32;
-  if (name.size() > kMaxName) return "";
-  std::string suggestion;
-  size_t fewest = kMaxName;
-  for (const auto& [other, lines] : captures) {
-    const size_t errors = TypingErrors(name, other);
-    if (errors == 0 || errors >= fewest || 2 * errors > std::max(name.size(), other.size()))
-      continue;
-    fewest = errors;
-    suggestion = Concat(" (did you mean \"$", other, "\"?)");
-  }
-  return suggestion;
-}
-
-// A mistyped capture is a new capture, which matches any value.
-void WarnOfUnusedCaptures(Script* script) {
-  Occurrences captures;
-  for (const ScriptLine& line : script->lines) {
-    if (std::holds_alternative<Silent>(line.step) || !MayHaveCaptures(line.text)) continue;
-    if (const absl::StatusOr<Json> json = ParseObject(line.text); json.ok())
-      FindCaptures(*json, line, &captures);
-  }
-  for (const auto& [name, lines] : captures) {
-    if (lines.size() > 1 || !std::holds_alternative<Expected>(lines[0]->step)) continue;
-    script->warnings.push_back(Concat(lines[0]->number, ": warning: \"$", name,
-                                      "\" is used nowhere else, so it matches any value",
-                                      SuggestCapture(name, captures),
-                                      R"(. If you mean any value, write "<any>")"));
-  }
-}
-
-void WarnIfNothingIsRead(Script* script) {
-  const ScriptLine* directive = nullptr;
-  for (const ScriptLine& line : script->lines) {
-    if (std::holds_alternative<CheckReplies>(line.step)) directive = &line;
-    const auto* const asked = std::get_if<CheckedRequest>(&line.step);
-    const bool reads = asked != nullptr && asked->request.function != check::Function::kWrite;
-    if (reads || std::holds_alternative<ReadBack>(line.step)) return;
-  }
-  if (directive == nullptr) return;
-  script->warnings.push_back(Concat(directive->number,
-                                    ": warning: nothing is read, so the checker cannot find a "
-                                    "stale read or a lost write. Add a read"));
-}
-
 void ApplyRedactions(Script* script) {
   if (script->redactions.empty()) return;
+  const Redactor redactor(script->redactions);
   for (ScriptLine& line : script->lines) {
     auto* expected = std::get_if<Expected>(&line.step);
     if (expected == nullptr) continue;
-    Json redacted = Redacted(expected->json, script->redactions);
+    Json redacted = redactor.Apply(expected->json);
     if (redacted == expected->json) continue;
     // A line that is not spelled as nodes spell still must not match byte for byte.
     expected->redacted = expected->json.Spaced() == line.text ? redacted.Spaced() : line.text;
@@ -508,9 +443,8 @@ absl::StatusOr<Script> ParseScript(std::string_view text) {
   if (absl::Status status = FindGroups(&script.lines); !status.ok()) return status;
   if (absl::Status status = CheckRetries(script.lines); !status.ok()) return status;
   if (script.check) FindExpectedLines(&script.lines);
-  WarnOfUnusedCaptures(&script);
-  WarnIfNothingIsRead(&script);
   ApplyRedactions(&script);
+  script.warnings = FindWarnings(script);
   return script;
 }
 

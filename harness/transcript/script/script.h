@@ -173,7 +173,7 @@ struct Script {
   bool expects = false;  // has a line that can fail to match
   std::optional<workload::Workload> check;
   std::vector<Redaction> redactions;
-  std::vector<std::string> warnings;  // "LINE: what is not done as it is written"
+  std::vector<std::string> warnings;  // see warnings.h
 };
 
 // Returns what an expected line is compared as: its own text, or that with the file's redactions.

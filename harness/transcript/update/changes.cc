@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/status/statusor.h"
 #include "common/json/json.h"
-#include "common/json/nested_limits.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"
 
@@ -15,12 +13,7 @@ namespace {
 using json::Json;
 
 std::vector<Json> Parsed(const Lines& lines, size_t begin, size_t end) {
-  std::vector<Json> jsons;
-  for (size_t i = begin; i < end; ++i) {
-    absl::StatusOr<Json> json = json::ParseJson(lines[i], json::kNestedLimits);
-    jsons.push_back(json.ok() ? *std::move(json) : Json());
-  }
-  return jsons;
+  return ParseLines(Lines(lines.data() + begin, lines.data() + end));
 }
 
 // Removes the msg_id from the message's body and returns it; null if there is none.
@@ -63,23 +56,25 @@ class Finder {
   void Gap(size_t i, size_t i_end, size_t j, size_t j_end) {
     if (i == i_end && j == j_end) return;
     const std::vector<Json> olds = Parsed(before_, i, i_end), news = Parsed(after_, j, j_end);
-    const Pairs replaced = LongestCommon(olds.size(), news.size(), [&](size_t one, size_t other) {
+    const auto replaces = [&](size_t one, size_t other) {
       return olds[one].Find("src") != nullptr && SameExchange(olds[one], news[other]);
-    });
+    };
+    const Pairs replaced = LongCommon(olds.size(), news.size(), replaces,
+                                      [&] { return FindExchangeCandidates(olds, news); });
     size_t from = i, from_after = j;
     for (const auto& [one, other] : replaced) {
       RemoveAndInsert(from, i + one, from_after, j + other);
       from = i + one + 1;
       from_after = j + other + 1;
       changes_.push_back(
-          {from, std::string(before_[from - 1]), std::string(after_[from_after - 1])});
+          {from, std::string(before_[from - 1]), std::string(after_[from_after - 1]), from_after});
     }
     RemoveAndInsert(from, i_end, from_after, j_end);
   }
 
   void RemoveAndInsert(size_t i, size_t i_end, size_t j, size_t j_end) {
     for (; i < i_end; ++i) changes_.push_back({i + 1, std::string(before_[i]), std::nullopt});
-    for (; j < j_end; ++j) changes_.push_back({i_end, std::nullopt, std::string(after_[j])});
+    for (; j < j_end; ++j) changes_.push_back({i_end, std::nullopt, std::string(after_[j]), j + 1});
   }
 
   const Lines before_;

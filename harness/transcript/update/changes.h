@@ -17,6 +17,7 @@ struct Change {
   size_t line = 0;
   std::optional<std::string> before;  // nullopt if a line is inserted
   std::optional<std::string> after;   // nullopt if a line is removed
+  size_t new_line = 0;                // of `after` in the new version, counted from 1
 };
 
 // Returns the changes in the order of the lines. A line counts as replaced by the answer to the

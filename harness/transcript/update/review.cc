@@ -1,13 +1,12 @@
 #include "harness/transcript/update/review.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
-#include "absl/status/statusor.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/json.h"
-#include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/difference_text.h"
@@ -25,44 +24,44 @@ constexpr size_t kIndent = 12;  // the labels of DifferenceText
 constexpr std::string_view kKeys =
     "a accept  r refuse  s skip  b back  A/R accept/refuse rest of file  q quit\n";
 
-bool SameValue(const Json* one, const Json* other) {
-  return one != nullptr && other != nullptr && *one == *other;
-}
-
-// Returns the last line before `change` that sends the request which the changed line answers.
-std::string_view RequestOf(const Change& change, const Lines& lines) {
-  const absl::StatusOr<Json> answer =
-      json::ParseJson(change.after ? *change.after : *change.before, json::kNestedLimits);
-  const Json* body = answer.ok() ? answer->Find("body") : nullptr;
-  const Json* number = body == nullptr ? nullptr : body->Find("in_reply_to");
-  if (number == nullptr) return "";
-  for (size_t i = std::min(change.line, lines.size()); i-- > 0;) {
-    const absl::StatusOr<Json> line = json::ParseJson(lines[i], json::kNestedLimits);
-    const Json* sent = line.ok() ? line->Find("body") : nullptr;
-    if (sent != nullptr && SameValue(sent->Find("msg_id"), number) &&
-        SameValue(line->Find("src"), answer->Find("dest")) &&
-        SameValue(line->Find("dest"), answer->Find("src"))) {
-      return lines[i];
-    }
-  }
-  return "";
+// Returns a text that a request and its answer have in common; empty if the message is neither.
+std::string ExchangeKey(const Json& message, bool is_answer) {
+  const Json* const body = message.Find("body");
+  const Json* const id =
+      body == nullptr ? nullptr : body->Find(is_answer ? "in_reply_to" : "msg_id");
+  const Json* const client = message.Find(is_answer ? "dest" : "src");
+  const Json* const node = message.Find(is_answer ? "src" : "dest");
+  if (id == nullptr || client == nullptr || node == nullptr) return "";
+  return Json::Array({*client, *node, *id}).Canonical();
 }
 
 // The changes of one transcript. The user sees each of the groups as one change.
 struct GroupedChanges {
   explicit GroupedChanges(const Pending& pending)
-      : changes(FindChanges(pending.before, pending.after)), groups(GroupChanges(changes)) {}
+      : changes(FindChanges(pending.before, pending.after)), groups(GroupChanges(changes)) {
+    const Lines lines = SplitLines(pending.before);
+    const std::vector<Json> jsons = ParseLines(lines);
+    std::map<std::string, std::string_view> sent;  // by ExchangeKey
+    size_t line = 0;
+    for (const Change& change : changes) {
+      for (; line < change.line; ++line) sent[ExchangeKey(jsons[line], false)] = lines[line];
+      const std::string answer = change.after.value_or(change.before.value_or(""));
+      const std::string key = ExchangeKey(ParseLines({answer})[0], true);
+      requests.push_back(key.empty() ? "" : sent[key]);
+    }
+  }
 
   std::vector<Change> changes;
   std::vector<std::vector<size_t>> groups;
+  // For each change, the last line before it that sends the request which it answers. May be empty.
+  std::vector<std::string_view> requests;
 };
 
 std::string Described(const Pending& pending, const GroupedChanges& all, size_t group,
                       const View& view) {
   std::string text =
       DescribeChange(pending.transcript, all.changes, all.groups[group], view.colour);
-  const Change& change = all.changes[all.groups[group].front()];
-  const std::string_view request = RequestOf(change, SplitLines(pending.before));
+  const std::string_view request = all.requests[all.groups[group].front()];
   if (!request.empty()) ConcatTo(&text, "  request   ", Shortened(request), "\n");
   return Wrapped(text, view.columns, kIndent);
 }

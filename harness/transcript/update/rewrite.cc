@@ -1,6 +1,7 @@
 #include "harness/transcript/update/rewrite.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <set>
@@ -59,7 +60,17 @@ Json InheritedPatterns(Json expected, const Json& actual) {
 class Editor {
  public:
   Editor(const Script& script, MatchMode mode, const KnownCaptures& captures)
-      : script_(script), mode_(mode), captures_(captures), writer_(script.bytes) {}
+      : script_(script), mode_(mode), captures_(captures), writer_(script.bytes) {
+    std::set<std::string> roles;
+    for (size_t i = 0; i < script.lines.size(); ++i) {
+      const Step& step = script.lines[i].step;
+      if (const auto* bound = std::get_if<Roles>(&step))
+        roles.insert(bound->captures.begin(), bound->captures.end());
+      const auto* const input = std::get_if<Input>(&step);
+      if (input != nullptr && input->request && roles.contains(input->node))
+        asked_roles_[{input->request->src, input->request->msg_id}][i] = input->node;
+    }
+  }
 
   void Edit(const Block& block) {
     at_ = last_;  // what came first may have come before the block's anchor
@@ -91,13 +102,26 @@ class Editor {
     return known == captures_.end() ? Captures() : known->second;
   }
 
+  static std::vector<Json> ActualJsons(const Block& block, size_t begin, size_t end) {
+    Lines texts;
+    for (size_t i = begin; i < end; ++i) texts.push_back(block.actual[i].text);
+    return ParseLines(texts);
+  }
+
   // Returns the expected lines that match what came.
   Pairs CommonLines(const Block& block) const {
-    return LongestCommon(block.expected.size(), block.actual.size(), [&](size_t i, size_t j) {
+    const auto matches = [&](size_t i, size_t j) {
       const size_t line = block.expected[i];
       Captures captures = CapturesAt(line);
       return Matches(ExpectedText(script_.lines[line]), JsonOf(line), block.actual[j].text, mode_,
                      &captures);
+    };
+    return LongCommon(block.expected.size(), block.actual.size(), matches, [&] {
+      std::vector<Json> lines;
+      lines.reserve(block.expected.size());
+      for (const size_t line : block.expected)
+        lines.push_back(WithValues(JsonOf(line), CapturesAt(line)));
+      return FindCandidates(lines, ActualJsons(block, 0, block.actual.size()));
     });
   }
 
@@ -106,15 +130,13 @@ class Editor {
   // came.
   void EditGap(const Block& block, size_t expected, size_t expected_end, size_t actual,
                size_t actual_end) {
-    std::vector<std::optional<Json>> jsons;
-    for (size_t i = actual; i < actual_end; ++i) {
-      absl::StatusOr<Json> json = json::ParseJson(block.actual[i].text, json::kNestedLimits);
-      jsons.push_back(json.ok() ? std::optional(*std::move(json)) : std::nullopt);
-    }
-    const Pairs pairs =
-        LongestCommon(expected_end - expected, jsons.size(), [&](size_t i, size_t j) {
-          return jsons[j] && SameExchange(JsonOf(block.expected[expected + i]), *jsons[j]);
-        });
+    const std::vector<Json> jsons = ActualJsons(block, actual, actual_end);
+    std::vector<Json> lines;
+    for (size_t i = expected; i < expected_end; ++i) lines.push_back(JsonOf(block.expected[i]));
+    const Pairs pairs = LongCommon(
+        lines.size(), jsons.size(),
+        [&](size_t i, size_t j) { return SameExchange(lines[i], jsons[j]); },
+        [&] { return FindExchangeCandidates(lines, jsons); });
     size_t from_expected = expected, from_actual = actual;
     for (const auto& [same_expected, same_actual] : pairs) {
       RemoveAndInsert(block, from_expected, expected + same_expected, from_actual,
@@ -182,27 +204,21 @@ class Editor {
   Json WithRole(Json reply) const {
     const Json* const body = reply.Find("body");
     const Json* const id = body == nullptr ? nullptr : body->Find("in_reply_to");
-    if (id == nullptr || reply.Find("dest") == nullptr) return reply;
-    std::set<std::string> roles;
-    for (size_t i = 0; i <= at_; ++i) {
-      const Step& step = script_.lines[i].step;
-      if (const auto* bound = std::get_if<Roles>(&step))
-        roles.insert(bound->captures.begin(), bound->captures.end());
-      const auto* const input = std::get_if<Input>(&step);
-      if (input == nullptr || !input->request || !roles.contains(input->node)) continue;
-      if (*id != Json::Number(input->request->msg_id) ||
-          *reply.Find("dest") != Json::String(input->request->src))
-        continue;
-      for (auto& [key, value] : reply.mutable_members()) {
-        if (key == "src") value = Json::String(input->node);
-      }
+    const Json* const client = reply.Find("dest");
+    const std::optional<int64_t> number = id == nullptr ? std::nullopt : id->AsInt64();
+    if (!number || client == nullptr || !client->is_string()) return reply;
+    const auto asked = asked_roles_.find({client->string_value(), *number});
+    if (asked == asked_roles_.end() || asked->second.begin()->first > at_) return reply;
+    const std::string& role = std::prev(asked->second.upper_bound(at_))->second;
+    for (auto& [key, value] : reply.mutable_members()) {
+      if (key == "src") value = Json::String(role);
     }
     return reply;
   }
 
   // Returns the line that expects `actual`: byte for byte the same if it has no patterns.
   std::string Written(const std::string& actual, Json expected, const Json& json) const {
-    expected = Redacted(std::move(expected), script_.redactions);
+    expected = redactor_.Apply(std::move(expected));
     const Lines lines = SplitLines(actual);  // JSON allows a CR between its tokens
     return expected == json && lines.size() == 1 ? std::string(lines[0]) : expected.Spaced();
   }
@@ -231,9 +247,12 @@ class Editor {
   const MatchMode mode_;
   const KnownCaptures& captures_;
   LineWriter writer_;
+  const Redactor redactor_{script_.redactions};
   size_t anchor_ = 0;  // of the block that is edited
   size_t at_ = 0;      // the line after which the next text would be inserted
   size_t last_ = 0;    // the last line that the blocks so far concern
+  // By client and msg_id, and then by line: the role to which a request is sent.
+  std::map<std::pair<std::string, int64_t>, std::map<size_t, std::string>> asked_roles_;
   std::map<size_t, std::string> replaced_;
   std::set<size_t> removed_;
   std::map<size_t, std::vector<std::string>> inserted_;

@@ -2,10 +2,14 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "harness/transcript/lines.h"
+#include "harness/transcript/update/doubts.h"
 #include "harness/transcript/update/rewrite.h"
 #include "harness/transcript/update/varying.h"
 
@@ -33,6 +37,10 @@ constexpr int kRoundsInRealTime = 6;
 // one another would take minutes.
 constexpr size_t kFlood = 1000;
 
+// A line that waits in vain ends its round. After so many rounds, the remaining lines of that kind
+// are removed together.
+constexpr int kSingleRemovals = 10;
+
 // Every round but one removes a line.
 int MaxRounds(const std::string& text, const PlayOptions& options) {
   const int lines = static_cast<int>(SplitLines(text).size());
@@ -51,9 +59,10 @@ std::string Tolerant(const Script& played, std::string rewritten, bool seen) {
 
 // Returns a line that is only in `after`.
 std::string NewLine(std::string_view before, std::string_view after) {
-  const Lines old = SplitLines(before);
+  const Lines lines = SplitLines(before);
+  const std::set<std::string_view> old(lines.begin(), lines.end());
   for (const std::string_view line : SplitLines(after)) {
-    if (std::find(old.begin(), old.end(), line) == old.end()) return std::string(line);
+    if (!old.contains(line)) return std::string(line);
   }
   return "one answer less";
 }
@@ -81,12 +90,24 @@ std::optional<size_t> Flooded(const Script& script, const std::vector<Block>& bl
   return std::nullopt;
 }
 
+std::vector<std::string> MessagesOf(const Played& played) {
+  std::vector<std::string> messages;
+  for (const Block& block : played.blocks) {
+    for (const Actual& actual : block.actual) messages.push_back(actual.text);
+  }
+  return messages;
+}
+
 }  // namespace
 
 absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confirmations) {
   options.tolerant = true;
+  const std::string original = text;
   bool seen = false;
   std::string last;
+  std::vector<std::string> messages;
+  VaryingReads reads;
+  int removals = 0;
   for (int rounds = MaxRounds(text, options), passed = 0; rounds >= 0;) {
     absl::StatusOr<Script> script = ParseScript(text);
     if (!script.ok()) return script.status();
@@ -103,19 +124,28 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
       Rewritten rewritten = Rewrite(*script, played.blocks, options.match, played.captures);
       changed = rewritten.added + rewritten.removed > 0;
       adds = rewritten.added > 0;
+      messages = MessagesOf(played);
+      if (options.real_clock) reads.Add(*script, played, changed);
       last = std::exchange(text, std::move(rewritten.text));
       if (changed && options.real_clock) text = Tolerant(*script, std::move(text), seen);
       // Without a line that waited in vain, everything else happens earlier.
       seen = rewritten.removed <= rewritten.added;
     }
+    removals += played.mismatch && played.mismatch->kind == Mismatch::Kind::kNothing ? 1 : 0;
+    options.skips_missing_lines = removals >= kSingleRemovals;
     passed = changed ? 0 : passed + 1;
     rounds -= changed ? 1 : 0;
     const bool enough = confirmations > 0 ? passed >= confirmations : !adds || compared;
     if (enough || !finished) {
-      return Settled{std::move(text), *std::move(script), std::move(played), finished};
+      std::vector<std::string> warnings = reads.Warnings(*script);
+      return Settled{std::move(text), *std::move(script),  std::move(played),
+                     finished,        std::move(messages), std::move(warnings)};
     }
   }
-  return Unsettled(last, text, options.real_clock);
+  const std::vector<std::string> warnings = reads.Warnings(*ParseScript(original));
+  if (warnings.empty()) return Unsettled(last, text, options.real_clock);
+  return absl::UnavailableError(Concat("the nodes gave different answers in each run. In line ",
+                                       absl::StrReplaceAll(warnings[0], {{": warning: ", ", "}})));
 }
 
 }  // namespace tidemark::transcript

@@ -3,6 +3,7 @@
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_SETTLE_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "harness/transcript/player.h"
@@ -16,6 +17,9 @@ struct Settled {
   Played played;
   // False if a line could not be carried out. `text` then has the changes up to there.
   bool finished = false;
+  // The messages of the last run as they came, one for each expected line of `text`.
+  std::vector<std::string> messages = {};
+  std::vector<std::string> warnings = {};  // of VaryingReads, with the line numbers of `script`
 };
 
 // Plays the transcript until nothing changes any more: if a line waits in vain, everything after it

@@ -12,6 +12,7 @@
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/assign.h"
 #include "harness/transcript/match/match.h"
+#include "harness/transcript/match/member_index.h"
 #include "harness/transcript/script/pattern.h"
 
 namespace tidemark::transcript {
@@ -94,17 +95,25 @@ std::vector<size_t> Counterparts(const Group& before, const Group& after) {
   if (std::all_of(in_order.begin(), in_order.end(), [&](size_t i) { return same(i, i); })) {
     return in_order;
   }
-  std::vector<size_t> partners = Assign(count, count, same);
-  const bool all = std::find(partners.begin(), partners.end(), kNoPartner) == partners.end();
-  return all ? partners : std::vector<size_t>();
+  // Any node may have given an answer.
+  const auto without_senders = [](const Group& group) {
+    std::vector<Json> lines;
+    lines.reserve(group.lines.size());
+    for (const ScriptLine* line : group.lines)
+      lines.push_back(Redacted(JsonOf(line), {{{"src"}, "<any>"}}));
+    return lines;
+  };
+  return AssignAll(FindExchangeCandidates(without_senders(before), without_senders(after)), same)
+      .value_or(std::vector<size_t>());
 }
 
 Json Any() { return Json::String("<any>"); }
 
 Json CommonMembers(const Json& before, const Json& after) {
+  const MemberIndex old(before);
   std::vector<Json::Member> members;
   for (const auto& [key, value] : after.members()) {
-    const Json* const other = before.Find(key);
+    const Json* const other = old.Find(key);
     if (other != nullptr) members.emplace_back(key, CommonValue(*other, value));
   }
   const bool has_all = members.size() == std::max(before.members().size(), after.members().size());
@@ -113,8 +122,10 @@ Json CommonMembers(const Json& before, const Json& after) {
 }
 
 bool IsPermutation(const Json& one, const Json& other) {
-  const std::vector<Json>&left = one.items(), &right = other.items();
-  return std::is_permutation(left.begin(), left.end(), right.begin(), right.end());
+  std::multiset<std::string> left, right;
+  for (const Json& item : one.items()) left.insert(item.Canonical());
+  for (const Json& item : other.items()) right.insert(item.Canonical());
+  return left == right;
 }
 
 Json CommonItems(const Json& before, const Json& after) {

@@ -1,0 +1,308 @@
+#!/usr/bin/env python3
+"""Replays transcripts that check less than they seem to, each beside a transcript that does check."""
+import fcntl
+import json
+import os
+import pathlib
+import pty
+import re
+import struct
+import subprocess
+import sys
+import tempfile
+import termios
+import unittest
+from xml.etree import ElementTree
+
+HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
+NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
+ONE = {"start": ["n1"]}
+THREE = {"start": ["n1", "n2", "n3"]}
+CHECK = {"check": "ryw"}
+OPEN = {"...": "<any>"}
+WAIT = {"advance_ms": 1000}
+HEAL = {"heal": True}
+
+# Answers each ryw_read with the next of its arguments, over all runs. `edit` appends a note to the transcript.
+SCRIPTED = """
+import json, sys
+for message in map(json.loads, sys.stdin):
+    kind = message["body"]["type"]
+    body = {"type": kind + "_ok", "in_reply_to": message["body"]["msg_id"]}
+    if kind == "ryw_read":
+        with open("reads", "a") as reads:
+            body["value"] = sys.argv[1 + reads.tell() % (len(sys.argv) - 1)]
+            reads.write(".")
+        if body["value"] == "missing":
+            body = {"type": "error", "in_reply_to": body["in_reply_to"], "code": 20}
+    if kind == "edit":
+        with open("t.jsonl", "a") as transcript:
+            transcript.write('{"note": "saved meanwhile"}\\n')
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"""
+
+
+def ask(kind, node="n1", client="c1", **body):
+    return {"src": client, "dest": node, "body": {"type": kind, **body}}
+
+
+def reply(node="n1", **body):
+    return {"src": node, "dest": "c1", "body": body}
+
+
+def write(value, **more):
+    return ask("write", **{"key": "x", "value": value, **more})
+
+
+def written(number):
+    return [write(number, msg_id=number), reply(type="write_ok", in_reply_to=number, **OPEN)]
+
+
+READ = [ask("read", msg_id=9, key="x"), reply(type="read_ok", value=1, **OPEN)]
+
+
+class InFolder(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+        self.file = self.folder / "t.jsonl"
+
+    def harness(self, status, *words):
+        done = subprocess.run([HARNESS, *words], cwd=self.folder, capture_output=True, text=True, check=False,
+                              env={**os.environ, "HARNESS_NODE": NODE})
+        self.assertEqual(done.returncode, status, (done.stdout + done.stderr)[:5000])
+        return done.stdout
+
+    def save(self, lines, name="t.jsonl"):
+        (self.folder / name).write_text("".join(json.dumps(line) + "\n" for line in lines))
+
+    def lines(self):
+        return [json.loads(line) for line in self.file.read_text().splitlines()]
+
+    def replay(self, status, lines, *flags):
+        self.save(lines)
+        return self.harness(status, "replay", *flags, "t.jsonl")
+
+    def assert_quiet(self, lines, *flags):
+        self.replay(0, lines, "--fail-on-warning", *flags)
+
+    def assert_warns(self, lines, line, words, *flags):
+        """The transcript passes, with one warning, which is about `line`."""
+        said = self.replay(0, lines, *flags)
+        self.assertRegex(said, f"t.jsonl:{lines.index(line) + 1}: warning: .*{re.escape(words)}")
+        self.assertTrue(said.endswith("1 passed, 0 failed, 1 warning\n"), said)
+
+    def scripted(self, *values):
+        (self.folder / "node.py").write_text(SCRIPTED)
+        (self.folder / "reads").write_text("")
+        return "--clock=real", "--timeout-ms=60000", "--node", f"'{sys.executable}' -S node.py {' '.join(values)}"
+
+
+class Faults(InFolder):
+    BEGIN = (THREE, *written(1), WAIT)
+
+    def test_a_fault_that_meets_a_message_gets_no_warning(self):
+        for faults in ([{"partition": [["n3"]]}], [{"hold": "n3"}], [{"hold_entries": "n3"}], [{"delay_ms": 5}], [{"pause": "n3"}],
+                       [{"kill": "n3"}], [{"hold": "n3"}, {"overtake": "n3"}], [{"drop": ["n1", "n3"]}, {"drop": ["n3", "n2"]}]):
+            with self.subTest(faults):
+                self.assert_quiet([*self.BEGIN, *faults, *written(2), HEAL, HEAL, {"release": True}, {"delay_ms": 1}])
+
+    def test_a_fault_that_ends_before_anything_happens_gets_a_warning(self):
+        for fault, end in [({"partition": [["n3"]]}, HEAL), ({"partition": [["n3"]]}, {"partition": [["n2"]]}),
+                           ({"drop": ["n1", "n3"]}, HEAL), ({"hold": "n3"}, {"release": True}), ({"hold_entries": "n3"}, HEAL),
+                           ({"delay_ms": 5}, {"delay_ms": 6}), ({"pause": "n3"}, {"resume": "n3"})]:
+            with self.subTest(fault):
+                self.assert_warns([*self.BEGIN, fault, end, *written(2)], fault, "no time passes")
+        self.assert_warns([*self.BEGIN, {"kill": "n3"}], {"kill": "n3"}, "no time passes")
+
+    def test_a_fault_that_meets_no_message_gets_a_warning(self):
+        for fault, words in [({"partition": [["n1", "n2", "n3"]]}, "no link"), ({"overtake": "n3"}, "no message is held"),
+                             ({"drop": ["n2", "n3"]}, "no message used"), ({"hold": ["n2", "n3"]}, "no message used"),
+                             ({"delay_ms": 5, "link": ["n2", "n3"]}, "no message used"), ({"hold_entries": "n1"}, '"entries"')]:
+            with self.subTest(fault):
+                self.assert_warns([*self.BEGIN, fault, *written(2)], fault, words)
+
+    def test_a_later_hold_of_entries_does_not_count_for_an_earlier_one(self):
+        hold = {"hold_entries": "n3"}
+        self.assert_warns([*self.BEGIN, hold, WAIT, HEAL, hold, *written(2)], hold, '"entries"')
+
+    def test_silence_needs_time_unless_the_node_has_no_peer(self):
+        silence = {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [2]}}
+        self.assert_warns([*self.BEGIN, write(2, msg_id=2), silence], silence, "no time passes")
+        self.assert_quiet([*self.BEGIN, {"partition": [["n1"]]}, write(2, msg_id=2), {"advance_ms": 10}, silence])
+
+
+class Assertions(InFolder):
+    def test_a_never_that_a_reply_could_match_gets_no_warning(self):
+        for message in (reply(type="error", **OPEN), reply(type="read_ok", value=2, **OPEN), reply(reason="<any>", **OPEN),
+                        reply(type="read_ok", in_reply_to=9, msg_id="<any>", value=2), reply("<any>", code="<10..12>", **OPEN)):
+            with self.subTest(message):
+                self.assert_quiet([ONE, {"never": message}, *written(1), *READ])
+
+    def test_a_never_that_silence_satisfies_gets_no_warning(self):
+        self.assert_quiet([THREE, *written(1), {"never": reply(type="write_ok", **OPEN)}, {"partition": [["n1"]]}, write(2, msg_id=2),
+                           {"advance_ms": 10}, {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [2]}}])
+
+    def test_a_never_that_no_reply_could_match_gets_a_warning(self):
+        for message, words in [(reply(type="error"), '"in_reply_to"'), ({"src": "n1", "dest": "c1"}, '"body"'),
+                               (reply(type="read_ok", in_reply_to=9, msg_id="<any>"), '"value"'),
+                               ({"src": "n1", "type": "error", **OPEN}, "in their body"), (reply(type="eror", **OPEN), 'Write "error"'),
+                               (reply(type="read", **OPEN), 'Write "read_ok"'), (reply(type="ryw_read_ok", **OPEN), "no request has"),
+                               (reply(type="read_ok", vaule=2, **OPEN), 'Write "value"'), (reply(value="<Any>", **OPEN), "no pattern"),
+                               ({**reply(**OPEN), "dest": "c2"}, "both names"), (reply(in_reply_to=7, **OPEN), "both names"),
+                               ({**reply(**OPEN), "dest": "n2"}, '{"show": "raft"}')]:
+            with self.subTest(message):
+                self.assert_warns([THREE, {"never": message}, *written(1), *READ], {"never": message}, words)
+        late = {"never": reply(type="write_ok", **OPEN)}
+        self.assert_warns([ONE, *written(1), late, *READ], late, "above the requests")
+
+    def test_a_redaction_must_hide_something_but_not_everything(self):
+        lines = [ONE, *written(1), *READ]
+        self.assert_quiet([{"redact": {"body.value": "<1..>"}}, *lines])
+        for path, words in ("value", "does nothing"), ("body.msg_id", "does nothing"), ("body", "whole body"), ("body.*", "whole body"):
+            redact = {"redact": {path: "<any>"}}
+            self.assert_warns([redact, *lines], redact, words)
+
+    def test_a_pattern_that_matches_any_value_gets_a_warning(self):
+        self.assert_quiet([ONE, *written(1), READ[0], reply(value="</[0-9]*/>", **OPEN)])
+        loose = reply(value="</1|.*/>", **OPEN)
+        self.assert_warns([ONE, *written(1), READ[0], loose], loose, "matches any value")
+
+    def test_a_capture_is_unused_if_a_redaction_hides_its_other_use(self):
+        read = reply(value="$v", **OPEN)
+        lines = [ONE, write(1, msg_id=1), reply(msg_id="$v", **OPEN), READ[0], read]
+        self.assert_quiet(lines)
+        self.assert_warns([{"redact": {"body.msg_id": "<any>"}}, *lines], read, "used nowhere else")
+
+    def test_a_check_needs_a_read_that_could_be_stale(self):
+        begin, read = [THREE, CHECK, write("new")], ask("ryw_read", "n2", key="x")
+        self.assert_quiet([*begin, read])
+        self.assert_warns([*begin, {"pause": "n2"}, read], CHECK, "no read was served")
+        self.assert_quiet([*begin, {"pause": "n2"}, read, {"read_back": True}])
+        self.assert_warns([*begin, ask("ryw_read", key="y")], CHECK, "could be stale")
+        self.assert_warns([*begin, ask("ryw_read", client="c2", key="x")], CHECK, "could be stale")
+        again = write("new", node="n2")
+        self.assert_warns([*begin, again, read], again, "same value")
+
+    def test_a_condition_that_skips_a_read_gets_a_warning(self):
+        condition, end = {"if_served": "c1"}, {"read_back": True}
+        begin = [THREE, CHECK, write("old"), {"pause": "n2"}, write("new", node="n2"), condition]
+        self.assert_quiet([*begin, {"restart": "n2"}, end])
+        self.assert_warns([*begin, ask("ryw_read", key="x"), end], condition, "line 7 was skipped")
+
+
+class Updates(InFolder):
+    READS = (ONE, ask("ryw_read", msg_id=1, key="x"))
+
+    def test_a_value_that_varies_is_shown_and_with_the_flag_not_written(self):
+        lines = [*self.READS, reply(type="ryw_read_ok", in_reply_to=1, value="new")]
+        both = 't.jsonl:2: warning: this ryw_read returned "old" in one run and "new" in another'
+        self.assertIn(both, self.replay(0, lines, "--update", *self.scripted("old", "new")))
+        self.assertEqual(self.lines()[-1]["body"]["value"], "<any>")
+        self.assertIn(both, self.replay(1, lines, "--update", "--fail-on-warning", *self.scripted("old", "new")))
+        self.assertEqual(self.lines(), lines)
+        self.assertIn("warning: this ryw_read", self.replay(1, lines, *self.scripted("old", "older")))
+        self.assertIn('returned no value in one run and "new"', self.replay(1, lines, "--update", *self.scripted("missing", "new")))
+
+    def test_a_value_that_the_user_has_left_open_may_vary(self):
+        self.assert_quiet([*self.READS, reply(type="ryw_read_ok", in_reply_to=1, value="<any>")], "--update", "--repeat=2",
+                          *self.scripted("old", "new"))
+
+    def test_a_fault_that_overtakes_a_write_gets_a_remedy_that_works(self):
+        kill = {"kill": "n3"}
+        lines = [THREE, {"in_turn": True}, write(1, msg_id=1), kill, ask("read", "n2", msg_id=2, key="x")]
+        self.assertIn("t.jsonl:4: warning", self.replay(1, lines, "--update", "--fail-on-warning"))
+        self.assertEqual(self.lines(), lines)
+        remedy = re.search(r"t.jsonl:4: warning: this fault overtook the write.* write (\{.*\}) above", self.replay(0, lines, "--update"))
+        lines = self.lines()
+        self.assert_quiet(lines, "--update")
+        lines.insert(lines.index(kill), json.loads(remedy[1]))
+        self.assert_quiet(lines, "--update")
+        self.assertEqual([line["body"]["type"] for line in self.lines() if line.get("dest") == "c1"], ["write_ok", "read_ok"])
+
+    def test_a_warning_names_the_line_of_the_file_as_the_update_leaves_it(self):
+        lines = [THREE, write(1, msg_id=1), WAIT, {"kill": "n3"}]
+        self.assertIn("t.jsonl:4: warning", self.replay(1, lines, "--update", "--fail-on-warning"))
+        self.assertIn("t.jsonl:5: warning", self.replay(0, lines, "--update"))
+
+    def test_an_edit_that_is_saved_during_an_update_stays(self):
+        lines = [ONE, ask("edit", msg_id=1)]
+        self.assertIn("has been changed", self.replay(1, lines, "--update", *self.scripted()))
+        self.assertEqual(self.lines()[:3], [*lines, {"note": "saved meanwhile"}])
+
+
+class Reports(InFolder):
+    def test_a_warning_fails_only_with_the_flag_and_is_in_the_junit_file(self):
+        lines = [THREE, *written(1), {"kill": "n3"}]
+        for status, flags, element in (0, [], "system-out"), (1, ["--fail-on-warning"], "failure"):
+            self.replay(status, lines, "--junit=junit.xml", *flags)
+            self.assertIn("t.jsonl:4: warning", ElementTree.parse(self.folder / "junit.xml").find(f".//{element}").text)
+
+    def test_every_actual_line_shows_what_the_node_sent(self):
+        lines = [ONE]
+        for number in 1, 2, 3:
+            lines += [ask("echo", msg_id=number, echo=number), reply(type="echo_ok", in_reply_to=number, msg_id="<1..>", echo=0)]
+        actual = [json.loads(text) for text in re.findall(r"  actual    (.*)", self.replay(1, lines))]
+        self.assertEqual(actual, [reply(type="echo_ok", in_reply_to=n, msg_id=n, echo=n) for n in (1, 2, 3)])
+        self.assertNotIn("actual", self.harness(0, "diff"))
+
+    def test_a_folder_names_the_transcripts_that_it_leaves_out(self):
+        self.save([ONE, *written(1)])
+        (self.folder / "._t.jsonl").write_bytes(b"\0\5\26\7\0\2\0\0Mac OS X")
+        (self.folder / ".#t.jsonl").symlink_to("user@host.1")
+        (self.folder / "package.json").write_text('{"name": "node"}\n')
+        self.assertTrue(self.harness(0, "replay", "--fail-on-warning", ".").endswith("1 passed, 0 failed\n"))
+        self.save([ONE], "other.json")
+        (self.folder / "link.jsonl").symlink_to("gone")
+        self.assertRegex(self.harness(0, "replay", "."), "(?s)link.jsonl: warning.*other.json: warning.*1 passed, 0 failed, 2 warnings")
+        self.assertIn("1 passed, 2 failed", self.harness(1, "replay", "--fail-on-warning", "."))
+
+    def screen(self, rows):
+        """Returns what a terminal with 80 columns shows after a replay, above the shell's prompt."""
+        ours, theirs = pty.openpty()
+        fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", rows, 80, 0, 0))
+        with subprocess.Popen([HARNESS, "replay", "--node", NODE, "t.jsonl"], cwd=self.folder, stdout=theirs), open(ours, "rb", 0) as shown:
+            os.close(theirs)
+            printed = b""
+            try:
+                while piece := shown.read(4096):
+                    printed += piece
+            except OSError:  # the harness has closed the terminal
+                pass
+        lines = re.sub(r"\033\[[0-9;]*m", "", printed.decode()).splitlines()
+        return "\n".join([line[at:at + 80] for line in lines for at in range(0, len(line) or 1, 80)][1 - rows:])
+
+    def test_a_small_terminal_keeps_the_difference_and_the_advice_in_sight(self):
+        self.harness(0, "new", "t", "--template", "ryw")
+        self.file.write_text(self.file.read_text().replace(', "until_read": true', ""))
+        for rows in 24, 100:
+            shown = self.screen(rows)
+            self.assertEqual(shown.count('differs   body.served_by: expected "n2", got "n1"'), 1, shown)
+            self.assertIn("To accept or refuse it", shown)
+
+
+class LongLists(InFolder):
+    """These sizes take the methods for long lists."""
+
+    def test_an_update_of_many_replies_keeps_their_patterns(self):
+        numbers = range(1, 601)
+        requests = [ask("echo", msg_id=n, echo=n) for n in numbers]
+        replies = [reply(type="echo_ok", in_reply_to=n, msg_id="<1..>", echo=n) for n in numbers]
+        wrong = [reply(**{**line["body"], "echo": 0}) if n % 3 else line for n, line in enumerate(replies)]
+        for order, step in ([], 1), ([{"any_order": True}], -1):
+            self.replay(0, [ONE, *requests, *order, *wrong[::step]], "--update")
+            self.assertEqual(self.lines(), [ONE, *requests, *order, *replies[::step]])
+
+    def test_an_update_removes_many_lines_that_wait_in_vain(self):
+        pairs = [[ask("echo", msg_id=n, echo=n), reply(in_reply_to=n, echo=n, **OPEN)] for n in range(1, 31)]
+        self.replay(0, [ONE, *(line for pair in pairs for line in [*pair, reply(in_reply_to=0)])], "--update")
+        self.assertEqual(self.lines(), [ONE, *(line for pair in pairs for line in pair)])
+
+    def test_only_the_first_of_many_warnings_are_shown(self):
+        said = self.replay(0, [ONE, ask("echo", msg_id=1, echo=[0] * 500), reply(echo=[f"$c{n}" for n in range(500)], **OPEN)])
+        self.assertIn("… and 480 more warnings\n1 passed, 0 failed, 500 warnings", said)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,191 @@
+#include "harness/transcript/play/fault_effects.h"
+
+#include <algorithm>
+#include <set>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/script/directive.h"
+#include "harness/transcript/script/warnings.h"
+
+namespace tidemark::transcript {
+namespace {
+
+// Returns whether the transcript waits for elections or causes them. Its faults must then stop
+// whatever any design might send, so some of them meet no message of a correct node.
+bool SteersElections(const Script& script) {
+  return std::ranges::any_of(script.lines, [](const ScriptLine& line) {
+    const Step& step = line.step;
+    const auto* const roles = std::get_if<Roles>(&step);
+    return (roles != nullptr && !roles->among.empty()) || std::holds_alternative<Await>(step) ||
+           std::holds_alternative<AwaitLeader>(step) || std::holds_alternative<SplitVote>(step) ||
+           std::holds_alternative<Elect>(step);
+  });
+}
+
+}  // namespace
+
+// Returns nullopt for a fault that only ends others, or that cannot go unnoticed.
+std::optional<FaultEffects::Kind> FaultEffects::KindToFollow(const cluster::Fault& fault) {
+  using Followed = std::optional<Kind>;
+  return std::visit(Overloaded{
+                        [](const cluster::Delay& delay) {
+                          return delay.span > cluster::WorldOptions().delay ? Followed(Kind::kDelay)
+                                                                            : Followed();
+                        },
+                        [](const cluster::Partition&) { return Followed(Kind::kPartition); },
+                        [](const cluster::Drop&) { return Followed(Kind::kDrop); },
+                        [](const cluster::HoldEntries&) { return Followed(Kind::kEntries); },
+                        [](const cluster::Heal&) { return Followed(); },
+                        [](const cluster::Hold&) { return Followed(Kind::kHold); },
+                        [](const cluster::Overtake&) { return Followed(Kind::kOvertake); },
+                        [](const cluster::Release&) { return Followed(); },
+                        [](const cluster::Pause&) { return Followed(Kind::kPause); },
+                        [](const cluster::Resume&) { return Followed(); },
+                        [](const cluster::Kill&) { return Followed(Kind::kKill); },
+                        [](const cluster::Restart&) { return Followed(); },
+                    },
+                    fault);
+}
+
+absl::Status FaultEffects::Inject(const cluster::Fault& fault, const ScriptLine* line) {
+  const auto has_ended = [this](const Target& target) { return !InForce(target); };
+  EndWatches(has_ended);  // a read may have ended a `hold_entries`
+  const auto* const delay = std::get_if<cluster::Delay>(&fault);
+  EndWatches([&](const Target& target) {  // those that the new fault replaces
+    const auto& [kind, link] = target;
+    if (kind == Kind::kPartition) return std::holds_alternative<cluster::Partition>(fault);
+    return kind == Kind::kDelay && delay != nullptr &&
+           (delay->link.empty() || link == cluster::Link(delay->link[0], delay->link[1]));
+  });
+  if (absl::Status status = world_.Inject(fault); !status.ok()) return status;
+  if (std::holds_alternative<cluster::Restart>(fault)) NoteAction();
+  EndWatches(has_ended);
+
+  const std::optional<Kind> kind = KindToFollow(fault);
+  if (line == nullptr || !kind) return absl::OkStatus();
+  const std::vector<Target> targets = TargetsOf(*kind, fault);
+  for (const Target& target : targets) watches_[target].push_back({effects_.size(), Count(target)});
+  effects_.push_back({line, *kind, actions_, !targets.empty()});
+  return absl::OkStatus();
+}
+
+std::vector<FaultEffects::Target> FaultEffects::TargetsOf(Kind kind,
+                                                          const cluster::Fault& fault) const {
+  if (const std::string* const node = cluster::NodeOf(fault))
+    return {Target(kind, cluster::Link(*node, ""))};
+  // This state has no other fault, so it shows which links this one means.
+  cluster::FaultState alone(Duration{0});
+  std::set<std::string> names = script_.run;
+  for (const std::string& service : world_.faults().state().services()) {
+    alone.AddService(service);
+    names.insert(service);
+  }
+  const auto* const overtake = std::get_if<cluster::Overtake>(&fault);
+  alone.Apply(overtake != nullptr ? cluster::Fault(cluster::Hold{overtake->link}) : fault);
+  std::vector<Target> targets;
+  for (const std::string& from : names) {
+    for (const std::string& to : names) {
+      const cluster::Link link = {from, to};
+      const bool meant = alone.IsCut(link) || alone.DelayOf(link) > Duration{0} ||
+                         alone.HoldingOf(link) != cluster::FaultState::Holding::kNone;
+      if (meant && InForce({kind, link})) targets.emplace_back(kind, link);
+    }
+  }
+  return targets;
+}
+
+bool FaultEffects::InForce(const Target& target) const {
+  using Holding = cluster::FaultState::Holding;
+  const auto& [kind, link] = target;
+  const cluster::FaultState& state = world_.faults().state();
+  switch (kind) {
+    case Kind::kPartition:
+    case Kind::kDrop:
+      return state.IsCut(link);
+    case Kind::kHold:  // after an `overtake`, the earlier messages stay held
+      return state.HoldingOf(link) != Holding::kNone;
+    case Kind::kOvertake:
+      return state.HoldingOf(link) == Holding::kOvertaken;
+    case Kind::kEntries:
+      return state.entry_holds().contains(link.first);
+    case Kind::kPause:
+      return world_.Paused(link.first);
+    case Kind::kKill:
+      return !world_.Running(link.first);
+    case Kind::kDelay:
+      break;
+  }
+  return true;
+}
+
+uint64_t FaultEffects::Count(const Target& target) const {
+  const auto& [kind, link] = target;
+  cluster::Network& network = world_.network();
+  return kind == Kind::kEntries ? network.entry_holds().Kept(link.first) : network.Traffic(link);
+}
+
+void FaultEffects::EndWatches(const std::function<bool(const Target&)>& has_ended) {
+  std::erase_if(watches_, [&](const auto& watched) {
+    if (!has_ended(watched.first)) return false;
+    for (const Watch& watch : watched.second) {
+      Effect& effect = effects_[watch.effect];
+      effect.touched |= Count(watched.first) > watch.count;
+      effect.saw_action |= actions_ > effect.began;
+    }
+    return true;
+  });
+}
+
+// Returns why the fault had no effect, and a remedy; empty if it had one.
+std::string FaultEffects::WhyIdle(const Effect& effect, bool needs_message) const {
+  if (effect.touched) return "";
+  if (!effect.has_targets && effect.kind == Kind::kOvertake)
+    return R"(no message is held there. Write a "hold" above it)";
+  if (!effect.has_targets)
+    return "it concerns no link between two started nodes. Put a started node on each side";
+  if (!effect.saw_action) {
+    return "nothing is sent and no time passes while it lasts. "
+           R"(Write a request or {"advance_ms": 1000} below it)";
+  }
+  if (effect.kind == Kind::kEntries) {
+    return R"(no message to this node had log entries in a list named "entries". Hold a follower )"
+           R"(before a write, and use "hold" instead if your node has another name for that list)";
+  }
+  if (!needs_message || effect.kind == Kind::kPause || effect.kind == Kind::kKill) return "";
+  return "no message used its links while it lasted. Check its nodes and their order (from, to), "
+         "or "
+         R"(write {"advance_ms": 1000} below it)";
+}
+
+std::vector<std::string> FaultEffects::Finish() {
+  EndWatches([](const Target&) { return true; });
+  // Cuts that begin together count as one, because it takes several to cut a node off.
+  const auto is_cut = [](const Effect& effect) {
+    return effect.kind == Kind::kPartition || effect.kind == Kind::kDrop ||
+           effect.kind == Kind::kHold;
+  };
+  std::set<size_t> effective_cuts;
+  for (const Effect& effect : effects_) {
+    if (is_cut(effect) && effect.touched) effective_cuts.insert(effect.began);
+  }
+  const bool steers = SteersElections(script_);
+  const bool expects_silence = std::ranges::any_of(script_.lines, [](const ScriptLine& line) {
+    return std::holds_alternative<Unanswered>(line.step);
+  });
+  std::vector<std::string> warnings;
+  for (const Effect& effect : effects_) {
+    if (effect.kind == Kind::kKill && expects_silence) continue;  // it may have ended a request
+    const std::string why =
+        WhyIdle(effect, !steers && !(is_cut(effect) && effective_cuts.contains(effect.began)));
+    if (why.empty()) continue;
+    const std::string name(DirectiveIn(ParseLines({effect.line->text})[0]));
+    warnings.push_back(
+        WarningAt(*effect.line, Concat("this \"", name, "\" touched nothing: ", why)));
+  }
+  return warnings;
+}
+
+}  // namespace tidemark::transcript

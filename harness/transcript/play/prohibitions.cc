@@ -1,0 +1,264 @@
+#include "harness/transcript/play/prohibitions.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <variant>
+
+#include "absl/strings/ascii.h"
+#include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "common/text/spelling.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/match/match.h"
+#include "harness/transcript/script/warnings.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using json::Json;
+
+const Json& ForbiddenAt(const Script& script, size_t line) {
+  return std::get<Never>(script.lines[line].step).json;
+}
+
+const Json* BodyField(const Json& message, std::string_view key) {
+  const Json* const body = message.Find("body");
+  return body == nullptr ? nullptr : body->Find(key);
+}
+
+// Returns the value if it is a string that stands for itself, and otherwise "".
+std::string LiteralIn(const Json* value) {
+  const bool is_literal = value != nullptr && value->is_string() && !HasPattern(*value);
+  return is_literal ? value->string_value() : "";
+}
+
+// Returns a text for the receiver, and for each number or string in the body, unless it is a
+// pattern. With `only_exchange`, the body's only such field is in_reply_to.
+std::vector<std::string> IndexKeysOf(const Json& message, bool only_exchange) {
+  std::vector<std::string> keys;
+  const auto add = [&](const std::string& name, const Json& value) {
+    if (value.is_number() || (value.is_string() && !HasPattern(value)))
+      keys.push_back(name + value.Canonical());
+  };
+  if (const Json* const dest = message.Find("dest")) add("", *dest);
+  if (const Json* const body = message.Find("body"); body != nullptr && body->is_object()) {
+    for (const auto& [name, value] : body->members()) {
+      if (!only_exchange || name == "in_reply_to") add(name, value);
+    }
+  }
+  return keys;
+}
+
+// Returns whether one typing error, or capitals, would turn `meant` into `typed`.
+bool IsTypoOf(const std::string& typed, const std::string& meant) {
+  constexpr size_t kMinName = 5, kMaxName = 40;
+  return typed != meant && meant.size() >= kMinName &&
+         std::max(typed.size(), meant.size()) <= kMaxName &&
+         TypingErrors(absl::AsciiStrToLower(typed), meant) <= 1;
+}
+
+std::string LacksField(std::string_view key, std::string_view place) {
+  return Concat("real messages also have the field \"", key, R"(". Add "...": "<any>" to )", place);
+}
+
+// Returns why `forbidden` cannot match a body with the fields of `real`; empty if it may.
+std::string BodyMisfit(const Json& forbidden, const Json& real) {
+  constexpr size_t kLargestBody = 50;
+  if (std::max(forbidden.members().size(), real.members().size()) > kLargestBody) return "";
+  const Json *const type = forbidden.Find("type"), *const real_type = real.Find("type");
+  const bool same_type =
+      type == nullptr || (real_type != nullptr && SameJson(*type, *real_type, nullptr));
+  std::vector<std::string> absent;  // which is no mistake in itself: a field may be optional
+  for (const auto& [key, value] : forbidden.members()) {
+    if (key != "..." && real.Find(key) == nullptr) absent.push_back(key);
+  }
+  for (const auto& [key, value] : real.members()) {
+    if (forbidden.Find(key) != nullptr) continue;
+    const bool in_all_replies = key == "type" || key == "in_reply_to" || key == "msg_id";
+    if (!IsOpen(forbidden) && (in_all_replies || (same_type && absent.empty())))
+      return LacksField(key, "its body");
+    for (const std::string& typed : absent) {
+      if (same_type && IsTypoOf(typed, key))
+        return Concat("real messages have no field \"", typed, "\". Write \"", key, "\"");
+    }
+  }
+  const bool lacks_code = LiteralIn(type) == "error" && forbidden.Find("code") == nullptr;
+  return lacks_code && !IsOpen(forbidden) ? LacksField("code", "its body") : "";
+}
+
+std::string MessageMisfit(const Json& forbidden, const Json& real) {
+  for (const auto& [key, value] : forbidden.members()) {
+    if (key != "..." && real.Find(key) == nullptr)
+      return Concat("real messages have \"", key, "\" at most in their body. Move the field there");
+  }
+  for (const auto& [key, value] : real.members()) {
+    if (!IsOpen(forbidden) && forbidden.Find(key) == nullptr) return LacksField(key, "the message");
+  }
+  const Json *const body = forbidden.Find("body"), *const real_body = real.Find("body");
+  if (body == nullptr || !real_body->is_object() || (body->is_string() && HasPattern(*body)))
+    return "";
+  return body->is_object() ? BodyMisfit(*body, *real_body)
+                           : R"(the body of a message is an object. Write one, or "<any>")";
+}
+
+// What the transcript's text says about the messages that may come.
+class Possibilities {
+ public:
+  explicit Possibilities(const Script& script) : script_(script) {
+    for (size_t i = 0; i < script.lines.size(); ++i) Add(i);
+  }
+
+  // Returns why the text of the directive fits no reply; empty if it may fit one.
+  std::string Mistake(const Json& forbidden) const {
+    std::string mistake;
+    ForEachString(forbidden, [&](const std::string& text) {
+      if (!IsPattern(text) && (IsTypoOf(text, "<any>") || text == "<..>" || text == "<*>"))
+        mistake = Concat("\"", text, R"(" is no pattern. For any value, write "<any>")");
+    });
+    const std::string type = LiteralIn(BodyField(forbidden, "type"));
+    const bool to_client = clients_.contains(LiteralIn(forbidden.Find("dest")));
+    if (!mistake.empty() || types_.contains(type)) return mistake;
+    for (const std::string& known : types_) {
+      if (IsTypoOf(type, known) || (to_client && type + "_ok" == known))
+        return Concat("no reply has the type \"", type, "\". Write \"", known, "\"");
+    }
+    if (!to_client || !type.ends_with("_ok") || !unnamed_inputs_.empty()) return "";
+    return Concat("no request has the type \"", type.substr(0, type.size() - 3),
+                  "\". Send one, or correct the type");
+  }
+
+  // Returns whether a node had the chance to send such a message without answering a request.
+  bool MayComeUnasked(size_t line) const {
+    const Json& forbidden = ForbiddenAt(script_, line);
+    const std::string dest = LiteralIn(forbidden.Find("dest"));
+    const bool is_seen = script_.run.contains(dest) ? shows_peers_ : peers_.contains(dest);
+    if (is_seen && last_action_ > line) return true;
+    return !script_.run.contains(dest) &&
+           std::ranges::any_of(unnamed_inputs_, [&](const auto& input) {
+             return input.second > line &&
+                    SameJson(*forbidden.Find("src"), Json::String(input.first), nullptr);
+           });
+  }
+
+ private:
+  void Add(size_t line) {
+    const Step& step = script_.lines[line].step;
+    if (const auto* start = std::get_if<Start>(&step))
+      peers_.insert(start->nodes.begin(), start->nodes.end());
+    if (const auto* show = std::get_if<Show>(&step)) shows_peers_ |= show->raft;
+    if (const auto* expected = std::get_if<Expected>(&step))
+      types_.insert(LiteralIn(BodyField(expected->json, "type")));
+    if (const auto* check = std::get_if<CheckReplies>(&step))
+      types_.insert(check->workload == workload::Workload::kRyw ? "ryw_read_ok" : "read_ok");
+    const auto* const input = std::get_if<Input>(&step);
+    const bool sends = input != nullptr || std::holds_alternative<CheckedRequest>(step);
+    if (sends || std::holds_alternative<AdvanceMs>(step)) last_action_ = line;
+    if (input != nullptr && !input->request) {
+      unnamed_inputs_[input->node] = line;
+    } else if (const auto request = cluster::ParseEnvelope(script_.lines[line].text);
+               sends && request) {
+      types_.insert(Concat(request->type(), "_ok"));
+      if (request->src.starts_with('c')) clients_.insert(request->src);
+    }
+  }
+
+  const Script& script_;
+  std::set<std::string> types_ = {"", "error"};  // of replies
+  std::set<std::string> clients_;
+  std::set<std::string> peers_;
+  // By node: the line of its last input that is no request, and may have any effect.
+  std::map<std::string, size_t> unnamed_inputs_;
+  size_t last_action_ = 0;
+  bool shows_peers_ = false;
+};
+
+}  // namespace
+
+void Prohibitions::Add(size_t line) {
+  const auto add = [&](Index* index, bool only_exchange) {
+    const std::vector<std::string> keys = IndexKeysOf(ForbiddenAt(script_, line), only_exchange);
+    const auto size = [&](const std::string& key) { return (*index)[key].size(); };
+    (*index)[keys.empty() ? "" : std::ranges::min(keys, {}, size)].push_back(in_force_.size());
+  };
+  add(&all_, /*only_exchange=*/false);
+  add(&doubtful_, /*only_exchange=*/true);
+  in_force_.push_back({line});
+}
+
+std::optional<size_t> Prohibitions::Check(const std::string& message) {
+  if (in_force_.empty()) return std::nullopt;
+  const std::vector<Json> parsed = ParseLines({message});
+  std::vector<std::string> keys = IndexKeysOf(parsed[0], /*only_exchange=*/false);
+  keys.emplace_back();
+  for (const std::string& key : keys) {
+    if (!all_.contains(key)) continue;
+    for (const size_t place : all_[key]) {
+      const Json& forbidden = ForbiddenAt(script_, in_force_[place].line);
+      Captures captures = CapturesIn(forbidden, captures_);
+      if (SameJson(forbidden, parsed[0], &captures)) return in_force_[place].line;
+    }
+  }
+  for (const std::string& key : keys) {
+    if (!doubtful_.contains(key)) continue;
+    std::erase_if(doubtful_[key], [&](size_t place) {
+      Note(parsed[0], &in_force_[place]);
+      return in_force_[place].reached && in_force_[place].misfit.empty();
+    });
+  }
+  return std::nullopt;
+}
+
+void Prohibitions::Note(const Json& message, Prohibition* prohibition) const {
+  if (message.Find("body") == nullptr) return;
+  const Json& forbidden = ForbiddenAt(script_, prohibition->line);
+  Captures captures = CapturesIn(forbidden, captures_);
+  const auto fits = [&](const Json* expected, const Json* actual) {
+    return expected == nullptr || (actual != nullptr && SameJson(*expected, *actual, &captures));
+  };
+  const std::string type = LiteralIn(BodyField(forbidden, "type"));
+  const std::string real_type = LiteralIn(BodyField(message, "type"));
+  const bool answers_another_kind =
+      type.ends_with("_ok") && real_type.ends_with("_ok") && type != real_type;
+  if (answers_another_kind || !fits(forbidden.Find("src"), message.Find("src")) ||
+      !fits(forbidden.Find("dest"), message.Find("dest")) ||
+      !fits(BodyField(forbidden, "in_reply_to"), BodyField(message, "in_reply_to"))) {
+    return;
+  }
+  prohibition->reached = true;
+  prohibition->misfit = MessageMisfit(forbidden, message);
+}
+
+void Prohibitions::NoteSilence(const RequestName& request, std::string_view type) {
+  if (in_force_.empty()) return;
+  const Json body = Json::Object(
+      {{"type", Json::String(Concat(type, "_ok"))}, {"in_reply_to", Json::Number(request.msg_id)}});
+  missing_answers_.push_back(Json::Object(
+      {{"src", Json::String(request.dest)}, {"dest", Json::String(request.src)}, {"body", body}}));
+}
+
+std::vector<std::string> Prohibitions::Warnings() const {
+  if (in_force_.empty()) return {};
+  const Possibilities possible(script_);
+  std::vector<std::string> warnings;
+  for (Prohibition prohibition : in_force_) {
+    for (size_t i = 0; i < missing_answers_.size() && !prohibition.reached; ++i)
+      Note(missing_answers_[i], &prohibition);
+    const Json& forbidden = ForbiddenAt(script_, prohibition.line);
+    std::string why = possible.Mistake(forbidden);
+    if (why.empty()) why = prohibition.misfit;
+    if (why.empty() && !prohibition.reached && !possible.MayComeUnasked(prohibition.line)) {
+      why =
+          script_.run.contains(LiteralIn(forbidden.Find("dest")))
+              ? R"(no such message between nodes is seen below it. Write {"show": "raft"} above it)"
+              : "below it, this sender has nothing of that kind to say to this receiver. Check "
+                "both names, and write it above the requests that it is about";
+    }
+    if (why.empty()) continue;
+    warnings.push_back(
+        WarningAt(script_.lines[prohibition.line], Concat(R"(this "never" cannot fail: )", why)));
+  }
+  return warnings;
+}
+
+}  // namespace tidemark::transcript

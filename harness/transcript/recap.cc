@@ -1,0 +1,47 @@
+#include "harness/transcript/recap.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/match/difference_text.h"
+
+namespace tidemark::transcript {
+namespace {
+
+// Counts a column for each byte, so the result is never too small.
+size_t RowsOf(std::string_view line, Screen screen) {
+  return std::max<size_t>(1, (WithoutColours(line).size() + screen.columns - 1) / screen.columns);
+}
+
+}  // namespace
+
+std::string Recap(std::string_view path, std::string_view printed, Screen screen) {
+  constexpr size_t kRowsBelow = 3;  // the count of the results, and the shell's prompt
+  const Lines lines = SplitLines(printed);
+  const std::string place = OneLine(path) + ":";
+  const auto headline = std::ranges::find_if(
+      lines, [&](std::string_view line) { return WithoutColours(line).starts_with(place); });
+  size_t rows = kRowsBelow;
+  for (auto line = headline; line != lines.end(); ++line) rows += RowsOf(*line, screen);
+  if (headline == lines.end() || rows <= screen.rows) return "";
+
+  // The fields that differ say the same as the two messages, in less room.
+  Lines details(headline + 1, std::find_if(headline + 1, lines.end(), [](std::string_view line) {
+                  return !line.starts_with("  ");
+                }));
+  const auto is_field = [](std::string_view line) { return line.starts_with("  differs "); };
+  if (std::ranges::any_of(details, is_field)) std::erase_if(details, std::not_fn(is_field));
+  std::string recap = Concat("The first failure again:\n", *headline, "\n");
+  rows = 1 + RowsOf(*headline, screen);
+  for (const std::string_view line : details) {
+    rows += RowsOf(line, screen);
+    if (rows > screen.rows / 2) return recap + "  …\n\n";
+    ConcatTo(&recap, line, "\n");
+  }
+  return recap + "\n";
+}
+
+}  // namespace tidemark::transcript

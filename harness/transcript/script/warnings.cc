@@ -1,0 +1,179 @@
+#include "harness/transcript/script/warnings.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_join.h"
+#include "common/base/concat.h"
+#include "common/text/spelling.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/script/fill_in.h"
+#include "harness/transcript/script/pattern.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using json::Json;
+using Warnings = std::vector<std::string>;
+
+// --- Patterns ---
+
+// For each capture's name, the line of each of its occurrences.
+using Occurrences = std::map<std::string, std::vector<const ScriptLine*>>;
+
+// Allows more errors than DidYouMean, because names get abbreviated, such as $index to $idx.
+std::string SuggestCapture(const std::string& name, const Occurrences& captures) {
+  constexpr size_t kMaxName = 32;
+  if (name.size() > kMaxName) return "";
+  std::string suggestion;
+  size_t fewest = kMaxName;
+  for (const auto& [other, lines] : captures) {
+    if (other.size() > 2 * kMaxName) continue;
+    const size_t errors = TypingErrors(name, other);
+    if (errors == 0 || errors >= fewest || 2 * errors > std::max(name.size(), other.size()))
+      continue;
+    fewest = errors;
+    suggestion = Concat(" (did you mean \"$", other, "\"?)");
+  }
+  return suggestion;
+}
+
+// A mistyped capture is a new capture, which matches any value.
+void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
+  Occurrences captures;
+  for (const ScriptLine& line : script.lines) {
+    if (std::holds_alternative<Silent>(line.step) || !MayHaveCaptures(line.text)) continue;
+    const auto* const expected = std::get_if<Expected>(&line.step);
+    ForEachString(expected != nullptr ? expected->json : ParseLines({line.text})[0],
+                  [&](const std::string& text) {
+                    const std::string name(CaptureName(text));
+                    if (!name.empty()) captures[name].push_back(&line);
+                  });
+  }
+  size_t comparisons = 0;  // each suggestion looks at all names, so only the first ones get one
+  for (const auto& [name, lines] : captures) {
+    if (lines.size() > 1 || !std::holds_alternative<Expected>(lines[0]->step)) continue;
+    comparisons += captures.size();
+    warnings->push_back(
+        WarningAt(*lines[0], Concat("\"$", name, "\" is used nowhere else, so it matches any value",
+                                    comparisons <= 10'000 ? SuggestCapture(name, captures) : "",
+                                    R"(. If you mean any value, write "<any>")")));
+  }
+}
+
+void WarnOfLooseRegexes(const ScriptLine& line, const Json& expected, Warnings* warnings) {
+  bool warned = false;
+  ForEachString(expected, [&](const std::string& text) {
+    if (warned || !MatchesEveryText(text)) return;
+    warned = true;
+    warnings->push_back(
+        WarningAt(line, Concat("\"", text, "\" matches any value. Write a stricter ",
+                               R"(pattern, or "<any>" if you mean any value)")));
+  });
+}
+
+// --- Redactions ---
+
+bool HidesWholeBody(const Redaction& redaction) {
+  const std::vector<std::string>& path = redaction.path;
+  return (redaction.pattern == "<any>" || MatchesEveryText(redaction.pattern)) &&
+         (path[0] == "body" || path[0] == "*") &&
+         (path.size() == 1 || (path.size() == 2 && path[1] == "*"));
+}
+
+void WarnOfRedaction(const ScriptLine& line, const Redaction& redaction, bool is_unused,
+                     Warnings* warnings) {
+  const std::string path = absl::StrJoin(redaction.path, ".");
+  if (HidesWholeBody(redaction)) {
+    warnings->push_back(WarningAt(
+        line, Concat("the redaction of \"", path, "\" hides the whole body of every reply. ",
+                     R"(Name only the fields that vary, such as "body.msg_id")")));
+  } else if (is_unused) {
+    warnings->push_back(WarningAt(
+        line, Concat("no expected line has the field \"", path, "\", so this redaction does ",
+                     R"(nothing. Write the field's whole path, such as "body.msg_id")")));
+  }
+}
+
+void WarnOfRedactions(const Script& script, Warnings* warnings) {
+  if (script.redactions.empty()) return;
+  Lines texts;
+  for (const ScriptLine& line : script.lines) {
+    if (std::holds_alternative<Expected>(line.step)) texts.push_back(line.text);
+  }
+  const Redactor redactor(script.redactions);
+  Redactor::Paths used;
+  for (Json& message : ParseLines(texts)) redactor.Apply(std::move(message), &used);
+  for (const ScriptLine& line : script.lines) {
+    const auto* const redact = std::get_if<Redact>(&line.step);
+    if (redact == nullptr) continue;
+    for (const Redaction& one : redact->redactions)
+      WarnOfRedaction(line, one, !texts.empty() && !used.contains(one.path), warnings);
+  }
+}
+
+// --- The history checker ---
+
+void WarnOfCheckedRequests(const Script& script, Warnings* warnings) {
+  struct Written {
+    Json value;
+    int line = 0;
+  };
+  std::map<std::string, Written> last_writes;  // by key
+  for (const ScriptLine& line : script.lines) {
+    if (std::holds_alternative<CheckReplies>(line.step) && !HasCheckedRead(script)) {
+      warnings->push_back(WarningAt(line,
+                                    "nothing is read, so the checker cannot find a stale read or a "
+                                    "lost write. Add a read"));
+    }
+    const auto* const asked = std::get_if<CheckedRequest>(&line.step);
+    if (asked == nullptr) continue;
+    if (asked->has_index) {
+      warnings->push_back(
+          WarningAt(line, R"(with "check", this last_write_index is not sent. )"
+                          "The harness sends the index of the client's last write instead"));
+    }
+    const workload::Request& request = asked->request;
+    if (request.function == check::Function::kCas) last_writes.erase(request.key.Canonical());
+    if (request.function != check::Function::kWrite) continue;
+    Written& last = last_writes[request.key.Canonical()];
+    if (last.value == request.value) {
+      warnings->push_back(WarningAt(
+          line, Concat("line ", last.line, " writes the same value, so no read can show that this ",
+                       "write is missing. Write a different value")));
+    }
+    last = {request.value, line.number};
+  }
+}
+
+}  // namespace
+
+std::string WarningAt(const ScriptLine& line, std::string_view what) {
+  return Concat(line.number, ": warning: ", what);
+}
+
+bool HasCheckedRead(const Script& script) {
+  return std::ranges::any_of(script.lines, [](const ScriptLine& line) {
+    const auto* const asked = std::get_if<CheckedRequest>(&line.step);
+    return (asked != nullptr && asked->request.function != check::Function::kWrite) ||
+           std::holds_alternative<ReadBack>(line.step);
+  });
+}
+
+std::vector<std::string> FindWarnings(const Script& script) {
+  Warnings warnings;
+  WarnOfUnusedCaptures(script, &warnings);
+  for (const ScriptLine& line : script.lines) {
+    const auto* const expected = std::get_if<Expected>(&line.step);
+    if (expected != nullptr && line.text.find("\"</") != std::string::npos)
+      WarnOfLooseRegexes(line, expected->json, &warnings);
+  }
+  WarnOfRedactions(script, &warnings);
+  WarnOfCheckedRequests(script, &warnings);
+  return warnings;
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,25 @@
+// Finds the lines of a transcript that check less than they seem to, as far as the text shows that.
+// The others are found while the transcript is played (Played::warnings).
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNINGS_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNINGS_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "harness/transcript/script/script.h"
+
+namespace tidemark::transcript {
+
+// Returns "LINE: warning: what". `what` ends with a remedy.
+std::string WarningAt(const ScriptLine& line, std::string_view what);
+
+// The script's redactions must have been applied.
+std::vector<std::string> FindWarnings(const Script& script);
+
+// Returns whether the script gives the history checker a read or a cas.
+bool HasCheckedRead(const Script& script);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNINGS_H_

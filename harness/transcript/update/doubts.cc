@@ -1,0 +1,142 @@
+#include "harness/transcript/update/doubts.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <variant>
+
+#include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "common/json/excerpt.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/match/match.h"
+#include "harness/transcript/script/warnings.h"
+#include "harness/workload/clients.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using json::Json;
+using ClientAndId = std::pair<std::string, int64_t>;
+
+// Returns the request that the line answers.
+std::optional<ClientAndId> AnsweredBy(const std::string& line) {
+  const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
+  const std::optional<int64_t> id = message ? message->Integer("in_reply_to") : std::nullopt;
+  if (!message || !id) return std::nullopt;
+  return ClientAndId(message->dest, *id);
+}
+
+// Returns whether the line is an error that a fault may have caused.
+bool IsRefusal(const std::optional<std::string>& line) {
+  const auto message = line ? cluster::ParseEnvelope(*line) : std::nullopt;
+  if (!message || message->type() != "error") return false;
+  const std::optional<int64_t> code = message->Integer("code");
+  return code != workload::kNotSupported && code != workload::kMalformed &&
+         code != workload::kKeyDoesNotExist && code != workload::kPreconditionFailed;
+}
+
+std::string TypeOfRequest(const ScriptLine& line) {
+  const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line.text);
+  return message ? std::string(message->type()) : "";
+}
+
+// Numbers the messages that have the same client and msg_id.
+class Repeats {
+ public:
+  std::tuple<std::string, int64_t, size_t> Next(const ClientAndId& name) {
+    return {name.first, name.second, counts_[name]++};
+  }
+
+ private:
+  std::map<ClientAndId, size_t> counts_;
+};
+
+}  // namespace
+
+void VaryingReads::Add(const Script& script, const Played& played, bool changed) {
+  if (!std::exchange(has_runs_, true)) {
+    Repeats lines;
+    for (const ScriptLine& line : script.lines) {
+      const auto* const expected = std::get_if<Expected>(&line.step);
+      const Json* const body = expected == nullptr ? nullptr : expected->json.Find("body");
+      const std::optional<ClientAndId> request = AnsweredBy(line.text);
+      if (body != nullptr && request) written_[lines.Next(*request)] = *body;
+    }
+  }
+  Repeats replies;
+  for (const Block& block : played.blocks) {
+    for (const Actual& actual : block.actual) {
+      const std::optional<ClientAndId> request = AnsweredBy(actual.text);
+      const std::optional<cluster::Envelope> reply = cluster::ParseEnvelope(actual.text);
+      if (!request || !reply) continue;
+      const Id id = replies.Next(*request);
+      if (reply->type() != "ryw_read_ok" && reply->Integer("code") != workload::kKeyDoesNotExist)
+        continue;
+      const std::vector<Json> body = ParseLines({reply->body});
+      const Json* const found = body[0].Find("value");
+      const Value value = found != nullptr ? Value(*found) : std::nullopt;
+      const Value& first = first_.try_emplace(id, value).first->second;
+      if (changed && value != first && !(IsLeftOpen(id, value) && IsLeftOpen(id, first)))
+        other_.try_emplace(id, value);
+    }
+  }
+}
+
+// Returns whether the user has allowed this value with a pattern.
+bool VaryingReads::IsLeftOpen(const Id& id, const Value& value) const {
+  const auto body = written_.find(id);
+  if (body == written_.end()) return false;
+  const Json* const expected = body->second.Find("value");
+  if (expected == nullptr) return IsOpen(body->second) && value.has_value();
+  const bool is_capture = expected->is_string() && !CaptureName(expected->string_value()).empty();
+  return value && !is_capture && SameJson(*expected, *value, nullptr);
+}
+
+std::vector<std::string> VaryingReads::Warnings(const Script& script) const {
+  const auto shown = [](const Value& value) {
+    constexpr size_t kMaxBytes = 200;
+    return value ? json::Shortened(value->Spaced(), kMaxBytes) : std::string("no value");
+  };
+  std::vector<std::string> warnings;
+  Repeats requests;
+  for (const ScriptLine& line : script.lines) {
+    const auto* const input = std::get_if<Input>(&line.step);
+    if (input == nullptr || !input->request) continue;
+    const auto other = other_.find(requests.Next({input->request->src, input->request->msg_id}));
+    if (other == other_.end() || TypeOfRequest(line) != "ryw_read") continue;
+    warnings.push_back(WarningAt(
+        line, Concat("this ryw_read returned ", shown(first_.at(other->first)), " in one run and ",
+                     shown(other->second), " in another. If one of them is stale, fix the node, ",
+                     R"(and expect the right value instead of "<any>")")));
+  }
+  return warnings;
+}
+
+std::vector<std::string> OvertakenRequests(const Script& script, const Played& played,
+                                           const std::vector<Change>& changes) {
+  std::set<ClientAndId> failed;
+  for (const Change& change : changes) {
+    if (!IsRefusal(change.after) || IsRefusal(change.before)) continue;
+    if (const auto request = AnsweredBy(change.after.value_or(""))) failed.insert(*request);
+  }
+  if (played.mismatch) {
+    for (const Request& request : played.mismatch->unanswered)
+      failed.emplace(request.name.src, request.name.msg_id);
+  }
+  std::vector<std::string> warnings;
+  std::set<size_t> faults;
+  for (const auto& [request, fault_line] : played.overtaken) {
+    const RequestName& name = request.name;
+    if (!failed.contains({name.src, name.msg_id}) || !faults.insert(fault_line).second) continue;
+    warnings.push_back(WarningAt(
+        script.lines[fault_line],
+        Concat("this fault overtook the ", TypeOfRequest(script.lines[request.line]), " of ",
+               name.src, " with the msg_id ", name.msg_id, ", which then did not succeed. ",
+               R"(To let that request finish first, write {"advance_ms": 1000} above this line, )",
+               "and update again")));
+  }
+  return warnings;
+}
+
+}  // namespace tidemark::transcript
