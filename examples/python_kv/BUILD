@@ -5,6 +5,7 @@ load("@tidemark//harness:golden.bzl", "golden_suite")
 golden_suite(
     srcs = glob(["*.jsonl"]),
     clock = "real",
+    fail_on_warning = True,
     match = "json",
     node = "kv.py",
 )

@@ -4,5 +4,6 @@ load("//harness:golden.bzl", "golden_suite")
 # values are possible.
 golden_suite(
     srcs = glob(["*.jsonl"]),
+    fail_on_warning = True,
     together = True,
 )

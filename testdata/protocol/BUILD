@@ -5,6 +5,7 @@ load("//harness:golden.bzl", "golden_suite")
 # //docs/tests:protocol_test keeps those equal.
 golden_suite(
     srcs = glob(["*.jsonl"]),
+    fail_on_warning = True,
     together = True,
 )
 

@@ -5,5 +5,6 @@ load("//harness:golden.bzl", "golden_suite")
 # their ends.
 golden_suite(
     srcs = glob(["*.jsonl"]),
+    fail_on_warning = True,
     together = True,
 )
