@@ -51,6 +51,12 @@ const BIO_METHOD* SocketWriter() {
   return writer;
 }
 
+BIO* NewBio(const BIO_METHOD* method) {
+  BIO* const bio = BIO_new(method);
+  if (bio == nullptr) throw std::bad_alloc();
+  return bio;
+}
+
 // Idle connections need no buffers, and sessions are never resumed. Only the certificates in the
 // own file are sent: otherwise OpenSSL would add the CA's, which the other side would keep.
 void SaveMemory(SSL_CTX* context) {
@@ -182,9 +188,9 @@ class Tls::Connection final : public Transport {
         made_with_(tls_->Get()),
         fd_(fd),
         ssl_(SSL_new(made_with_->context.get())) {
-    if (ssl_ == nullptr || SSL_set_rfd(ssl_.get(), fd) != 1) throw std::bad_alloc();
-    BIO* const writer = BIO_new(SocketWriter());
-    if (writer == nullptr) throw std::bad_alloc();
+    if (ssl_ == nullptr) throw std::bad_alloc();
+    accepts ? ReadFromSocket() : SSL_set0_rbio(ssl_.get(), NewBio(BIO_s_mem()));
+    BIO* const writer = NewBio(SocketWriter());
     BIO_set_data(writer, &fd_);
     SSL_set0_wbio(ssl_.get(), writer);
     accepts ? SSL_set_accept_state(ssl_.get()) : SSL_set_connect_state(ssl_.get());
@@ -203,8 +209,9 @@ class Tls::Connection final : public Transport {
   }
 
   IoResult Handshake() override {
-    if (SSL_is_server(ssl_.get()) != 0 && !first_byte_checked_) {
-      const IoResult checked = CheckFirstByte();
+    if (!first_byte_checked_) {
+      const IoResult checked =
+          SSL_is_server(ssl_.get()) != 0 ? CheckFirstByte() : CheckFirstAnswer();
       if (checked.state != State::kDone) return checked;
     }
     const IoResult result = ResultOf(SSL_do_handshake(ssl_.get()), 0);
@@ -318,6 +325,33 @@ class Tls::Connection final : public Transport {
     if (!refusal.empty()) (void)send(fd_, refusal.data(), refusal.size(), MSG_NOSIGNAL);
     problem_ = "it does not speak TLS";
     return {State::kFailed};
+  }
+
+  // A node at its limit of connections refuses in plain text, to save the handshake. OpenSSL would
+  // conclude that the node does not speak TLS. So OpenSSL sends its hello, but reads from an empty
+  // buffer until the beginning of the answer has been looked at.
+  IoResult CheckFirstAnswer() {
+    char bytes[1'024];
+    const ssize_t got = recv(fd_, bytes, sizeof bytes, MSG_PEEK);
+    if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) {
+      return ResultOf(SSL_do_handshake(ssl_.get()), 0);
+    }
+    if (got < 0) {
+      problem_ = std::strerror(errno);
+      return {State::kFailed};
+    }
+    const std::string_view answer(bytes, static_cast<size_t>(got));
+    if (answer.starts_with('{') && answer.find(R"("reason": "overloaded")") != answer.npos) {
+      problem_ = "it has as many connections as it accepts";
+      return {State::kFailed};
+    }
+    first_byte_checked_ = true;
+    ReadFromSocket();
+    return {State::kDone};
+  }
+
+  void ReadFromSocket() {
+    if (SSL_set_rfd(ssl_.get(), fd_) != 1) throw std::bad_alloc();
   }
 
   IoResult ResultOf(int done, size_t bytes) {

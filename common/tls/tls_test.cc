@@ -79,6 +79,28 @@ std::string Verdict(Parts ca, Parts own) {
   return Pair(*Server({"by-root"}, ca), *Caller(own, {"root"})).problem;
 }
 
+TEST(Tls, ANodeAtItsConnectionLimitIsNotSaidToLackTls) {
+  const auto caller = Caller({"by-root"}, {"root"});
+  const auto problem = [&](std::string_view answer, bool follows_hello) {
+    int fds[2] = {-1, -1};
+    EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+    const std::unique_ptr<Transport> transport = caller->Connect(fds[1]);
+    if (follows_hello) {
+      EXPECT_EQ(transport->Handshake().state, State::kAwaitsReadable);
+    }
+    EXPECT_GT(write(fds[0], answer.data(), answer.size()), 0);
+    EXPECT_EQ(transport->Handshake().state, State::kFailed);
+    for (const int fd : fds) close(fd);
+    return transport->problem();
+  };
+  for (const bool follows_hello : {false, true}) {
+    EXPECT_EQ(problem(R"({"body": {"code": 11, "reason": "overloaded"}})", follows_hello),
+              "it has as many connections as it accepts");
+    EXPECT_EQ(problem(R"({"body": {"code": 10, "text": "no TLS"}})", follows_hello),
+              "it does not speak TLS");
+  }
+}
+
 TEST(Tls, AnIntermediateWorksAsTheCa) {
   EXPECT_EQ(Verdict({"issuer"}, {"by-issuer"}), "");
   EXPECT_THAT(Verdict({"issuer"}, {"by-root"}), HasSubstr("not signed by the CA"));
