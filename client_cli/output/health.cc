@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
 #include "common/net/address.h"
@@ -61,6 +62,10 @@ std::string Verdict(const Health& health) {
   const std::string count = Concat(health.ready_voters, " of ", health.voters,
                                    health.voters == 1 ? " voter is" : " voters are", " ready; ");
   if (health.may_stop()) return count + "one node may be stopped now";
+  if (!health.unable_to_return.empty()) {
+    return Concat(count, "do not stop a voter now, because ", health.unable_to_return,
+                  " could not return with its expired certificate");
+  }
   return Concat(count, "do not stop a voter now",
                 health.changing ? ", while the members change"
                 : health.serves ? ", because no majority would be left"
@@ -77,6 +82,46 @@ std::string DataWarning(const Health& health) {
   return Concat("the data has ", health.data_bytes, " bytes, and its limit is ", limit,
                 ", so writes that add ", left == 0 ? "data" : Concat("more than ", left, " bytes"),
                 " fail with data_full");
+}
+
+constexpr int64_t kSecondsOfDay = 86'400;
+
+// The rule of the alert TidemarkCertificateExpires. Short-lived certificates are usually renewed
+// when a third of their lifetime is left.
+bool ExpiresSoon(const protocol::CertificateStatus& certificate) {
+  return certificate.remaining_seconds < 21 * kSecondsOfDay &&
+         certificate.remaining_seconds <= certificate.lifetime_seconds / 4;
+}
+
+std::string WhenItExpires(int64_t remaining_seconds) {
+  if (remaining_seconds <= 0) return "has expired";
+  if (remaining_seconds >= 2 * kSecondsOfDay) {
+    return Concat("expires in ", remaining_seconds / kSecondsOfDay, " days");
+  }
+  if (remaining_seconds >= 7'200) return Concat("expires in ", remaining_seconds / 3'600, " hours");
+  return "expires within two hours";
+}
+
+std::vector<std::string> CertificateWarnings(const std::vector<Probe>& probes) {
+  std::vector<std::string> warnings;
+  std::set<std::string> known;  // several endpoints may lead to one node
+  for (const Probe& probe : probes) {
+    if (!probe.status) continue;
+    for (const protocol::CertificateStatus& certificate : probe.status->certificates) {
+      if (!ExpiresSoon(certificate)) continue;
+      std::string warning =
+          OneLine(Concat("a certificate for the ", certificate.port, " of ", probe.name, " ",
+                         WhenItExpires(certificate.remaining_seconds)));
+      if (known.insert(warning).second) warnings.push_back(std::move(warning));
+    }
+  }
+  return warnings;
+}
+
+bool CannotReturn(const Probe* probe) {
+  return probe != nullptr && probe->status &&
+         std::ranges::any_of(probe->status->certificates,
+                             &protocol::CertificateStatus::blocks_start);
 }
 
 // The clients of a sidecar often have no credentials for the members, or no route to them.
@@ -133,6 +178,7 @@ const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Prob
 
 Health JudgeHealth(const std::vector<Probe>& probes) {
   Health health;
+  health.certificate_warnings = CertificateWarnings(probes);
   const Probe* const informed = NewestMembersView(probes);
   std::set<std::string> reported;
   if (informed != nullptr) {
@@ -153,6 +199,9 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
       if (member.role != MemberRole::kVoter) continue;
       ++health.voters;
       if (ready) ++health.ready_voters;
+      if (health.unable_to_return.empty() && CannotReturn(probe)) {
+        health.unable_to_return = member.node;
+      }
     }
     JudgeThroughReplica(probes, *informed, &health);
   }
@@ -180,9 +229,14 @@ std::string RenderHealth(const Health& health) {
                         ? ready
                         : (node.is_unknown ? "not checked: " : "not ready: ") + node.problem});
   }
-  const std::string warning = DataWarning(health);
-  return Concat(RenderTable(rows), "\n", warning.empty() ? "" : Concat("warning: ", warning, "\n"),
-                StateOf(health), ": ", Verdict(health));
+  std::string text = RenderTable(rows) + "\n";
+  if (const std::string warning = DataWarning(health); !warning.empty()) {
+    ConcatTo(&text, "warning: ", warning, "\n");
+  }
+  for (const std::string& warning : health.certificate_warnings) {
+    ConcatTo(&text, "warning: ", warning, "\n");
+  }
+  return Concat(text, StateOf(health), ": ", Verdict(health));
 }
 
 std::vector<json::Json::Member> HealthAsJson(const Health& health) {
@@ -206,6 +260,11 @@ std::vector<json::Json::Member> HealthAsJson(const Health& health) {
       {"nodes", Json::Array(std::move(nodes))}};
   if (std::string warning = DataWarning(health); !warning.empty()) {
     all.emplace_back("warning", Json::String(std::move(warning)));
+  }
+  // Scripts restart the nodes at `warning`, which is the worst they can do with such a certificate.
+  if (!health.certificate_warnings.empty()) {
+    all.emplace_back("certificate_warning",
+                     Json::String(absl::StrJoin(health.certificate_warnings, "; ")));
   }
   return all;
 }

@@ -47,9 +47,13 @@ struct Health {
   bool through_replica = false;
   uint64_t data_bytes = 0;
   uint64_t max_data_bytes = 0;  // zero: there is no limit
+  std::vector<std::string> certificate_warnings;
+  std::string unable_to_return;  // a voter that an expired certificate keeps from starting again
 
-  // Whether a majority is left without any one more node.
-  bool may_stop() const { return !changing && ready_voters > voters / 2 + 1; }
+  // Whether a majority is left without any one more node, and that node can return.
+  bool may_stop() const {
+    return !changing && unable_to_return.empty() && ready_voters > voters / 2 + 1;
+  }
 };
 Health JudgeHealth(const std::vector<Probe>& probes);
 

@@ -113,5 +113,42 @@ TEST(Health, WarnsWhenTheDataIsNearItsLimit) {
   EXPECT_EQ(HealthAsJson(judge(200'000'000)).back().first, "warning");
 }
 
+TEST(Health, WarnsOfCertificatesByTheRuleOfTheAlert) {
+  constexpr int64_t kHour = 3'600;
+  constexpr int64_t kDay = 24 * kHour;
+  for (const auto& [remaining, lifetime, when] : {std::tuple(21 * kDay, 365 * kDay, ""),
+                                                  {20 * kDay, 365 * kDay, "expires in 20 days"},
+                                                  {7 * kHour, kDay, ""},
+                                                  {6 * kHour, kDay, "expires in 6 hours"},
+                                                  {-4 * kDay, 365 * kDay, "has expired"}}) {
+    std::vector<Probe> probes = ProbesOf(3);
+    probes[1].status->certificates = {{"peers", 20 * kHour, kDay, false},
+                                      {"clients", remaining, lifetime, false}};
+    const Health health = JudgeHealth(probes);
+    const json::Json body = json::Json::Object(HealthAsJson(health));
+    EXPECT_TRUE(health.healthy && health.may_stop());
+    EXPECT_EQ(body.Find("warning"), nullptr);
+    const json::Json* const warning = body.Find("certificate_warning");
+    ASSERT_EQ(warning != nullptr, *when != '\0') << remaining;
+    if (warning == nullptr) continue;
+    const std::string text = Concat("a certificate for the clients of n2 ", when);
+    EXPECT_EQ(warning->string_value(), text);
+    EXPECT_THAT(RenderHealth(health),
+                ::testing::HasSubstr(Concat("\nwarning: ", text, "\nhealthy: ")));
+  }
+}
+
+TEST(Health, NoNodeMayStopIfAVoterCannotStartAgain) {
+  std::vector<Probe> probes = ProbesOf(3, /*learners=*/1);
+  probes[3].status->certificates = {{"peers", -1, 1'000, true}};
+  EXPECT_TRUE(JudgeHealth(probes).may_stop());
+  probes[1].status->certificates = probes[3].status->certificates;
+  EXPECT_FALSE(JudgeHealth(probes).may_stop());
+  EXPECT_THAT(
+      RenderHealth(JudgeHealth(probes)),
+      ::testing::HasSubstr(
+          "\nhealthy: 3 of 3 voters are ready; do not stop a voter now, because n2 could not"));
+}
+
 }  // namespace
 }  // namespace tidemark::cli
