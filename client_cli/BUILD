@@ -48,6 +48,7 @@ cc_library(
         ":language",
         ":shell",
         "//common/process",
+        "//common/process:interrupt",
         "//packaging/glibc",
     ],
     alwayslink = True,
@@ -171,6 +172,7 @@ bundled_library(
         "export/large_write.cc",
         "session_file.cc",
         "terminal/bracketed_paste.cc",
+        "terminal/history_file.cc",
         "terminal/input.cc",
         "terminal/libedit.cc",
         "terminal/plain_prompt.cc",
@@ -192,7 +194,9 @@ bundled_library(
         "node_links.h",
         "session_file.h",
         "terminal/background.h",
+        "terminal/bare_system.h",
         "terminal/bracketed_paste.h",
+        "terminal/history_file.h",
         "terminal/input.h",
         "terminal/libedit.h",
         "terminal/plain_prompt.h",
@@ -208,6 +212,8 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:interrupt",
+        "//common/text",
         "//common/text:files",
         "//protocol",
         "//third_party:absl",
@@ -321,6 +327,26 @@ python_test(
     data = [
         ":without_harness",
         "//examples/ryw_nodes:nodes",
+    ],
+)
+
+python_test(
+    name = "interrupt_test",
+    size = "small",
+    data = [
+        ":without_harness",
+        "//harness",
+    ],
+)
+
+python_test(
+    name = "tools_run_test",
+    size = "small",
+    data = [
+        "//:tools/build.sh",
+        "//:tools/progress.py",
+        "//:tools/run",
+        "//:tools/toolchain.sh",
     ],
 )
 

@@ -78,6 +78,11 @@ class ClusterControl {
   virtual bool IsLost() const { return false; }
   // Returns the nodes that have ended since the last call, one line each.
   virtual std::vector<std::string> TakeNodeEvents() { return {}; }
+  // The same in one line, after starting these nodes again. Empty if no node has ended.
+  virtual std::string ReviveNodes() { return ""; }
+  // Returns what the nodes have left unanswered since the last Type, for example "the request
+  // `open`". Empty if there is nothing, or if the nodes have shown that they are Tidemark's.
+  virtual std::string UnansweredRequests() const { return ""; }
 
  protected:
   void AddNode(const std::string& node) { words_.names.push_back(node); }

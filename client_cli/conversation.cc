@@ -11,6 +11,8 @@
 
 #include "client/routing/routing.h"
 #include "client/token.h"
+#include "client_cli/terminal/bare_system.h"
+#include "client_cli/terminal/history_file.h"
 #include "client_cli/terminal/libedit.h"
 #include "client_cli/terminal/plain_prompt.h"
 #include "client_cli/terminal/terminal_input.h"
@@ -107,7 +109,10 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   // of the command says so.
   options.on_answer = [this] { session_file_.Save(&session_).IgnoreError(); };
   Shell shell(options, &session_, cluster, &caller_);
-  if (options.mode != Mode::kRemote) shell.AwaitLeader();
+  if (options.mode != Mode::kRemote) {
+    shell.AwaitLeader();
+    if (options.terminal) shell.SuggestFirstSteps();
+  }
   const int status = flags_.command.empty() ? RunInput(&shell) : RunCommand(&shell);
   if (status != kOk || session_kept_) return status;
   // kFailed would tell a script that it can repeat the command.
@@ -131,9 +136,12 @@ int Conversation::RunCommand(Shell* shell) {
 int Conversation::RunInput(Shell* shell) {
   std::unique_ptr<LineSource> input;
   if (interactive_ && LoadLibedit()) {
-    input = std::make_unique<TerminalInput>(&pump_, HistoryFile());
+    input = std::make_unique<TerminalInput>(&pump_, HistoryPath());
   } else if (interactive_) {
-    if (!flags_.json) std::puts("Install libedit for line editing, history and completion.");
+    if (!flags_.json) {
+      std::puts(IsBareSystem() ? "This prompt has no line editing, history or completion."
+                               : "Install libedit for line editing, history and completion.");
+    }
     input = std::make_unique<PlainPrompt>(&pump_);
   } else if (!flags_.scripts.empty()) {
     input = std::make_unique<PlainInput>(LinesOf(flags_.scripts));

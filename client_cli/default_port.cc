@@ -1,5 +1,7 @@
 #include "client_cli/default_port.h"
 
+#include <unistd.h>
+
 #include <fstream>
 #include <sstream>
 #include <string>
@@ -38,11 +40,13 @@ bool IsDefaultPortInUse() {
 }  // namespace
 
 void WarnOfTemporaryCluster() {
-  const char* const advice =
-      IsDefaultPortInUse() ? "; to use the node that runs on this machine, add --connect localhost"
-                           : "";
-  Printer(OutputFormat::kText, /*terminal=*/false)
-      .Hint(Concat("note: this cluster is temporary, and its data ends with the client", advice));
+  constexpr char kNote[] = "note: this cluster is temporary, and its data ends with the client";
+  constexpr char kAdvice[] = "to use the node that runs on this machine, add --connect localhost";
+  const Printer out(OutputFormat::kText, /*terminal=*/false);
+  if (!IsDefaultPortInUse()) return out.Hint(kNote);
+  if (isatty(STDERR_FILENO) == 0) return out.Hint(Concat(kNote, "; ", kAdvice));
+  out.Hint(kNote);
+  out.Hint(Concat("note: ", kAdvice));
 }
 
 void AdviseIfNoNodeListens() {

@@ -1,4 +1,6 @@
 // The client: opens a session with a cluster that runs already, or with one that it starts.
+#include <unistd.h>
+
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
@@ -12,6 +14,7 @@
 #include "client_cli/local/local_session.h"
 #include "client_cli/lock/lock_command.h"
 #include "client_cli/remote/remote_session.h"
+#include "common/process/interrupt.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
@@ -29,7 +32,8 @@ int main(int argc, char** argv) {
       (argc == 2 || argc == 3) && FindCommand(argv[1]) == FindCommand("help");
   const char* const connect = std::getenv("TIDEMARK_CONNECT");
   const Mode mode = connect != nullptr && *connect != '\0' ? Mode::kRemote : Mode::kAny;
-  if (const std::string help = asks_for_help ? HelpText(argc == 3 ? argv[2] : "", mode) : "";
+  const auto help_on = isatty(STDOUT_FILENO) != 0 ? HelpForTerminal : HelpText;
+  if (const std::string help = asks_for_help ? help_on(argc == 3 ? argv[2] : "", mode) : "";
       !help.empty()) {
     std::fputs(help.c_str(), stdout);
     return tidemark::FinishStdout(name, status);
@@ -47,5 +51,5 @@ int main(int argc, char** argv) {
       if (flags->connects_by_default && has_failed) AdviseIfNoNodeListens();
     }
   }
-  return tidemark::FinishStdout(name, status);
+  return tidemark::DieIfInterrupted(tidemark::FinishStdout(name, status));
 }

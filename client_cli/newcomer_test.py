@@ -1,12 +1,17 @@
 """The client without --connect. The test runs in a network namespace, where the default ports are its own."""
 
+import contextlib
 import fcntl
 import os
+import pathlib
+import pty
 import re
+import shutil
 import socket
 import struct
 import subprocess
 import sys
+import tempfile
 import unittest
 
 from loopback import NODE, TIMEOUT, Stack
@@ -39,6 +44,27 @@ class Newcomer(unittest.TestCase):
         self.assertEqual(self.client("read", "x"), ('"kept"\n', ""))
         self.assertNotIn("--dev", self.client("delete", "none", status=1)[1])
         self.assertIn("set TIDEMARK_CONNECT", self.client("get", "x", status=2, TIDEMARK_URL="db1")[1])
+
+    def test_a_system_without_a_shell_is_not_told_to_install_anything(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in "libedit.so.0", "libedit.so.2":  # the loader finds these first, and gives up
+            (folder / name).touch()
+        copy = shutil.copy(CLIENT, folder)  # which has no harness beside it
+        terminal, other = pty.openpty()
+        self.addCleanup(os.close, terminal)
+        client = self.enterContext(subprocess.Popen(
+            ["unshare", "-m", "sh", "-c", 'mount -n -t tmpfs none /bin && exec "$@"', "sh", copy, "--node=node/node", "--nodes=1"],
+            stdin=other, stdout=other, stderr=other,
+            env={"PATH": os.environ["PATH"], "TMPDIR": str(folder), "LD_LIBRARY_PATH": str(folder)}))
+        self.addCleanup(client.kill)
+        os.close(other)
+        os.write(terminal, f"help\nrecord {folder}/saved\nexit\n".encode())
+        shown = b""
+        with contextlib.suppress(OSError):  # when the client has ended
+            while part := os.read(terminal, 4096):
+                shown += part
+        self.assertRegex(shown, b"(?s)no line editing.*which this system does not have")
+        self.assertNotRegex(shown, b"(?i)install|bazel|--replayable")
 
     def test_help_lists_the_commands_for_a_real_cluster(self):
         listed = set(re.findall(r"^  ([a-z][a-z-]*) ", self.client("--help")[0], re.MULTILINE))

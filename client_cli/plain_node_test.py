@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The prompt with nodes that have only `write` and `ryw_read`: variants of examples/ryw_nodes/right.py."""
 
+import re
 import subprocess
 import sys
 import tempfile
@@ -30,7 +31,7 @@ CRASHES_ON_OTHERS = 'assert kind in (None, "write", "ryw_read")'
 
 class PlainNodes(unittest.TestCase):
     def session(self, commands, quirk=CRASHES_ON_OTHERS, status=0, timeout_ms=60_000, interpreter=""):
-        """Returns the output. `self.writes` names the nodes that were sent a write."""
+        """Returns the output. `self.writes` names the nodes that were sent a write, and `self.errors` is stderr."""
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "writes").touch()
         (folder / "node").write_text(NODE.format(python=sys.executable, folder=folder, quirk=quirk))
@@ -38,6 +39,7 @@ class PlainNodes(unittest.TestCase):
         done = subprocess.run(["client_cli/client_cli", f"--node={interpreter}{folder}/node", f"--timeout-ms={timeout_ms}",
                                "-c", commands], capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, status, done)
+        self.errors = done.stderr
         self.writes = (folder / "writes").read_text().split()
         return done.stdout
 
@@ -87,6 +89,52 @@ class PlainNodes(unittest.TestCase):
         for fields, origin in ("", "asked n1"), ("served_by=self.name", "served by n1"):
             shown = self.session("get x", f'if kind: return answer(type="ryw_read_ok", value=1, {fields})')
             self.assertRegex(shown, rf"^1   {origin}, \d+ ms\n$")
+
+    def test_a_read_that_lacks_the_index_is_called_stale_on_its_line(self):
+        def quirk(fields):
+            return f'if kind == "ryw_read": return answer({fields}, waited_ms=5)'
+
+        ok = 'type="ryw_read_ok", value=1, served_by="n1"'
+        stale = [f"{ok}, follower_applied_index=6", f"{ok}, follower_applied_index=2, proved_index=6",
+                 'type="error", code=20, text="no key", served_by="n1", follower_applied_index=6']
+        fresh = [f"{ok}, follower_applied_index=7", f"{ok}, follower_applied_index=2, proved_index=7",
+                 f"{ok}, follower_applied_index=None",
+                 ('type="ryw_read_ok", value=1, served_by="n2", follower_applied_index=2, '
+                  'reason="follower_behind_redirected_to_leader"')]
+        commands = 'session 7; get x; get x --index 6; get x --raw; get x --json; {"type": "ryw_read", "key": "x"}'
+        for fields in stale:
+            lines = self.session(commands, quirk(fields)).splitlines()
+            self.assertRegex(lines[2], "at index 6, waited 5 ms; STALE: the read asked for index 7$")
+            self.assertNotIn("STALE", lines[3])
+            self.assertEqual(re.findall(r"line (\d): warning: this answer is stale", self.errors), ["4", "5", "6"])
+        for fields in fresh:
+            self.assertNotRegex(self.session(commands, quirk(fields)) + self.errors, "(?i)stale")
+
+    def test_a_node_that_has_only_write_gets_the_write_and_is_told_what_it_lacks(self):
+        shown = self.session("write x 1", 'if kind not in (None, "write"): return', timeout_ms=12_000)
+        self.assertIn("ok at index 1", shown)
+        self.assertIn("no answer came to the request `ryw_read`, which the client sends at its start", self.errors)
+        self.assertNotRegex(self.errors, "hangs|`status`|`open`")
+
+    def test_a_node_that_the_clients_own_request_ends_is_restarted(self):
+        shown = self.session("write x 1; get x", 'assert kind in (None, "write"), "unknown"', status=1)
+        self.assertIn("ok at index 1 (n1", shown)
+        self.assertRegex(self.errors, "n1 exited with status 1 after the request `ryw_read`; .*unknown; the client has restarted")
+
+    def test_a_request_that_a_command_sends_first_is_named(self):
+        token = 'dict(cluster="9f3a1c20", index=1, term=1, stamp="5be1c09a")'
+        quirk = f'if kind == "ryw_read": return answer(type="ryw_read_ok", value=None, session={token})\n        '
+        self.session("write x 1", quirk + CRASHES_ON_OTHERS, status=1)
+        self.assertIn("n1 exited with status 1 after the request `open`", self.errors)
+
+    def test_a_command_that_the_node_cannot_have_sends_nothing(self):
+        self.assertEqual(self.session("mget x; keys; get x --meta", status=1).count("needs Tidemark's own nodes"), 3)
+        self.assertNotIn("exited", self.errors)
+
+    def test_status_is_not_suggested(self):
+        for reaction in "", 'answer(type="error", code=11, text="busy")':
+            quirk = f'if kind == "ryw_read" and body["key"]: return {reaction}'
+            self.assertNotIn("`status`", self.session("get x", quirk, status=1, timeout_ms=3000) + self.errors)
 
 
 if __name__ == "__main__":

@@ -35,7 +35,8 @@ class Prompt(unittest.TestCase):
         self.terminal, other = pty.openpty()
         self.addCleanup(os.close, self.terminal)
         environment = {"HOME": folder.name, "TMPDIR": folder.name, "TERM": "xterm", **variables}
-        self.client = subprocess.Popen([*LOCAL, *flags], stdin=other, stdout=other, stderr=other, env=environment)
+        command = [word for word in LOCAL if word != "--nodes=1" or "--nodes=3" not in flags]
+        self.client = subprocess.Popen([*command, *flags], stdin=other, stdout=other, stderr=other, env=environment)
         os.close(other)
         self.addCleanup(self.client.wait)
         self.addCleanup(self.client.terminate)
@@ -145,6 +146,57 @@ class Prompt(unittest.TestCase):
         self.assertEqual(self.enter("get k --raw"), "old\n")
         os.write(self.terminal, b"\x04")
         self.assertEqual(self.client.wait(), 0)
+
+    def test_a_line_is_stored_as_it_was_typed_or_refused(self) -> None:
+        self.start(NO_COLOR="1")
+        self.writes("write k \ufffd", "\ufffd")
+        for keys in "write k Müller".encode("latin-1"), b"write k a\xc2\x85b", b"\x1b[200~write k ab\x7f\x1b[Dc\x1b[201~":
+            os.write(self.terminal, keys + b"\r")
+            self.assertIn("nothing was done", self.until(r"(?s)\n.*" + PROMPT))
+        self.assertEqual(self.enter("get k --raw"), "\ufffd\n")
+        os.write(self.terminal, b"write k M\xfc")
+        self.writes("\x7fu", "Mu")
+
+    def test_the_history_recalls_what_was_typed(self) -> None:
+        state = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "new", "folder")
+        for value in "山田\u3000太郎", "a\u2003\u200d\\040\\^@é", "x" * 3000:
+            self.start(NO_COLOR="1", XDG_STATE_HOME=str(state))
+            self.enter(f"write k {value}")
+            self.start(NO_COLOR="1", XDG_STATE_HOME=str(state))
+            self.writes("\x1b[A", value)
+
+    def test_a_history_loads_in_any_state(self) -> None:
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "tidemark_history")
+        for text, value in [(b"_HiStOrY_V2_\nwrite\\040k\\040a\\-0\\^@b\nwrite\\040k\\040a\\040\\^Cb\n", "a\u3000b"),
+                            (b"\xef\xbb\xbfwrite k edited\r\n\r\nwrite k M\xfcller\r\n", "edited"),
+                            (b"".join(b"write k %d\n" % i for i in range(20_000)) + b"write k last", "last"),
+                            (b"_HiStOrY_V2_\nwrite k unended", "unended")]:
+            file.write_bytes(text)
+            self.assertNotIn("not kept", self.start(NO_COLOR="1", XDG_STATE_HOME=str(file.parent)))
+            self.writes("\x1b[A", value)
+            lines = file.read_text("utf-8", "replace").splitlines()
+            self.assertEqual(lines[-2], f"write\\040k\\040{value}")
+            self.assertLess(len(lines), 2000)
+
+    def test_a_history_that_cannot_be_kept_says_why_once(self) -> None:
+        for make, why in [(os.mkdir, "no regular file"), (os.mkfifo, "no regular file"),
+                          (lambda path: path.write_text("get x\n", "utf-16"), "UTF-16"),
+                          (lambda path: path.symlink_to("/dev/full"), "No space left"),
+                          (lambda path: path.symlink_to("missing/file"), "cannot write")]:
+            state = self.enterContext(tempfile.TemporaryDirectory())
+            make(pathlib.Path(state, "tidemark_history"))
+            shown = self.start(NO_COLOR="1", XDG_STATE_HOME=state) + self.enter("write k 1")
+            self.assertRegex(shown, f"The history is not kept: .*{why}")
+            self.assertRegex(self.enter("\x1b[A"), "^ok at index")
+        self.assertIn("HOME is not set", self.start(HOME=""))
+
+    def test_the_greeting_and_the_help_fit_a_small_screen(self) -> None:
+        greeting = self.start("--nodes=3", TERM="dumb")
+        listed = self.enter("help")
+        self.assertLess(max(map(len, (greeting + listed).splitlines())), 80)
+        self.assertLessEqual(len(listed.splitlines()), 22)
+        self.assertIn("`help all`", listed)
+        self.assertIn("Show the tree of read replicas", self.enter("help all"))
 
     def test_colours(self) -> None:
         self.start()

@@ -45,12 +45,27 @@ class Local(unittest.TestCase):
         shown = self.script("use follower; use leader; transfer n3; read x; use leader; use follower")
         self.assertEqual(re.findall(r"using (\w+)", shown), ["n2", "n1", "n3", "n1"])
 
+    def test_transfer_takes_a_role(self):
+        shown = self.script("write x 1; transfer leader; transfer follower")
+        self.assertRegex(shown, r"\nn1 leads now .*\nn[23] leads now ")
+
+    def test_partition_takes_roles(self):
+        shown = self.script("partition leader | n2 n3; partition leader | follower; partition follower | n2; "
+                            "partition leader | n1", status=1)
+        self.assertEqual(re.findall("partition: (.*)", shown), ["n1 | n2 n3", "n1 | n2", "n3 | n2"])
+        self.assertIn("n1 is named twice, because it is the leader", shown)
+
+    def test_a_change_of_the_members_never_guesses_a_node(self):
+        shown = self.script("members remove follower; members remove leader --wait; members demote follower; members", status=1)
+        self.assertEqual((shown.count("needs a node's name"), len(re.findall(r"n\d  voter(?!,)", shown))), (3, 3))
+
     def test_use_leader_waits_for_an_election(self):
         shown = self.script("write x 1; kill leader; use leader; get x", "--timeout-ms=60000")
         self.assertRegex(shown, r"killed n1.*\nusing (n[23])\n1   served by \1 \(the leader\)")
 
     def test_a_node_that_is_named_like_a_role_wins(self):
-        self.assertIn("using leader\n", self.script("members add leader --wait; use leader"))
+        shown = self.script("members add leader --wait; use leader; transfer leader; members demote leader")
+        self.assertIn("using leader\nleader leads now", shown)
 
     def test_a_role_that_no_node_has_is_an_error(self):
         self.assertIn("no follower was found", self.script("use follower", "--nodes=1", status=1))

@@ -77,6 +77,11 @@ class Commands(Case):
         self.kept("get", "--json", "k", status=2)
         self.assertIn("did you mean --json after the last argument?", self.errors)
 
+    def test_long_lists_do_not_take_quadratic_time(self) -> None:
+        """Each of these lines would exceed the test's timeout."""
+        shown = self.local("--nodes=1", given=f"mget{' k' * 500_000}\nget k{' --json' * 100_000}", status=1)
+        self.assertRegex(shown, r'at once, not 500000; .*\n\{"type": "error"')
+
     def test_they_hold_for_one_line(self) -> None:
         shown = self.local("--nodes=1", given="txn w a --json\nget a --json\nget a --raw\nget a")
         self.assertRegex(shown, r'\n\{"type": "ryw_read_ok".*\n--json\n"--json"   served.*\n$')

@@ -129,15 +129,18 @@ absl::StatusOr<std::string> BackupRotation::Publish(const protocol::Session& cov
 }
 
 absl::Status BackupRotation::RemoveOldest(uint64_t remaining) {
-  for (; others_.covered.size() > remaining; ++pruned_) {
-    const std::string path = directory_ + others_.covered.front();
-    if (unlink(path.c_str()) != 0 && errno != ENOENT) {
-      const int code = errno;
-      return absl::ErrnoToStatus(code, Concat("cannot remove the old backup ", path));
-    }
-    others_.covered.erase(others_.covered.begin());
+  std::vector<std::string>& names = others_.covered;
+  absl::Status status;
+  size_t removed = 0;
+  for (; names.size() - removed > remaining; ++removed, ++pruned_) {
+    const std::string path = directory_ + names[removed];
+    if (unlink(path.c_str()) == 0 || errno == ENOENT) continue;
+    const int code = errno;
+    status = absl::ErrnoToStatus(code, Concat("cannot remove the old backup ", path));
+    break;
   }
-  return absl::OkStatus();
+  names.erase(names.begin(), names.begin() + static_cast<ptrdiff_t>(removed));
+  return status;
 }
 
 std::string BackupRotation::Metrics(uint64_t bytes) const {

@@ -204,7 +204,7 @@ absl::StatusOr<Command> Arguments::Finish(Command command) {
 
 Word Arguments::TakeWord() {
   Word word = std::move(words_.front());
-  words_.erase(words_.begin());
+  words_.pop_front();
   return word;
 }
 

@@ -5,7 +5,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <initializer_list>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,7 +29,8 @@ namespace tidemark::cli {
 class Arguments {
  public:
   Arguments(const CommandHelp& help, std::vector<Word> words)
-      : help_(help), words_(std::move(words)) {}
+      : help_(help),
+        words_(std::make_move_iterator(words.begin()), std::make_move_iterator(words.end())) {}
 
   bool empty() const { return words_.empty(); }
   size_t size() const { return words_.size(); }
@@ -79,7 +82,7 @@ class Arguments {
                     std::optional<BaseUnit> unit);
 
   const CommandHelp& help_;
-  std::vector<Word> words_;
+  std::deque<Word> words_;
   std::string wrong_;
 };
 

@@ -313,7 +313,7 @@ absl::StatusOr<Command> ParseBackup(Arguments& arguments) {
 absl::StatusOr<Command> ParseHelp(Arguments& arguments) {
   Help help;
   if (!arguments.empty()) help.topic = arguments.Text("the command");
-  if (!help.topic.empty() && FindCommand(help.topic) == nullptr) {
+  if (!help.topic.empty() && help.topic != kAllTopics && FindCommand(help.topic) == nullptr) {
     arguments.ReportError(Concat("there is no command ", help.topic));
   }
   return arguments.Finish(std::move(help));

@@ -1,5 +1,6 @@
 #include "client_cli/commands/commands.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -263,6 +264,27 @@ TEST(Help, KnowsEachCommand) {
     EXPECT_NE(Refused(command.name).substr(0, 19), "there is no command");
   }
   EXPECT_EQ(HelpText("nothing"), "");
+}
+
+TEST(Help, FitsATerminalOf80By24) {
+  const auto rows_of = [](const std::string& text) {
+    size_t column = 0;
+    for (const char c : text) {
+      column = c == '\n' ? 0 : column + ((c & 0xc0) != 0x80);
+      EXPECT_LE(column, 80u) << text;
+    }
+    return std::ranges::count(text, '\n');
+  };
+  const std::string screen = HelpForTerminal("", Mode::kAny);
+  const std::string all = HelpForTerminal(kAllTopics, Mode::kAny);
+  EXPECT_LE(rows_of(screen), 21);  // the command, a hint and the next prompt need rows too
+  EXPECT_LE(rows_of(HelpForPlainNodes()), 22);
+  EXPECT_GT(rows_of(all), 24);
+  for (const CommandHelp& command : AllCommands()) {
+    EXPECT_LE(rows_of(HelpForTerminal(command.name, Mode::kAny)), 22) << command.name;
+    EXPECT_NE(screen.find(" " + std::string(command.name)), std::string::npos) << command.name;
+    EXPECT_NE(all.find(command.summary), std::string::npos) << command.name;
+  }
 }
 
 TEST(Help, SummariesStandInOneColumn) {

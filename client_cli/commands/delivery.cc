@@ -71,7 +71,7 @@ ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest
                              std::optional<size_t> opens_at) {
   since_ = caller_->Now();
   reads_ = Reads(write);
-  if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);
+  if (has_plain_nodes()) return DeliverWithoutId(write, endpoints);
   client::Call call = client::CallOf(write, session_);
   call.plan = caller_->PlanFor(endpoints, timeout_);
   call.plan.then_all = true;

@@ -49,8 +49,12 @@ class Delivery {
                      std::optional<size_t> opens_at = {});
 
   // Plain nodes have no `open`, so they cannot recognise a write that is sent twice.
-  bool has_plain_nodes() const { return has_plain_nodes_; }
+  bool has_plain_nodes() const {
+    return has_plain_nodes_ || (suspects_plain_nodes_ && !session_->seen());
+  }
   void ExpectPlainNodes() { has_plain_nodes_ = true; }
+  // The same until a reply has a session token, because Tidemark's nodes may just have been slow.
+  void SuspectPlainNodes() { suspects_plain_nodes_ = true; }
   // From now on, nodes that refuse `open` as unknown are taken for plain ones.
   void AllowPlainNodes() { allows_plain_nodes_ = true; }
 
@@ -83,6 +87,7 @@ class Delivery {
   const client::EndpointWords& words_;
   const Duration timeout_;
   bool allows_plain_nodes_ = false;
+  bool suspects_plain_nodes_ = false;
   bool has_plain_nodes_ = false;
   Time since_;                             // when the current write was typed
   std::string once_;                       // its id

@@ -39,9 +39,20 @@ bool Works(const CommandHelp& command, Mode mode);
 // Finds a command by its name or an alias, in any letter case; nullptr if there is none.
 const CommandHelp* FindCommand(std::string_view name);
 
-// Returns the help for `topic`, a command's name or alias, or if that is empty for all commands
-// that work in this mode. The text ends with a newline; it is empty if there is no such command.
+inline constexpr char kAllTopics[] = "all";
+
+// Returns the help for `topic`, a command's name or alias, or if that is empty or kAllTopics for
+// all commands that work in this mode. The text ends with a newline; it is empty if there is no
+// such command.
 std::string HelpText(std::string_view topic, Mode mode = Mode::kAny);
+// The same in 80 columns. Without a topic, the text fits one screen, and leads to the rest.
+std::string HelpForTerminal(std::string_view topic, Mode mode);
+// Returns one screen with the commands that need only `write` and `ryw_read` of the nodes.
+std::string HelpForPlainNodes();
+
+// Returns `label` and `words` in lines of less than 80 columns, which are indented by the label's
+// width.
+std::string WrappedWords(std::string_view label, std::string_view words);
 
 }  // namespace tidemark::cli
 

@@ -41,6 +41,22 @@ size_t EndOfOwnWords(const std::vector<Word>& words) {
   return static_cast<size_t>(std::ranges::find(words, Word{"--"}) - words.begin());
 }
 
+// Whether more options stand directly before `at` than any command could take for its arguments.
+bool FollowsManyOptions(const std::vector<Word>& words, size_t at,
+                        const ValuesOfOption& values_of) {
+  const auto is_option_of = [&](size_t count) {  // words, which end at `at`
+    if (at <= count || !LooksLikeOption(words[at - count])) return false;
+    const std::string& text = words[at - count].text;
+    const std::optional<size_t> values = values_of(text.substr(0, text.find('=')));
+    return values && count == (text.find('=') == std::string::npos ? 1 + *values : 1);
+  };
+  for (int options = 0; options < 8; ++options) {
+    if (!is_option_of(1) && !is_option_of(2)) return false;
+    at -= is_option_of(1) ? 1 : 2;
+  }
+  return true;
+}
+
 std::optional<size_t> ValuesInALine(const std::string& name) {
   if (std::ranges::count(kOptionsOfAll, name) > 0) return 0;
   return std::nullopt;
@@ -90,12 +106,14 @@ std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
     if (!values || (has_value && (values == 0U || StandsForAKey(*words, at)))) continue;
     const size_t end = at + 1 + (has_value ? 0 : *values);
     if (end > words->size() || (end < words->size() && !LooksLikeOption((*words)[end]))) continue;
-    if (IsComplete(*words)) break;
+    // To parse the command again for each of many options would take quadratic time.
+    if ((taken.empty() || !FollowsManyOptions(*words, at, values_of)) && IsComplete(*words)) break;
     for (size_t i = end; i-- > at;) {
-      taken.insert(taken.begin(), std::move((*words)[i].text));
+      taken.push_back(std::move((*words)[i].text));
       words->erase(words->begin() + static_cast<ptrdiff_t>(i));
     }
   }
+  std::ranges::reverse(taken);
   return taken;
 }
 

@@ -10,8 +10,10 @@
 #include <variant>
 
 #include "absl/strings/str_join.h"
+#include "client/request_text.h"
 #include "client/routing/routing.h"
 #include "client_cli/commands/help.h"
+#include "client_cli/local/harness_program.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/status_text.h"
@@ -33,6 +35,19 @@ bool NeedsSession(const Command& command) {
       []<typename T>(const T&) {
         return kIsAmong<T, client::ReadRequest, client::BatchRead, ListKeys, CountKeys, WatchKeys,
                         Export, TakeBackup, RotateBackups, Pasted, ShowSession>;
+      },
+      command);
+}
+
+// For these commands the client first asks for `status` or a client id, which may end a plain node.
+bool NeedsOwnNodes(const Command& command, client::SessionState* session) {
+  if (const auto* const read = std::get_if<client::ReadRequest>(&command)) {
+    return client::CallOf(*read, session).level > 0;
+  }
+  return std::visit(
+      []<typename T>(const T&) {
+        return kIsAmong<T, client::BatchRead, ListKeys, CountKeys, WatchKeys, DeleteKeys, Export,
+                        Import>;
       },
       command);
 }
@@ -118,6 +133,8 @@ bool Shell::Execute(const Line& line) {
   const size_t printed = out_.printed();
   if (!line.command.ok()) {
     Refuse(line);
+  } else if (delivery_.has_plain_nodes() && NeedsOwnNodes(*line.command, session_)) {
+    out_.Fail("not_possible", "this command needs Tidemark's own nodes");
   } else if (const absl::Status ready = NeedsSession(*line.command) ? CatchUp() : absl::OkStatus();
              !ready.ok()) {
     out_.Fail("not_caught_up", ready);
@@ -166,8 +183,28 @@ void Shell::HintAtSemicolon() const {
 
 std::string Shell::Prompt() const { return Concat(in_use(), " @", session_->index(), "> "); }
 
+// A plain node rarely follows the virtual clock.
+bool Shell::SuggestsRecording() const {
+  return options_.mode == Mode::kLocal && !delivery_.has_plain_nodes() && CanGetHarness();
+}
+
+void Shell::SuggestFirstSteps() const {
+  if (SuggestsRecording()) std::puts(kHowToRecord);
+  const std::string other =
+      nodes().size() == 1
+          ? ""
+          : Concat(", `use ", delivery_.has_plain_nodes() ? nodes()[1] : "follower", "`");
+  std::printf("Try `write x new`%s. `help` lists the commands.\n",
+              lacks_reads_ ? "" : Concat(other, " and `get x`").c_str());
+  std::fflush(stdout);
+}
+
 void Shell::Do(const Help& help) {
-  std::string text = HelpText(help.topic, options_.mode);
+  const bool is_shown = out_.format() != OutputFormat::kJson && isatty(STDOUT_FILENO) != 0;
+  std::string text = (is_shown ? HelpForTerminal : HelpText)(help.topic, options_.mode);
+  if (is_shown && help.topic.empty() && delivery_.has_plain_nodes()) text = HelpForPlainNodes();
+  const bool lists_commands = help.topic.empty() || help.topic == kAllTopics;
+  if (lists_commands && SuggestsRecording()) ConcatTo(&text, kHowToRecord, "\n");
   text.pop_back();
   out_.Print(text, {TypeMember("help_ok"), TextMember("text", text)});
 }

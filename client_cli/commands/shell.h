@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -79,6 +80,8 @@ class Shell final : public Host, private Reporter {
   // Reads a key, which makes the cluster elect a leader if it has none. If none is elected in time,
   // that is printed, and the session starts anyway.
   void AwaitLeader();
+  // Tells a new user what to type, as far as AwaitLeader has found that it works with these nodes.
+  void SuggestFirstSteps() const;
 
   // The exit status after the commands so far.
   ExitStatus status() const { return out_.status(); }
@@ -155,6 +158,10 @@ class Shell final : public Host, private Reporter {
   // Does the read of AwaitLeader in a way that any node understands, and finds out whether the
   // nodes are plain ones. These may ignore other requests, or crash on them.
   client::AttemptsResult ProbeNodes();
+  // Reports that the read of AwaitLeader has got no answer. Restarts a node that the read has
+  // ended.
+  void ReportUnansweredStart(const client::AttemptsResult& attempts);
+  bool SuggestsRecording() const;
   void HintAtSemicolon() const;
   // Returns whether the write has taken effect.
   bool Deliver(const client::WriteRequest& request);
@@ -243,7 +250,11 @@ class Shell final : public Host, private Reporter {
   std::optional<size_t> Find(const std::string& node);
   // Also takes "leader" and "follower", unless a node has that name.
   std::optional<size_t> FindByNameOrRole(const std::string& word);
-  std::optional<size_t> FindByRole(const std::string& role);
+  // A follower is none of `others`.
+  std::optional<size_t> FindByRole(const std::string& role,
+                                   const std::set<std::string>& others = {});
+  // Whether `word` is "leader" or "follower", and no node has that name.
+  bool IsRole(const std::string& word);
   // The members and the leader as each of these endpoints knows them. The silent ones are left out.
   // Returns nullopt if the user interrupts.
   std::optional<MemberViews> AskForViews(const std::vector<size_t>& endpoints);
@@ -292,6 +303,7 @@ class Shell final : public Host, private Reporter {
   bool was_stale_ = false;        // a reply to this command
   bool expects_silence_ = false;  // a node is asked to wait
   bool probing_ = false;
+  bool lacks_reads_ = false;  // no node has served the ryw_read of ProbeNodes
   bool has_changed_ = false;
   Streamed stdout_has_ = Streamed::kNothing;
   bool exit_ = false;

@@ -1,6 +1,8 @@
 // The shell: commands for a cluster that the client has started itself.
 #include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "client_cli/commands/shell.h"
 #include "common/base/concat.h"
@@ -50,16 +52,34 @@ void Shell::Do(const Restart& restart) {
 }
 
 void Shell::Do(const Partition& partition) {
-  for (const auto& group : partition.groups) {
-    for (const std::string& node : group) {
-      if (!Find(node)) return;
+  std::vector<std::vector<std::string>> groups = partition.groups;
+  std::set<std::string> named;
+  std::vector<std::string*> roles;
+  for (auto& group : groups) {
+    for (std::string& word : group) {
+      if (IsRole(word)) {
+        roles.push_back(&word);
+      } else if (Find(word)) {
+        named.insert(word);
+      } else {
+        return;
+      }
     }
   }
-  if (const absl::Status done = cluster_->Partition(partition.groups); !done.ok()) {
+  for (std::string* const role : roles) {
+    const std::optional<size_t> endpoint = FindByRole(*role, named);
+    if (!endpoint) return;
+    const std::string& node = nodes()[*endpoint];
+    if (!named.insert(node).second) {
+      return out_.Fail("not_possible", Concat(node, " is named twice, because it is the ", *role));
+    }
+    *role = node;
+  }
+  if (const absl::Status done = cluster_->Partition(groups); !done.ok()) {
     return out_.Fail("not_possible", done);
   }
   out_.Print(Concat("partition: ", cluster_->partition()),
-             {TypeMember("partition_ok"), {"groups", ToJson(partition.groups)}});
+             {TypeMember("partition_ok"), {"groups", ToJson(groups)}});
 }
 
 void Shell::Do(const Lag& lag) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,10 +42,10 @@ std::string LeaderIn(const MemberViews& views, const std::vector<std::string>& n
 
 // Returns the first follower that has answered, or else one that has no endpoint, or an empty text.
 std::string FollowerIn(const MemberViews& views, const std::vector<std::string>& names,
-                       const std::string& leader) {
+                       const std::string& leader, const std::set<std::string>& others) {
   for (const auto& [endpoint, view] : views) {
     const std::string& node = names[endpoint];
-    if (node != view.leader && ListsMember(view, node)) return node;
+    if (node != view.leader && ListsMember(view, node) && !others.contains(node)) return node;
   }
   for (const auto& [endpoint, view] : views) {
     for (const protocol::MemberState& member : view.members) {
@@ -106,13 +107,17 @@ std::vector<std::string> Shell::LearnNames(const std::string& wanted) {
   return names;
 }
 
-std::optional<size_t> Shell::FindByNameOrRole(const std::string& word) {
-  if (word != "leader" && word != "follower") return Find(word);
-  if (!EndpointNamed(word, nodes())) LearnNames(word);
-  return EndpointNamed(word, nodes()) ? Find(word) : FindByRole(word);
+bool Shell::IsRole(const std::string& word) {
+  if (word != "leader" && word != "follower") return false;
+  return !EndpointNamed(word, nodes()) && std::ranges::count(LearnNames(word), word) == 0;
 }
 
-std::optional<size_t> Shell::FindByRole(const std::string& role) {
+std::optional<size_t> Shell::FindByNameOrRole(const std::string& word) {
+  return IsRole(word) ? FindByRole(word) : Find(word);
+}
+
+std::optional<size_t> Shell::FindByRole(const std::string& role,
+                                        const std::set<std::string>& others) {
   if (delivery_.has_plain_nodes()) {
     out_.Fail("not_possible", Concat("these nodes do not tell their roles: name one of ",
                                      absl::StrJoin(nodes(), ", ")));
@@ -126,10 +131,12 @@ std::optional<size_t> Shell::FindByRole(const std::string& role) {
       if (!caller_->PauseUntil(caller_->Now() + Duration::Millis(100))) break;
       continue;
     }
-    const std::string node = role == "leader" ? leader : FollowerIn(*views, nodes(), leader);
+    const std::string node =
+        role == "leader" ? leader : FollowerIn(*views, nodes(), leader, others);
     if (node.empty()) {
-      out_.Fail("unknown_node", Concat("no ", role, " was found", cluster_->WhatIsWrong(),
-                                       "; `status` shows each node's role"));
+      out_.Fail("unknown_node",
+                Concat("no ", others.empty() || role == "leader" ? "" : "other ", role,
+                       " was found", cluster_->WhatIsWrong(), "; `status` shows each node's role"));
       return std::nullopt;
     }
     const bool has_answered = EndpointNamed(node, nodes()).has_value();

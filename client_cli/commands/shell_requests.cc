@@ -42,6 +42,19 @@ std::string WhyItFailed(const client::AttemptsResult& attempts,
   return Concat(others, others.empty() ? "" : "; ", client::ErrorTextIn(attempts.reply->typed));
 }
 
+// The user may not have typed that request.
+std::string WhatIsUnanswered(const ClusterControl& cluster) {
+  const std::string requests = cluster.UnansweredRequests();
+  return requests.empty() ? "" : Concat("; no answer came to ", requests);
+}
+
+// Tidemark's nodes serve a read, or say that they cannot do so yet.
+bool ShowsAnotherProgram(const client::AttemptsResult& attempts) {
+  if (!attempts.reply) return true;
+  const protocol::Reply& reply = attempts.reply->typed;
+  return !client::HasSeenTheState(reply) && !client::IsFailureOfNode(reply);
+}
+
 }  // namespace
 
 absl::Status Shell::CatchUp() {
@@ -57,7 +70,7 @@ absl::Status Shell::CatchUp() {
   }
   return absl::UnavailableError(
       Concat("nothing can be read until a leader confirms what was written before this start: ",
-             WhyItFailed(attempts, cluster_->words())));
+             WhyItFailed(attempts, cluster_->words()), WhatIsUnanswered(*cluster_)));
 }
 
 client::AttemptsResult Shell::ProbeNodes() {
@@ -66,18 +79,23 @@ client::AttemptsResult Shell::ProbeNodes() {
                             R"("prefer_follower": false, "max_staleness_ms": 0, "session": {}})";
   // Other nodes may drop or refuse a request unless they lead.
   constexpr Duration kPause = Duration::Millis(50);
+  constexpr size_t kSilentTurns = 3;  // after which the nodes seem to ignore the request
   const Duration patience =
-      std::min(options_.timeout, std::max(Duration::Millis(3'000), options_.timeout / 4));
+      std::min(options_.timeout, std::max(Duration::Millis(2'000), options_.timeout / 6));
   const Time deadline = caller_->Now() + options_.timeout;
   client::AttemptsResult attempts;
-  size_t turn = in_use_;
+  size_t turn = 0;
   probing_ = true;
   do {
-    attempts = caller_->Run(CallFor(kProbe, {turn++ % nodes().size()}, patience)).attempts;
+    const size_t endpoint = (in_use_ + turn++) % nodes().size();
+    client::AttemptsResult next = caller_->Run(CallFor(kProbe, {endpoint}, patience)).attempts;
     expects_silence_ = true;  // the user is told only once
-    if (attempts.decided || (!attempts.reply && ReasonOf(attempts) != "no_answer")) break;
+    const bool is_silent = !next.reply && ReasonOf(next) == "no_answer";
+    if (!is_silent || !attempts.reply) attempts = std::move(next);
+    if (attempts.decided || (!attempts.reply && (!is_silent || turn == kSilentTurns))) break;
   } while (caller_->Now() + kPause < deadline && caller_->PauseUntil(caller_->Now() + kPause));
   probing_ = expects_silence_ = false;
+  lacks_reads_ = ShowsAnotherProgram(attempts) && !attempts.cancelled;
   if (attempts.decided && client::HasSeenTheState(attempts.reply->typed) &&
       !attempts.reply->typed.session) {
     delivery_.ExpectPlainNodes();
@@ -101,13 +119,29 @@ void Shell::AwaitLeader() {
   client::AttemptsResult attempts = probes ? ProbeNodes() : caller_->Run(call).attempts;
   const protocol::Error* const error =
       attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
-  if (error != nullptr &&
+  if (!probes && error != nullptr &&
       error->code == protocol::ErrorCode::kNotSupported) {  // an earlier release
     attempts = caller_->Run(CallFor(kReadOfNoKey, {in_use_}, options_.timeout)).attempts;
+  }
+  if (options_.any_program && ShowsAnotherProgram(attempts)) {
+    delivery_.SuspectPlainNodes();
+    if (!attempts.reply && !attempts.cancelled) return ReportUnansweredStart(attempts);
   }
   if (attempts.decided) return;
   out_.PrintNote(
       Concat("the cluster has no leader yet: ", WhyItFailed(attempts, cluster_->words())));
+}
+
+void Shell::ReportUnansweredStart(const client::AttemptsResult& attempts) {
+  const std::string requests = cluster_->UnansweredRequests();
+  const std::string ends = cluster_->ReviveNodes();
+  out_.PrintNote(
+      requests.empty()
+          ? Concat("the cluster has no leader yet: ", WhyItFailed(attempts, cluster_->words()))
+          : Concat("no answer came to ", requests,
+                   ", which the client sends at its start to wait for a leader",
+                   lacks_reads_ ? "; `get` needs that request, but `write` may work" : ""));
+  if (!ends.empty()) out_.PrintNote(ends);
 }
 
 client::Call Shell::CallFor(std::string body, std::vector<size_t> endpoints,
@@ -149,13 +183,20 @@ void Shell::ReportExchange(const Asked& asked, const protocol::TxnOk& ok, const 
 }
 
 bool Shell::Deliver(const client::WriteRequest& request) {
+  const auto* change = std::get_if<client::ChangeMember>(&request);
+  // The role may pass to another node at any moment, and these changes are hard to undo.
+  if (change != nullptr && change->kind != client::ChangeMember::Kind::kAdd &&
+      IsRole(change->node)) {
+    out_.Fail("unknown_node", Concat("a change of the members needs a node's name, not \"",
+                                     change->node, "\": `members` shows the names"));
+    return false;
+  }
   if (!StartNewNode(request)) return false;
   const ExitStatus status =
       delivery_.Deliver(line_, request, Endpoints(), IsRouted(), WhereToOpen(InUse()));
   out_.RaiseExitStatus(status);
   has_changed_ |= status == kOk;
   if (status == kOk) HintAtSemicolon();
-  const auto* change = std::get_if<client::ChangeMember>(&request);
   if (change != nullptr && status == kOk) cluster_->MembersChange(*change);
   return status == kOk;
 }
@@ -268,9 +309,16 @@ void Shell::ReportUnfinished(std::string_view reason, const MembersWait::Result&
 }
 
 void Shell::Do(const Transfer& transfer) {
-  AskForChange(
-      CallFor(client::TextOf(client::TransferLeader{transfer.to}), Endpoints(), options_.timeout),
-      "the leadership may still be handed over");
+  std::string to = transfer.to;
+  if (to == "follower" && IsRole(to)) {
+    to.clear();  // the leader knows best which follower can take over
+  } else if (IsRole(to)) {
+    const std::optional<size_t> leader = FindByRole(to);
+    if (!leader) return;
+    to = nodes()[*leader];
+  }
+  AskForChange(CallFor(client::TextOf(client::TransferLeader{to}), Endpoints(), options_.timeout),
+               "the leadership may still be handed over");
 }
 
 void Shell::Do(const DataLimit& limit) {
@@ -449,9 +497,11 @@ void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_vi
   out_.RaiseExitStatus(reason == "unreachable" ? kUnreachable : kFailed);
   if (reason == "no_answer" && !cluster_->IsLost()) {
     const std::string recovery_hint = cluster_->RecoveryHint();
-    ConcatTo(&text, "; ",
-             recovery_hint.empty() ? "`status` shows which nodes run and which one leads"
-                                   : recovery_hint);
+    if (!recovery_hint.empty()) {
+      ConcatTo(&text, "; ", recovery_hint);
+    } else if (cluster_->UnansweredRequests().empty()) {  // other programs may have no `status`
+      text += "; `status` shows which nodes run and which one leads";
+    }
   }
   if (reason == "disconnected") text += WhatToDo();
   ReportFailure(reason, text, std::nullopt);
@@ -463,6 +513,12 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   const uint64_t commit_index = client::CommitIndexIn(reply.typed);
   if (commit_index > 0) committed_at_ = commit_index;
   NoteStaleness(reply.typed);
+  const std::optional<uint64_t> stale_at =
+      client::HasSeenTheState(reply.typed) ? IndexOfStaleRead(asked, reply.body) : std::nullopt;
+  if (stale_at && out_.format() != OutputFormat::kText) {
+    out_.Hint(Concat(out_.Where(), "warning: this answer is stale: it was served at index ",
+                     *stale_at, ", but the read asked for index ", asked.need));
+  }
   const auto* const txn = std::get_if<protocol::TxnOk>(&reply.typed.body);
   if (exchanges_ && txn != nullptr && !txn->ops.empty())
     return ReportExchange(asked, *txn, reply.body);
@@ -474,6 +530,8 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   }
   Asked reported = asked;
   reported.role_is_unknown = delivery_.has_plain_nodes() && reply.body.Find("reason") == nullptr;
+  reported.is_stale = stale_at.has_value();
+  reported.plain_nodes = delivery_.has_plain_nodes();
   reported.bounds_staleness = bounds_staleness_;
   reported.session_index = session_->index();
   reported.completes = completes_change_;
@@ -484,7 +542,9 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   const std::string text = Concat(error ? out_.Where() : "", RenderReply(reported, reply.typed));
   if (out_.format() == OutputFormat::kText) {
     const bool is_table = std::holds_alternative<protocol::MembersOk>(reply.typed.body);
-    out_.PrintLine(text, error ? Tone::kError : is_table ? Tone::kPlain : Tone::kAnswer);
+    out_.PrintLine(text, error || stale_at ? Tone::kError
+                         : is_table        ? Tone::kPlain
+                                           : Tone::kAnswer);
     // Another client can go on from there.
     const std::optional<client::Seen> seen = session_->seen();
     const bool wrote = commit_index > 0;
@@ -503,7 +563,9 @@ void Shell::ReportFailure(std::string_view reason, const std::string& text,
   Printer::Members more;
   if (unsettled) more.emplace_back("write_id", ToJson(*unsettled));
   if (reason == "unreachable") return out_.ReportError(reason, text + WhatToDo(), std::move(more));
-  out_.ReportError(reason, cluster_->IsLost() ? Concat(text, "; ", cluster_->RecoveryHint()) : text,
+  out_.ReportError(reason,
+                   Concat(text, reason == "no_answer" ? WhatIsUnanswered(*cluster_) : "",
+                          cluster_->IsLost() ? "; " + cluster_->RecoveryHint() : ""),
                    std::move(more));
 }
 

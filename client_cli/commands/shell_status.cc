@@ -102,7 +102,9 @@ void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
     std::string why;
     Time due = caller_->Now();
     if (probing_ || delivery_.has_plain_nodes()) {
-      why = "it may be waiting for other nodes" + cluster_->WhatIsWrong();
+      const std::string requests = cluster_->UnansweredRequests();
+      why = Concat("it may be waiting for other nodes",
+                   requests.empty() ? "" : ", or may not know ", requests, cluster_->WhatIsWrong());
     } else {
       const client::AttemptsResult status =
           caller_->Run(StatusCall(endpoint, *caller_, timeout)).attempts;
@@ -121,9 +123,12 @@ void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
 
 std::string Shell::WhatItWaitsFor(const client::AttemptsResult& attempts) {
   if (!attempts.reply) {
-    return ReasonOf(attempts) == "no_answer"
-               ? "it answers no other request either, so it hangs or is very busy"
-               : client::DescribeProblems(attempts, cluster_->words());
+    if (ReasonOf(attempts) != "no_answer") {
+      return client::DescribeProblems(attempts, cluster_->words());
+    }
+    const std::string requests = cluster_->UnansweredRequests();
+    return requests.empty() ? "it answers no other request either, so it hangs or is very busy"
+                            : "it may be busy, or may not know " + requests;
   }
   const auto* status = ReplyAs<protocol::StatusOk>(attempts);
   if (status == nullptr) return client::ErrorTextIn(attempts.reply->typed);

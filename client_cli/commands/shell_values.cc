@@ -99,12 +99,14 @@ void Shell::Do(const Pasted& request) {
     call.plan.then_all = call.plan.is_routed = false;
   }
   const bool needs_id = call.is_write;
+  const absl::StatusOr<json::Json> sent = json::ParseJson(call.body);
+  const uint64_t need = sent.ok() ? client::UintOf(*sent, "last_write_index").value_or(0) : 0;
   const client::CallResult result = caller_->Run(std::move(call));
   if (needs_id && !result.write) return out_.RaiseExitStatus(delivery_.ReportNotSent(result));
   const client::AttemptsResult& attempts = result.attempts;
   // Also if the request had a token of its own: the next `get` must show what it has written.
   if (attempts.decided) session_->Observe(attempts.reply->typed, std::nullopt);
-  if (OnlyReads(request)) return Report(attempts, 0);
+  if (OnlyReads(request)) return Report(attempts, need);
   ReportChange(attempts, "the request may still take effect");
 }
 

@@ -111,19 +111,22 @@ std::vector<std::string> SplitCommands(std::string_view text) {
   std::vector<std::string> lines;
   size_t begin = 0;
   size_t at = 0;
+  bool is_first = true;  // the next word of its command
   while (at < text.size()) {
     if (text[at] == ';' || text[at] == '\n') {
       lines.emplace_back(text.substr(begin, at - begin));
       begin = ++at;
+      is_first = true;
     } else if (IsBlank(text[at])) {
       ++at;
     } else if (std::string_view("{[\"'").find(text[at]) != std::string_view::npos) {
       at = EndOfWord(text, at);
+      is_first = false;
+    } else if (text[at] == '#' && (is_first || at + 1 == text.size() || IsBlank(text[at + 1]))) {
+      at = text.find('\n', at);  // a comment
     } else {
-      const std::string_view word = text.substr(at, EndOfWord(text, at) - at);
-      const bool is_first = text.find_first_not_of(kBlanks, begin) == at;
-      const bool is_comment = word == "#" || (is_first && word.starts_with('#'));
-      at = is_comment ? text.find('\n', at) : at + std::min(word.size(), word.find(';'));
+      while (at < text.size() && text[at] != ';' && !IsBlank(text[at])) ++at;
+      is_first = false;
     }
   }
   lines.emplace_back(text.substr(begin));

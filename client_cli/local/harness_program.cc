@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client_cli/local/node_log.h"
+#include "client_cli/terminal/bare_system.h"
 #include "cluster/node_program.h"
 #include "cluster/temp_dir.h"
 #include "common/base/concat.h"
@@ -27,10 +28,16 @@ absl::StatusOr<std::unique_ptr<cluster::Process>> StartHarness(cluster::SpawnOpt
 
 absl::StatusOr<std::string> FindHarness() {
   if (std::optional<std::string> found = FindOwnProgram("harness")) return *std::move(found);
+  if (IsBareSystem()) {
+    return absl::NotFoundError(
+        "`record` and `diagram` need the harness, which this system does not have");
+  }
   return absl::NotFoundError(
       "`record` and `diagram` need the harness: build it with `bazel build //harness`, or copy "
       "tidemark-harness from `tools/release` to the folder of this program");
 }
+
+bool CanGetHarness() { return !IsBareSystem() || FindHarness().ok(); }
 
 absl::StatusOr<std::string> SessionQuoter::Quote(std::string_view lines) {
   if (harness_ == nullptr) {

@@ -14,6 +14,8 @@ namespace tidemark::cli {
 
 // Errors: NotFound, which says how to get the harness.
 absl::StatusOr<std::string> FindHarness();
+// Whether the harness is there, or the user could install it.
+bool CanGetHarness();
 
 // Makes a transcript of a session, piece by piece: strings that look like patterns are written so
 // that they stand for themselves.

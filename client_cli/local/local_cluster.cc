@@ -56,6 +56,11 @@ absl::Status LocalCluster::StartNew(const std::string& node) {
   return status.ok() ? status : WhyItFailed(node, status);
 }
 
+void LocalCluster::Type(std::string_view command) {
+  local_nodes_->BeginCommand();
+  transcript_->Type(command);
+}
+
 absl::Status LocalCluster::Draw(const std::string& path) {
   const absl::StatusOr<std::string> session = transcript_->Text();
   return session.ok() ? DrawSession(*session, program_, path) : session.status();
@@ -198,13 +203,31 @@ std::vector<std::string> LocalCluster::TakeNodeEvents() {
     news.push_back(std::move(failure));
   }
   for (const cluster::Exit& exit : local_nodes_->TakeExits()) {
-    std::string text = Concat(exit.node, " ", exit.status.ToString());
-    const std::string words = FatalMessage(log_dir_, exit.node);
-    if (exit.status.signal == 0 && !words.empty()) ConcatTo(&text, "; its last log line: ", words);
+    std::string text = DescribeExit(exit);
     if (!Runs(exit.node)) ConcatTo(&text, "; `restart ", exit.node, "` brings it back");
     news.push_back(std::move(text));
   }
   return news;
+}
+
+std::string LocalCluster::ReviveNodes() {
+  std::string text;
+  for (const cluster::Exit& exit : local_nodes_->TakeExits()) {
+    ConcatTo(&text, text.empty() ? "" : "; ", DescribeExit(exit));
+    const absl::StatusOr<std::string> restarted = Restart(exit.node, /*wipe=*/false);
+    ConcatTo(&text, "; ",
+             restarted.ok() ? "the client has restarted it" : MessageOf(restarted.status()));
+  }
+  return text;
+}
+
+std::string LocalCluster::DescribeExit(const cluster::Exit& exit) const {
+  std::string text = Concat(exit.node, " ", exit.status.ToString());
+  const std::string requests = local_nodes_->Unanswered(exit.node);
+  if (!requests.empty()) ConcatTo(&text, " after ", requests);
+  const std::string words = FatalMessage(log_dir_, exit.node);
+  if (exit.status.signal == 0 && !words.empty()) ConcatTo(&text, "; its last log line: ", words);
+  return text;
 }
 
 }  // namespace tidemark::cli

@@ -33,7 +33,7 @@ class LocalCluster final : public ClusterControl {
   absl::Status Hold(const std::string& node, bool until_read) override;
   absl::Status Heal() override;
   absl::Status StartNew(const std::string& node) override;
-  void Type(std::string_view command) override { transcript_->Type(command); }
+  void Type(std::string_view command) override;
   absl::Status Record(const std::string& path) override { return transcript_->RecordTo(path); }
   absl::Status Draw(const std::string& path) override;
   void MembersChange(const client::ChangeMember& change) override;
@@ -46,8 +46,11 @@ class LocalCluster final : public ClusterControl {
   std::string RecoveryHint() const override;
   bool IsLost() const override;
   std::vector<std::string> TakeNodeEvents() override;
+  std::string ReviveNodes() override;
+  std::string UnansweredRequests() const override { return local_nodes_->Unanswered(); }
 
  private:
+  std::string DescribeExit(const cluster::Exit& exit) const;
   absl::Status WhyItFailed(const std::string& node, const absl::Status& status) const;
   std::string WhatWipingDid() const;
   // The number of voters that were not wiped.

@@ -5,17 +5,25 @@
 #include <string_view>
 #include <variant>
 
+#include "absl/strings/str_join.h"
 #include "cluster/envelope.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/json/object_writer.h"
 
 namespace tidemark::cli {
 namespace {
 
-int64_t IdIn(const std::string& message, std::string_view member) {
+struct Heading {
+  std::string type;
+  int64_t id = 0;
+};
+
+Heading HeadingOf(const std::string& message, std::string_view id_member) {
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(message);
-  return envelope ? envelope->Integer(member).value_or(0) : 0;
+  if (!envelope) return {};
+  return {std::string(envelope->type()), envelope->Integer(id_member).value_or(0)};
 }
 
 }  // namespace
@@ -98,11 +106,26 @@ std::vector<client::Event> LocalNodes::TakeEvents() {
 
 void LocalNodes::OnLine(const cluster::Line& line) {
   if (line.to != kClientName) return;
+  const Heading reply = HeadingOf(line.text, "in_reply_to");
+  are_tidemark_ |= reply.type == "open_ok" || reply.type == "status_ok" || reply.type == "scan_ok";
   // As in Maelstrom, the leader of another program may answer a forwarded request directly.
-  const auto asked = asked_.extract(IdIn(line.text, "in_reply_to"));
-  const size_t endpoint = asked ? asked.mapped() : EndpointOf(line.node);
+  const auto asked = asked_.extract(reply.id);
+  const size_t endpoint = asked ? asked.mapped().endpoint : EndpointOf(line.node);
   if (!connected_[endpoint]) return;
   events_.emplace_back(client::LineReceived{endpoint, line.text});
+}
+
+std::string LocalNodes::Unanswered(const std::string& name) const {
+  if (are_tidemark_) return "";
+  std::vector<std::string> types;
+  for (auto one = asked_.lower_bound(first_of_command_); one != asked_.end(); ++one) {
+    const auto& [endpoint, type] = one->second;
+    const bool counts = name.empty() || names_[endpoint] == name;
+    if (counts && std::ranges::count(types, type) == 0) types.push_back(type);
+  }
+  if (types.empty()) return "";
+  return Concat(types.size() == 1 ? "the request `" : "the requests `",
+                absl::StrJoin(types, "` and `"), "`");
 }
 
 void LocalNodes::OnExit(const cluster::Exit& exit) {
@@ -137,7 +160,8 @@ void LocalNodes::SendOne(size_t endpoint, const std::string& body) {
   line.append(body).push_back('}');
   Hear();
   transcript_->Send(world_->Now(), names_[endpoint], line);
-  asked_[IdIn(line, "msg_id")] = endpoint;
+  Heading request = HeadingOf(line, "msg_id");
+  asked_[request.id] = {endpoint, std::move(request.type)};
   // If the node ends now, its exit is reported soon.
   static_cast<void>(world_->Send(names_[endpoint], line));
 }

@@ -50,6 +50,9 @@ class LocalNodes final : public NodeLinks {
   void Hear();
   // Returns the nodes that have ended without being killed, since the last call.
   std::vector<cluster::Exit> TakeExits() { return std::exchange(exits_, {}); }
+  void BeginCommand() { first_of_command_ = asked_.empty() ? 0 : asked_.rbegin()->first + 1; }
+  // See ClusterControl::UnansweredRequests. An empty `name` stands for all nodes.
+  std::string Unanswered(const std::string& name = "") const;
 
   Time Now() const override { return pace_->Now(); }
   void AddTo(std::vector<pollfd>* fds) const override { pace_->AddTo(fds); }
@@ -60,6 +63,11 @@ class LocalNodes final : public NodeLinks {
   void Send(std::vector<client::ClientCore::Message> messages) override;
 
  private:
+  struct Request {
+    size_t endpoint = 0;
+    std::string type;
+  };
+
   size_t EndpointOf(const std::string& name) const;
   void SetDelay(const std::string& from, const std::string& to);
   void SendOne(size_t endpoint, const std::string& body);
@@ -72,8 +80,10 @@ class LocalNodes final : public NodeLinks {
   const Duration delay_;
   std::map<std::string, Duration> lags_;
   std::vector<std::string> names_;
-  std::vector<bool> connected_;      // by endpoint
-  std::map<int64_t, size_t> asked_;  // the endpoint of each unanswered request, by its msg_id
+  std::vector<bool> connected_;       // by endpoint
+  std::map<int64_t, Request> asked_;  // the unanswered ones, by their msg_id, which grows
+  int64_t first_of_command_ = 0;      // lower ones belong to earlier commands
+  bool are_tidemark_ = false;         // a node has served a request that only Tidemark's nodes know
   std::vector<client::Event> events_;
   std::vector<cluster::Exit> exits_;
 };

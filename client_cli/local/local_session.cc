@@ -48,7 +48,7 @@ std::string DescribeFailure(const absl::Status& status, const cluster::WorldOpti
 void Greet(const Flags& flags, const std::vector<std::string>& nodes, bool resumed) {
   const size_t count = nodes.size();
   std::printf(
-      "Tidemark: %s, running on this machine until you exit.\n",
+      "Tidemark: %s, on this machine until you exit.\n",
       count == 1 ? "a cluster of one node, n1"
                  : Concat("a cluster of ", count, " nodes, n1 to ", OneLine(nodes.back())).c_str());
   if (!flags.data_dir.empty()) {
@@ -56,9 +56,6 @@ void Greet(const Flags& flags, const std::vector<std::string>& nodes, bool resum
                 OneLine(flags.data_dir).c_str());
   }
   if (!flags.log.empty()) std::printf("Their logs are in %s.\n", OneLine(flags.log).c_str());
-  if (!flags.replayable && flags.data_dir.empty()) std::printf("%s\n", kHowToRecord);
-  std::printf("Try `write x new`, %sthen `get x`. `help` lists all commands.\n",
-              count > 1 ? "then `use follower`, " : "");
   std::fflush(stdout);
 }
 
@@ -100,9 +97,10 @@ int RunInRealTime(const Flags& flags, const std::vector<std::string>& program,
   cluster::RealWorld& world = *started;
   SessionTranscript transcript({}, nullptr);
   transcript.Forget(kept != nullptr ? kKeptIsNotRecorded
-                                    : "the nodes of this session have real clocks, so it cannot be "
-                                      "replayed: start the client with "
-                                      "--replayable");
+                    : !CanGetHarness()
+                        ? MessageOf(FindHarness().status())
+                        : "the nodes of this session have real clocks, so it cannot be "
+                          "replayed: start the client with --replayable");
   RealPace pace(&world);
   LocalNodes nodes(&world, &pace, options.names, options.delay, &transcript);
   LocalCluster cluster(&world, &nodes, &transcript, options.names, AsOneWord(program),

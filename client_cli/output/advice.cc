@@ -73,6 +73,7 @@ std::string OwnAdvice(const protocol::Error& error, const Asked& asked) {
     return node_advises ? "" : Concat("try again in ", *error.retry_after_ms, " ms");
   }
   if (!asked.recovery_hint.empty()) return asked.recovery_hint;
+  if (asked.plain_nodes) return "";
   const bool lacks_leader = error.reason == Reason::kNoLeader || error.reason == Reason::kTimedOut;
   return node_advises && !lacks_leader ? "" : "`status` shows which nodes run and which one leads";
 }

@@ -23,6 +23,8 @@ struct Asked {
   bool role_is_unknown = false;   // a plain node has not said that a leader served the read
   bool bounds_staleness = false;  // so the node may have waited for the leader, and not for `need`
   uint64_t session_index = 0;     // the highest that the session has seen
+  bool is_stale = false;          // see IndexOfStaleRead
+  bool plain_nodes = false;       // so only the commands for `write` and `ryw_read` work
 };
 
 }  // namespace tidemark::cli

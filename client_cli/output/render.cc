@@ -70,11 +70,11 @@ std::string ServedBy(const Asked& asked, const protocol::ServedByFollower& follo
   std::string text =
       Concat("served by ", follower.served_by.empty() ? asked.node : follower.served_by,
              " at index ", follower.proved_index.value_or(applied).value());
-  if (follower.proved_index && follower.waited_ms == 0) {
+  if (follower.proved_index && follower.waited_ms == 0 && !asked.is_stale) {
     return text + ", from its log: your session token proves that this entry is committed";
   }
   ConcatTo(&text, ", waited ", follower.waited_ms, " ms");
-  if (follower.waited_ms > 0 && !asked.bounds_staleness)
+  if (follower.waited_ms > 0 && !asked.bounds_staleness && !asked.is_stale)
     ConcatTo(&text, " until it had index ", asked.need);
   return text;
 }
@@ -322,11 +322,24 @@ bool HasRead(const protocol::TxnOk& ok) {
 
 std::string RenderReply(const Asked& asked, const protocol::Reply& reply) {
   std::string text = std::visit([&](const auto& one) { return Render(asked, one); }, reply.body);
+  if (asked.is_stale) ConcatTo(&text, "; STALE: the read asked for index ", asked.need);
   if (const auto& why = reply.explanation) {
     ConcatTo(&text, "\n",
              asked.explained_by_replica ? RenderReplicaExplanation(*why) : RenderExplanation(*why));
   }
   return text;
+}
+
+std::optional<uint64_t> IndexOfStaleRead(const Asked& asked, const Json& body) {
+  const std::optional<uint64_t> applied = client::UintOf(body, "follower_applied_index");
+  if (!applied) return std::nullopt;
+  // A follower that forwards a read may add how far it has got itself.
+  const std::string reason = client::StringOf(body, "reason");
+  const bool was_forwarded = reason == protocol::EnumName(protocol::Reason::kFollowerBehind) ||
+                             reason == protocol::EnumName(protocol::Reason::kLeaderPreferred);
+  if (was_forwarded && client::StringOf(body, "served_by") != asked.node) return std::nullopt;
+  const uint64_t index = std::max(*applied, client::UintOf(body, "proved_index").value_or(0));
+  return index < asked.need ? std::optional(index) : std::nullopt;
 }
 
 std::string RenderBare(const Asked& asked, const protocol::Reply& reply, const std::string& token) {

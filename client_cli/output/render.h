@@ -19,6 +19,10 @@ namespace tidemark::cli {
 // Renders the answer to any request, including errors.
 std::string RenderReply(const Asked& asked, const protocol::Reply& reply);
 
+// Returns the index at which a read was served, if the reply's own fields show that this is less
+// than `asked.need`. Only a faulty node answers so.
+std::optional<uint64_t> IndexOfStaleRead(const Asked& asked, const json::Json& body);
+
 // Returns `text`, and after it who has served the read.
 std::string RenderServed(std::string_view text, const Asked& asked, const protocol::Served& served);
 

@@ -14,9 +14,11 @@
 #include "client/environment.h"
 #include "client/request_text.h"
 #include "client_cli/cluster_control.h"
+#include "client_cli/commands/help.h"
 #include "client_cli/conversation.h"
 #include "client_cli/remote/remote_nodes.h"
 #include "client_cli/terminal/signals.h"
+#include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/one_line.h"
 #include "protocol/limits.h"
@@ -73,15 +75,13 @@ void ReleaseDeletedValues(WaitingCaller* caller) {
 
 void Greet(const std::vector<std::string>& names, bool answered) {
   const std::string list = OneLine(absl::StrJoin(names, ", "));
-  if (answered) {
-    std::printf(
-        "Tidemark: connected to a cluster. The endpoints are: %s.\nTry `write x new`, then `get "
-        "x`. ",
-        list.c_str());
-  } else {
-    std::printf("Tidemark: not connected to %s yet.\n`status` tries again, and shows any error. ",
-                list.c_str());
-  }
+  const std::string state = answered
+                                ? Concat("connected to a cluster. The endpoints are: ", list, ".")
+                                : Concat("not connected to ", list, " yet.");
+  std::fputs(WrappedWords("Tidemark: ", state).c_str(), stdout);
+  std::fputs(answered ? "Try `write x new`, then `get x`. "
+                      : "`status` tries again, and shows any error. ",
+             stdout);
   std::puts("`help` lists all commands.");
   std::fflush(stdout);
 }

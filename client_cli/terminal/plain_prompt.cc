@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client_cli/terminal/bare_system.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 
@@ -59,9 +60,9 @@ std::optional<Input> PlainPrompt::Read() {
     return Input{};
   }
   if (static_cast<size_t>(got) == sizeof bytes) {
-    ShowNow(
-        "nothing was done, because the terminal cuts a line of this length: install libedit, or "
-        "use `write KEY --file FILE`\n");
+    ShowNow(Concat("nothing was done, because the terminal cuts a line of this length: ",
+                   IsBareSystem() ? "pipe the command to the client instead\n"
+                                  : "install libedit, or use `write KEY --file FILE`\n"));
     return Input{Input::Kind::kDropped, ""};
   }
   line_.append(bytes, static_cast<size_t>(got));

@@ -54,6 +54,7 @@ std::optional<Pump::Woken> Pump::TakeSignal() {
     if (type_ahead_ != nullptr) type_ahead_->Drop();
     return Woken::kInterrupted;
   }
+  signals_->NoteEnd();
   ending_signal_ = *signal;
   return Woken::kEnding;
 }

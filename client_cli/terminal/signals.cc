@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "common/base/assert.h"
+#include "common/process/interrupt.h"
 
 namespace tidemark::cli {
 namespace {
@@ -34,12 +35,19 @@ Signals::Signals() {
   }
 }
 
-Signals::~Signals() { close(fd_); }
+Signals::~Signals() {
+  while (Take()) NoteEnd();
+  close(fd_);
+}
 
 std::optional<int> Signals::Take() {
   signalfd_siginfo info;
   if (read(fd_, &info, sizeof info) != sizeof info) return std::nullopt;
-  return static_cast<int>(info.ssi_signo);
+  last_number_ = static_cast<int>(info.ssi_signo);
+  last_code_ = info.ssi_code;
+  return last_number_;
 }
+
+void Signals::NoteEnd() const { NoteEndingSignal(last_number_, last_code_); }
 
 }  // namespace tidemark::cli

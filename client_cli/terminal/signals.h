@@ -12,6 +12,7 @@ namespace tidemark::cli {
 class Signals {
  public:
   Signals();
+  // A Ctrl-C that nobody has taken still ends the client (common/process/interrupt.h).
   ~Signals();
   Signals(const Signals&) = delete;
   Signals& operator=(const Signals&) = delete;
@@ -19,9 +20,13 @@ class Signals {
   int fd() const { return fd_; }  // readable when a signal has come
   // Returns the next signal that has come, or nullopt.
   std::optional<int> Take();
+  // The signal that was taken last ends the client.
+  void NoteEnd() const;
 
  private:
   int fd_;
+  int last_number_ = 0;
+  int last_code_ = 0;
 };
 
 }  // namespace tidemark::cli

@@ -1,6 +1,5 @@
 #include "client_cli/terminal/terminal_input.h"
 
-#include <fcntl.h>
 #include <langinfo.h>
 #include <poll.h>
 #include <unistd.h>
@@ -9,7 +8,6 @@
 #include <cerrno>
 #include <clocale>
 #include <cstdio>
-#include <cstdlib>
 #include <cstring>
 #include <cwchar>
 #include <memory>
@@ -20,13 +18,14 @@
 #include "client_cli/commands/words.h"
 #include "client_cli/terminal/completion.h"
 #include "client_cli/terminal/escapes.h"
+#include "client_cli/terminal/history_file.h"
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/text/character.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::cli {
 namespace {
-
-constexpr int kHistoryLines = 1000;
 
 constexpr std::pair<const char*, const char*> kBindings[] = {
     {"^I", "tidemark-complete"},         {"^R", "em-inc-search-prev"},
@@ -37,28 +36,23 @@ constexpr std::pair<const char*, const char*> kBindings[] = {
     {kWordLeftKey, "ed-prev-word"},      {kWordRightKey, "em-next-word"},
     {kDeleteKey, "ed-delete-next-char"}, {kDeleteWordKey, "em-delete-next-word"}};
 
+bool LocaleIsUtf8() { return std::strcmp(nl_langinfo(CODESET), "UTF-8") == 0; }
+
 // Keys and values are UTF-8 in every locale.
 void UseUtf8() {
   std::setlocale(LC_CTYPE, "");
-  if (std::strcmp(nl_langinfo(CODESET), "UTF-8") != 0) std::setlocale(LC_CTYPE, "C.UTF-8");
+  if (!LocaleIsUtf8()) std::setlocale(LC_CTYPE, "C.UTF-8");
+}
+
+// libedit would take it for a command, or drop it.
+bool IsControlInText(wchar_t key, bool is_pasted) {
+  if (key >= 0x80) return key < 0xA0;
+  return is_pasted && (key < ' ' || key == 0x7F) && key != '\t' && key != '\r' && key != '\n';
 }
 
 bool HungUp() {
   pollfd terminal = {STDIN_FILENO, 0, 0};
   return poll(&terminal, 1, 0) > 0 && (terminal.revents & POLLHUP) != 0;
-}
-
-// libedit can only save a whole history, so the line gets one of its own.
-void AppendToHistory(const std::string& path, const std::string& line) {
-  const int fd = open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
-  if (fd < 0) return;
-  const std::unique_ptr<FILE, int (*)(FILE*)> file(fdopen(fd, "a"), std::fclose);
-  const std::unique_ptr<History, void (*)(History*)> one(history_init(), history_end);
-  HistEvent event;
-  history(one.get(), &event, H_SETSIZE, 1);
-  history(one.get(), &event, H_ENTER, line.c_str());
-  std::fseek(file.get(), 0, SEEK_END);  // the heading is written at position 0 only
-  history(one.get(), &event, H_SAVE_FP, file.get());
 }
 
 // libedit tells this only by the second line that it shows during a search of the history.
@@ -106,17 +100,26 @@ TerminalInput::~TerminalInput() { pump_->set_type_ahead(nullptr); }
 
 void TerminalInput::LoadHistory() {
   HistEvent event;
-  history(history_.get(), &event, H_SETSIZE, kHistoryLines);
+  history(history_.get(), &event, H_SETSIZE, static_cast<int>(kHistoryLines));
   history(history_.get(), &event, H_SETUNIQUE, 1);
-  if (history_file_.empty()) return;
-  const int lines = history(history_.get(), &event, H_LOAD, history_file_.c_str());
-  // This is done seldom, because another prompt may add a line at the same time.
-  if (lines > 2 * kHistoryLines) history(history_.get(), &event, H_SAVE, history_file_.c_str());
+  std::vector<std::string> lines;
+  CheckHistory(OpenHistory(history_file_, &lines));
+  for (const std::string& line : lines) history(history_.get(), &event, H_ENTER, line.c_str());
+}
+
+void TerminalInput::CheckHistory(const absl::Status& status) {
+  if (status.ok()) return;
+  history_file_.clear();
+  std::fflush(stdout);
+  std::fprintf(stderr,
+               "The history is not kept: %s.\nXDG_STATE_HOME can name another folder for it.\n",
+               OneLine(MessageOf(status)).c_str());
 }
 
 Input TerminalInput::Next(Host* host) {
   host_ = host;
   stopped_ = Stopped::kNo;
+  unusable_ = "";
   // el_gets would do this too, but only after it has shown the prompt, and a Ctrl-D typed in
   // between would be lost.
   el_set(edit_.get(), EL_PREP_TERM, 1);
@@ -137,16 +140,30 @@ Input TerminalInput::TakeLine(const char* text, int length) {
     return {};
   }
   std::string line(text, static_cast<size_t>(length));
+  if (const std::string why = WhyNotAsTyped(line); !why.empty()) {
+    std::fflush(stdout);
+    std::fprintf(stderr, "nothing was done, because %s\n", why.c_str());
+    return {Input::Kind::kDropped, ""};
+  }
   while (!line.empty() && (line.back() == '\n' || line.back() == '\r')) line.pop_back();
   Remember(line);
   return {Input::Kind::kLine, std::move(line)};
+}
+
+// Returns an empty text if the line has what the user has typed.
+std::string TerminalInput::WhyNotAsTyped(const std::string& line) const {
+  // The user may have deleted the stand-in.
+  if (!unusable_.empty() && (!LocaleIsUtf8() || line.find("\uFFFD") != line.npos)) {
+    return Concat("the line has ", unusable_);
+  }
+  return line.find('\0') == line.npos ? "" : "libedit has lost a part of this long line";
 }
 
 void TerminalInput::Remember(const std::string& line) {
   if (line.find_first_not_of(" \t") == std::string::npos) return;
   HistEvent event;
   history(history_.get(), &event, H_ENTER, line.c_str());
-  if (!history_file_.empty()) AppendToHistory(history_file_, line);
+  if (!history_file_.empty()) CheckHistory(AppendToHistory(history_file_, line));
 }
 
 TerminalInput* TerminalInput::Self(EditLine* edit) {
@@ -198,35 +215,50 @@ int TerminalInput::NextKey(wchar_t* key) {
   return 1;
 }
 
-// Takes the next character out of `keys_`. Returns false if it is not complete yet.
+// Takes the next character out of keys(). Returns false if it is not complete yet.
 bool TerminalInput::TakeKey(wchar_t* key) {
-  while (!keys_.empty() || !escape_.empty()) {
-    if (!escape_.empty()) {
-      *key = static_cast<unsigned char>(escape_.front());
-      escape_.erase(0, 1);
-      return true;
+  while (escape_.empty() && keys().starts_with('\033')) {
+    if (pasting_ && !keys().starts_with(kPasteEnds)) {
+      if (std::string_view(kPasteEnds).starts_with(keys())) return false;
+      break;  // the ESC is part of the text
     }
-    if (keys_.front() == '\033') {
-      if (!TakeEscape()) return false;
-      continue;
-    }
-    std::mbstate_t state = {};
-    const size_t length = std::mbrtowc(key, keys_.data(), keys_.size(), &state);
-    if (length == static_cast<size_t>(-2)) return false;
-    const bool valid = length != static_cast<size_t>(-1);
-    keys_.erase(0, valid && length > 0 ? length : 1);  // 0: a NUL, typed as Ctrl-Space
-    if (valid) return true;
+    if (!TakeEscape()) return false;
   }
-  return false;
+  if (!escape_.empty()) {
+    *key = static_cast<unsigned char>(escape_.front());
+    escape_.erase(0, 1);
+    return true;
+  }
+  if (keys().empty()) return false;
+  std::mbstate_t state = {};
+  const size_t length = std::mbrtowc(key, keys().data(), keys().size(), &state);
+  if (length == static_cast<size_t>(-2)) return false;
+  const bool valid = length != static_cast<size_t>(-1);
+  keys_taken_ += valid && length > 0 ? length : 1;  // 0: a NUL, typed as Ctrl-Space
+  if (!LocaleIsUtf8() && (!valid || *key >= 0x80)) {
+    *key = StandInFor("other characters than ASCII, and no UTF-8 locale is installed");
+  } else if (!valid) {
+    *key = StandInFor("bytes that are not UTF-8: set the terminal to UTF-8");
+  } else if (IsControlInText(*key, pasting_)) {
+    *key = StandInFor(R"(a control character: write it as in "\u001b")");
+  }
+  return true;
 }
 
-// Returns false if the sequence at the beginning of `keys_` is not complete yet.
+// Returns the character that shows where the line has something that cannot be edited.
+wchar_t TerminalInput::StandInFor(std::string_view what) {
+  unusable_ = what;
+  return LocaleIsUtf8() ? L'\uFFFD' : L'?';
+}
+
+// Returns false if the sequence at the beginning of keys() is not complete yet.
 bool TerminalInput::TakeEscape() {
-  const std::optional<Escape> escape = ReadEscape(keys_);
+  const std::optional<Escape> escape = ReadEscape(keys());
   // A search ends with an ESC and uses it up, so the rest of a sequence would be typed.
   const bool searching = IsSearching(edit_.get());
-  if (searching && keys_.size() == 1) {  // the Escape key itself
-    escape_ = std::exchange(keys_, "");
+  if (searching && keys().size() == 1) {  // the Escape key itself
+    escape_ = "\033";
+    ++keys_taken_;
     return true;
   }
   if (!escape) return false;
@@ -235,17 +267,19 @@ bool TerminalInput::TakeEscape() {
   } else {
     escape_ = Concat(searching ? "\033" : "", escape->key);
   }
-  keys_.erase(0, escape->length);
+  keys_taken_ += escape->length;
   return true;
 }
 
 void TerminalInput::Drop() {
-  keys_.clear();
+  keys_taken_ = keys_.size();
   escape_.clear();
   pasting_ = false;
 }
 
 bool TerminalInput::ReadKeys() {
+  // Only now and then, because a long paste would be moved again for each of its bytes.
+  if (keys_taken_ > keys_.size() / 2) keys_.erase(0, std::exchange(keys_taken_, 0));
   char bytes[4096];
   const ssize_t got = ReadStdinNow(bytes, sizeof bytes);
   if (got > 0) keys_.append(bytes, static_cast<size_t>(got));
@@ -263,18 +297,31 @@ void TerminalInput::ShowNodeEvents() {
 // Not every terminal marks pasted text. But whoever wants a completion waits to see it.
 bool TerminalInput::IsTabPasted() {
   constexpr int kFasterThanTypingMs = 10;
-  const auto text_follows = [this] { return keys_.find_first_not_of('\t') != std::string::npos; };
+  const auto text_follows = [this] { return keys().find_first_not_of('\t') != std::string::npos; };
   if (pasting_ || text_follows()) return true;
   pollfd terminal = {STDIN_FILENO, POLLIN, 0};
   return poll(&terminal, 1, kFasterThanTypingMs) > 0 && ReadKeys() && text_follows();
 }
 
+// libedit draws the whole line again after a tab. So the text that has arrived after the tab goes
+// in with it, or a pasted table would take quadratic time.
+unsigned char TerminalInput::InsertTab() {
+  std::string text = "\t";
+  for (std::string_view rest = keys(); !rest.empty() && LocaleIsUtf8();) {
+    const Character next = TakeCharacter(&rest);
+    if (!next.plain && next.code != '\t') break;
+    text += next.bytes;
+  }
+  keys_taken_ += text.size() - 1;
+  return el_insertstr(edit_.get(), text.c_str()) == 0 ? CC_REFRESH : CC_ERROR;
+}
+
 unsigned char TerminalInput::Complete() {
+  if (IsTabPasted()) return InsertTab();
   const LineInfo* info = el_line(edit_.get());
   const std::string_view before(info->buffer, static_cast<size_t>(info->cursor - info->buffer));
   const bool in_quotes = !SplitWords(before).ok();
-  if (in_quotes || IsTabPasted())
-    return el_insertstr(edit_.get(), "\t") == 0 ? CC_REFRESH : CC_ERROR;
+  if (in_quotes) return InsertTab();
   if (const std::optional<std::string> key = KeyBefore(before)) return CompleteKey(*key);
   const std::vector<std::string> found = Completions(before, host_->nodes(), host_->mode());
   if (found.empty()) return CC_ERROR;
@@ -294,17 +341,6 @@ unsigned char TerminalInput::CompleteKey(const std::string& typed) {
       std::count_if(typed.begin(), typed.end(), [](char c) { return (c & 0xc0) != 0x80; });
   el_deletestr(edit_.get(), static_cast<int>(characters));
   return el_insertstr(edit_.get(), completion.word.c_str()) == 0 ? CC_REFRESH : CC_ERROR;
-}
-
-std::string HistoryFile() {
-  constexpr char kName[] = "tidemark_history";
-  if (const char* state = std::getenv("XDG_STATE_HOME"); state != nullptr && *state != '\0') {
-    return Concat(state, "/", kName);
-  }
-  if (const char* home = std::getenv("HOME"); home != nullptr && *home != '\0') {
-    return Concat(home, "/.", kName);
-  }
-  return "";
 }
 
 }  // namespace tidemark::cli

@@ -2,9 +2,12 @@
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_TERMINAL_INPUT_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_TERMINAL_INPUT_H_
 
+#include <cstddef>
 #include <memory>
 #include <string>
+#include <string_view>
 
+#include "absl/status/status.h"
 #include "client_cli/terminal/bracketed_paste.h"
 #include "client_cli/terminal/input.h"
 #include "client_cli/terminal/libedit.h"
@@ -14,8 +17,8 @@ namespace tidemark::cli {
 
 class TerminalInput final : public LineSource, private TypeAhead {
  public:
-  // Reads the history from `history_file` if the file exists, and adds each line to it. If the name
-  // is empty, no history is kept. REQUIRES: LoadLibedit has succeeded.
+  // Reads the history from `history_file`, and adds each line to it. Says once why that is not
+  // possible. REQUIRES: LoadLibedit has succeeded.
   TerminalInput(Pump* pump, std::string history_file);
   ~TerminalInput() override;
 
@@ -35,31 +38,34 @@ class TerminalInput final : public LineSource, private TypeAhead {
   int NextKey(wchar_t* key);
   bool TakeKey(wchar_t* key);
   bool TakeEscape();
+  wchar_t StandInFor(std::string_view what);
+  std::string_view keys() const { return std::string_view(keys_).substr(keys_taken_); }
   bool ReadKeys();
   void ShowNodeEvents();
   bool IsTabPasted();
+  unsigned char InsertTab();
   unsigned char Complete();
   unsigned char CompleteKey(const std::string& typed);
   Input TakeLine(const char* text, int length);
+  std::string WhyNotAsTyped(const std::string& line) const;
   void LoadHistory();
   void Remember(const std::string& line);
+  void CheckHistory(const absl::Status& status);
 
   Pump* const pump_;
-  const std::string history_file_;
-  Host* host_ = nullptr;  // only set during Next
+  std::string history_file_;  // empty after a failure
+  Host* host_ = nullptr;      // only set during Next
   std::string prompt_;
-  std::string keys_;    // read but not yet processed, in the locale's encoding
-  std::string escape_;  // the rest of a sequence for libedit, which comes before `keys_`
+  std::string keys_;           // as they were read, in the locale's encoding
+  size_t keys_taken_ = 0;      // so many of their bytes are processed
+  std::string escape_;         // the rest of a sequence for libedit, which comes before keys()
+  std::string_view unusable_;  // what StandInFor has replaced in this line; empty if nothing
   BracketedPaste bracketed_paste_;
   bool pasting_ = false;
   Stopped stopped_ = Stopped::kNo;
   std::unique_ptr<History, void (*)(History*)> history_;
   std::unique_ptr<EditLine, void (*)(EditLine*)> edit_;
 };
-
-// Returns the path of the user's history: $XDG_STATE_HOME/tidemark_history if that is set, else
-// ~/.tidemark_history. Empty if neither variable is set.
-std::string HistoryFile();
 
 }  // namespace tidemark::cli
 

@@ -1,0 +1,180 @@
+#include "client_cli/terminal/history_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <filesystem>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/text/atomic_file.h"
+#include "common/text/character.h"
+#include "common/text/text_file.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr std::string_view kHistoryHeading = "_HiStOrY_V2_";
+// Of a larger file, only the end is read.
+constexpr off_t kMaxHistoryBytes = off_t{16} << 20;
+
+// Blanks, control characters and the backslash are written in octal, as in \040.
+std::string ToHistoryLine(std::string_view typed) {
+  std::string line;
+  for (const char c : typed) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte > ' ' && byte != '\\' && byte != '\177') {
+      line += c;
+      continue;
+    }
+    line += '\\';
+    for (const int shift : {6, 3, 0}) line += static_cast<char>('0' + (byte >> shift & 7));
+  }
+  return line + '\n';
+}
+
+bool CanBeTyped(std::string_view text) {
+  while (!text.empty()) {
+    const Character next = TakeCharacter(&text);
+    if (next.code == 0 || (next.code == 0xFFFD && next.bytes.size() == 1)) return false;
+  }
+  return true;
+}
+
+// Returns nullopt unless it is certain what was typed.
+std::optional<std::string> FromHistoryLine(std::string_view line) {
+  // libedit writes a character that it finds unprintable as the bytes of its code. That is
+  // ambiguous in general, but this one is common.
+  constexpr std::string_view kIdeographicSpace = "\\-0\\^@";
+  std::string typed;
+  while (!line.empty()) {
+    const std::string_view digits = line.substr(1, 3);
+    if (line.front() == '\\' && digits.size() == 3 && digits.front() <= '3' &&
+        digits.find_first_not_of("01234567") == digits.npos) {
+      typed += static_cast<char>(std::strtol(std::string(digits).c_str(), nullptr, 8));
+      line.remove_prefix(4);
+    } else if (line.starts_with(kIdeographicSpace)) {
+      typed += "\u3000";
+      line.remove_prefix(kIdeographicSpace.size());
+    } else if (line.front() == '\\' && digits.find_first_of("-^M") == 0) {
+      return std::nullopt;
+    } else {
+      typed += line.front();
+      line.remove_prefix(1);
+    }
+  }
+  if (!CanBeTyped(typed)) return std::nullopt;
+  return typed;
+}
+
+absl::Status CannotUseHistory(std::string_view verb, const std::string& path) {
+  const int error = errno;
+  return absl::ErrnoToStatus(error, Concat("cannot ", verb, " ", path));
+}
+
+struct HistoryText {
+  std::string bytes;
+  bool is_whole = true;
+};
+
+absl::StatusOr<HistoryText> ReadHistory(const std::string& path) {
+  const int fd = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);  // a pipe would block
+  if (fd < 0 && errno == ENOENT) return HistoryText();
+  if (fd < 0) return CannotUseHistory("read", path);
+  const absl::Cleanup closes = [fd] { close(fd); };
+  struct stat file = {};
+  if (fstat(fd, &file) != 0) return CannotUseHistory("read", path);
+  if (S_ISCHR(file.st_mode)) return HistoryText();  // a link to /dev/null turns the history off
+  if (!S_ISREG(file.st_mode)) return absl::FailedPreconditionError(path + " is no regular file");
+  const off_t begin = std::max<off_t>(file.st_size - kMaxHistoryBytes, 0);
+  std::string bytes(static_cast<size_t>(file.st_size - begin), '\0');
+  const ssize_t got = pread(fd, bytes.data(), bytes.size(), begin);
+  if (got < 0) return CannotUseHistory("read", path);
+  bytes.resize(static_cast<size_t>(got));
+  if (begin > 0) bytes.erase(0, bytes.find('\n'));
+  return HistoryText{std::move(bytes), begin == 0};
+}
+
+// `text` may be empty.
+absl::Status AddToHistoryFile(const std::string& path, std::string text) {
+  const int fd = open(path.c_str(), O_RDWR | O_APPEND | O_CREAT | O_NONBLOCK | O_CLOEXEC, 0600);
+  if (fd < 0) return CannotUseHistory("write", path);
+  const absl::Cleanup closes = [fd] { close(fd); };
+  if (text.empty()) return absl::OkStatus();
+  const off_t size = lseek(fd, 0, SEEK_END);
+  char last = '\n';
+  if (size == 0) text.insert(0, Concat(kHistoryHeading, "\n"));
+  if (size > 0 && pread(fd, &last, 1, size - 1) == 1 && last != '\n') text.insert(0, "\n");
+  for (std::string_view rest = text; !rest.empty();) {
+    const ssize_t written = write(fd, rest.data(), rest.size());
+    if (written > 0) {
+      rest.remove_prefix(static_cast<size_t>(written));
+      continue;
+    }
+    absl::Status failure = CannotUseHistory("write", path);
+    // A part of a command must not be recalled as if it had been typed.
+    [[maybe_unused]] const int cut = rest.size() < text.size() ? ftruncate(fd, size) : 0;
+    return failure;
+  }
+  return absl::OkStatus();
+}
+
+// If that fails, the file merely stays long.
+void ReplaceHistory(const std::string& path, const std::vector<std::string>& lines) {
+  std::string text = Concat(kHistoryHeading, "\n");
+  for (const std::string& line : lines) text += ToHistoryLine(line);
+  AtomicFile file(path, 0600);
+  file.Write(text);
+  file.CompleteWithoutSync();
+}
+
+}  // namespace
+
+std::string HistoryPath() {
+  constexpr char kName[] = "tidemark_history";
+  if (const char* state = std::getenv("XDG_STATE_HOME"); state != nullptr && *state != '\0') {
+    return Concat(state, "/", kName);
+  }
+  if (const char* home = std::getenv("HOME"); home != nullptr && *home != '\0') {
+    return Concat(home, "/.", kName);
+  }
+  return "";
+}
+
+absl::Status OpenHistory(const std::string& path, std::vector<std::string>* lines) {
+  if (path.empty()) return absl::NotFoundError("HOME is not set");
+  const absl::StatusOr<HistoryText> text = ReadHistory(path);
+  if (!text.ok()) return text.status();
+  const std::vector<TextLine> all = TextLines(text->bytes);
+  if (!all.empty() && !all.front().problem.empty()) {
+    return absl::InvalidArgumentError(Concat(path, ": ", all.front().problem));
+  }
+  for (auto line = all.rbegin(); line != all.rend() && lines->size() < kHistoryLines; ++line) {
+    if (line->text == kHistoryHeading || !line->problem.empty()) continue;
+    std::optional<std::string> typed = FromHistoryLine(line->text);
+    if (typed && (lines->empty() || lines->back() != *typed)) lines->push_back(*std::move(typed));
+  }
+  std::ranges::reverse(*lines);
+  const std::filesystem::path folder = std::filesystem::path(path).parent_path();
+  std::error_code error;
+  if (std::filesystem::create_directories(folder, error)) chmod(folder.c_str(), 0700);
+  if (error) return absl::ErrnoToStatus(error.value(), Concat("cannot make ", folder.string()));
+  if (absl::Status writable = AddToHistoryFile(path, ""); !writable.ok()) return writable;
+  // This is done seldom, because another prompt may add a line at the same time.
+  if (all.size() > 2 * kHistoryLines || !text->is_whole) ReplaceHistory(path, *lines);
+  return absl::OkStatus();
+}
+
+absl::Status AppendToHistory(const std::string& path, std::string_view line) {
+  return AddToHistoryFile(path, ToHistoryLine(line));
+}
+
+}  // namespace tidemark::cli
