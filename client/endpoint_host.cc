@@ -13,6 +13,11 @@ namespace {
 constexpr Duration kLookupTimeout = Duration::Millis(500);
 // If no endpoint has served a request for so long, the name may lead to other nodes by now.
 constexpr Duration kDoubtAfter = Duration::Millis(1'000);
+// For how long no request is served before a name's IP families are separated. A client with
+// several endpoints first tries those, and each dead address would delay that.
+constexpr Duration kSeparateSoleAfter = Duration::Millis(1'500);
+constexpr Duration kSeparateAfter = Duration::Millis(5'000);
+constexpr Duration kCheckServiceEvery = Duration::Millis(250);
 
 // Returns the addresses of each node: one of the family that has most, and perhaps one of the
 // other.
@@ -31,6 +36,13 @@ std::vector<std::vector<net::Endpoint>> ByNode(const std::vector<net::Endpoint>&
         std::ranges::count_if(max, [&one](const net::Endpoint& other) { return other < one; }));
     if (rank < others.size()) nodes.back().push_back(others[rank]);
   }
+  return nodes;
+}
+
+std::vector<std::vector<net::Endpoint>> OneByOne(const std::vector<net::Endpoint>& found) {
+  std::vector<std::vector<net::Endpoint>> nodes;
+  nodes.reserve(found.size());
+  for (const net::Endpoint& one : found) nodes.push_back({one});
   return nodes;
 }
 
@@ -86,7 +98,10 @@ void Host::AddLink(size_t link) {
 // node rejects the client's id, further requests wait for a new DNS look-up. Otherwise the client
 // could get a new id from the wrong cluster and repeat its write there.
 void Host::NoteReply(std::string_view line) {
-  has_served_ = has_served_ || Serves(line);
+  if ((!has_served_ || !context_->unserved.empty()) && Serves(line)) {
+    has_served_ = true;
+    context_->unserved.clear();
+  }
   if (line.substr(0, 200).find(R"("type": "error")") == std::string_view::npos) return;
   if (IsErrorWith(line, "outcome_forgotten") || IsErrorWith(line, "seq_reused")) Confirm();
   has_doubt_ |= IsErrorWith(line, "token_other_cluster") || IsErrorWith(line, "access_denied");
@@ -96,6 +111,7 @@ void Host::NoteReply(std::string_view line) {
 // other IP family comes first once every endpoint has failed. One endpoint does not change alone,
 // because its other address may belong to another node, which would then answer its probes.
 void Host::NoteDisconnection(size_t link) {
+  context_->unserved.erase(link);
   const auto unanswered = unanswered_.extract(link);
   if (unanswered.empty() || unanswered.mapped() != turn_) return;
   failed_.insert(EndpointOf(link));
@@ -104,6 +120,46 @@ void Host::NoteDisconnection(size_t link) {
   }
   failed_.clear();
   ++turn_;
+}
+
+void Host::AwaitService(size_t link) {
+  if (IsProbeLink(link) || addresses_.at(link).size() < 2 || links_.at(link)->is_idle()) return;
+  context_->unserved.try_emplace(link);
+  if (!std::exchange(checks_service_, true)) CheckServiceLater();
+}
+
+void Host::CheckServiceLater() {
+  context_->io.loop->RunAfter(kCheckServiceEvery, [this] {
+    const Duration limit = context_->hosts.size() == 1 ? kSeparateSoleAfter : kSeparateAfter;
+    bool is_due = false;
+    checks_service_ = false;
+    for (auto& [link, waited] : context_->unserved) {
+      if (context_->hosts[link] != this) continue;
+      waited = waited + kCheckServiceEvery;
+      is_due |= waited >= limit;
+      checks_service_ = true;
+    }
+    if (is_due) SeparateFamilies();
+    if (checks_service_) CheckServiceLater();
+  });
+}
+
+// An endpoint has one connection. If its address drops packets, hangs or only reports errors, the
+// other address would wait until the call has timed out. Closing the connection would not do,
+// because its node may only be far or slow. So each address becomes an endpoint, for good, and
+// calls ask the next one while their first attempt stays open.
+void Host::SeparateFamilies() {
+  separates_families_ = true;
+  Addresses all;
+  for (auto& [endpoint, addresses] : addresses_) {
+    context_->unserved.erase(endpoint);
+    if (lost_.contains(endpoint) || addresses.empty()) continue;
+    all.insert(all.end(), addresses.begin(), addresses.end());
+    if (links_.at(endpoint)->is_idle()) continue;
+    // Assign lets an endpoint keep its first address.
+    if (links_.at(endpoint)->KeepToAddress() == addresses.back()) std::ranges::reverse(addresses);
+  }
+  Assign(OneByOne(all));
 }
 
 // Looks the host name up again. All requests except probes are delayed until the look-up ends or
@@ -144,6 +200,10 @@ void Host::Send(size_t link, const std::string& body) {
     links_.at(link)->Send(body);
   }
   if (!is_fresh_) LookUp();
+  // A node may hold such a request on purpose.
+  if (std::string_view(body).substr(0, 200).find("\"max_wait_ms\"") == std::string_view::npos) {
+    AwaitService(link);
+  }
   if (IsProbeLink(link) || std::exchange(watches_, true)) return;
   has_served_ = false;
   context_->io.loop->RunAfter(kDoubtAfter, [this] {
@@ -157,7 +217,7 @@ void Host::LookUp() {
   if (std::exchange(looks_up_, true)) return;
   context_->resolve(address_, [this](const absl::StatusOr<Addresses>& found) {
     looks_up_ = false;
-    if (found.ok()) Assign(ByNode(*found));
+    if (found.ok()) Assign(separates_families_ ? OneByOne(*found) : ByNode(*found));
     ++lookups_;
     is_fresh_ = true;
     is_outdated_ = has_doubt_ = false;
@@ -230,6 +290,7 @@ void Host::Dial(size_t link, const std::string& problem) {
   if (turn_ % 2 == 1) std::ranges::reverse(addresses);
   unanswered_[link] = turn_;
   links_.at(link)->ConnectTo(std::move(addresses));
+  AwaitService(link);
 }
 
 }  // namespace tidemark::client

@@ -1,6 +1,6 @@
 // A HOST:PORT of a client's options. Each of its addresses is an endpoint, so one name may stand
 // for all nodes. IPv4 and IPv6 addresses count as two ways to the same nodes, as those of localhost
-// are.
+// are, until they leave requests unserved for long.
 #ifndef TIDEMARK_CLIENT_ENDPOINT_HOST_H_
 #define TIDEMARK_CLIENT_ENDPOINT_HOST_H_
 
@@ -36,6 +36,8 @@ struct HostContext {
   // How long requests may wait for a DNS look-up. They wait only if their connection's address may
   // have been reassigned to another cluster or service.
   Duration max_hold = Duration::Millis(250);
+  // By link with two addresses: for how long it has waited while no endpoint has served a request.
+  std::map<size_t, Duration> unserved = {};
 };
 
 // For the loop's thread only, which must have been stopped when the host is destroyed.
@@ -59,6 +61,9 @@ class Host {
   void AddLink(size_t link);
   void NoteReply(std::string_view line);
   void NoteDisconnection(size_t link);
+  void AwaitService(size_t link);
+  void CheckServiceLater();
+  void SeparateFamilies();
   void Confirm();
   void Release();
   void LookUp();
@@ -90,6 +95,8 @@ class Host {
   bool confirms_ = false;
   bool watches_ = false;  // whether any endpoint serves a request
   bool has_served_ = false;
+  bool checks_service_ = false;
+  bool separates_families_ = false;  // each address is an endpoint, whatever its IP family
   // Whether a reply since the last DNS look-up suggests that an address now leads to another
   // cluster.
   bool has_doubt_ = false;

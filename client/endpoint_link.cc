@@ -36,7 +36,7 @@ void EndpointLink::ConnectTo(std::vector<net::Endpoint> addresses) {
 void EndpointLink::TryNextAddress(const std::string& last_problem) {
   TM_ASSERT(connecting_);
   if (untried_.empty()) return End(last_problem);
-  const net::Endpoint to = untried_.back();
+  const net::Endpoint to = to_ = untried_.back();
   untried_.pop_back();
   const absl::StatusOr<int> fd = net::StartConnecting(to);
   if (!fd.ok()) return TryNextAddress(std::string(fd.status().message()));
@@ -89,6 +89,12 @@ void EndpointLink::End(const std::string& detail, bool denied) {
   connecting_ = false;
   untried_.clear();
   callbacks_.on_disconnected(detail, denied);
+}
+
+net::Endpoint EndpointLink::KeepToAddress() {
+  TM_ASSERT(!is_idle());
+  untried_.clear();
+  return to_;
 }
 
 void EndpointLink::Disconnect() {

@@ -38,6 +38,9 @@ class EndpointLink {
   // Connects to the first of these addresses that answers. REQUIRES: the link is idle.
   void ConnectTo(std::vector<net::Endpoint> addresses);
   bool is_idle() const { return !connecting_ && connection_ == nullptr; }
+  // Returns the address that the link is using or trying, and gives up the others.
+  // REQUIRES: the link is not idle.
+  net::Endpoint KeepToAddress();
   void Disconnect();
   // Returns whether a new access token was read from the token file since this was last called.
   bool TakeHasNewToken() { return std::exchange(has_new_token_, false); }
@@ -59,6 +62,7 @@ class EndpointLink {
   bool connecting_ = false;
   bool has_new_token_ = false;
   std::vector<net::Endpoint> untried_;  // resolved addresses, the next one last
+  net::Endpoint to_;                    // the address of `connection_`
   std::shared_ptr<EndpointConnection> connection_;
   bool flushes_soon_ = false;
 };
