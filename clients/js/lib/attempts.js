@@ -36,6 +36,8 @@ const LONG_PATIENCE = 2.5;
 const AWAIT_WITNESS_MS = 5000;
 // Pause after this many "busy" errors. Otherwise a long endpoint list would multiply the load on a struggling cluster.
 const ERRORS_BEFORE_PAUSE = 5;
+// A call's last round begins this many times its patience before the deadline, which is 2.8 s with the default timeout.
+const LAST_ROUND = 1.4;
 
 class Attempts {
   /** The tries in flight, oldest first. @type {Attempt[]} */
@@ -156,6 +158,18 @@ class Attempts {
     this.#again = undefined;
     this.open.push(this.latest = { at, began: now, overdueAt });
     return this.latest;
+  }
+
+  /**
+   * Makes the latest try overdue early enough that two more tries fit before the deadline. The patience doubles with
+   * each slow try. Otherwise: an address recovers after the last try has begun.
+   * @param {Attempt} one @param {boolean} despiteOverload @param {number} now
+   */
+  keepLastRound(one, despiteOverload, now) {
+    const { deadline, patienceMs, waitsMs } = this.#plan;
+    const at = Math.max(deadline - LAST_ROUND * patienceMs, now + patienceMs / 2);
+    if (waitsMs || at >= Math.min(one.overdueAt, deadline - patienceMs / 4)) return;
+    if (despiteOverload || !this.#router.isOverloaded(now)) this.nextAt = Math.min(this.nextAt, one.overdueAt = at);
   }
 
   /**

@@ -6,6 +6,7 @@ const { Access } = require("./access.js");
 const { Attempts } = require("./attempts.js");
 const { Endpoint } = require("./endpoint.js");
 const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, refusal } = require("./errors.js");
+const { Dial } = require("./fallbacks.js");
 const { Findings } = require("./findings.js");
 const { parse } = require("./json.js");
 const { Routing } = require("./routing.js");
@@ -322,18 +323,20 @@ class Caller {
     try {
       while (!attempts.isOver(now)) {
         signal?.throwIfAborted();
-        const at = now >= attempts.nextAt ? tries.choose(now) : undefined;
-        if (at !== undefined) {
+        const chosen = now >= attempts.nextAt ? tries.choose(now) : undefined;
+        if (chosen) {
+          const { at, isFallback } = chosen;
           const endpoint = routing.endpoint(at);
-          // A long poll takes no slot, because idle watchers would hold them all.
-          const slots = waitsMs || isUrgent ? undefined : endpoint.slots;
+          // A long poll takes no slot, because idle watchers would hold them all. Nor does a fallback, because all
+          // slots may belong to tries that cannot connect.
+          const slots = waitsMs || isUrgent || isFallback ? undefined : endpoint.slots;
           const hasSlot = !slots || slots.tryTake() || (await tries.admit(at, this.#timeoutMs, deadline));
           if (hasSlot === false) {
             found.why = `${endpoint.name}: all connections were busy (see maxConnections)`;
             break;
           }
           const attempt = hasSlot && attempts.begin(at, performance.now());
-          if (attempt) this.#start(request, headers, attempt, endpoint, slots, tries, found);
+          if (attempt) this.#start(request, headers, attempt, endpoint, slots, isFallback, tries, found);
         } else if (attempts.isOver(now)) {
           break;
         }
@@ -358,18 +361,19 @@ class Caller {
 
   /**
    * @param {Request} request @param {Headers} headers @param {import("./attempts.js").Attempt} attempt
-   * @param {Endpoint} endpoint @param {import("./slots.js").Slots | undefined} slots @param {Tries} tries
-   * @param {Findings} found
+   * @param {Endpoint} endpoint @param {import("./slots.js").Slots | undefined} slots @param {boolean} isFallback
+   * @param {Tries} tries @param {Findings} found
    */
-  #start(request, headers, attempt, endpoint, slots, tries, found) {
+  #start(request, headers, attempt, endpoint, slots, isFallback, tries, found) {
     const [{ at, began }, { router }] = [attempt, this.#routing];
     const lacksKeyRoute = found.lackKeyRoute?.has(endpoint) || began < endpoint.usesPathsUntil;
     const byPath = Boolean(request.pathTarget && lacksKeyRoute);
     const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
-    const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy };
+    const dial = new Dial(tries.takenAddresses(began));
+    const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy, dial, isFallback };
     // A node may have refused the client id because the address now belongs to another cluster. So before asking for a
     // new client id, check which cluster the endpoint belongs to. Do the same after a change of the IP family.
-    const isDoubtful = request.reopens === true || endpoint.checkedTurn !== endpoint.resolver.fallbacks.turn;
+    const isDoubtful = request.reopens || isFallback || endpoint.checkedTurn !== endpoint.resolver.fallbacks.turn;
     const needsCheck = router.needsCheck(at, began) || (isDoubtful && router.hasCluster);
     tries.start(one, this.#adapted(request, one), headers, needsCheck);
   }

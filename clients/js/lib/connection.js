@@ -15,7 +15,7 @@ const { ResponseParser } = require("./response_parser.js");
  * @typedef {object} Handle with which the owner of an exchange follows it
  * @property {() => unknown} [onSend] if it is given, the timeout begins anew once there is a connection
  * @property {() => unknown} [onTimeout] if it is given, the exchange stays open after its timeout
- * @property {boolean} [isDialing] is set by the exchange while the machine has not accepted a new connection
+ * @property {import("./fallbacks.js").Dial} [dial] is kept up to date by the exchange
  * @property {() => boolean} [cancel] is set by the exchange, and returns whether the request may have arrived
  */
 
@@ -36,7 +36,7 @@ class Connection {
 
   /**
    * @param {import("node:net").Socket} socket @param {"connect" | "secureConnect"} readyEvent
-   * @param {(connection: Connection) => void} onIdle
+   * @param {(connection: Connection, status: number) => void} onIdle
    */
   constructor(socket, readyEvent, onIdle) {
     this.#socket = socket;
@@ -109,7 +109,7 @@ class Connection {
     if (!parser.keepsAlive || this.#socket.writableLength) return this.close();
     this.idleSince = Date.now();
     this.#socket.unref();
-    this.#onIdle(this);
+    this.#onIdle(this, response.status);
   }
 
   /** @param {Error} error @param {Partial<Broken>} [details] */

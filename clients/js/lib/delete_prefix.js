@@ -1,7 +1,7 @@
 "use strict";
 // Deletes the keys of a prefix, in one transaction for each page.
 
-const { MayHaveHappened, NoEffect } = require("./errors.js");
+const { MayHaveHappened, NoEffect, causeIn } = require("./errors.js");
 
 /** @typedef {import("./client.js").Client} Client */
 
@@ -58,7 +58,7 @@ async function deletePrefix(db, prefix, { session, signal, only = () => true }) 
     }
   } catch (error) {
     if (!deleted || !(error instanceof NoEffect)) throw error;
-    throw new MayHaveHappened(`${deleted} keys were deleted, but not all: ${error.message}`, error.problem);
+    throw new MayHaveHappened(`${deleted} keys were deleted, but not all: ${causeIn(error.message)}`, error.problem);
   }
   return deleted;
 }

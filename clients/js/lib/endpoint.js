@@ -4,10 +4,14 @@
 const net = require("node:net");
 const { connect: connectTls } = require("node:tls");
 const { Connection } = require("./connection.js");
+const { Dial } = require("./fallbacks.js");
 const { Resolver } = require("./resolver.js");
 const { Slots } = require("./slots.js");
 
 const IDLE_MS = 60_000; // a node waits for 120 s
+// After this time, net.connect closes its attempt and goes on to the next address. A call does not wait for that: it
+// starts a second try, and keeps the first one open.
+const [CALL_DIAL_MS, PROBE_DIAL_MS] = [5000, 250];
 
 class Endpoint {
   #url;
@@ -101,10 +105,11 @@ class Endpoint {
     if (body !== undefined) text += `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
     text += `\r\n${body ?? ""}`;
     const [kept, tls] = [this.#takeIdle(), this.#trust?.options];
+    if (kept && handle.dial) handle.dial.address = () => kept.address;
     if (kept) return kept.exchange(text, request, timeoutMs, handle);
     // If the node's certificate fails verification, reload the CA file. If the file has changed, a new connection may
     // work, so set `wasKept`. That flag normally marks a reused connection that broke, and makes the caller retry.
-    const connection = this.#connect(!request.isProbe, timeoutMs, handle, tls);
+    const connection = this.#connect(!request.isProbe, timeoutMs, handle.dial ?? new Dial(), tls);
     return connection.exchange(text, request, timeoutMs, handle).then((result) =>
       ("error" in result && result.untrusted && this.#trust?.renew(tls) ? { ...result, wasKept: true } : result));
   }
@@ -117,16 +122,15 @@ class Endpoint {
     return undefined;
   }
 
-  /** @param {Connection} connection */
-  #keep = (connection) => {
+  /** @param {Connection} connection @param {number} status of its response */
+  #keep = (connection, status) => {
+    // A far address works, although its slowness may have changed the IP family meanwhile.
+    if (status < 500) connection.turn = this.resolver.fallbacks.turn;
     if (this.#idle.push(connection) > this.#maxConnections || this.#isRetired) this.#idle.shift()?.close();
   };
 
-  /**
-   * @param {boolean} isUrgent @param {number} patienceMs @param {import("./connection.js").Handle} handle
-   * @param {object} [tls]
-   */
-  #connect(isUrgent, patienceMs, handle, tls) {
+  /** @param {boolean} isUrgent @param {number} patienceMs @param {Dial} dial @param {object} [tls] */
+  #connect(isUrgent, patienceMs, dial, tls) {
     const { fallbacks } = this.resolver;
     /** @type {import("./resolver.js").Address[]} */
     let candidates = [];
@@ -134,20 +138,28 @@ class Endpoint {
     const find = async () => {
       if (isUrgent) await this.resolver.confirm(this.address, patienceMs);
       ({ turn } = fallbacks);
-      return (candidates = await this.resolver.candidates(this.address, isUrgent));
+      return (candidates = dial.choose(await this.resolver.candidates(this.address, isUrgent)));
     };
     /** @type {import("node:net").LookupFunction} */
     const lookup = (_, { all }, done) => void find().then(
       (found) => (all ? done(null, found) : done(null, found[0].address, found[0].family)), (error) => done(error, ""));
-    const options = { host: this.#host, port: this.#port, lookup, autoSelectFamily: true };
+    const options = {
+      host: this.#host, port: this.#port, lookup, autoSelectFamily: true,
+      autoSelectFamilyAttemptTimeout: isUrgent ? CALL_DIAL_MS : PROBE_DIAL_MS,
+    };
     const [isSecure, servername] = [this.#url.protocol === "https:", net.isIP(this.#host) ? undefined : this.#host];
     const socket = isSecure ? connectTls({ ...options, servername, ...tls }) : net.connect(options);
     const connection = new Connection(socket, isSecure ? "secureConnect" : "connect", this.#keep);
-    handle.isDialing = true;
+    dial.isConnecting = true;
+    dial.address = () => {
+      const latest = /** @type {any} */ (socket).autoSelectFamilyAttemptedAddresses?.at(-1);
+      const tried = candidates.find(({ address }) => latest === `${address}:${this.#port}`) ?? candidates[0];
+      return connection.address ?? tried?.address;
+    };
     socket.once("connect", () => {
       const reached = candidates.find(({ address }) => address === socket.remoteAddress);
-      [handle.isDialing, connection.address, connection.turn] = [false, reached?.address, turn];
-      if (reached === candidates[0]) fallbacks.reachedFirstChoice(turn);
+      [dial.isConnecting, connection.address, connection.turn] = [false, reached?.address, turn];
+      if (dial.counts && reached === candidates[0]) fallbacks.reachedFirstChoice(turn);
     });
     return connection;
   }

@@ -38,6 +38,13 @@ markClasses({
 // What a node of release 0.3 answers to a batch read, and to the operations of level 3.
 const OF_OLDER_NODE = /^unknown path "\/v1\/batch-read"|"if_index", got "(add|delete|set_ttl|set_ttl_if_none)"$/;
 
+// A node's error begins with its cause. The rest, such as "nothing was done: try again", is about one try, and would be
+// wrong advice after a write that may have taken effect.
+const ADVICE = /(?:; (?!last, |earlier, )|: nothing was done|: ask an| \(an earlier try).*?(?=; earlier, |$)/gs;
+
+/** Returns an error's text without the nodes' advice. @param {string} text */
+const causeIn = (text) => text.replace(ADVICE, "");
+
 /** @param {Problem} problem */
 function refusal(problem) {
   const message = String(problem.detail);
@@ -52,5 +59,5 @@ function refusal(problem) {
 
 module.exports = {
   TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost,
-  LockTimeout, refusal,
+  LockTimeout, causeIn, refusal,
 };

@@ -39,6 +39,11 @@ class Fallbacks {
     return this.#isReachable && this.#choices.size > 1 ? rotated.slice(0, 1) : rotated;
   }
 
+  /** @param {Address | undefined} own */
+  hasFallback(own) {
+    return own !== undefined && this.#choices.has(own.address);
+  }
+
   /**
    * Whether the endpoint `own` may reuse a connection that was opened to `address` in the given turn.
    * @param {Address | undefined} own @param {{address?: string, turn: number}} connection
@@ -70,4 +75,27 @@ class Fallbacks {
   }
 }
 
-module.exports = { Fallbacks };
+/** Which of an endpoint's addresses one try uses, and how far the try has got. */
+class Dial {
+  /** The machine has not accepted the connection yet. */
+  isConnecting = false;
+  /** Whether a failure says that the present choice of the IP family is bad. */
+  counts = true;
+  /** Returns nothing while the name is being looked up. @type {() => string | undefined} */
+  address = () => undefined;
+  #taken;
+
+  /** @param {(string | undefined)[]} taken the addresses at which the call is already waiting */
+  constructor(taken = []) {
+    this.#taken = taken;
+  }
+
+  /** @param {Address[]} candidates */
+  choose(candidates) {
+    const free = candidates.filter(({ address }) => !this.#taken.includes(address));
+    this.counts = !free.length || free[0] === candidates[0];
+    return free.length ? free : candidates;
+  }
+}
+
+module.exports = { Dial, Fallbacks };

@@ -1,7 +1,7 @@
 "use strict";
 // Collects the errors of a request's failed tries, and picks the error to report.
 
-const { MayHaveHappened, Unavailable } = require("./errors.js");
+const { MayHaveHappened, Unavailable, causeIn } = require("./errors.js");
 
 /** @typedef {import("./errors.js").TidemarkError} TidemarkError */
 
@@ -59,7 +59,7 @@ class Findings {
     const earlier = [...new Map(this.#answers?.values())].filter(([detail]) => !why.endsWith(detail));
     const causes = `last, ${why}${earlier.map(([detail, name]) => `; earlier, ${name}: ${detail}`).join("")}`;
     if (verdict === "unavailable") return new Unavailable(`no node served the request; ${causes}`, problem);
-    return new MayHaveHappened(`the write may have taken effect; ${causes}`, problem);
+    return new MayHaveHappened(`the write may have taken effect; ${causeIn(causes)}`, problem);
   }
 }
 

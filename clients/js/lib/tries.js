@@ -13,12 +13,15 @@
  * @property {boolean} byPath
  * @property {boolean} withStale
  * @property {boolean} wasLazy
+ * @property {import("./fallbacks.js").Dial} dial
+ * @property {boolean} isFallback the try runs beside one that is still connecting, and goes to the other IP family
  * @property {Result} [result]
  *
  * @typedef {Start & import("./connection.js").Handle} Try
  */
 
-// If an address has not accepted a connection after this time, the name's next address is tried, as in net.connect.
+// If an address has not accepted a connection after this time, a second try goes to the name's next address. The first
+// try stays open, because its address may only be far away, while the next one accepts connections and then fails.
 const DIAL_MS = 250;
 
 class Tries {
@@ -34,6 +37,9 @@ class Tries {
    * @type {Try | undefined}
    */
   #timed;
+  #dialCheckAt = NaN;
+  /** The last try beside which a fallback has begun. @type {Try | undefined} */
+  #backedUp;
 
   /**
    * @param {import("./routing.js").Routing} routing @param {import("./attempts.js").Attempts} attempts
@@ -45,12 +51,23 @@ class Tries {
     this.#request = request;
   }
 
-  /** Returns the endpoint to ask now, if any. @param {number} now */
+  /**
+   * Returns the endpoint to ask now, if any.
+   * @param {number} now @returns {{at: number, isFallback: boolean} | undefined}
+   */
   choose(now) {
     const slow = this.open.at(-1);
-    if (slow && this.#attempts.nextAt === slow.attempt.began + DIAL_MS && now < slow.attempt.overdueAt) {
-      const hasOther = this.open.length < slow.endpoint.resolver.addresses.length;
-      if (!slow.isDialing || !hasOther) return void (this.#attempts.nextAt = slow.attempt.overdueAt);
+    if (slow && this.#attempts.nextAt === this.#dialCheckAt && now < slow.attempt.overdueAt) {
+      const { endpoint: { resolver }, attempt: { at, overdueAt }, dial } = slow;
+      this.#attempts.nextAt = overdueAt;
+      if (!dial.isConnecting) return undefined;
+      if (!resolver.addresses.length) return void this.#checkDialSoon(slow, now);
+      const hasOther = this.open.filter((one) => !one.isFallback).length < resolver.addresses.length;
+      if (this.#hasFreeAddress(slow, now) && !(hasOther && this.#backedUp === slow)) {
+        this.#backedUp = slow;
+        return { at, isFallback: true };
+      }
+      if (!hasOther) return dial.address() ? undefined : void this.#checkDialSoon(slow, now);
     }
     if (slow && this.#routing.awaitsLookup(slow.endpoint, now - slow.attempt.began)) {
       return void (this.#attempts.nextAt = now + 5);
@@ -62,7 +79,12 @@ class Tries {
     this.#fallBackIfOverdue(now);
     // If an earlier try at this endpoint is still unanswered, its connection may be dead, so use a new connection.
     if (this.open.some((one) => one.attempt.at === at)) this.#renew([at]);
-    return at;
+    return { at, isFallback: false };
+  }
+
+  /** Returns the addresses whose answer is not overdue yet. @param {number} now */
+  takenAddresses(now) {
+    return this.open.filter(({ attempt }) => now < attempt.overdueAt).map(({ dial }) => dial.address());
   }
 
   /**
@@ -106,12 +128,12 @@ class Tries {
       this.#timed = undefined;
       this.#wake?.();
     };
-    const overdueMs = Math.round(one.attempt.overdueAt - one.attempt.began);
+    const { attempt, endpoint: { resolver, address } } = one;
+    this.#attempts.keepLastRound(attempt, resolver.fallbacks.hasFallback(address), attempt.began);
+    const overdueMs = Math.round(attempt.overdueAt - attempt.began);
     const exchange = needsCheck ? this.#checked(one, request, headers, overdueMs)
       : one.endpoint.exchange(request, headers, overdueMs, one);
-    if (one.isDialing && !one.endpoint.resolver.isLiteral) {
-      this.#attempts.nextAt = Math.min(one.attempt.overdueAt, one.attempt.began + DIAL_MS);
-    }
+    if (one.dial.isConnecting && !resolver.isLiteral) this.#checkDialSoon(one, attempt.began);
     exchange.then((result) => {
       one.result = result;
       if (this.open.includes(one)) this.#wake?.();
@@ -151,10 +173,22 @@ class Tries {
    * @param {Try} one @param {import("./attempts.js").Outcome} outcome @param {boolean} mayHaveEffect
    * @param {number} retryAfterMs
    */
-  ended({ attempt, endpoint }, outcome, mayHaveEffect, retryAfterMs) {
-    if (outcome === "served") endpoint.resolver.fallbacks.served();
-    else if (["broken", "untrusted", "busy"].includes(outcome)) this.#routing.fallBack(endpoint, attempt.began);
-    const attempts = this.#attempts;
+  ended(one, outcome, mayHaveEffect, retryAfterMs) {
+    const [{ attempt, endpoint }, attempts, slow] = [one, this.#attempts, this.open.at(-1)];
+    if (outcome === "served") {
+      endpoint.resolver.fallbacks.served();
+      for (const other of this.open) {
+        if (other.dial.isConnecting && other.attempt.began < attempt.began) this.#fallBack(other);
+      }
+    } else if (outcome === "broken" && one.isFallback && slow && performance.now() < slow.attempt.overdueAt) {
+      // The endpoint has not failed while its other address may still answer.
+      const now = performance.now();
+      attempts.ended(attempt, "again", mayHaveEffect, 0, now);
+      attempts.skip(attempt.at, now);
+      return this.#checkDialSoon(slow, now);
+    } else if (["broken", "untrusted", "busy"].includes(outcome)) {
+      this.#fallBack(one);
+    }
     this.#renew(this.#routing.change((now) => attempts.ended(attempt, outcome, mayHaveEffect, retryAfterMs, now)));
   }
 
@@ -175,9 +209,24 @@ class Tries {
 
   /** @param {number} now */
   #fallBackIfOverdue(now) {
-    for (const { endpoint, attempt } of this.open) {
-      if (now >= attempt.overdueAt) this.#routing.fallBack(endpoint, attempt.began);
-    }
+    for (const one of this.open) if (now >= one.attempt.overdueAt) this.#fallBack(one);
+  }
+
+  /** @param {Try} failed */
+  #fallBack({ endpoint, attempt, dial }) {
+    if (dial.counts) this.#routing.fallBack(endpoint, attempt.began);
+  }
+
+  /** @param {Try} slow @param {number} now */
+  #checkDialSoon(slow, now) {
+    this.#attempts.nextAt = this.#dialCheckAt = Math.min(slow.attempt.overdueAt, now + DIAL_MS);
+  }
+
+  /** Whether the endpoint has an address at which the call is not waiting. @param {Try} slow @param {number} now */
+  #hasFreeAddress({ endpoint: { resolver, address }, attempt, dial }, now) {
+    if (!dial.address() || !this.#routing.endpoints.has(attempt.at)) return false;
+    const taken = this.takenAddresses(now);
+    return resolver.fallbacks.candidates(address ?? resolver.addresses[0]).some((one) => !taken.includes(one.address));
   }
 
   /** @param {number[]} failed */
@@ -193,7 +242,7 @@ class Tries {
   async #checked(one, request, headers, overdueMs) {
     const unsent = { sent: false, wasKept: false, timedOut: false, untrusted: false };
     /** @type {import("./connection.js").Handle} */
-    const check = { onTimeout: one.onTimeout };
+    const check = { onTimeout: one.onTimeout, dial: one.dial };
     one.cancel = () => (check.cancel?.(), false);
     const [{ signal, inBackground }, { turn }] = [request, one.endpoint.resolver.fallbacks];
     try {

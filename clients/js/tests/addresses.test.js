@@ -290,6 +290,26 @@ test("a timeout names each earlier refusal once", async (t) => {
   });
 });
 
+test("an unknown outcome quotes the causes of refusals, but not their advice", async (t) => {
+  const all = await world(t, 1);
+  const [[node], db] = [all.nodes, new Client(all.name, { timeoutMs: 60_000 })];
+  t.after(() => db.close());
+  const texts = [
+    ["n1: no leader was found within 500 ms", "; nothing was done: try again, or ask another node"],
+    ["the disk of the leader, n2, is full", ": nothing was done. Writes are refused; free some space"],
+    ["the leader accepts no more writes for now", ": nothing was done; try again"],
+    ["n1 has as many connections as it accepts (5)", ": ask another node, or try later"],
+    ["the token is unknown", " (an earlier try under the same id may have happened: send it again)"],
+  ];
+  const refusals = texts.map((parts, i) => problem(503, 11, `reason_${i}`, "none", parts.join("")));
+  refusals.unshift({ status: 502 }); // after which the write may have taken effect
+  const refuse = () => ((all.skippedMs += refusals.length === 1 ? 60_000 : 0), refusals.shift());
+  node.answer = (one) => (one.method === "PUT" ? refuse() : served(one));
+  const error = await db.put("k", 1).catch((error) => error);
+  const [, last, , ...earlier] = error.message.replaceAll(`${all.name}: `, "").split(/; (?:last|earlier), /);
+  assert.deepEqual([error.name, ...earlier, last], ["MayHaveHappened", ...texts.map(([cause]) => cause)]);
+});
+
 test("a queued dns.lookup starts early if a call is waiting for it or a direct DNS query succeeds", async (t) => {
   const [begun, asked, ends] = [[], new Queue(), []];
   t.mock.method(dns, "lookup", (host, _, done) => (begun.push(host), ends.push(done), asked.put()));

@@ -131,10 +131,10 @@ test("deletePrefix copes with values that no answer can hold", async (t) => {
 test("a deletePrefix that stops halfway does not claim that it had no effect", async (t) => {
   const { through, proxy, prefix } = await fixture(t);
   await through.txn(times(1001, (i) => ["w", prefix + i, i]));
-  const denied = problem(401, 10, "access_denied");
+  const denied = problem(401, 10, "access_denied", "none", "no access; nothing was done: get a token");
   proxy.script("POST", denied, undefined, denied, denied);
   await assert.rejects(through.deletePrefix(prefix), NoEffect);
-  await assert.rejects(through.deletePrefix(prefix), /^MayHaveHappened: 1000 keys were deleted/);
+  await assert.rejects(through.deletePrefix(prefix), /^MayHaveHappened: 1000 keys were deleted.*: no access$/);
 });
 
 test("each page that deletePrefix scans is linearizable", async (t) => {

@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import http.client
 import itertools
+import re
 import socket
 import unittest
 import urllib.parse
@@ -117,6 +118,24 @@ class Faults(Case):
             self.assertEqual(str(raised.exception).partition("; ")[2],
                              f"last, {at}: no answer in time; earlier, {at}: disk full; earlier, {at}: made up")
             self.assertIsNone(raised.exception.reason)
+
+    @virtual_time()
+    def test_an_unknown_outcome_quotes_the_causes_of_refusals_but_not_their_advice(self):
+        texts = [
+            ("n1: no leader was found within 500 ms", "; nothing was done: try again, or ask another node"),
+            ("the disk of the leader, n2, is full", ": nothing was done. Writes are refused; free some space"),
+            ("the leader accepts no more writes for now", ": nothing was done; try again"),
+            ("n1 has as many connections as it accepts (5)", ": ask another node, or try later"),
+            ("the token is unknown", " (an earlier try under the same id may have happened: send it again)"),
+        ]
+        answers = [problem(503, 11, f"reason_{i}") for i in range(len(texts))]
+        answers = [(status, headers, body.replace(b"made up", "".join(parts).encode()))
+                   for (status, headers, body), parts in zip(answers, texts)]
+        self.faults.script("PUT", bare(502), *answers, *answers[-1:] * 100)
+        with self.assertRaises(tidemark.MayHaveHappened) as raised:
+            self.client(self.faults.endpoint, timeout=10).put(self.key, 1)
+        _, last, _, *earlier = re.split("; (?:last|earlier), [0-9.:]+ ", str(raised.exception))
+        self.assertEqual([*earlier, last], [cause for cause, _ in texts])
 
     @virtual_time()
     def test_when_the_time_is_over(self):

@@ -32,6 +32,8 @@ _AWAIT_WITNESS = 5
 # A call pauses after this many temporary errors. Otherwise a long endpoint list would multiply the load on a cluster
 # that is already overloaded.
 _ERRORS_BEFORE_PAUSE = 5
+# A call's last round begins this many times its patience before the deadline, which is 2.8 s with the default timeout.
+_LAST_ROUND = 1.4
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -129,6 +131,19 @@ class Attempts:
         self._asked.append(at)
         self.open.append(self.latest)
         return self.latest
+
+    def keep_last_round(self, one: Attempt, despite_overload: bool, now: float) -> None:
+        """Makes the latest try overdue early enough that two more tries fit before the deadline.
+
+        The patience doubles with each slow try. Otherwise: an address recovers after the last try has begun.
+        """
+        patience = self._first_patience
+        if one.overdue_at <= (begins := self._deadline - _LAST_ROUND * patience) or self._waits:
+            return
+        at = max(begins, now + patience / 2)
+        is_allowed = despite_overload or not self._router.is_overloaded(now)
+        if is_allowed and at < min(one.overdue_at, self._deadline - patience / 4):
+            one.overdue_at = self.next_at = at
 
     def skip(self, at: int, until: float) -> None:
         """Skips endpoint `at` in this pass through the endpoint list, and delays the next try until `until`."""

@@ -25,8 +25,10 @@ from ._errors import (
     MayHaveHappened,
     NoEffect,
     Unavailable,
+    cause_in,
     refusal,
 )
+from ._fallbacks import Dial
 from ._http import WRONG_PORT, Broken, Endpoint, Headers, Response
 from ._routing import Route, Routing
 from ._session import Session, Token
@@ -145,8 +147,8 @@ class _Findings:
             return self.compacted
         if verdict == "unavailable":
             return Unavailable(f"no node served the request; {self._causes(self.why)}", self.problem)
-        why, problem = (refused, refused.problem) if refused else (self.why, self.problem)
-        return MayHaveHappened(f"the write may have taken effect; {self._causes(str(why))}", problem)
+        why, problem = (str(refused), refused.problem) if refused else (self.why, self.problem)
+        return MayHaveHappened(f"the write may have taken effect; {cause_in(self._causes(why))}", problem)
 
 
 class _Ids:
@@ -413,16 +415,17 @@ class Caller:
         try:
             while not attempts.is_over(now):
                 if now >= attempts.next_at and (chosen := tries.choose(now)):
-                    at, endpoint = chosen
-                    has_permit = not needs_permit or endpoint.permits.try_acquire() or (
+                    at, endpoint, is_fallback = chosen
+                    # A fallback goes to another address, and all permits may belong to tries that cannot connect.
+                    takes_permit = needs_permit and not is_fallback
+                    has_permit = not takes_permit or endpoint.permits.try_acquire() or (
                         yield from tries.admit(at, endpoint, self._timeout, deadline))
                     if has_permit is False:
                         found.why = f"{endpoint.name}: all connections were busy (see max_connections)"
                         break
                     if has_permit:
-                        permits = endpoint.permits if needs_permit else None
-                        tries.open.append(self._start(request, headers, at, endpoint, permits, attempts, found,
-                                                      routing, deadline))
+                        permits = endpoint.permits if takes_permit else None
+                        tries.add(self._start(request, headers, chosen, permits, tries, found, routing, deadline))
                 elif attempts.is_over(now):
                     break
                 ended = yield from tries.wait(until := min(attempts.next_at, deadline))
@@ -443,22 +446,24 @@ class Caller:
                 found.compacted._is_partial = attempts.may_find_changes(now)
         raise found.error(attempts.verdict)
 
-    def _start(self, request: Request, headers: dict[str, str], at: int, endpoint: Endpoint, permits: Semaphore | None,
-               attempts: Attempts, found: _Findings, routing: Routing, deadline: float) -> Try:
-        now, was_lazy = time.monotonic(), self.is_lazy
+    def _start(self, request: Request, headers: dict[str, str], chosen: tuple[int, Endpoint, bool],
+               permits: Semaphore | None, tries: Tries, found: _Findings, routing: Routing, deadline: float) -> Try:
+        (at, endpoint, is_fallback), now, was_lazy = chosen, time.monotonic(), self.is_lazy
+        dial = Dial(tries.taken_addresses(now) if tries.open else ())
         key_in_path = endpoint is found.lacks_key_route or now < endpoint.lacks_key_route_until
         try:
             url = request.url(key_in_path)
             if request.has_soft_bound and was_lazy:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
-            exchange = endpoint.exchange(request.method, url, headers, request.body, deadline)
+            exchange = endpoint.exchange(request.method, url, headers, request.body, deadline, dial)
             # `reopens` means that a node rejected the client id that deduplicates writes, and this request asks for a
             # new id. The rejection may have come from a different cluster, so check the cluster id first. An address of
             # the other IP family may lead to a different cluster too.
-            is_doubtful = request.reopens or endpoint.checked_turn != endpoint.resolver.fallbacks.turn
+            is_doubtful = request.reopens or is_fallback or endpoint.checked_turn != endpoint.resolver.fallbacks.turn
             if routing.router.needs_check(at, now) or (is_doubtful and routing.router.has_cluster):
-                exchange = routing.check(at, endpoint, deadline, exchange)
-            return Try(attempts.begin(at, now), endpoint, permits, key_in_path, was_lazy, Task(exchange))
+                exchange = routing.check(at, endpoint, dial, deadline, exchange)
+            attempt = tries.attempts.begin(at, now)
+            return Try(attempt, endpoint, permits, key_in_path, was_lazy, dial, is_fallback, Task(exchange))
         except BaseException:
             if permits:
                 permits.release()

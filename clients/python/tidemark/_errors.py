@@ -1,5 +1,6 @@
 """Each failed call raises exactly one of NoEffect, MayHaveHappened and HistoryLost."""
 
+import re
 from typing import Any
 
 
@@ -46,6 +47,16 @@ class HistoryLost(Error):
 
 class LockLost(Error):
     """Somebody else may hold the lock, or may have held it. Only a held lock raises this."""
+
+
+def cause_in(text: str) -> str:
+    """Returns an error's text without the nodes' advice.
+
+    A node's error begins with its cause. The rest, such as "nothing was done: try again", is about one try, and would
+    be wrong advice after a write that may have taken effect.
+    """
+    advice = r"(?:; (?!last, |earlier, )|: nothing was done|: ask an| \(an earlier try).*?(?=; earlier, |$)"
+    return re.sub(advice, "", text, flags=re.DOTALL)
 
 
 def refusal(problem: dict[str, Any]) -> Error:

@@ -6,9 +6,28 @@ together, for calls and for probes. Otherwise a healthy node could answer the pr
 """
 
 import math
+from collections.abc import Collection
 from typing import Any
 
 Address = tuple[int, tuple[Any, ...]]  # the IP family and the socket address
+
+
+class Dial:
+    """Which of an endpoint's addresses one try uses, and how far the try has got."""
+
+    address: Address | None = None
+    is_connecting = False  # the machine has not accepted the connection yet
+    # Whether a failure says that the present choice of the IP family is bad.
+    counts = True
+
+    def __init__(self, taken: Collection[Address | None] = ()) -> None:
+        """`taken` has the addresses at which the call is already waiting."""
+        self._taken = taken
+
+    def choose(self, candidates: list[Address]) -> list[Address]:
+        free = [one for one in candidates if one not in self._taken] or candidates
+        self.counts = free[0] == candidates[0]
+        return free
 
 
 class Fallbacks:
@@ -33,6 +52,9 @@ class Fallbacks:
         if self._is_reachable and len(self._choices) > 1:
             return [choices[first]]  # the family works, so the router must learn that this node is down
         return choices[first:] + choices[:first]
+
+    def has_fallback(self, own: Address | None) -> bool:
+        return own in self._choices
 
     def is_current(self, own: Address | None, address: Address, turn: int) -> bool:
         """Whether the endpoint `own` may reuse a connection that was opened to `address` in the given turn."""

@@ -15,7 +15,7 @@ import urllib.parse
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._fallbacks import Address
+from ._fallbacks import Address, Dial
 from ._resolver import Resolver
 from ._steps import Ready, Steps, T, is_ready
 from ._trust import Trust
@@ -239,26 +239,29 @@ class Endpoint:
         self._idle.clear()
 
     def exchange(self, method: str, target: str, headers: dict[str, str], body: bytes | None, deadline: float,
-                 on_send: Callable[[], object] | None = None) -> Steps[Response | Broken]:
+                 dial: Dial | None = None, on_send: Callable[[], object] | None = None) -> Steps[Response | Broken]:
         head = f"{method} {self._path}{target} HTTP/1.1\r\nHost: {self._authority}\r\n"
         for name, value in headers.items():
             head += f"{name}: {value}\r\n"
         if body is not None:
             head += f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n"
         request = head.encode("ascii") + b"\r\n" + (body or b"")
-        idle = self._idle
+        idle, dial = self._idle, dial or Dial()
         connection = self._take_kept()
-        was_kept, keeps = connection is not None, False
+        was_kept, keeps, dial.is_connecting = connection is not None, False, connection is None
         try:
             # Before a new connection, check that DNS still lists the address. Probes, which pass `on_send`, skip this.
             if not connection and not on_send:
                 yield from self.resolver.confirm(self.address, time.monotonic(), deadline)
-            connection = connection or (yield from self._connect(deadline))
-            connection.deadline = deadline
+            connection = connection or (yield from self._connect(dial, deadline))
+            connection.deadline, dial.address = deadline, connection.address
             if on_send:
                 on_send()
             yield from connection.send(request)
             response, keeps = yield from connection.response()
+            if response.status < 500:
+                # A far address works, although its slowness may have changed the IP family meanwhile.
+                connection.turn = self.resolver.fallbacks.turn
             return response
         except (OSError, ValueError) as error:
             if connection and connection.is_at_peer_port():
@@ -281,37 +284,40 @@ class Endpoint:
             if is_current and time.monotonic() - since < _IDLE_SECONDS and not connection.has_input():
                 return connection
 
-    def _connect(self, deadline: float) -> Steps[_Connection]:
+    def _connect(self, dial: Dial, deadline: float) -> Steps[_Connection]:
         yield from self.resolver.find(time.monotonic(), deadline)
         fallbacks, own = self.resolver.fallbacks, self.address or self.resolver.addresses[0]
         turn, began, errors = fallbacks.turn, time.monotonic(), list[OSError]()
-        for address in fallbacks.candidates(own):
+        for address in dial.choose(fallbacks.candidates(own)):
             try:
-                connection = yield from self._connect_trusting(address, deadline)
+                connection = yield from self._connect_trusting(address, dial, deadline)
             except (TimeoutError, GeneratorExit):  # an application may cancel each call before its try is overdue
-                fallbacks.failed(own, began, time.monotonic())
+                if dial.counts:
+                    fallbacks.failed(own, began, time.monotonic())
                 raise
             except OSError as error:
                 errors.append(error)
                 continue
             connection.address, connection.turn = address, turn
-            if not errors:
+            if dial.counts and not errors:
                 fallbacks.reached_first_choice(turn)
             errors.clear()  # their tracebacks would keep the connection open until the garbage collector runs
             return connection
         # A refused certificate says more than that nobody listens in the other IP family.
         raise next((one for one in errors if isinstance(one, ssl.SSLCertVerificationError)), errors[-1])
 
-    def _connect_trusting(self, address: Address, deadline: float) -> Steps[_Connection]:
+    def _connect_trusting(self, address: Address, dial: Dial, deadline: float) -> Steps[_Connection]:
         context = self._trust.context if self._trust else None
         try:
-            return (yield from self._connect_to(address, context, deadline))
+            return (yield from self._connect_to(address, dial, context, deadline))
         except ssl.SSLCertVerificationError:
             if not (self._trust and context and self._trust.renew(context)):
                 raise
-            return (yield from self._connect_to(address, self._trust.context, deadline))
+            return (yield from self._connect_to(address, dial, self._trust.context, deadline))
 
-    def _connect_to(self, address: Address, tls: ssl.SSLContext | None, deadline: float) -> Steps[_Connection]:
+    def _connect_to(self, address: Address, dial: Dial, tls: ssl.SSLContext | None,
+                    deadline: float) -> Steps[_Connection]:
+        dial.address, dial.is_connecting = address, True
         sock = socket.socket(address[0])
         connection = _TlsConnection(sock, deadline, tls, self._host) if tls else _Connection(sock, deadline)
         try:
@@ -323,6 +329,7 @@ class Endpoint:
                 failure = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
             if failure:
                 raise OSError(failure, os.strerror(failure))
+            dial.is_connecting = False
             if isinstance(connection, _TlsConnection):
                 yield from connection.handshake()
         except BaseException:

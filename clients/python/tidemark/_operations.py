@@ -25,7 +25,14 @@ from ._calls import (
     max_age_seconds,
     milliseconds,
 )
-from ._errors import Compacted, ConditionFailed, MayHaveHappened, NoEffect, Unavailable
+from ._errors import (
+    Compacted,
+    ConditionFailed,
+    MayHaveHappened,
+    NoEffect,
+    Unavailable,
+    cause_in,
+)
 from ._session import Session, Token
 from ._steps import Await, Pause, Steps, T
 from ._waiting import Stop, Stopped, within
@@ -360,7 +367,8 @@ class Operations:
                 size = min(size + size // 8 + 1, _PAGE_SIZE)
         except NoEffect as error:
             if deleted:
-                raise MayHaveHappened(f"only {deleted} keys were deleted: {error}", error.problem) from error
+                text = f"only {deleted} keys were deleted: {cause_in(str(error))}"
+                raise MayHaveHappened(text, error.problem) from error
             raise
         return deleted
 

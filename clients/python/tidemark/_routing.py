@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from ._evidence import MARGIN
-from ._fallbacks import Address
+from ._fallbacks import Address, Dial
 from ._http import Broken, Endpoint, Headers, Response
 from ._probe import Probe, answer_of, node_of
 from ._router import Reason, Router
@@ -163,14 +163,14 @@ class Routing:
         with self.changing() as router:
             router.sampled(at, now - began, waited, is_forwarded, now)
 
-    def check(self, at: int, endpoint: Endpoint, deadline: float,
+    def check(self, at: int, endpoint: Endpoint, dial: Dial, deadline: float,
               exchange: Steps[Response | Broken]) -> Steps[Response | Broken]:
         """Asks /readyz which cluster the endpoint belongs to, and then sends the request `exchange`.
 
         Fails without sending the request if the endpoint belongs to another cluster.
         """
         turn = endpoint.resolver.fallbacks.turn
-        result = yield from endpoint.exchange("GET", "/readyz", {}, None, deadline)
+        result = yield from endpoint.exchange("GET", "/readyz", {}, None, deadline, dial)
         if isinstance(result, Broken):
             return result._replace(sent=False)
         with self.changing() as router:

@@ -4,10 +4,15 @@ import dataclasses
 import math
 
 from ._attempts import Attempt, Attempts, Outcome
+from ._fallbacks import Address, Dial
 from ._http import Broken, Endpoint, Response
 from ._routing import Routing
 from ._steps import Ready, Steps, Task, any_of
 from ._waiting import Semaphore
+
+# If an address has not accepted a connection after this time, a second try goes to the other IP family. The first try
+# stays open, because its address may only be far away, while the other one accepts connections and then fails.
+_DIAL_SECONDS = 0.25
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -17,6 +22,8 @@ class Try:
     permits: Semaphore | None
     key_in_path: bool
     was_lazy: bool
+    dial: Dial
+    is_fallback: bool  # it runs beside a try that is still connecting
     task: Task[Response | Broken]
 
     @property
@@ -25,16 +32,19 @@ class Try:
 
 
 class Tries:
-    __slots__ = ("_is_watching", "_routing", "_writes", "attempts", "open")
+    __slots__ = ("_dial_check_at", "_is_watching", "_routing", "_writes", "attempts", "open")
 
     def __init__(self, routing: Routing, attempts: Attempts, writes: bool) -> None:
         self._routing, self.attempts, self._writes = routing, attempts, writes
         self.open: list[Try] = []  # the oldest first
         self._is_watching = False
+        self._dial_check_at = math.nan
 
-    def choose(self, now: float) -> tuple[int, Endpoint] | None:
-        """Returns the endpoint to ask now, if there is one."""
+    def choose(self, now: float) -> tuple[int, Endpoint, bool] | None:
+        """Returns the endpoint to ask now, if there is one, and whether the try is a fallback."""
         routing, attempts = self._routing, self.attempts
+        if attempts.next_at == self._dial_check_at and self.open and now < self.open[-1].attempt.overdue_at:
+            return self._check_dial(self.open[-1], now)
         if self.open and routing.awaits_lookup(self.open[-1].endpoint, now - self.open[-1].attempt.began):
             attempts.next_at = now + 0.005
             return None
@@ -42,7 +52,7 @@ class Tries:
             self.stop_watching()
             self._is_watching = routing.watch()
         if attempts.next_at == -math.inf and (endpoint := routing.endpoints.get(home := routing.router.home)):
-            return home, endpoint  # a call's first request goes to the current endpoint, without taking the lock
+            return home, endpoint, False  # a call's first request goes to the current endpoint, without the lock
         routing.follow_names()
         with routing.changing():
             at = attempts.choose(now)
@@ -55,7 +65,31 @@ class Tries:
             # This call's earlier request to the endpoint is still unanswered. The cause may be a stuck connection and
             # not the node, so use a new connection.
             routing.renew(at, self._writes)
-        return at, endpoint
+        return at, endpoint, False
+
+    def taken_addresses(self, now: float) -> list[Address | None]:
+        """Returns the addresses whose answer is not overdue yet."""
+        return [one.dial.address for one in self.open if now < one.attempt.overdue_at]
+
+    def add(self, one: Try) -> None:
+        self.open.append(one)
+        resolver, now = one.endpoint.resolver, one.attempt.began
+        self.attempts.keep_last_round(one.attempt, resolver.fallbacks.has_fallback(one.endpoint.address), now)
+        if one.dial.is_connecting and not resolver.is_literal:
+            self._check_dial_soon(now)
+
+    def _check_dial_soon(self, now: float) -> None:
+        self.attempts.next_at = self._dial_check_at = min(now + _DIAL_SECONDS, self.open[-1].attempt.overdue_at)
+
+    def _check_dial(self, slow: Try, now: float) -> tuple[int, Endpoint, bool] | None:
+        self.attempts.next_at, endpoint = slow.attempt.overdue_at, slow.endpoint
+        if not slow.dial.is_connecting:
+            return None
+        if not slow.dial.address:  # the name is being looked up
+            self._check_dial_soon(now)
+            return None
+        candidates = endpoint.resolver.fallbacks.candidates(endpoint.address or endpoint.resolver.addresses[0])
+        return (slow.attempt.at, endpoint, True) if set(candidates) - set(self.taken_addresses(now)) else None
 
     def admit(self, at: int, endpoint: Endpoint, timeout: float, deadline: float) -> Steps[bool | None]:
         """Waits for a free connection. Called when all connections to the endpoint are busy.
@@ -126,7 +160,15 @@ class Tries:
             routing.look_at = min(routing.look_at, now)
         if outcome == "served":
             one.endpoint.resolver.fallbacks.served()
-        elif outcome in ("broken", "untrusted", "busy"):
+            for other in self.open:  # a later try has had less time to connect
+                other.dial.counts &= other.attempt.began < one.attempt.began
+        elif outcome == "broken" and one.is_fallback and self.taken_addresses(now):
+            # The endpoint has not failed while its other address may still answer.
+            attempts.ended(one.attempt, "again", may_have_effect, 0, now)
+            attempts.skip(one.attempt.at, now)
+            self._check_dial_soon(now)
+            return
+        elif outcome in ("broken", "untrusted", "busy") and one.dial.counts:
             routing.fall_back(one.endpoint, one.attempt.began)
         if outcome == "served" and attempts.is_untroubled:
             attempts.ended(one.attempt, outcome, False, 0, now)  # the usual case needs no lock
@@ -157,7 +199,7 @@ class Tries:
 
     def _fall_back_if_overdue(self, now: float) -> None:
         for one in self.open:
-            if now >= one.attempt.overdue_at:
+            if now >= one.attempt.overdue_at and one.dial.counts:
                 self._routing.fall_back(one.endpoint, one.attempt.began)
 
     def _drop(self) -> None:
