@@ -3,6 +3,8 @@
 JS_RUNTIME is a command in place of `node`, such as `bun test`.
 """
 
+import contextlib
+import http.client
 import http.server
 import json
 import os
@@ -17,14 +19,23 @@ RUNTIME = os.environ.get("JS_RUNTIME", "node").split()
 
 with Stack() as stack:
     cluster = nodes.three(stack)
+    backup = stack.dir / "backup"
+
+    def back_up():
+        with contextlib.closing(http.client.HTTPConnection(cluster.endpoints[0])) as connection:
+            connection.request("GET", "/v1/backup")
+            backup.write_bytes(connection.getresponse().read())
+
     actions = {"/hold": cluster.link.flows.clear, "/release": cluster.link.flows.set, "/settle": cluster.settle,
-               "/next_term": lambda: nodes.next_term(cluster)}
+               "/next_term": lambda: nodes.next_term(cluster), "/back_up": back_up,
+               "/restore": lambda: nodes.single(stack, backup).endpoints[0]}
 
     class Control(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
-            actions[self.path]()
-            self.send_response(204)
+            result = actions[self.path]()
+            self.send_response(200)
             self.end_headers()
+            self.wfile.write(str(result).encode())
 
         def log_message(self, *_):
             pass

@@ -19,8 +19,9 @@ const { Session } = require("./session.js");
  *
  * Reads that demand the same, but for their index. `kind` is what a batch of them sends as its session:
  * - "none": nothing, so it is linearizable.
- * - "new": none of their tokens, which are of the cluster's present line. The reply's token shows which are covered.
- *   So a token that is made up, or that a follower could only prove, does not hold up the other reads.
+ * - "new": none of their tokens, which are of the cluster's present line, or known to precede that line. The reply's
+ *   token shows which are covered. So a token that is made up, or that a follower could only prove, does not hold up
+ *   the other reads.
  * - "highest": the highest of their tokens, which are of one other line. Only a node can judge those.
  * @typedef {{kind: "none" | "new" | "highest", reads: Read[]}} Group
  */
@@ -28,6 +29,7 @@ const { Session } = require("./session.js");
 const MAX_KEYS = 100;
 const MAX_KEY_LENGTH = 1000; // so that a batch fits into a request
 const MAX_PREFIXES = 16;
+const MAX_EARLIER_LINES = 10_000;
 const PAUSE_MS = 60_000; // the cluster may be upgraded meanwhile
 
 /** Whether the cluster, or a proxy, takes no batch reads. @param {unknown} error */
@@ -50,6 +52,12 @@ class Batches {
   /** That of the last reply. @type {string | undefined} */
   #line;
   /**
+   * For each earlier line, the highest index that a node has found in the history of `#line`. A cookie keeps the term
+   * of its user's last write, so the users of an old site have tokens of many lines.
+   * @type {Map<string, number>}
+   */
+  #earlier = new Map();
+  /**
    * Those of the replicas that have answered. Such a replica forwards a whole batch if one key lacks its prefix.
    * @type {string[]}
    */
@@ -60,9 +68,18 @@ class Batches {
     this.#send = send;
   }
 
-  /** @param {Token} [token] of a reply */
-  notePosition(token) {
-    this.#line = token?.line ?? this.#line;
+  /** @param {Token | undefined} position the token of a reply @param {Token[]} judged the tokens that it proves */
+  notePosition(position, judged) {
+    if (!position) return;
+    // Another line may be that of a restored backup, which lacks what the last line had.
+    if (position.line !== this.#line || this.#earlier.size >= MAX_EARLIER_LINES) this.#earlier.clear();
+    this.#line = position.line;
+    for (const token of judged) if (!this.#isOfHistory(token)) this.#earlier.set(token.line, token.index);
+  }
+
+  /** Whether a token of `#line` with at least this index proves this token. @param {Token} token */
+  #isOfHistory({ line, index }) {
+    return line === this.#line || index <= (this.#earlier.get(line) ?? -1);
   }
 
   /** @param {string} [header] Tidemark-Prefix of a reply */
@@ -82,7 +99,7 @@ class Batches {
     const [token] = held;
     const isPlain = held.length < 2 && token?.index !== 0 && !session._isUnsure() && key.length <= MAX_KEY_LENGTH;
     if (!isPlain || signal?.aborted || performance.now() < this.#pausedUntil) return undefined;
-    const kind = token && token.line !== this.#line ? "highest" : token || session._isNew ? "new" : "none";
+    const kind = token && !this.#isOfHistory(token) ? "highest" : token || session._isNew ? "new" : "none";
     const within = this.#prefixes.filter((prefix) => key.startsWith(prefix));
     const name = `${kind === "highest" ? token.line : kind} ${how.maxStalenessMs} ${how.staleIfErrorMs} ${within}`;
     if (!this.#groups.size) setImmediate(() => this.#flush());
@@ -122,10 +139,10 @@ class Batches {
     // Only the first batch can meet a lazy replica. Its bound, or another read's token, would hide a mistake.
     if ("tidemark-lazy" in reply.headers) return reads.forEach(({ finish }) => finish());
     const position = reply.token;
-    this.notePosition(position);
+    this.notePosition(position, reply.judged);
     for (const [i, { held, how, finish }] of reads.entries()) {
       const isCovered = position &&
-        (kind === "highest" || held.every(({ line, index }) => line === position.line && index <= position.index));
+        (kind === "highest" || held.every((token) => this.#isOfHistory(token) && token.index <= position.index));
       if (isCovered) how.session._advance(held, position);
       finish(isCovered ? { item: reply.body.items[i], reply, judged: held } : undefined);
     }

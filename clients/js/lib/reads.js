@@ -140,7 +140,7 @@ class Reads {
     const { target, pathTarget } = targetsOf(key, this.#boundOf(how));
     const request = { method: "GET", target, pathTarget, deadline };
     const { found, body, headers, mark, token, judged } = await this.#call(request, how);
-    this.#batches?.notePosition(token);
+    this.#batches?.notePosition(token, judged);
     const ttl = headers["tidemark-ttl-ms"];
     const entry = found ? Object.assign(entryOf(key, body, headers, ttl && Number(ttl)), mark) : undefined;
     return { entry, token, judged };

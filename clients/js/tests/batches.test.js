@@ -5,7 +5,8 @@ const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { MayHaveHappened, Session, currentSession } = require("../index.js");
 const {
-  CUT, HOUR, Queue, bare, control, fixture, foreignToken, indexOf, monotonicClock, never, nodes, problem, then, times,
+  CUT, HOUR, Queue, bare, control, fixture, foreignToken, indexOf, monotonicClock, never, nodes, problem, send, then,
+  times,
 } = require("./support.js");
 
 const routesOf = (proxy) => proxy.seen.splice(0).map(({ url }) => url.match(/^\/v1\/(\w+)/)[1]).sort();
@@ -110,6 +111,45 @@ test("tokens of an earlier term share a batch", async (t) => {
   const sessions = tokens.map((token) => new Session(token));
   assert.deepEqual(await Promise.all(sessions.map((session, i) => through.get(keys[i], { session }))), [0, 1, 2]);
   assert.deepEqual([routesOf(proxy), new Set(sessions.map(({ token }) => token)).size], [["batch", "key"], 1]);
+});
+
+test("once each token has been seen, the users of many terms share one batch", async (t) => {
+  const { db, through, proxy, prefix } = await fixture(t);
+  const tokens = [];
+  for (let user = 0; user < 16; ++user) {
+    if (user % 2) await control("next_term");
+    const session = new Session();
+    await db.put(prefix + user, user, { session });
+    tokens.push(session.token);
+  }
+  await control("next_term");
+  const readAll = () => Promise.all(tokens.map((token, user) => through.get(prefix + user, inSession(token))));
+  assert.deepEqual(await readAll(), times(16, (user) => user));
+  routesOf(proxy);
+  assert.deepEqual([await readAll(), routesOf(proxy)], [times(16, (user) => user), ["batch"]]);
+  const beyond = tokens[0].replace(/:\d+/, `:${indexOf(tokens[15])}`); // that term did not get so far
+  const reads = [tokens[0], tokens[3], beyond].map((token) => through.get(`${prefix}0`, inSession(token)));
+  assert.deepEqual(await outcomesOf(reads), [0, 0, "token_lost_history"]);
+});
+
+test("a token that a restore has lost is refused, although earlier batches have served it", async (t) => {
+  const { db, through, proxy, key, tokens: [kept] } = await begin(t, 1);
+  await control("back_up");
+  const session = new Session();
+  await db.put(key, "lost", { session });
+  await control("next_term");
+  const readAll = () => outcomesOf([kept, kept, session.token, session.token].map((token) =>
+    through.get(key, inSession(token))));
+  await readAll();
+  routesOf(proxy);
+  assert.deepEqual([await readAll(), routesOf(proxy)], [times(4, () => "lost"), ["batch"]]);
+  const { body: restored } = await control("restore");
+  proxy.meddle = (request) => send(restored, request);
+  for (let round = 0; round < 3; ++round) {
+    const [one, other, ...refused] = await readAll();
+    assert.deepEqual([one, other], [undefined, undefined]);
+    for (const reason of refused) assert.match(reason, /^token_/);
+  }
 });
 
 test("values that no answer can hold are read alone, and so is a key that is too long", async (t) => {
