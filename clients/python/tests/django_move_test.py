@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import importlib
 import itertools
 import pathlib
 import random
@@ -12,13 +13,13 @@ from unittest import mock
 import django
 import redis
 from django.conf import settings
-from django.contrib.sessions.backends import cache, file
+from django.contrib.sessions.backends import base, cache, file
 from django.core.cache import caches
 from django.core.exceptions import ImproperlyConfigured
 from django.http import JsonResponse
 from django.test import Client, override_settings
 from django.urls import path
-from support import STACK, Case, problem
+from support import STACK, Case, cluster, problem
 from tidemark import django_move
 
 CACHE = "django.contrib.sessions.backends.cache"
@@ -311,6 +312,58 @@ class Move(Case):
                 self.assertRaises(ImproperlyConfigured, django_move.SessionStore)
         with server(1), override_settings(MIDDLEWARE=[SESSIONS, "tidemark.django.middleware"]):
             self.assertRaises(ImproperlyConfigured, Client().get, "/me")
+
+
+def outcome_of(action, store, known_ids):
+    """Calls one method of a session, and returns what its caller sees. `known_ids` collects the ids that it has had."""
+    name, number, value = action
+    other_id = known_ids[number % len(known_ids)]
+    calls = {
+        "set": lambda: store.update({f"name{number % 3}": value}), "pop": lambda: store.pop(f"name{number % 3}", None),
+        "set_expiry": lambda: store.set_expiry([None, 0, 5000, -5][number % 4]), "clear": store.clear,
+        "exists": lambda: store.exists(other_id), "delete_other": lambda: store.delete(other_id),
+        "delete_nothing": lambda: store.delete(""), "create_again": lambda: store.save(must_create=True),
+        "save": store.save, "create": store.create, "cycle_key": store.cycle_key, "flush": store.flush,
+        "delete": store.delete, "is_empty": store.is_empty, "clear_expired": store.clear_expired}
+    try:
+        result = calls[name]()
+    except (base.CreateError, base.UpdateError) as error:
+        result = type(error)
+    if store.session_key and store.session_key not in known_ids:
+        known_ids.append(store.session_key)
+    return result, dict(store.items()), store.session_key and known_ids.index(store.session_key), store.modified
+
+
+class LikeRedis(Case):
+    """Gives the same seeded calls to the engine of django-redis and to ours. docs/redis.md lists the differences."""
+
+    ACTIONS = ("set", "set", "pop", "set_expiry", "clear", "exists", "exists", "delete_other", "delete_nothing",
+               "create_again", "save", "save", "create", "cycle_key", "flush", "delete", "is_empty", "clear_expired")
+
+    def play(self, number, seed):
+        draw, known_ids, seen = random.Random(seed), ["x" * 32], []
+        with server(number):
+            engine = importlib.import_module(settings.SESSION_ENGINE).SessionStore
+            for _ in range(3):
+                first = engine() if number == 3 else cache.SessionStore()  # before a move, Redis has some sessions
+                first["name0"] = "first"
+                first.save()
+                known_ids.append(first.session_key)
+            for _ in range(25):  # requests, which do not overlap
+                store = engine(draw.choice([None, *known_ids[-4:]]))
+                seen.append(("load", dict(store.items())))
+                for _ in range(draw.randint(1, 4)):
+                    action = draw.choice(self.ACTIONS), draw.randrange(100), draw.choice([1, "é", None, {"a": [True]}])
+                    seen.append((action, outcome_of(action, store, known_ids)))
+                seen.append(("save", outcome_of(("save", 0, None), store, known_ids)))
+            return seen + [(engine().exists(one), dict(engine(one).items())) for one in known_ids]
+
+    def test_each_call_has_the_result_of_django_redis(self):
+        self.enterContext(override_settings(
+            TIDEMARK={"endpoints": cluster().endpoints, "timeout": 100}, TIDEMARK_SESSION_PREFIX=self.prefix))
+        for number, seed in itertools.product((1, 2, 3), range(2)):
+            with self.subTest(server=number, seed=seed):
+                self.assertEqual(self.play(number, seed), self.play(0, seed))
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpResponse, StreamingHttpResponse
 from django.test import AsyncClient, Client, override_settings
 from django.urls import path
-from support import HOUR, Case, Handler, problem
+from support import HOUR, Case, Handler, lazy_replica, problem
 from tidemark._cookie import Cookie
 from tidemark.django import SessionStore
 
@@ -344,6 +344,13 @@ class Django(Case):
         chosen.set_expiry(-1)
         chosen.save()
         self.assertFalse(chosen.exists(chosen.session_key))
+
+    def test_exists_finds_a_session_that_a_lagging_node_lacks(self):
+        self.faults.target, laptop, phone = lazy_replica(), tidemark.Session(), SessionStore()
+        tidemark.django.client().get(self.key, session=laptop)
+        phone.create()
+        with tidemark.session(laptop):
+            self.assertTrue(SessionStore().exists(phone.session_key))
 
     def test_a_refused_token_sends_the_signal_and_the_user_stays_logged_in(self):
         browser, lost = Client(), []

@@ -231,7 +231,7 @@ class SessionStore(base.SessionBase):
         self._stored = None  # so the save also removes the entries that this request has not seen
 
     def exists(self, session_key: str | None) -> bool:
-        return bool(session_key and self._fetch(self._key(session_key)))
+        return bool(session_key and self._find(self._key(session_key)))
 
     def _get_new_session_key(self) -> str:
         # Django would first ask whether the id exists. Its creation is conditional, so a login need not wait for that.
@@ -336,7 +336,7 @@ class SessionStore(base.SessionBase):
             _log.warning("a session was not renewed: %s", error)
 
     def delete(self, session_key: str | None = None) -> None:
-        if session_key := session_key or self.session_key:
+        if session_key := self.session_key if session_key is None else session_key:
             client().delete(self._key(session_key))
 
     @classmethod

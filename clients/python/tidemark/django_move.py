@@ -283,7 +283,9 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
     def delete(self, session_key: str | None = None) -> None:
         """Ends a session in each store that can be reached. The old store comes last, because it may never answer."""
         # After a miss, Django has forgotten the id. But the miss may have been an outage that the old store has hidden.
-        if not (session_key := session_key or self.session_key or self._loaded[0]):
+        if session_key is None:
+            session_key = self.session_key or self._loaded[0]
+        if not session_key:
             return
         try:
             if self._loaded == (session_key, True) or self._needs_marker(session_key):
