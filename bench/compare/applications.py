@@ -1,13 +1,18 @@
 """The scenario with the costs that an application meets: CPU time for calls and pages, an import and a restart."""
 import contextlib
 import functools
+import http.client
+import importlib.metadata
+import json
 import pathlib
+import platform
 import random
 import subprocess
 import sys
 import tempfile
+import textwrap
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 from measure import (
     DAY_MS,
@@ -17,7 +22,7 @@ from measure import (
     ratio,
     versus,
 )
-from pages import measure_pages
+from pages import PAGES, TERMS, WRITING_PAGES, measure_pages
 from report import Report, table
 from settings import TOP, Failed, Json, Settings, run, say
 from sizes import expect_keys
@@ -42,21 +47,51 @@ def has_modules(*names: str) -> bool:
     return has_library(names[0], "node", "--eval", f"{list(names)}.forEach((name) => require.resolve(name))")
 
 
-def caller(program: list[object], kind: str, port: int, calls: float) -> Contender:
-    return lambda: {"cost": float(run(*program, kind, port, max(1, round(calls))).stdout)}
+def versions() -> Json:
+    """Returns the versions of the runtimes and libraries that are installed. The costs depend much on them."""
+    found = {"Python": platform.python_version()}
+    for title, name in ("Django", "django"), ("django-redis", "django-redis"), ("redis-py", "redis"), ("hiredis",) * 2:
+        with contextlib.suppress(importlib.metadata.PackageNotFoundError):
+            found[title] = importlib.metadata.version(name)
+    with contextlib.suppress(Failed, OSError):
+        found |= json.loads(run("node", READERS / "versions.js").stdout)
+    return found
+
+
+def tokens_of_many_terms(store: TidemarkWithHttp) -> list[str]:
+    """Writes the keys that the readers read, and returns a token of each term."""
+    tokens = []
+    for _ in range(TERMS):
+        with contextlib.closing(http.client.HTTPConnection(HOST, store.http_ports[0], timeout=30)) as link:
+            writes = [["w", f"users/{number:03}", "v" * 128] for number in range(100)]
+            link.request("POST", "/v1/txn", json.dumps({"txn": writes}), {"Content-Type": "application/json"})
+            if (reply := link.getresponse()).status != 200:
+                raise Failed(f"a write has failed: {reply.read(300)!r}")
+            tokens.append(reply.headers["Tidemark-Session"])
+        store.next_term()
+    return tokens
+
+
+def caller(program: list[object], kind: str, port: int, calls: float, tokens: Sequence[str] = ()) -> Contender:
+    return lambda: {"cost": float(run(*program, kind, port, max(1, round(calls)), *tokens).stdout)}
 
 
 def measure_libraries(settings: Settings) -> Iterator[Json]:
     with contextlib.ExitStack() as stack:
-        http = stack.enter_context(TidemarkWithHttp(settings, size=1)).http_ports[0]
+        store = stack.enter_context(TidemarkWithHttp(settings, size=1))
+        tokens = tokens_of_many_terms(store)
         redis = stack.enter_context(Redis(settings)).ports[0] if settings.has("redis") else 0
+        durable_redis = stack.enter_context(DurableRedis(settings)).ports[0] if redis else 0
 
         def row(title: str, program: list[object], per_second: int, peer: str | None,
-                kinds: tuple[str, str] = ("tidemark", "redis")) -> Json:
+                kinds: tuple[str, str] = ("tidemark", "redis"), writes: bool = False) -> Json:
             say(title)
-            contenders = {"Tidemark": caller(program, kinds[0], http, per_second * settings.seconds)}
-            if peer:
-                contenders[peer] = caller(program, kinds[1], redis, per_second * settings.seconds)
+            calls = per_second * settings.seconds
+            contenders = {"Tidemark": caller(program, kinds[0], store.http_ports[0], calls, () if writes else tokens)}
+            if peer and writes:
+                contenders[f"{peer}, syncing"] = caller(program, kinds[1], durable_redis, calls)
+            elif peer:
+                contenders[peer] = caller(program, kinds[1], redis, calls)
             return {"title": f"{title}, in µs", "rounds": in_turn(settings, contenders, "cost")}
 
         if has_library("Node.js", "node", "--version"):
@@ -64,22 +99,23 @@ def measure_libraries(settings: Settings) -> Iterator[Json]:
             yield row("JavaScript: CPU for a read", ["node", READERS / "read.js", 1], 5_000, peer)
             yield row("JavaScript: CPU for a read, 32 at a time", ["node", READERS / "read.js", 32], 25_000, peer)
             peer = "node-redis" if redis and has_modules("redis") else None
-            yield row("JavaScript: CPU for a put", ["node", READERS / "put.js"], 5_000, peer)
+            yield row("JavaScript: CPU for a put", ["node", READERS / "put.js"], 5_000, peer, writes=True)
         peer = "redis-py" if redis and has_library("redis-py", *PYTHON, "-c", "import redis") else None
         yield row("Python: CPU for a read", [*PYTHON, READERS / "read.py"], 1_500, peer)
         yield row("Python: CPU for a key in a batch of 100", [*PYTHON, READERS / "read.py"], 150,
                   peer and f"{peer}'s MGET", ("batch", "mget"))
-        yield row("Python: CPU for a put", [*PYTHON, READERS / "put.py"], 1_500, peer)
+        yield row("Python: CPU for a put", [*PYTHON, READERS / "put.py"], 1_500, peer, writes=True)
 
 
 def measure_sites(settings: Settings) -> Iterator[Json]:
     if has_modules("express-session", "express"):
         peer = "connect-redis" if settings.has("redis") and has_modules("connect-redis", "redis") else None
-        yield from measure_pages(settings, "Express", ["node", READERS / "express_site.js"], peer, 1_500)
+        yield from measure_pages(settings, "Express", ["node", READERS / "express_site.js"], peer, 1_500,
+                                 ["view", *WRITING_PAGES])
     if has_library("Django", *PYTHON, "-c", "import django"):
         has_peer = settings.has("redis") and has_library("django-redis", *PYTHON, "-c", "import django_redis")
         yield from measure_pages(settings, "Django", [*PYTHON, READERS / "django_site.py"],
-                                 "django-redis" if has_peer else None, 300)
+                                 "django-redis" if has_peer else None, 300, list(PAGES))
 
 
 def write_files(folder: pathlib.Path, keys: int) -> None:
@@ -159,15 +195,19 @@ def measure_bulk(settings: Settings) -> Iterator[Json]:
 
 
 def measure_applications(settings: Settings) -> list[Json]:
-    return [*measure_sites(settings), *measure_libraries(settings), *measure_bulk(settings)]
+    return [*measure_sites(settings), *measure_libraries(settings), *measure_bulk(settings), {"versions": versions()}]
 
 
 def report_applications(results: list[Json]) -> Report:
-    lines = []
+    lines, note = [], ""
     for row in results:
+        if "versions" in row:
+            note = "\n\n" + textwrap.fill(", ".join(map(" ".join, sorted(row["versions"].items()))) + ".", 120)
+            continue
         sides = [rounds for _, rounds in row["rounds"]]
         beside = [row["rounds"][1][0], ratio(sides[0], sides[1], "cost")] if len(sides) == 2 else ["-", "-"]
         figures = [versus(median_round(sides, "cost"), field) if field in sides[0][0] else "-"
                    for field in ("cost", "requests", "writes")]
         lines.append([row["title"], *beside, *figures])
-    return Report(table(["what", "beside", "ratio (lower is better)", "cost", "requests", "writes"], lines, texts=2))
+    head = ["what", "beside", "ratio (lower is better)", "cost", "requests", "writes"]
+    return Report(table(head, lines, texts=2) + note)

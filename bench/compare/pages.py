@@ -7,10 +7,14 @@ import re
 from collections.abc import Iterator, Sequence
 
 from settings import Failed, Json, Settings, run, say
-from stores import HOST, Redis, TidemarkWithHttp
+from stores import HOST, DurableRedis, Redis, TidemarkWithHttp
 
-PAGES = {"view": "a page view", "change": "a change of the session", "login": "a login"}
+# The views come first, because a write replaces its user's old token.
+PAGES = {"view": "a page view", "article": "a page with a template and two queries",
+         "change": "a change of the session", "login": "a login"}
+WRITING_PAGES = ("change", "login")
 USERS = 100
+TERMS = 30  # in which the users have last written, as on a site that is some months old
 WRITES = ("write", "delete", "txn", "set", "del", "expire")  # Tidemark's types of requests, and Redis's commands
 READS = ("read", "ryw_read", "batch_read", "get", "exists")
 SessionStore = TidemarkWithHttp | Redis
@@ -44,7 +48,10 @@ class Site:
         store.stack.start([*program, store.protocol, store_port, port], port)
         self._link = store.stack.enter_context(contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=60)))
         self._jars: dict[str, dict[str, str]] = {f"user{number:03}": {} for number in range(users)}
-        self.visit_all("login")
+        for number, user in enumerate(self._jars):
+            if isinstance(store, TidemarkWithHttp) and number * TERMS // users != (number - 1) * TERMS // users:
+                store.next_term()
+            self._visit_page("login", user)
 
     def _visit(self, method: str, path: str, jar: dict[str, str]) -> str:
         self._link.request(method, path, headers={"Cookie": "; ".join(map("=".join, jar.items()))})
@@ -54,28 +61,35 @@ class Site:
             jar[name] = value
         return response.read().decode()
 
+    def _visit_page(self, page: str, user: str) -> None:
+        if page == "login":
+            self._jars[user].clear()
+        body = self._visit("POST" if page in WRITING_PAGES else "GET", f"/{page}?user={user}", self._jars[user])
+        if body.partition("\n")[0] != user:
+            raise Failed(f"with {self.store.protocol}, /{page} has answered {user} with {body[:200]!r}")
+
     def visit_all(self, page: str) -> None:
-        for user, jar in self._jars.items():
-            if page == "login":
-                jar.clear()
-            if (body := self._visit("GET" if page == "view" else "POST", f"/{page}?user={user}", jar)) != user:
-                raise Failed(f"with {self.store.protocol}, /{page} has answered {user} with {body[:200]!r}")
+        for user in self._jars:
+            self._visit_page(page, user)
 
     def totals(self) -> dict[str, float]:
         return {"cost": float(self._visit("GET", "/cpu", {})), **request_counts(self.store)}
 
 
 def measure_pages(settings: Settings, framework: str, program: Sequence[object], peer: str | None,
-                  views_per_second: int) -> Iterator[Json]:
+                  views_per_second: int, pages: Sequence[str]) -> Iterator[Json]:
     """`peer` is the name of the framework's library for Redis, if that is installed."""
     views = max(1, round(views_per_second * settings.seconds))
     users = min(USERS, views)
     with contextlib.ExitStack() as stack:
-        sites = {"Tidemark": Site(program, stack.enter_context(TidemarkWithHttp(settings, size=1)), users)}
+        for_views = {"Tidemark": Site(program, stack.enter_context(TidemarkWithHttp(settings, size=1)), users)}
+        for_writes = dict(for_views)
         if peer:
-            sites[peer] = Site(program, stack.enter_context(Redis(settings)), users)
-        sizes = [(name, [{"cost": session_bytes(site.store)}]) for name, site in sites.items()]
-        for page, title in PAGES.items():
+            for_views[peer] = Site(program, stack.enter_context(Redis(settings)), users)
+            for_writes[f"{peer}, syncing"] = Site(program, stack.enter_context(DurableRedis(settings)), users)
+        sizes = [(name, [{"cost": session_bytes(site.store)}]) for name, site in for_views.items()]
+        for page in pages:
+            title, sites = PAGES[page], for_writes if page in WRITING_PAGES else for_views
             say(f"{framework}: {title}")
             turns = max(1, views // users // (1 if page == "view" else 3))
             rounds = collections.defaultdict[str, list[Json]](list)

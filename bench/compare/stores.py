@@ -160,6 +160,12 @@ class TidemarkWithHttp(Tidemark):
     def command(self, node: int) -> list[object]:
         return [*super().command(node), "--http-listen", f"{HOST}:{self.http_ports[node]}"]
 
+    def next_term(self) -> None:
+        """Restarts the only node, which then leads in a new term."""
+        self.kill(0)
+        self.start(0)
+        self.until(lambda: self.ask(0, type="read", key="").get("code") == 20, "a read after the restart")
+
 
 class TidemarkWithTls(Tidemark):
     """For clients and between the nodes."""

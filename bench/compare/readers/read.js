@@ -1,13 +1,15 @@
 "use strict";
 // Reads keys, and prints the CPU microseconds of this process for each read.
 //
-//     node read.js AT_A_TIME tidemark|redis PORT READS
+//     node read.js AT_A_TIME tidemark|redis PORT READS [TOKEN]...
+//
+// In Tidemark, the keys exist already, and each token is that of one user's last write.
 
-const [atATime, kind, port, reads] = process.argv.slice(2);
+const [atATime, kind, port, reads, ...tokens] = process.argv.slice(2);
 const VALUE = "v".repeat(128);
-const KEYS = Array.from({ length: Number(atATime) }, (_, number) => `users/${number}`);
+const KEYS = Array.from({ length: Number(atATime) }, (_, number) => `users/${String(number).padStart(3, "0")}`);
 
-/** Each key is one user's, with a session of its own. @returns {Promise<(() => Promise<unknown>)[]>} */
+/** @returns {Promise<(() => Promise<unknown>)[]>} */
 async function readers() {
   const library = require(kind === "redis" ? "ioredis" : "../../../clients/js/index.js");
   if (kind === "redis") {
@@ -16,11 +18,9 @@ async function readers() {
     return KEYS.map((key) => () => db.get(key));
   }
   const db = new library.Client(`127.0.0.1:${port}`);
-  return Promise.all(KEYS.map(async (key) => {
-    const options = { session: new library.Session() };
-    await db.put(key, VALUE, options);
-    return () => db.get(key, options);
-  }));
+  let reads = 0;
+  // As in a page view, each read begins with the token in its user's cookie.
+  return KEYS.map((key) => () => db.get(key, { session: new library.Session(tokens[reads++ % tokens.length]) }));
 }
 
 /** @param {(() => Promise<unknown>)[]} all */
