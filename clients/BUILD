@@ -66,6 +66,7 @@ ONLY_WITH_BROWSER_SETUP = [
     "express_move_test",
     "fastapi_test",
     "fastify_test",
+    "socket_io_test",
     "uwsgi_test",
 ]
 
@@ -126,7 +127,19 @@ DRILLS = [
             ],
             [
                 "testing/with_nodes.py",
+                "js/tests/like_redis.test.js",
                 "js/tests/move.test.js",
+            ],
+        ),
+        (
+            "socket_io_test",
+            [
+                "express",
+                "socket.io",
+            ],
+            [
+                "testing/with_nodes.py",
+                "js/tests/socket_io.test.js",
             ],
         ),
         (
@@ -240,7 +253,7 @@ DRILLS = [
         needs = [
             framework.lower(),
             "redis",
-        ],
+        ] + (["passport"] if framework == "Express" else []),
         tags = ["slow"],
     )
     for framework in [
@@ -265,6 +278,7 @@ python_test(
         "adapters",
         "fastify",
         "redis",
+        "socket.io",
     ],
     tags = ["slow"],
 )
@@ -323,6 +337,18 @@ python_test(
     needs = [],
     tags = [
         "external",  # a part may have been skipped
+        "slow",
+    ],
+)
+
+python_test(
+    name = "address_faults_test",
+    src = "testing/address_faults_test.py",
+    data = DATA + ["//client/testing:address_user"],
+    needs = [],
+    tags = [
+        "external",  # a part may have been skipped
+        "no-sanitizers",  # it has a hundred clients in C++, and their timeouts are real
         "slow",
     ],
 )

@@ -38,6 +38,17 @@ cc_binary(
 )
 
 cc_binary(
+    name = "address_user",
+    testonly = True,
+    srcs = ["address_user.cc"],
+    visibility = ["//clients:__pkg__"],
+    deps = [
+        "//client",
+        "//client_cli:test_clock",
+    ],
+)
+
+cc_binary(
     name = "router_user",
     testonly = True,
     srcs = ["router_user.cc"],

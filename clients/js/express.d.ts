@@ -29,14 +29,27 @@ export interface ExpressStoreOptions extends StoreOptions {
 
 /** Three of the methods that express-session declares as optional. */
 export interface AllSessions {
+  length(): Promise<number>;
   length(done: (error: any, length?: number) => void): void;
   /** Each session has an `id`, which `destroy` accepts. */
+  all(): Promise<any[]>;
   all(done: (error: any, sessions?: any[]) => void): void;
   clear(done?: (error?: any) => void): void;
 }
 
+/** These methods of a store return a promise if they get no callback. */
+export interface SessionPromises {
+  /** Resolves to `null` if there is no such session. */
+  get(id: string): Promise<any>;
+  set(id: string, session: object): Promise<void>;
+  touch(id: string, session: object): Promise<void>;
+  destroy(id: string): Promise<void>;
+  clear(): Promise<void>;
+}
+
 export interface SessionIds {
   /** The ids of the sessions that `all` lists. */
+  ids(): Promise<string[]>;
   ids(done: (error: any, ids?: string[]) => void): void;
   /** Whether two ids name the same session. Each is a `req.sessionID`, or an id from `all` or `ids`. */
   isSameId(id: string, other: string): boolean;
@@ -50,7 +63,7 @@ export function sessionStore<Store>(
   expressSession: { Store: abstract new (...all: any[]) => Store },
   client: Client,
   options?: ExpressStoreOptions,
-): Store & AllSessions & SessionIds;
+): SessionPromises & Store & AllSessions & SessionIds;
 
 export interface RateLimitInfo {
   totalHits: number;

@@ -16,7 +16,9 @@ const GIVEN = `
   declare const app: import("express").Express;
   declare const secret: string;
   declare const redisStore: import("express-session").Store;
-  declare const store: import("tidemark/express").AllSessions & Pick<typeof redisStore, "destroy">;
+  declare const store: ReturnType<typeof import("tidemark/express").sessionStore<typeof redisStore>>;
+  type Emitter<Given> = { on(name: string, listener: (given: Given) => void): void };
+  declare const io: Emitter<Emitter<any> & { request: any }> & { engine: { use(layer: Function): void } };
   declare const queue: { add(name: string, data: object): any; process(name: string, work: (job: any) => any): void };
   declare function sendReport(how: { fencingToken: number; signal: AbortSignal }): Promise<void>;`;
 const SESSION_DATA =

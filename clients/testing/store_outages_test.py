@@ -202,6 +202,8 @@ class Table:
         # A request that cannot load its session never gets to the logout.
         logouts = [cell for cell in cells if cell.kind == "logout" and cell.is_late
                    or cell.operation == "logout_without_load"]
+        # Passport stops when its save fails, and the save goes only to the store that has the session.
+        logouts = [cell for cell in logouts if not (cell.operation == "logout_by_passport" and cell.is_in_tidemark)]
         self.check(logouts, lambda cell: not self.user_at(0, cell.old_login), "still in Redis")
 
     def test_tidemark_is_full(self):
@@ -219,20 +221,28 @@ class Table:
         self.check((cell for cell in cells if cell.kind == "logout"),
                    lambda cell: cell.has_succeeded() == cell.is_in_tidemark, "wrong status")
 
-    def test_anonymous_requests_leave_no_lasting_markers(self):
-        def lasting():
-            return [marker.key for marker in self.db.scan("sessions/moved/") if marker.ttl is None]
+    def lasting_markers(self):
+        return [marker.key for marker in self.db.scan("sessions/moved/") if marker.ttl is None]
 
-        before, made_up = lasting(), {"sessionid": "x" * 32, "connect.sid": "s%3Ax.y"}
+    def test_anonymous_requests_leave_no_lasting_markers(self):
+        before, made_up = self.lasting_markers(), {"sessionid": "x" * 32, "connect.sid": "s%3Ax.y"}
         for operation, step, jar in itertools.product(("login", "logout", *self.LOGOUTS), (1, 2), ({}, made_up)):
             self.assertIsNotNone(visit(self.sites[step, False], operation, dict(jar)))
-        self.assertEqual(lasting(), before)
+        self.assertEqual(self.lasting_markers(), before)
 
 
 class Express(Table, unittest.TestCase):
     PROGRAM = "node", CLIENTS / "js/tests/outages_app.js"
-    VARIANTS = ("logout_by_unset",)
-    LOGOUTS = "logout_by_unset", "logout_as_passport"
+    VARIANTS = LOGOUTS = "logout_by_unset", "logout_by_passport"
+
+    def test_at_step_two_the_logouts_of_a_visitor_who_keeps_cookies_leave_no_lasting_markers(self):
+        before, jar = self.lasting_markers(), {}
+        for _ in range(5):
+            earlier = dict(jar)
+            for cookies in jar, earlier:  # the second is a double click
+                self.assertIsNotNone(visit(self.sites[2, False], "logout_by_passport", cookies))
+            self.assertNotEqual(jar["connect.sid"], earlier["connect.sid"])
+        self.assertEqual(self.lasting_markers(), before)
 
 
 class Django(Table, unittest.TestCase):

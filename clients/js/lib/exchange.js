@@ -52,6 +52,8 @@ class Exchange {
     this.header = cookies ?? "";
     this.isSafe = method === "GET" || method === "HEAD";
     this.isWebSocket = method === "CONNECT" || /websocket/i.test(upgrade ?? "");
+    /** Whether the application goes on using the session, which gets none of the user's later cookies. */
+    this.outlivesResponse = this.isWebSocket;
     /** @type {Session} */
     this.session = given ?? cookie.sessionOf(cookies, request);
     const outer = currentSession()?._exchange;
@@ -81,8 +83,9 @@ class Exchange {
 
   /** Whether the user may have written, in a later request, what the session does not know. */
   isOutdated() {
+    if (this.outlivesResponse) return true;
     const type = String(this.contentType());
-    return this.isWebSocket || EVENT_STREAM.test(type) ||
+    return EVENT_STREAM.test(type) ||
       (performance.now() - this.#sentAt >= OPEN_BODY_MS && !PAGE.test(type) && this.isBodyOpen());
   }
 

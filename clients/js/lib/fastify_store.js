@@ -2,13 +2,14 @@
 // A store for @fastify/session. A login keeps the key, and gives the session a new generation.
 
 const { openRequests } = require("./middleware.js");
+const { report } = require("./report.js");
 const { Session, chosen } = require("./session.js");
-const { areAlike, report, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
+const { areAlike, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
 const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
  * @typedef {import("./session_keys.js").Data} Data
- * @typedef {import("./session_keys.js").Callback} Callback
+ * @typedef {import("./report.js").Callback} Callback
  */
 
 /** @param {string} sid @param {Data} data */
@@ -26,7 +27,7 @@ function isNamedByCookie(session, sid, data) {
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
 function sessionStore(db, options) {
   if (!db?.put) throw new TypeError("call sessionStore(client)");
-  const { keyOf, fetch, find, isFresh, put, extend } = sessionKeys(db, options);
+  const { keyOf, fetch, find, isFresh, put, update, extend } = sessionKeys(db, options);
   /** What each request has last loaded or saved. Its changes count from there. @type {WeakMap<Session, Data>} */
   const bases = new WeakMap();
 
@@ -64,8 +65,7 @@ function sessionStore(db, options) {
       if (isRenewal && isFresh(stored, data.cookie)) return;
       const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie: data.cookie }) : data;
       // A renewal has a session of its own, so that a page view sets no token.
-      const write = isRenewal ? extend(sid, stored, data.cookie, new Session()) :
-        put(sid, merged, { ifVersion: stored.version, session });
+      const write = isRenewal ? extend(sid, stored, data.cookie, new Session()) : update(sid, stored, merged, session);
       saved = await write.catch(unlessConditionFailed);
     }
     bases.set(session, data);
@@ -79,7 +79,7 @@ function sessionStore(db, options) {
 
   /** @type {import("../fastify.js").SessionStore} */
   const store = {
-    get: (sid, done) => report(load(sid, chosen()), done),
+    get: (sid, done) => void report(load(sid, chosen()), done),
     set: (sid, object, done) => save((session) => create(sid, object, session), done),
     compareAndSet: (sid, generation, object, done) =>
       save((session) => replace(sid, generation, object, session), done),

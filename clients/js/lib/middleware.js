@@ -25,12 +25,12 @@ function bindEvents(emitter, session) {
 /** @param {any} req @param {any} request the framework's own object */
 const isHttps = (req, request) => Boolean(req.secure || request.protocol === "https" || req.socket?.encrypted);
 
-/** @param {any} req @param {any} res */
-function noteOpen(req, res) {
-  if (!res.socket || res.socket.destroyed) return; // no event would remove it
+/** @param {any} req @param {any} socket @param {any} emitter whose events end the request @param {string[]} events */
+function noteOpen(req, socket, emitter, events) {
+  if (!socket || socket.destroyed) return; // no event would remove it
   openRequests.set(req.tidemark, req);
   const forget = () => openRequests.delete(req.tidemark);
-  for (const event of ["finish", "close"]) res.on(event, forget);
+  for (const event of events) emitter.on(event, forget);
 }
 
 /**
@@ -44,8 +44,17 @@ function attachSession(cookie, req, res, request = req) {
   // The session stores find a request by its session.
   const exchange = new Exchange(cookie, request, { cookies, method, upgrade, needsOwnSession: true });
   const session = (req.tidemark = exchange.session);
-  if (exchange.isWebSocket) exchange.coveredUntil = -Infinity; // the handshake bypasses the response
-  noteOpen(req, res);
+  // Socket.IO keeps a connection's first request, also with long polling. For a WebSocket it gives middleware a small
+  // part of a response, and its older idiom passes `{}`.
+  const isOfSocketIo = Boolean(req._query?.EIO);
+  const hasResponse = Boolean(res.on) && !(isOfSocketIo && !res.flushHeaders);
+  exchange.outlivesResponse ||= isOfSocketIo || !hasResponse;
+  if (exchange.isWebSocket || !hasResponse) exchange.coveredUntil = -Infinity; // the handshake bypasses the response
+  if (!hasResponse) {
+    if (exchange.isWebSocket) noteOpen(req, req.socket, req.socket, ["close"]);
+    return session;
+  }
+  noteOpen(req, res.socket, res, ["finish", "close"]);
   bindEvents(req, session);
   bindEvents(res, session);
   holdResponse(res, exchange, () => isHttps(req, request));

@@ -138,15 +138,22 @@ function movingKeys(db, keys, { from, step }) {
     throw new ConditionFailed("the session has left the old store");
   }
 
+  /** @type {typeof keys.update} */
+  async function update(sid, stored, data, session) {
+    if (!stored.isInOldStore) return keys.update(sid, stored, data, session);
+    const loadUnchanged = () => loadOld(sid).then((one) => one && inOldStore(one).version === stored.version && one);
+    /** Passport's logout begins with a save, and so has to reach the old store. @param {unknown} error */
+    const saveAnyway = async (error) => {
+      if (await loadUnchanged()) await old("set", sid, copyOf(data));
+      throw error;
+    };
+    const [marker, present] = await Promise.all([markerOf(sid).catch(saveAnyway), loadUnchanged()]);
+    if (marker?.value || !present) throw new ConditionFailed("the session has changed");
+    return saveOld(sid, data, marker, differOnlyByRenewal(data, present) ? undefined : session);
+  }
+
   /** @type {typeof keys.put} */
   async function put(sid, data, how) {
-    if (how.ifVersion?.startsWith("{")) {
-      const [marker, present] = await Promise.all([markerOf(sid), loadOld(sid)]);
-      if (marker?.value || !present || inOldStore(present).version !== how.ifVersion) {
-        throw new ConditionFailed("the session has changed");
-      }
-      return saveOld(sid, data, marker, differOnlyByRenewal(data, present) ? undefined : how.session);
-    }
     if (how.ifAbsent && step === 1) {
       const [marker, stored] = await Promise.all([markerOf(sid), keys.fetch(sid, linearizable())]);
       if (!marker?.value && !stored) return saveOld(sid, data, marker, how.session);
@@ -155,11 +162,28 @@ function movingKeys(db, keys, { from, step }) {
   }
 
   /**
+   * Ends a session that has never been in the old store, and returns false for any other. Passport gives each visitor
+   * who logs out a new session, so a marker without a TTL would let anonymous visitors fill the store.
+   * @param {string} id real or opaque @param {Session} session
+   */
+  async function removeNative(id, session) {
+    const [key, markerKey] = [keys.prefix + hashOf(id), markerKeyOf(id)];
+    // A copy writes the session and its marker together.
+    const [entry, marker] = await Promise.all([db.read(key, linearizable()), markerOf(id)]);
+    if (!entry || marker) return false;
+    // The marker spares a repeated logout its permanent one.
+    return Boolean(await db.txn([
+      ["if_index", markerKey, 0], ["w", markerKey, true], ["set_ttl", markerKey, IN_FLIGHT_MS], ["delete", key],
+    ], { session }).catch(unlessConditionFailed));
+  }
+
+  /**
    * Ends a session in each store that can be reached. The old store comes last, because a call of it may never return.
    * @param {string} id real or opaque @param {Session} session
    */
   async function remove(id, session) {
     try {
+      if (await removeNative(id, session)) return;
       // The marker has no TTL, because the session's expiry in the old store is unknown. In a full store, the deletion
       // makes room for the marker.
       await db.txn([["w", markerKeyOf(id), true], ["delete", keys.prefix + hashOf(id)]], { session });
@@ -187,6 +211,16 @@ function movingKeys(db, keys, { from, step }) {
     }
     await keys.remove(sid, session);
     if (step === 1) await old("destroy", sid);
+  }
+
+  /**
+   * Prepares the save of an id that express-session has not made, and that may therefore be in the old store. Otherwise
+   * that session would be counted twice, and would come back when the new one expires.
+   * @param {string} sid
+   */
+  async function adopt(sid) {
+    if (step === 1 || (await keys.fetch(sid, linearizable()))) return;
+    await fetchOld(sid).catch(() => {}); // a new session must not depend on the old store
   }
 
   /** Returns all ids in the old store, and the sessions that are only there. */
@@ -228,7 +262,7 @@ function movingKeys(db, keys, { from, step }) {
     touch: async (sid, data) => void (from.touch && (await old("touch", sid, data))),
     // Read the old store first. A session that is copied between the two reads may be counted twice, but is not missed.
     count: async () => (await listOld()).sessions.length + (await keys.count()),
-    put, remove, removeUnsent, all, clear,
+    put, update, adopt, remove, removeUnsent, all, clear,
   };
 }
 

@@ -55,7 +55,7 @@ function withOldOptions(options) {
 function callStore(store, method, ...all) {
   return new Promise((resolve, reject) => {
     if (!store[method]) throw new TypeError(`the store in move.from has no ${method}()`);
-    /** @type {import("./session_keys.js").Callback} */
+    /** @type {import("./report.js").Callback} */
     const done = (error, result) => (error ? reject(error) : resolve(result));
     const returned = store[method](...all, done);
     if (returned instanceof Promise) returned.catch(reject);

@@ -10,7 +10,6 @@ const { decode, encode, encodeCompact, encodeShort, encoderOf } = require("./sto
 
 /**
  * @typedef {Record<string, any>} Data
- * @typedef {(error?: unknown, result?: unknown) => void} Callback
  * @typedef {import("./stored_session.js").Encoder} Encoder
  * @typedef {{version: string, data: Data, expires: number, encoder?: Encoder, isInOldStore?: boolean}} Stored
  */
@@ -53,12 +52,6 @@ function areAlike({ expires, originalMaxAge, ...rest } = {}, other = {}) {
 function unlessConditionFailed(error) {
   if (!(error instanceof ConditionFailed)) throw error;
   return undefined;
-}
-
-/** @param {Promise<unknown>} work @param {Callback} [done] */
-function report(work, done = (error) => error && process.emitWarning(String(error), "TidemarkWarning")) {
-  // Outside of the promise, so that what the callback throws is an ordinary exception.
-  work.then((result) => process.nextTick(done, null, result), (error) => process.nextTick(done, error));
 }
 
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
@@ -131,8 +124,26 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
    */
   async function put(sid, data, how, encoder) {
     const [key, expires] = [keyOf(sid), expiryOf(data)];
+    if (expires <= Date.now()) {
+      // Sites end a session by expiring its cookie. That has to work at once, and in a full store.
+      await db.delete(key, { session: how.session, ...(how.ifVersion && { ifVersion: how.ifVersion }) });
+      return { version: "*", data, expires };
+    }
     const written = await writeWith(data, expires, (value, ms) => db.put(key, value, { ttlMs: ms, ...how }), encoder);
     return { version: written.version, data, expires, encoder };
+  }
+
+  /**
+   * Replaces a stored session. A full store refuses a value that grows, so there the session keeps its encoding.
+   * Otherwise: a server with `compact` has stored the session, and Passport's logout begins with a save at one without.
+   * @param {string} sid @param {Stored} stored @param {Data} data @param {Session} session
+   */
+  function update(sid, { version, encoder = ownEncoder }, data, session) {
+    const how = { ifVersion: version, session };
+    return put(sid, data, how).catch((error) => {
+      if (!isDataFull(error) || encoder === ownEncoder) throw error;
+      return put(sid, data, how, encoder);
+    });
   }
 
   /**
@@ -183,9 +194,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
   /** @param {Session} session */
   const clear = async (session) => void (await deletePrefix(db, prefix, { session, only: isSessionKey }));
 
-  return { prefix, keyOf, fetch, find, expiryOf, isFresh, writeWith, put, extend, remove, count, all, clear };
+  return { prefix, keyOf, fetch, find, expiryOf, isFresh, writeWith, put, update, extend, remove, count, all, clear };
 }
 
-module.exports = {
-  DEFAULT_TTL_MS, areAlike, checkedId, hashOf, isOpaque, report, sessionKeys, unlessConditionFailed,
-};
+module.exports = { DEFAULT_TTL_MS, areAlike, checkedId, hashOf, isOpaque, sessionKeys, unlessConditionFailed };

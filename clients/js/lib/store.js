@@ -7,14 +7,15 @@ const { ConditionFailed, TidemarkError } = require("./errors.js");
 const { IS_STORE, openRequests } = require("./middleware.js");
 const { movingKeys } = require("./moving_keys.js");
 const { withOldOptions } = require("./old_store.js");
+const { report } = require("./report.js");
 const { addCookieCheck } = require("./response.js");
 const { Session, chosen } = require("./session.js");
-const { areAlike, checkedId, hashOf, report, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
+const { areAlike, checkedId, hashOf, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
 const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
  * @typedef {import("./session_keys.js").Data} Data
- * @typedef {import("./session_keys.js").Callback} Callback
+ * @typedef {import("./report.js").Callback} Callback
  * @typedef {import("./session_keys.js").Stored} Stored
  *
  * @typedef {object} Known what one request knows of its session
@@ -27,9 +28,15 @@ const { areEqual, copyOf } = require("./stored_session.js");
  * @property {Promise<Stored | undefined | null>} [latest] a linearizable read, from the first such assignment
  */
 
-/** What another request has made of the cookie stays. @param {Known} known @param {Stored} stored @param {Data} data */
+/**
+ * What another request has made of the cookie stays. So does its renewal if this request has made none, because the
+ * expiry date that a WebSocket has loaded may have passed.
+ * @param {Known} known @param {Stored} stored @param {Data} data
+ */
 function cookieOf({ base }, stored, { cookie }) {
-  return base && areAlike(cookie, base.cookie) && !areAlike(cookie, stored.data.cookie) ? stored.data.cookie : cookie;
+  if (!base || !areAlike(cookie, base.cookie)) return cookie;
+  const theirs = stored.data.cookie;
+  return cookie?.expires === base.cookie?.expires || !areAlike(cookie, theirs) ? theirs : cookie;
 }
 
 /**
@@ -62,7 +69,7 @@ function sessionStore(expressSession, db, given = {}) {
   if (typeof disableTouch !== "boolean") throw new TypeError("disableTouch must be true or false");
   const keys = sessionKeys(db, options);
   const moving = move === undefined ? undefined : movingKeys(db, keys, move);
-  const { fetch, find, put, remove, count, all, clear } = { ...keys, ...moving };
+  const { fetch, find, put, update, remove, count, all, clear } = { ...keys, ...moving };
   if (!expressSession?.Store || !db?.put) throw new TypeError("call sessionStore(require('express-session'), client)");
   /**
    * By the object that a request has. A copy is known by the cookie that they share, by the request or by its session.
@@ -141,7 +148,7 @@ function sessionStore(expressSession, db, given = {}) {
 
   /** @param {Known} known @param {Data} data @param {Session} session */
   async function renew(known, data, session) {
-    const stored = known.stored ?? (await fetch(known.sid, { session }));
+    const stored = known.stored ?? (await find(known.sid, session));
     if (stored?.isInOldStore) return moving?.touch(known.sid, data);
     if (!stored || performance.now() < pausedUntil) return;
     const cookie = cookieOf(known, stored, data);
@@ -203,7 +210,7 @@ function sessionStore(expressSession, db, given = {}) {
       const valueOf = (name) => (names.includes(name) ? data : theirs)[name];
       const merged = Object.fromEntries(Object.keys({ ...data, ...theirs }).map((name) => [name, valueOf(name)]));
       merged.cookie = cookieOf(known, stored, data);
-      const saved = await put(sid, copyOf(merged), { ifVersion: stored.version, session }).catch(unlessConditionFailed);
+      const saved = await update(sid, stored, copyOf(merged), session).catch(unlessConditionFailed);
       if (saved) return void Object.assign(known, { stored: saved, base: data });
     }
   }
@@ -223,7 +230,9 @@ function sessionStore(expressSession, db, given = {}) {
       [known, action] = [{ sid }, save];
     }
     remember(known, object, object.cookie, object.req, session);
-    const work = Promise.resolve(known.saving).then(() => action(known, data, session));
+    const isForeign = action === save && !known.base && !object.req;
+    const work = Promise.resolve(known.saving).then(() => (isForeign ? moving?.adopt(sid) : undefined))
+      .then(() => action(known, data, session));
     known.saving = work.catch(() => {});
     await (action === save || known.latest ? session._track(work, { isSave: true }) : work);
   }
@@ -232,7 +241,8 @@ function sessionStore(expressSession, db, given = {}) {
   function removalOf(sid, session) {
     const made = [session, ...requestsOf(sid).map((req) => req.tidemark)].map((one) => newIds.get(one))
       .find((one) => one?.sid === sid);
-    const isUnsent = made && !(made.req.res?.headersSent && recall(sid, made.req));
+    const hasResponded = made?.req.res?.headersSent || made?.req.tidemark._exchange?.outlivesResponse;
+    const isUnsent = made && !(hasResponded && recall(sid, made.req));
     return () => (moving && isUnsent ? moving.removeUnsent(sid, session, made.missed) : remove(sid, session));
   }
 
@@ -264,6 +274,7 @@ function sessionStore(expressSession, db, given = {}) {
   /** @type {((req: any) => void) | undefined} */
   let generate;
 
+  // No method is declared `async`, because express-openid-connect would then call that method in another way.
   class TidemarkStore extends expressSession.Store {
     [IS_STORE] = true;
 
@@ -280,14 +291,15 @@ function sessionStore(expressSession, db, given = {}) {
       };
     }
 
-    /** @param {string} sid @param {Callback} done */
+    /** @param {string} sid @param {Callback} [done] */
     get(sid, done) {
       const context = chosen();
       // After the callback of a pool the context may be another user's, whose token does not cover this one's logout.
       const isSuspect = openRequests.get(context)?.sessionID !== sid && context.token && requestsOf(sid).length;
-      const session = isSuspect ? new Session() : context;
       const req = loaderOf(sid, context);
-      report(find(sid, session).then((stored) => {
+      // Nor does the token of a WebSocket's handshake, when a handler reloads the session.
+      const session = isSuspect || (!req && context._exchange?.outlivesResponse) ? new Session() : context;
+      return report(find(sid, session).then((stored) => {
         if (!stored) return null;
         const [known, object] = [{ sid, stored, base: stored.data }, copyOf(stored.data)];
         remember(known, object, object.cookie, session);
@@ -322,33 +334,32 @@ function sessionStore(expressSession, db, given = {}) {
 
     /** @param {string} sid @param {Data} object @param {Callback} [done] */
     set(sid, object, done) {
-      report(inTurn(save, sid, object), done);
+      return report(inTurn(save, sid, object), done);
     }
 
     /** @param {string} sid @param {Data} object @param {Callback} [done] */
     touch(sid, object, done) {
-      if (done && needsNoTouch(sid, object)) process.nextTick(done, null);
-      else report(inTurn(touch, sid, object), done);
+      return report(needsNoTouch(sid, object) ? Promise.resolve() : inTurn(touch, sid, object), done);
     }
 
     /** @param {string} sid @param {Callback} [done] */
     destroy(sid, done) {
-      report(destroy(sid), done);
+      return report(destroy(sid), done);
     }
 
-    /** @param {Callback} done */
+    /** @param {Callback} [done] */
     length(done) {
-      report(count(), done);
+      return report(count(), done);
     }
 
-    /** @param {Callback} done */
+    /** @param {Callback} [done] */
     all(done) {
-      report(list(), done);
+      return report(list(), done);
     }
 
-    /** @param {Callback} done */
+    /** @param {Callback} [done] */
     ids(done) {
-      report(list().then((sessions) => sessions.map(({ id }) => id)), done);
+      return report(list().then((sessions) => sessions.map(({ id }) => id)), done);
     }
 
     /** @param {string} id @param {string} other */
@@ -359,7 +370,7 @@ function sessionStore(expressSession, db, given = {}) {
     /** @param {Callback} [done] */
     clear(done) {
       const session = chosen();
-      report(session._track(clear(session)), done);
+      return report(session._track(clear(session)), done);
     }
   }
   return new TidemarkStore();

@@ -9,7 +9,7 @@ const session = require("express-session");
 const { sessionStore } = require("../express.js");
 const { run } = require("./manual.js");
 const { clock, site } = require("./site.js");
-const { fixture, times } = require("./support.js");
+const { Queue, fixture, problem, times } = require("./support.js");
 
 const call = (store, method, ...all) => promisify(store[method]).call(store, ...all);
 
@@ -75,4 +75,21 @@ test("the manual's logout everywhere spares the present browser", async (t) => {
   }
   assert.equal((await visit("/logout-others", { method: "POST" })).status, 204);
   assert.deepEqual([(await stored()).length, (await visit("/me")).body], [1, "ada"]);
+});
+
+test("a failure rejects a call that is awaited, and is only a warning if nobody waits", async (t) => {
+  const { through, proxy, prefix } = await fixture(t);
+  const [store, warnings] = [sessionStore(session, through, { prefix }), new Queue()];
+  const { mock } = t.mock.method(process, "emitWarning", (text) => warnings.put(text));
+  proxy.meddle = () => problem(403, 10, "access_denied");
+  for (const [method, ...all] of [
+    ["get", "id"], ["set", "id", { cookie: {} }], ["touch", "id", { cookie: {} }], ["destroy", "id"], ["length"],
+    ["all"], ["ids"], ["clear"],
+  ]) {
+    await assert.rejects(async () => await store[method](...all), { reason: "access_denied" });
+    store[method](...all);
+    assert.match(await warnings.get(), /^NoEffect/);
+    assert.equal(store[method].constructor, Function); // express-openid-connect inspects that
+  }
+  assert.equal(mock.calls.length, 8);
 });

@@ -2,17 +2,14 @@
 // Tests migrating sessions from connect-redis and a real Redis, with servers at different migration steps side by side.
 
 const assert = require("node:assert/strict");
-const { spawn } = require("node:child_process");
-const { randomUUID } = require("node:crypto");
-const { once } = require("node:events");
 const { readFileSync } = require("node:fs");
-const { after, before, test } = require("node:test");
+const { test } = require("node:test");
 const { RedisStore } = require("connect-redis");
 const express = require("express");
 const session = require("express-session");
-const { createClient } = require("redis");
 const { middleware, sessionStore } = require("../express.js");
 const { run } = require("./manual.js");
+const { startRedis } = require("./redis.js");
 const { clock } = require("./site.js");
 const { fixture, listen, problem, send, times } = require("./support.js");
 
@@ -20,23 +17,7 @@ const { fixture, listen, problem, send, times } = require("./support.js");
 const DAY = 86_400_000;
 const call = (store, method, ...all) =>
   new Promise((resolve, reject) => store[method](...all, (error, result) => (error ? reject(error) : resolve(result))));
-let server, redis;
-
-before(async () => {
-  const path = `/tmp/tidemark-redis-${randomUUID()}`; // the path of a socket has to be short
-  server = spawn("redis-server", ["--port", "0", "--unixsocket", path, "--save", ""], { stdio: ["ignore", "pipe", 2] });
-  await new Promise((resolve, reject) => {
-    server.stdout.on("data", (text) => /ready to accept/i.test(text) && resolve());
-    server.on("exit", () => reject(new Error("Redis has ended")));
-  });
-  redis = await createClient({ socket: { path } }).connect();
-});
-
-after(async () => {
-  redis.destroy();
-  server.kill();
-  await once(server, "exit");
-});
+const redis = startRedis();
 
 async function fleet(t, { ofRedis = {}, ofSession = {} } = {}) {
   const given = await fixture(t);

@@ -5,6 +5,7 @@ const http = require("node:http");
 const { RedisStore } = require("connect-redis");
 const express = require("express");
 const session = require("express-session");
+const passport = require("passport");
 const { createClient } = require("redis");
 const { middleware, sessionStore } = require("../express.js");
 const { Client } = require("../index.js");
@@ -15,23 +16,25 @@ const client = createClient({ url: `redis://${redis}`, disableOfflineQueue: true
 const ignoring = Object.fromEntries(["get", "set", "del", "expire"].map((name) =>
   [name, (...all) => client[name](...all).catch(() => null)]));
 const from = new RedisStore({ client: ignores ? ignoring : client });
-const store = step ? sessionStore(session, new Client(tidemark), step < 3 ? { move: { from, step } } : {}) : from;
+// The servers differ in their options. The one that first stores a session in Tidemark has the shorter encoding.
+const options = { compact: step === 2 && !ignores, ...(step < 3 && { move: { from, step } }) };
+const store = step ? sessionStore(session, new Client(tidemark), options) : from;
 const call = (object, method) =>
   new Promise((resolve, reject) => object[method]((error) => (error ? reject(error) : resolve())));
 
-async function replace(req, data) {
+async function replace(req, user) {
   await call(req.session, "regenerate");
-  await call(Object.assign(req.session, data), "save");
+  await call(Object.assign(req.session, { passport: { user } }), "save");
 }
 
 const OPERATIONS = {
   view() {},
   change: (req) => call(Object.assign(req.session, { theme: "dark" }), "save"),
-  login: (req) => replace(req, { user: "ada" }),
-  new_id: (req) => replace(req, { user: req.session.user }),
+  login: (req) => replace(req, "ada"),
+  new_id: (req) => replace(req, req.session.passport?.user),
   logout: (req) => call(req.session, "destroy"),
   logout_by_unset: (req) => (req.session = null),
-  logout_as_passport: (req) => call(req.session, "save").then(() => call(req.session, "regenerate")),
+  logout_by_passport: (req) => call(req, "logout"),
 };
 
 const app = express();
@@ -40,9 +43,9 @@ if (step) app.use(middleware({ secret: "secret" }));
 app.use(session({
   secret: "secret", store, resave: false, saveUninitialized: false, unset: "destroy", cookie: { maxAge: 86_400_000 },
 }));
-app.get("/:operation", async (req, res) => {
+app.get("/:operation", passport.initialize(), async (req, res) => {
   if (req.query.pause) await new Promise((resolve) => http.get(gate, (answer) => resolve(answer.resume())));
   await OPERATIONS[req.params.operation](req);
-  res.json({ ...req.session, cookie: undefined });
+  res.json({ ...req.session, ...req.session?.passport, cookie: undefined, passport: undefined });
 });
 client.on("error", () => {}).connect().then(() => app.listen(port, "127.0.0.1"));

@@ -275,3 +275,27 @@ test("a renewal keeps the session's exact text", async (t) => {
   assert.equal(again.req.session.user, "\ud83d");
   await again.end();
 });
+
+test("a touch renews a session that a lagging node lacks", async (t) => {
+  const { db, proxy, set, touch, get, keyOf } = await bareStore(t);
+  const cookieFor = (ms) => ({ originalMaxAge: ms, expires: new Date(Date.now() + ms) });
+  const earlier = new Session();
+  await db.get(keyOf("id"), { session: earlier });
+  await get("id");
+  await freeze(proxy);
+  await set("id", { cookie: cookieFor(HOUR) });
+  await earlier.run(() => touch("id", { cookie: cookieFor(9 * HOUR) }));
+  assert.ok((await db.read(keyOf("id"))).ttlMs > 8 * HOUR);
+});
+
+test("a save keeps another request's renewal, although its own cookie has expired", async (t) => {
+  const { set, touch, get } = await bareStore(t);
+  const [cookie, move] = [() => ({ originalMaxAge: HOUR, expires: new Date(Date.now() + HOUR) }), clock(t)];
+  await set("id", { cookie: cookie() });
+  const ofSocket = await get("id");
+  move(3000);
+  await touch("id", { cookie: cookie() });
+  move(4000);
+  await set("id", Object.assign(ofSocket, { room: 1 }));
+  assert.equal((await get("id"))?.room, 1);
+});
