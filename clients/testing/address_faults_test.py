@@ -33,7 +33,7 @@ SLOWDOWN = int(next(filter(str.isdigit, sys.argv[1:]), 3))
 # An address that "hangs" answers when it has recovered. One that "forgets" answers only on later connections.
 FAULTS = "refuses", "drops", "closes", "is_busy", "hangs", "forgets"
 DEFAULT_TIMEOUTS = {"python": 10, "javascript": 10, "c++": 12}
-STAGGER_SECONDS = 0.08  # between a library's cells, so that their calls do not all need the processor at the same moment
+STAGGER_SECONDS = 0.08  # between a library's cells, so that their calls do not all need the processor at once
 
 # Each program gets the slowdown, and then an endpoint and "warm" or "cold" for each cell. A warm client increments its
 # counter before the faults begin. Each line of input lets the next client increment. Then all results are printed.
@@ -148,7 +148,8 @@ class Addresses:
         for cell, (host, family) in itertools.product(self._cells, ((IPV6, "ipv6"), (IPV4, "ipv4"))):
             fault, seconds = cell.fault_of(host)
             if fault in ("refuses", "drops", "is_far"):
-                rules += f"add element inet faults {fault}_{family} {{ {cell.port} timeout {round(seconds * 1000)}ms }}\n"
+                element = f"{cell.port} timeout {round(seconds * 1000)}ms"
+                rules += f"add element inet faults {fault}_{family} {{ {element} }}\n"
         subprocess.run(["nft", "-f", "-"], input=rules, text=True, check=True)
         self._began_at = time.monotonic()
 
