@@ -6,7 +6,6 @@
 
 #include "client/reply.h"
 #include "common/base/concat.h"
-#include "protocol/error_phrases.h"
 
 namespace tidemark::client {
 namespace {
@@ -52,8 +51,10 @@ class Phrases {
 // An error begins with its cause. The rest, such as "nothing was done: try again", is about one
 // attempt, and would be wrong advice for a write whose outcome is unknown.
 std::string CauseIn(const std::string& text) {
-  return text.substr(0, std::min(text.find("; "),
-                                 text.find(Concat(": ", protocol::phrases::kNothingDoneSentence))));
+  size_t end = text.size();
+  for (const char* advice : {"; ", ": nothing was done", ": ask an", " (an earlier try"})
+    end = std::min(end, text.find(advice));
+  return text.substr(0, end);
 }
 
 // The last attempt may be a mere timeout, which would hide a cause such as a full disk. Each reason

@@ -96,6 +96,15 @@ TEST_F(ResultsTest, AnUnknownOutcomeNamesEachEarlierRefusalOnceWithoutItsAdvice)
             "answered \"no access\"); ask for its fate");
 }
 
+TEST_F(ResultsTest, AnUnknownOutcomeNeverQuotesThatNothingWasDone) {
+  OpenClientId();
+  endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11,
+      "text": "no room: nothing was done; try again"})"}});
+  EXPECT_EQ(std::get<Unsettled>(Write()).text,
+            "it is unknown whether the write took effect: n2 and n3 have not answered within 900 "
+            "ms, n1 answered \"no room\"; ask for its fate");
+}
+
 TEST_F(ResultsTest, AFailureNamesEachOtherReasonOnce) {
   OpenClientId();
   const auto refuses = [this](const std::string& name, const std::string& reason) {
