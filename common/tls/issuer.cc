@@ -18,7 +18,6 @@ namespace {
 #define TIDEMARK_OPENSSL(name) constinit OpenSslFunction<decltype(::name)> name(#name)
 TIDEMARK_OPENSSL(ASN1_INTEGER_set_uint64);
 TIDEMARK_OPENSSL(BIO_ctrl);
-TIDEMARK_OPENSSL(BIO_s_mem);
 TIDEMARK_OPENSSL(EVP_PKEY_Q_keygen);
 TIDEMARK_OPENSSL(EVP_PKEY_free);
 TIDEMARK_OPENSSL(EVP_sha256);
