@@ -160,7 +160,7 @@ Description Describe(const History& history, size_t operation) {
   const Operation& op = history.operations()[operation];
   std::string text = Concat("#", operation, " (session ", op.session, ": ",
                             OperationText(history, operation), "; ", OutcomeName(op.outcome));
-  if (op.index != 0) ConcatTo(&text, ", index ", op.index);
+  if (HasIndex(op)) ConcatTo(&text, ", index ", op.index);
   if (op.need != 0) ConcatTo(&text, ", need ", op.need);
   ConcatTo(&text, ", time ", op.invoked);
   if (op.returned != kNever) ConcatTo(&text, " to ", op.returned);

@@ -54,6 +54,7 @@ struct Operation {
   // Such a failure counts as a read.
   bool observed = false;
   bool found_nothing = false;  // an observed failure of a cas: there was no such key
+  bool at_index_zero = false;  // a read or listing whose `index` is really 0: the empty state
   TextId key = kMissing;       // of all except kTxn, kScan and kBatchRead
   TextId value = kMissing;     // read: the value read; write: the value written; cas: the new value
   TextId from = kMissing;      // cas: the expected value
@@ -62,7 +63,8 @@ struct Operation {
   TextId node = kMissing;             // the node that was asked; only for descriptions
   uint32_t details = 0;               // see History::details
   // The log index for which the answer holds: a write's own position, or the state that a read saw.
-  // 0 if unknown. For an indeterminate write: its position, if that is known from elsewhere.
+  // 0 if unknown, unless `at_index_zero` is set. For an indeterminate write: its position, if that
+  // is known from elsewhere.
   uint64_t index = 0;
   uint64_t need = 0;  // the index that the request carried
   // Times in any unit, on one clock for the whole history. `returned` is kNever for an
@@ -72,6 +74,8 @@ struct Operation {
 };
 
 constexpr int64_t kNever = INT64_MAX;
+
+inline bool HasIndex(const Operation& op) { return op.index != 0 || op.at_index_zero; }
 
 // An operation of a transaction, or a key of a batch read.
 struct TxnStep {

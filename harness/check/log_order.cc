@@ -25,7 +25,7 @@ std::vector<Placed> InOrderOfLog(const std::vector<Operation>& operations) {
     const Operation& op = operations[i];
     if (HasOwnIndex(op)) {
       placed.push_back({op.index, i, false});
-    } else if (op.index != 0 && (IsBatch(op) ? Ok(op) : IsRead(op) && ReportedValue(op))) {
+    } else if (HasIndex(op) && (IsBatch(op) ? Ok(op) : IsRead(op) && ReportedValue(op))) {
       placed.push_back({op.index, i, true});
     }
   }

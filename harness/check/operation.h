@@ -27,6 +27,11 @@ inline bool IsBatch(const Operation& op) { return op.function == Function::kBatc
 inline bool HasSteps(const Operation& op) { return op.function == Function::kTxn || IsBatch(op); }
 // An operation that may change a key.
 inline bool IsUpdate(const Operation& op) { return !IsRead(op) && !IsListing(op) && !IsBatch(op); }
+// Sets the index that the answer names. The log begins at 1, so an update has no place at 0.
+inline void SetIndex(uint64_t index, Operation* op) {
+  op->index = index;
+  op->at_index_zero = index == 0 && !IsUpdate(*op);
+}
 // A read that is promised no more than its session and its bound demand. Not for listings.
 inline bool MayBeStale(const History& history, const Operation& op) {
   if (IsBatch(op)) return history.details(op).max_staleness != 0;

@@ -33,7 +33,7 @@ class IndexChecker {
     const std::vector<Operation>& operations = history_.operations();
     for (size_t i = 0; i < operations.size(); ++i) {
       const Operation& op = operations[i];
-      if (op.index == 0) continue;
+      if (!HasIndex(op)) continue;
       if (ShowsState(history_, op)) Read(i, op);
       if (IsUpdate(op) && Ok(op)) Write(i, op);
     }

@@ -74,9 +74,9 @@ class WitnessChecker {
       if (op.index <= floor_.index) ReportOrder(i, op);
       place.index = op.index;
     } else if (HasSteps(op)) {
-      if (ShowsState(history_, op) && op.index != 0) place.index = NamedPlace(i, op);
+      if (ShowsState(history_, op) && HasIndex(op)) place.index = NamedPlace(i, op);
     } else if (ReportedValue(op) || ObservedFailure(op)) {
-      place.index = op.index != 0 ? NamedPlace(i, op) : FirstPlace(i, op);
+      place.index = HasIndex(op) ? NamedPlace(i, op) : FirstPlace(i, op);
     }
     if (op.returned == kNever) return;
     if (place.index > floor_.index) running_.push({op.returned, place});
@@ -183,7 +183,7 @@ std::optional<uint32_t> WithoutIndex(const History& history) {
   for (uint32_t i = 0; i < operations.size(); ++i) {
     const Operation& op = operations[i];
     const bool needs_place = IsUpdate(op) || (IsBatch(op) && !MayBeStale(history, op));
-    if (needs_place && Ok(op) && op.index == 0) return i;
+    if (needs_place && Ok(op) && !HasIndex(op)) return i;
   }
   return std::nullopt;
 }

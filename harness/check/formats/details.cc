@@ -48,7 +48,7 @@ void ParseListing(JsonFields* fields, const History& history, const Operation& o
     details->since = Optional(fields, "since");
   }
   if (!Ok(op)) return;
-  if (op.index == 0) fields->Wrong("index", "the index of the answer", fields->Peek("index"));
+  if (!HasIndex(op)) fields->Wrong("index", "the index of the answer", fields->Peek("index"));
   if (scans) {
     details->next = fields->Text("next");
     details->count = Optional(fields, "count");

@@ -80,6 +80,7 @@ class Builder {
     // Other workloads may mean something else by the members that TakeSession reads.
     for (Operation& op : history_.operations()) {
       op.index = op.need = 0;
+      op.at_index_zero = false;
       op.carried = true;
     }
     return std::move(history_);
@@ -152,7 +153,10 @@ class Builder {
     if (const Edn* const node = event.Find("node")) op.node = Text(*node);
     TakeSession(event, &op);
     if (!ok) NoteFailure(event, &op);
-    if (ok || op.observed) TakeIndex(event, IsRead(op) ? "as-of" : "commit-index", &op.index);
+    if (ok || op.observed) {
+      const std::optional<uint64_t> index = TakeIndex(event, IsRead(op) ? "as-of" : "commit-index");
+      if (index) SetIndex(*index, &op);
+    }
     return ok ? TakeValue(event, &op) : absl::OkStatus();
   }
 
@@ -160,17 +164,17 @@ class Builder {
   void TakeSession(const Edn& event, Operation* op) {
     const Edn* const session = event.Find("session");
     op->carried |= session != nullptr && !session->is_nil() && Canonical(*session) != "false";
-    TakeIndex(event, "need", &op->need);
+    op->need = TakeIndex(event, "need").value_or(op->need);
   }
 
-  void TakeIndex(const Edn& event, std::string_view name, uint64_t* index) {
+  std::optional<uint64_t> TakeIndex(const Edn& event, std::string_view name) {
     const Edn* const member = event.Find(name);
-    if (member == nullptr || member->is_nil()) return;
+    if (member == nullptr || member->is_nil()) return std::nullopt;
     const std::optional<uint64_t> number = WholeNumber(*member);
-    *index = number.value_or(0);
-    if (number || !bad_index_.ok()) return;
+    if (number || !bad_index_.ok()) return number;
     bad_index_ = ErrorAt(
         *member, Concat(":", name, " must be a whole number from 0, not ", member->AsJson()));
+    return std::nullopt;
   }
 
   static void NoteFailure(const Edn& event, Operation* op) {

@@ -73,6 +73,19 @@ TEST(EdnSessions, IndexesAreJudged) {
               ElementsAre(testing::EndsWith(":need must be a whole number from 0, not -1")));
 }
 
+TEST(EdnSessions, AReadAtIndexZeroHasAnIndex) {
+  for (const char* right : {":as-of 0", ":need 3", ":need 3, :as-of nil"}) {
+    EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", right)), IsEmpty()) << right;
+  }
+  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", ":need 3, :as-of 0")),
+              ElementsAre("read-your-writes"));
+  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", ":need 3, :as-of 0, :error 20", "fail")),
+              ElementsAre("read-your-writes"));
+  // The empty state has no value.
+  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "1", ":as-of 0")), ElementsAre("read-your-writes"));
+  EXPECT_THAT(BrokenBy(Events(1, "read", "2", ":as-of 0")), IsEmpty()) << "another workload";
+}
+
 TEST(EdnSessions, IndexesOfOtherWorkloadsAreIgnored) {
   EXPECT_THAT(BrokenBy(Events(1, "read", "2", ":need :coffee, :as-of 1")), IsEmpty());
 }

@@ -108,7 +108,9 @@ absl::Status ParseOperation(const Json& object, History* history) {
   op.outcome = static_cast<Outcome>(fields.OneOf("outcome", OutcomeNames()));
   Details details;
   ParseSubject(&fields, history, &op, &details);
-  op.index = fields.IntegerOr("index", 0, kMaxIndex, 0);
+  if (const int64_t index = fields.IntegerOr("index", 0, kMaxIndex, -1); index >= 0) {
+    SetIndex(static_cast<uint64_t>(index), &op);
+  }
   op.need = fields.IntegerOr("need", 0, kMaxIndex, 0);
   ParseView(&fields, &op);
   ParseTimes(&fields, &op);
@@ -168,7 +170,7 @@ void AppendOperation(const History& history, const Operation& op, std::string* o
   if (IsBatch(op)) AppendBatch(history, op, out);
   AppendDetails(history, op, out);
   ConcatTo(out, ", \"outcome\": \"", OutcomeName(op.outcome), "\"");
-  if (op.index != 0) AppendMember("index", Concat(op.index), out);
+  if (HasIndex(op)) AppendMember("index", Concat(op.index), out);
   if (op.need != 0) AppendMember("need", Concat(op.need), out);
   AppendMember("invoked", Concat(op.invoked), out);
   if (op.returned != kNever) AppendMember("returned", Concat(op.returned), out);

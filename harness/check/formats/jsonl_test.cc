@@ -34,6 +34,27 @@ constexpr std::string_view kEach =
 
 TEST(Jsonl, EachFieldComesBack) { EXPECT_EQ(RoundTrip(kEach), kEach); }
 
+TEST(Jsonl, TheIndexZeroOfAReadIsNotAnAbsentIndex) {
+  const auto line = [](const std::string& subject, const std::string& index) {
+    return R"({"session": 1, )" + subject + R"(, "outcome": "ok", )" + index +
+           R"("need": 3, "invoked": 0, "returned": 1})" + "\n";
+  };
+  const auto broken_by = [](const std::string& text) {
+    const absl::StatusOr<History> history = ParseJsonl(text);
+    return history.ok() ? Names(CheckHistory(*history, {}))
+                        : std::vector{history.status().ToString()};
+  };
+  const std::string read = R"("f": "ryw_read", "key": 1)", zero = R"("index": 0, )";
+  for (const std::string& subject :
+       {read, std::string(R"("f": "batch_read", "items": [{"key": 1}])"),
+        std::string(R"("f": "scan", "items": [])")}) {
+    EXPECT_THAT(broken_by(line(subject, zero)), testing::ElementsAre("read-your-writes"));
+    EXPECT_THAT(RoundTrip(line(subject, zero)), HasSubstr(zero));
+  }
+  EXPECT_THAT(broken_by(line(read, "")), IsEmpty());
+  EXPECT_THAT(broken_by(line(R"("f": "write", "key": 1, "value": 1)", zero)), IsEmpty());
+}
+
 TEST(Jsonl, WhatIsRead) {
   const absl::StatusOr<History> history = ParseJsonl(kEach);
   ASSERT_TRUE(history.ok()) << history.status();

@@ -65,7 +65,7 @@ class VersionChecker {
       if (op.outcome == Outcome::kFailed && history_.details(op).found) CheckRefusal(i, op);
       return;
     }
-    if (op.index != 0 && ShowsState(history_, op)) CheckAge(i, op);
+    if (HasIndex(op) && ShowsState(history_, op)) CheckAge(i, op);
     if (op.function == Function::kScan && Ok(op)) CheckPage(history_, i, &log_, &findings_);
     if (const std::optional<TextId> reported = ReportedValue(op)) {
       CheckRead(i, op.key, *reported, history_.details(op).found);
@@ -101,14 +101,14 @@ class VersionChecker {
       return Report("versions", i, " has a mod_index that contradicts its value: 0 means missing");
     }
     const Shown due = MustInclude(op);
-    const Fit fit = op.index != 0
+    const Fit fit = HasIndex(op)
                         ? log_.See(i, key, observation, op.index)
                         : log_.Judge(i, key, observation, std::max(op.need, due.index), kAnyIndex);
     if (fit.fits()) return;
     if (fit.kind == Fit::Kind::kExpiredEarly) {
       return Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
     }
-    const bool bounded = op.index == 0 && history_.details(op).max_staleness;
+    const bool bounded = !HasIndex(op) && history_.details(op).max_staleness;
     if (bounded && log_.Judge(i, key, observation, op.need, kAnyIndex).fits()) {
       return ReportStale(i, due);
     }
