@@ -6,6 +6,7 @@
 
 #include "common/base/concat.h"
 #include "harness/check/describe.h"
+#include "harness/check/operation.h"
 
 namespace tidemark::workload {
 namespace {
@@ -48,16 +49,6 @@ Json BodyOf(const Request& request, const Client& client, int64_t msg_id) {
   return Json::Object(std::move(body));
 }
 
-// Returns the index of the state that a follower says it has read; 0 if it does not say. A reply
-// that was redirected may still name what the follower that was behind had applied.
-uint64_t FollowersIndex(const Call& call) {
-  if (!HasText(*call.reply, "served_by", call.node) || call.Redirected()) return 0;
-  return static_cast<uint64_t>(
-      std::clamp(std::max(call.Integer("follower_applied_index").value_or(0),
-                          call.Integer("proved_index").value_or(0)),
-                 int64_t{0}, json::kMaxSafeInteger));
-}
-
 }  // namespace
 
 bool Call::IsRead() const { return Reads(function); }
@@ -69,6 +60,11 @@ bool Call::Redirected() const {
   return replier != node ||
          (server != nullptr && server->is_string() && server->string_value() != node) ||
          (reason != nullptr && reason->Canonical().find("leader") != std::string::npos);
+}
+
+std::string Call::Text(const char* member) const {
+  const Json* const value = reply ? reply->Find(member) : nullptr;
+  return value != nullptr && value->is_string() ? value->string_value() : "";
 }
 
 std::optional<int64_t> Call::Integer(const char* member) const {
@@ -84,9 +80,8 @@ Clients::Clients(Transport* transport) : transport_(*transport) {}
 Clients::~Clients() = default;
 
 Client* Clients::Named(const std::string& name) {
-  const auto known = std::find_if(clients_.begin(), clients_.end(),
-                                  [&](const Client& one) { return one.name == name; });
-  if (known != clients_.end()) return &*known;
+  const auto [place, is_new] = places_.try_emplace(name, clients_.size());
+  if (!is_new) return &clients_[place->second];
   Client& client = clients_.emplace_back();
   client.name = name;
   client.session = clients_.size();
@@ -101,7 +96,10 @@ const Call& Clients::Ask(Client* client, const std::string& node, const Request&
   call.client = client->name;
   call.node = node;
   call.leader = leader_;
-  call.request = BodyOf(request, *client, request.msg_id ? *request.msg_id : ++last_id_);
+  const int64_t id = request.msg_id ? *request.msg_id : ++last_id_;
+  const auto [asked, is_new] = asked_.try_emplace({client->name, id});
+  asked->second = {.call = calls_.size() - 1, .repeated = !is_new};
+  call.request = BodyOf(request, *client, id);
   call.invoked = transport_.Send(client->name, node, call.request);
   call.index_from = client->index_from;
 
@@ -119,38 +117,40 @@ const Call& Clients::Ask(Client* client, const std::string& node, const Request&
 
   client->open = calls_.size() - 1;
   client->deadline = call.invoked + timeout;
+  deadlines_.emplace(client->deadline, places_.at(client->name));
   client->then = std::move(then);
   return call;
 }
 
 const Call* Clients::Hear(const Reply& reply) {
   const Json* const request = reply.body.Find("in_reply_to");
-  for (Client& client : clients_) {
-    if (client.name != reply.client || !client.open) continue;
-    const Call& call = calls_[*client.open];
-    if (request == nullptr || *request != *call.request.Find("msg_id")) break;
-    End(&client, &reply);
-    if (const Then then = std::exchange(client.then, nullptr)) then(call);
-    return &call;
+  const std::optional<int64_t> id =
+      request != nullptr && request->is_number() ? request->AsInt64() : std::nullopt;
+  const auto found = id ? asked_.find({reply.client, *id}) : asked_.end();
+  if (found == asked_.end()) return nullptr;
+  Asked& asked = found->second;
+  Call& call = calls_[asked.call];
+  if (std::exchange(asked.answered, true) && !asked.repeated && !call.second_reply) {
+    call.second_reply = reply;
   }
-  return nullptr;
+  if (!call.open()) return nullptr;
+  Client* const client = Named(reply.client);
+  End(client, &reply);
+  if (const Then then = std::exchange(client->then, nullptr)) then(call);
+  return &call;
 }
 
 void Clients::Expire() {
-  for (Client& client : clients_) {
-    if (!client.open || client.deadline > transport_.Now()) continue;
-    const Call& call = calls_[*client.open];
+  for (const Time now = transport_.Now(); NextDeadline() <= now;) {
+    Client& client = clients_[deadlines_.begin()->second];
+    const Call& call = calls_[client.open.value_or(0)];
     End(&client, nullptr);
     if (const Then then = std::exchange(client.then, nullptr)) then(call);
   }
 }
 
 Time Clients::NextDeadline() const {
-  Time next = Time::Never();
-  for (const Client& client : clients_) {
-    if (client.open) next = std::min(next, client.deadline);
-  }
-  return next;
+  return deadlines_.empty() ? Time::Never() : deadlines_.begin()->first;
 }
 
 void Clients::GiveUp() {
@@ -161,6 +161,7 @@ void Clients::GiveUp() {
 
 void Clients::End(Client* client, const Reply* reply) {
   const size_t number = std::exchange(client->open, std::nullopt).value_or(0);
+  deadlines_.erase({client->deadline, places_.at(client->name)});
   Call& call = calls_[number];
   check::Operation& op = history_.operations()[number];
   call.ended = reply != nullptr ? reply->at : transport_.Now();
@@ -204,7 +205,7 @@ void Clients::TakeAnswer(Client* client, size_t number) {
       client->token && token != nullptr && !token->is_null() && *token != *client->token;
   if (new_token) client->token = *token;
   if (op->function == Function::kRywRead) {
-    op->index = FollowersIndex(*call);
+    TakeFollowersIndex(*call, op);
     op->carried = new_token;  // only then has the node promised monotonic reads
   }
   const std::optional<int64_t> index = call->Integer("commit_index");
@@ -213,6 +214,24 @@ void Clients::TakeAnswer(Client* client, size_t number) {
     client->index = index.value_or(0);
     client->index_from = number;
   }
+}
+
+// Takes the index of the state that a follower says it has read. A reply that was redirected may
+// still name what the follower that was behind had applied.
+void Clients::TakeFollowersIndex(const Call& call, check::Operation* op) {
+  const std::optional<int64_t> applied = call.Integer("follower_applied_index");
+  const int64_t index =
+      std::clamp(std::max(applied.value_or(0), call.Integer("proved_index").value_or(0)),
+                 int64_t{0}, json::kMaxSafeInteger);
+  if (call.Text("served_by") != call.node || call.Redirected()) return;
+  if (index == 0) {
+    // Typed languages write 0 for a field that was not set, as a leader's often is.
+    zero_is_no_index_ = zero_is_no_index_ || (applied == 0 && call.found);
+    const bool may_lead = call.node == call.leader ||
+                          (call.index_from && calls_[*call.index_from].replier == call.node);
+    if (applied != 0 || zero_is_no_index_ || may_lead) return;
+  }
+  check::SetIndex(static_cast<uint64_t>(index), op);
 }
 
 }  // namespace tidemark::workload

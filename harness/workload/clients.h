@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -39,12 +41,17 @@ struct Call {
   bool ok = false;                   // acknowledged, or a read that found no such key
   bool served = false;               // ok, or a cas that found another value or none
   std::optional<size_t> index_from;  // the write whose commit_index a ryw_read carries
+  // The first reply that came after another one, unless the client has used its msg_id twice.
+  std::optional<Reply> second_reply;
 
   bool open() const { return ended == Time::Never(); }
   bool IsRead() const;
   const json::Json& key() const { return *request.Find("key"); }
-  // Returns whether the reply shows that another node than `node` has served the request.
+  // Returns whether the reply suggests that the leader, or another node than `node`, has served the
+  // request. Traffic says whether the messages agree.
   bool Redirected() const;
+  // Returns the member of the reply if it is a string, and otherwise an empty text.
+  std::string Text(const char* member) const;
   // Returns the member of the reply if it is an integer.
   std::optional<int64_t> Integer(const char* member) const;
   std::optional<int64_t> ErrorCode() const;
@@ -95,15 +102,27 @@ class Clients {
   const check::History& history() const { return history_; }
 
  private:
+  struct Asked {
+    size_t call = 0;  // the latest with this msg_id
+    bool repeated = false;
+    bool answered = false;  // also after the client had given up
+  };
+
   void End(Client* client, const Reply* reply);
   void TakeAnswer(Client* client, size_t number);
+  void TakeFollowersIndex(const Call& call, check::Operation* op);
 
   Transport& transport_;
   std::deque<Client> clients_;
+  std::map<std::string, size_t> places_;  // in `clients_`, by name
+  std::set<std::pair<Time, size_t>>
+      deadlines_;  // of the clients with an open call, and their places
+  std::map<std::pair<std::string, int64_t>, Asked> asked_;  // by client and msg_id
   std::deque<Call> calls_;
   check::History history_;
   int64_t last_id_ = 0;
   std::string leader_;
+  bool zero_is_no_index_ = false;  // a node has named the index 0 together with a value
 };
 
 }  // namespace tidemark::workload

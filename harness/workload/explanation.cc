@@ -10,6 +10,7 @@
 #include "common/text/one_line.h"
 #include "harness/check/describe.h"
 #include "harness/check/search.h"
+#include "harness/workload/traffic.h"
 
 namespace tidemark::workload {
 namespace {
@@ -47,26 +48,41 @@ std::string Cause(const Result& result, const Call& write, const Call& read) {
                   "was committed.");
   }
   const int64_t ms = (read.ended - read.invoked).ToMillis();
-  if (read.Redirected()) {
+  const Traffic traffic(result);
+  if (traffic.ShowsRedirect(read)) {
     return Concat(
         read.node, " redirected the read, and the answer came after ", ms, " ms. ",
         "Even a leader may serve a redirected read only once it has applied last_write_index.");
   }
-  if (read.node != write.node && WasCutOff(result, read.node, write.invoked, read.ended)) {
-    return Concat(read.node, " was cut off, and answered anyway after ", ms, " ms. ",
-                  "A node that is behind must go on waiting, ask the leader, or answer an error.");
+  if (ClaimsRedirect(read)) {
+    return traffic.RulesOutRedirect(read)
+               ? Concat("The reply says that another node served the read, but ", read.node,
+                        " exchanged no messages that could have brought the answer.")
+               : Concat("The reply came after ", ms, " ms, and says that another node served the ",
+                        "read, but no message of ", read.node, " shows the key.");
   }
-  const std::optional<int64_t> applied = read.Integer("follower_applied_index");
+  const std::optional<int64_t> applied =
+      std::max(read.Integer("follower_applied_index"), read.Integer("proved_index"));
+  const std::optional<int64_t> given = write.Integer("commit_index");
+  if (applied && given && applied >= given) {
+    return Concat(read.node, " says that it had applied index ", *applied,
+                  ", and write_ok gave the commit_index ", *given, ". Either that commit_index is ",
+                  "too low, or the data of ", read.node, " lacks an entry that counts as applied.");
+  }
+  if (read.node != write.node && WasCutOff(result, read.node, write.invoked, read.ended)) {
+    return applied
+               ? Concat(read.node, " was cut off, and answered anyway after ", ms, " ms. A node ",
+                        "that is behind must go on waiting, ask the leader, or answer an error.")
+               : Concat(read.node, " was cut off, and answered after ", ms, " ms. Either it ",
+                        "does not wait for last_write_index, or write_ok gave too low an index.");
+  }
   if (!applied) {
     return Concat(read.node, " answered after ", ms,
                   " ms, and did not say which index it had applied.");
   }
-  if (applied < write.Integer("commit_index")) {
-    return Concat(read.node, " had applied only index ", *applied, ", and answered anyway after ",
-                  ms, " ms.");
-  }
-  return Concat(read.node, " says that it had applied index ", *applied,
-                ", which should include the write.");
+  return given ? Concat(read.node, " had applied only index ", *applied,
+                        ", and answered anyway after ", ms, " ms.")
+               : Concat("The write_ok had no commit_index for ", read.node, " to wait for.");
 }
 
 // Returns whether the period lay only between two lines of a transcript that make up one fault.

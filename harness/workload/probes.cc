@@ -18,7 +18,7 @@ using json::Json;
 constexpr int64_t kFirstProbeValue = 734'000'000;
 
 // What a node has sent to the others during a probe.
-struct Traffic {
+struct ProbeTraffic {
   std::set<std::string> got_value;
   std::set<std::string> peers;
   size_t messages = 0;
@@ -113,12 +113,12 @@ const Call* Probes::AwaitAcknowledgement(const std::vector<std::string>& group, 
 std::string Probes::FindLeader(const std::string& writer, const std::vector<std::string>& group,
                                Time end) {
   cluster::World& world = trial_.transport().world();
-  std::map<std::string, Traffic> traffic;
+  std::map<std::string, ProbeTraffic> traffic;
   const std::string value = NextMark();
   last_search_ = trial_.Now();
   world.network().set_tap([&](const cluster::Link& link, std::string_view line) {
     if (!world.Owns(link.first) || !world.Owns(link.second) || link.first == link.second) return;
-    Traffic& sent = traffic[link.first];
+    ProbeTraffic& sent = traffic[link.first];
     ++sent.messages;
     sent.peers.insert(link.second);
     if (line.find(value) != line.npos) sent.got_value.insert(link.second);
