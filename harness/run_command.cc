@@ -172,13 +172,15 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
   command->add_flag("--strict", options.strict,
                     "Do not pass if a scenario is played but cannot be carried out, as without "
                     "elections. Scenarios that need more nodes or other options are still skipped");
+  command->add_flag("--fail-on-warning", options.fail_on_warning,
+                    "Exit with status 1 if there is a warning");
   command->add_option("--junit", options.junit, "Also write the results to this file, as JUnit XML")
       ->type_name("FILE");
   command
       ->add_flag("--like-maelstrom", options.like_maelstrom,
                  "Only send lin-kv's requests as Maelstrom does, and say what it would not "
                  "accept")
-      ->excludes("--only", "--keep-going", "--strict", "--junit");
+      ->excludes("--only", "--keep-going", "--strict", "--fail-on-warning", "--junit");
   command->callback([arguments, exit_status] { *exit_status = RunNodes(*arguments); });
 }
 

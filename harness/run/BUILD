@@ -78,21 +78,24 @@ bundled_library(
     name = name,
     size = "large",
     src = src,
-    args = [case],
+    args = cases.split(" "),
     data = [
         "raft_mistakes.py",
         "run_case.py",
+        "slips.py",
         ":scenarios",
         "//examples/ryw_nodes:nodes",
         "//harness",
         "//node",
     ],
     tags = [tag],
-) for name, src, case, tag in [
+) for name, src, cases, tag in [
     ("run_test", "run_test.py", "Run", "extended"),
     ("scenarios_test", "run_test.py", "Scenarios", "slow"),
     ("regression_test", "regression_test.py", "Regression", "slow"),
     ("traits_test", "run_test.py", "Traits", "slow"),
+    ("slips_test", "absent_answers_test.py", "Slips", "slow"),
+    ("absent_answers_test", "absent_answers_test.py", "Silence Warnings Causes FixedLeader VirtualClock", "slow"),
 ]]
 
 python_test(

@@ -24,6 +24,7 @@ struct Dialect {
   bool strings = true;     // keys and values are strings; otherwise integers, as in lin-kv
   bool try_tokens = true;  // false if a request with `session` has made it crash
   bool has_tokens = false;
+  bool serves_missing_keys = true;  // false if a read of one has brought only errors or silence
 };
 
 // Returns a number from which keys can count. It does not follow from the seed, because a node may
@@ -46,6 +47,9 @@ class ClientPool {
   // The node that has acknowledged a write last.
   const std::string& writer() const { return writer_; }
 
+  // These return one that nobody has used.
+  json::Json NewKey();
+  json::Json NewValue();
   // Returns a write whose key comes after all those of the pool.
   workload::Request ModelWrite();
   const Call& Write(size_t who, const std::string& node, Duration timeout, Then then = nullptr);
@@ -71,8 +75,6 @@ class ClientPool {
   };
   using Attempt = std::function<const Call&(const std::string& node, Duration timeout)>;
 
-  json::Json NewKey();
-  json::Json NewValue();
   std::string AnyNode();
   const Call& Somewhere(const Attempt& attempt, Duration limit);
   void AskRyw(size_t who);

@@ -54,8 +54,9 @@ struct Options {
   std::vector<std::string> only;
   bool strict = false;      // a scenario that cannot be carried out prevents a pass
   bool keep_going = false;  // after a failure
-  std::string junit;        // a file; empty: none
-  int jobs = 0;             // the most clusters at a time; 0: as many as the node allows
+  bool fail_on_warning = false;
+  std::string junit;  // a file; empty: none
+  int jobs = 0;       // the most clusters at a time; 0: as many as the node allows
 
   Duration ElectionLimit() const { return Duration{hold.us * 5 / 2 + latency.us * 20}; }
   // For nodes that must serve again.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "harness/workload/trial.h"
 
@@ -18,6 +19,9 @@ struct Outcome {
   std::string not_carried_out = {};  // why a step of the scenario was skipped; empty if none was
   Duration took = {};                // by the scenario
   bool crashed = false;              // the scenario's trouble is that a node has ended
+  bool awaited_election = false;     // it was not carried out because that wait ran out
+  // Safe to print. Each begins with a line in lower case, and may go on with an indented example.
+  std::vector<std::string> warnings = {};
 
   bool failed() const { return !result.violations.empty() || !trouble.empty(); }
   bool HadElection() const {

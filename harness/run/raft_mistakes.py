@@ -10,7 +10,7 @@ listed in HARMLESS_WITH.
 
 The script first plays the scenarios that are meant to find the mistake, one at a time. A full `harness run` follows
 only if no scenario finds the mistake. The exit status is 1 if a mistake is missed, or if a correct node does not pass
-with `--strict`.
+with `--strict` and `--fail-on-warning`.
 
 Run this script from the repository's root. The generated node programs and their test results are written to FOLDER.
 """
@@ -117,6 +117,7 @@ VARIANTS = {
     "followers_refuse": (FORWARDS, "if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
     "followers_stay_silent": (FORWARDS, "return\n        if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
 }
+MAY_WARN = {"followers_stay_silent"}
 # Harmless ways in which other Rafts differ from the example. The example keeps its pending requests when it steps down,
 # appends without delay, and sends up to 16 entries per message.
 TRAITS = {
@@ -258,7 +259,7 @@ def measure(name: str, combination: int, options: argparse.Namespace) -> tuple[b
     flags = [f"--jobs={options.clusters}"] if options.clusters else []
     if name in VARIANTS:
         began = time.monotonic()
-        status, _ = run(node, store, "--strict", *flags)
+        status, _ = run(node, store, "--strict", *flags, *([] if name in MAY_WARN else ["--fail-on-warning"]))
         return status == 0, f"status {status} in {time.monotonic() - began:.0f} s"
     for workload in ["ryw"] if name in ONLY_IN_RYW else ["lin-kv", "ryw"]:
         for scenario in SCENARIOS[name].split():

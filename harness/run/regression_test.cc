@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "common/base/concat.h"
@@ -60,12 +61,13 @@ class TestSearch {
 
   void TryThoseThatFail(std::vector<Scenario> scenarios) {
     while (!Done() && !scenarios.empty()) {
+      std::set<std::string> texts;
       for (const PlayedScenario& played :
            runner_.Play(scenarios, ScenarioRunner::Until::kViolation)) {
-        std::erase_if(scenarios,
-                      [&](const Scenario& one) { return one.text == played.scenario.text; });
+        texts.insert(played.scenario.text);
         if (!played.outcome.result.violations.empty() && !Done()) Try(played.scenario);
       }
+      std::erase_if(scenarios, [&](const Scenario& one) { return texts.contains(one.text); });
     }
   }
 

@@ -55,7 +55,8 @@ class Regression(Case):
             self.assertEqual(len({(one in traits, other in traits) for traits in raft_mistakes.COMBINATIONS[1:]}), 4)
 
     def test_the_example_raft_passes(self) -> None:
-        self.assertRegex(self.verdict(0, raft_mistakes.plant("correct", self.folder)), "(?s)PASSED  ryw.*PASSED  lin-kv")
+        said = self.verdict(0, raft_mistakes.plant("correct", self.folder), "--fail-on-warning")
+        self.assertRegex(said, "(?s)PASSED  ryw.*PASSED  lin-kv")
 
     def test_a_vote_for_a_short_log_leaves_a_test_and_blames_no_partition(self) -> None:
         said = self.leaves_a_test(self.raft("compares_only_last_terms"), "--only=short_log_candidate")

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <map>
 #include <optional>
+#include <set>
 #include <sstream>
 #include <string>
 #include <system_error>
@@ -20,6 +21,7 @@
 #include "common/base/status_text.h"
 #include "common/text/atomic_file.h"
 #include "common/text/streams.h"
+#include "harness/run/fixed_leader.h"
 #include "harness/run/like_maelstrom.h"
 #include "harness/run/regression_test.h"
 #include "harness/run/scenario_runner.h"
@@ -28,6 +30,7 @@
 #include "harness/run/signals.h"
 #include "harness/run/store.h"
 #include "harness/run/verdict.h"
+#include "harness/run/warnings.h"
 #include "harness/transcript/terminal.h"
 
 namespace tidemark::run {
@@ -87,13 +90,19 @@ bool WritesToNamedFolder(std::vector<std::string> words, fs::file_time_type sinc
   return false;
 }
 
+// Returns, for example, "2 warnings".
+std::string Counted(size_t count, std::string_view noun) {
+  return Concat(count, " ", noun, count == 1 ? "" : "s");
+}
+
 class Runner {
  public:
   Runner(const Options& options, std::vector<Scenario> scenarios, std::string scratch)
       : typed_(options),
         options_(options),
         scenarios_(std::move(scenarios)),
-        scratch_(std::move(scratch)) {}
+        scratch_(std::move(scratch)),
+        fixed_leader_(options.ElectionLimit()) {}
 
   Status Run() {
     if (options_.like_maelstrom) {
@@ -115,6 +124,9 @@ class Runner {
       worst = Status::kNoVerdict;
       headlines_[worst] = " No answer was wrong, but the JUnit report could not be written.";
     }
+    // The line has only the headlines of the worst workloads.
+    if (warnings_.size() > warnings_in_headlines_[worst])
+      ConcatTo(&headlines_[worst], " In all, ", Counted(warnings_.size(), "warning"), ".");
     std::printf("%s %s\n", LabelOf(worst), headlines_[worst].c_str());
     return worst;
   }
@@ -126,12 +138,13 @@ class Runner {
     std::vector<Scenario> scenarios;
     std::vector<Scenario> unplayed;
     std::vector<Outcome> outcomes;
+    std::map<std::string, const Scenario*> by_name;
 
     bool Failed() const { return std::ranges::any_of(outcomes, &Outcome::failed); }
     // Returns null for random requests.
     const Scenario* ScenarioOf(const Outcome& outcome) const {
-      const auto found = std::ranges::find(scenarios, outcome.scenario, &Scenario::name);
-      return found == scenarios.end() ? nullptr : &*found;
+      const auto found = by_name.find(outcome.scenario);
+      return found == by_name.end() ? nullptr : found->second;
     }
   };
 
@@ -152,11 +165,13 @@ class Runner {
     for (Scenario& scenario : test.scenarios) {
       if (workload == Workload::kRyw && scenario.workload != workload)
         scenario.left_out = kNeedsLinKv;
+      test.by_name.emplace(scenario.name, &scenario);
       if (scenario.left_out.empty()) test.unplayed.push_back(scenario);
     }
     if (!options_.only.empty() && test.unplayed.empty()) return Status::kKept;
     ScenarioRunner runner(
-        options_, workload, dialect_, conditions_, [this] { return NewFolder(); }, &test.status);
+        options_, workload, dialect_, conditions_, &fixed_leader_, [this] { return NewFolder(); },
+        &test.status);
     const Reached reached = Survey(&test);
     if (only_lacks_ && workload == Workload::kLinKv && MaySkipLinKv() && CaughtSignal() == 0) {
       constexpr char kWhy[] =
@@ -179,7 +194,8 @@ class Runner {
     }
     PutWorstLast(&test);
     const Status status = Report(test, reached, serves);
-    if (status == Status::kBroken && !has_test_ && CaughtSignal() == 0) LeaveTest(&test, &runner);
+    const bool violated = !test.outcomes.back().result.violations.empty();
+    if (violated && !has_test_ && CaughtSignal() == 0) LeaveTest(&test, &runner);
     return status;
   }
 
@@ -226,6 +242,7 @@ class Runner {
       // A single scenario has too few requests for a verdict.
       if (reached == Reached::kTested && !options_.only.empty()) schedule.GoOnUntilServed(50);
       test->outcomes = {schedule.Finish()};
+      fixed_leader_.Add(test->outcomes[0]);
       conditions_.init_time = schedule.init_time();
       const bool violated = !test->outcomes[0].result.violations.empty();
       only_lacks_ = reached == Reached::kNotOffered && !schedule.crashed() && !violated;
@@ -255,6 +272,12 @@ class Runner {
       if (found == Found::kNotStarted) {
         conditions_.shares_files = true;  // nobody knows
         return schedule.Finish();
+      }
+      // The first cluster has survived the same requests, so the cause may be its files.
+      if (const std::string trouble = schedule.Finish().trouble; !trouble.empty()) {
+        test->status.Begin(Concat("in a second cluster, ", trouble));
+        test->outcomes[0].result.notes.push_back(
+            Concat("In a second cluster, ", trouble.substr(0, trouble.find('\n'))));
       }
     }
     conditions_.shares_files = found != Found::kNo;
@@ -286,11 +309,12 @@ class Runner {
             "A cluster did not serve while others ran, but did when its scenario was repeated. If "
             "the machine was not busy, the nodes may hang at times.");
       }
+      std::set<std::string> names;
       for (PlayedScenario& one : played) {
-        std::erase_if(test->unplayed,
-                      [&](const Scenario& other) { return other.name == one.scenario.name; });
+        names.insert(one.scenario.name);
         test->outcomes.push_back(std::move(one.outcome));
       }
+      std::erase_if(test->unplayed, [&](const Scenario& one) { return names.contains(one.name); });
     }
   }
 
@@ -298,6 +322,7 @@ class Runner {
     int64_t missing = 100;
     for (const Outcome& outcome : test.outcomes)
       missing -= std::ranges::count_if(outcome.result.calls, &Call::served);
+    schedule->CheckSilence();
     schedule->RandomFaults(MustRecover(test));
     if (missing > 0) schedule->GoOnUntilServed(static_cast<size_t>(missing));
   }
@@ -310,14 +335,43 @@ class Runner {
            std::ranges::any_of(test.outcomes, &Outcome::HadElection);
   }
 
+  // Returns those that no earlier workload has had. A wrong answer is shown without any.
+  std::vector<std::string> NewWarnings(const WorkloadRun& test) {
+    if (!test.outcomes.back().result.violations.empty()) return {};
+    std::vector<std::string> warnings = WarningsOf(test.outcomes);
+    for (const Scenario& scenario : test.scenarios)
+      warnings.insert(warnings.end(), scenario.warnings.begin(), scenario.warnings.end());
+    std::erase_if(warnings,
+                  [this](const std::string& one) { return !warnings_.insert(one).second; });
+    return warnings;
+  }
+
+  // Returns the sentence that says why scenarios were not carried out, if the leader is fixed.
+  std::string WhyNoElection(const WorkloadRun& test) const {
+    const auto count =
+        static_cast<size_t>(std::ranges::count_if(test.outcomes, &Outcome::awaited_election));
+    if (count == 0 || test.Failed() || !fixed_leader_.IsEvident()) return "";
+    return Concat(" ", Counted(count, "scenario"), count == 1 ? " needs" : " need",
+                  " an election, but no follower ever began one.");
+  }
+
   // `serves`: the scenarios could have been played.
   Status Report(const WorkloadRun& test, Reached reached, bool serves) {
-    const Verdict verdict = VerdictOn(test.outcomes, options_);
+    Verdict verdict = VerdictOn(test.outcomes, options_);
+    const std::vector<std::string> warnings = NewWarnings(test);
+    if (options_.fail_on_warning && !warnings.empty() && verdict.status == Status::kKept) {
+      verdict.status = Status::kBroken;
+      verdict.guarantee = "warning";
+      verdict.headline = "No answer was wrong, but --fail-on-warning is set.";
+    }
+    const std::string no_election = WhyNoElection(test);
     const Scoreboard board(test.scenarios, test.outcomes, options_.strict);
     // If the first requests have failed already, the count would read like the verdict's reason.
     const bool counts_first = serves && (test.outcomes.size() > 1 || !test.Failed());
-    const std::string headline = Concat(NameOf(test.workload), ": ",
-                                        counts_first ? board.Counts() + " " : "", verdict.headline);
+    const std::string headline = Concat(
+        NameOf(test.workload), ": ", counts_first ? board.Counts() + " " : "", verdict.headline,
+        warnings.empty() ? "" : Concat(" ", Counted(warnings.size(), "warning"), "."), no_election);
+    warnings_in_headlines_[verdict.status] += warnings.size();
     ConcatTo(&headlines_[verdict.status], " ", headline);
     std::string text = Concat(LabelOf(verdict.status), "  ", headline, "\n", verdict.details);
     const bool not_understood = reached == Reached::kNoWrite || reached == Reached::kNotOffered;
@@ -329,9 +383,11 @@ class Runner {
                   : "  A node should refuse a request that it does not know with error 10. To "
                     "leave out lin-kv, add -w ryw.\n";
     }
+    for (const std::string& warning : warnings) text += workload::Indented("warning: " + warning);
     board.AddResults(test.workload, &results_);
     results_.push_back({Concat(NameOf(test.workload), "/verdict"), ResultOf(verdict.status), text});
     if (serves) text += counts_first ? board.Lines() : workload::Indented(board.Counts());
+    if (!no_election.empty()) text += board.LeftOutLine();
     if (serves && !options_.keep_going && !test.unplayed.empty() && CaughtSignal() == 0)
       text += "  To play the remaining scenarios despite a failure, add --keep-going.\n";
     test.status.Erase();
@@ -366,6 +422,9 @@ class Runner {
   int folders_ = 0;
   Dialect dialect_;
   Conditions conditions_;
+  FixedLeader fixed_leader_;
+  std::set<std::string> warnings_;  // those that were shown
+  std::map<Status, size_t> warnings_in_headlines_;
   std::vector<transcript::Result> results_;  // for JUnit
   std::map<Status, std::string> headlines_;  // of the workloads, for the run's last line
   bool has_test_ = false;

@@ -111,7 +111,7 @@ def example(name: str) -> str:
 
 class Run(Case):
     def test_tidemark_passes(self) -> None:
-        said = self.verdict(0, NODE, *BRIEF)
+        said = self.verdict(0, NODE, *BRIEF, "--fail-on-warning")
         self.assertRegex(said, "(?s)PASSED  ryw.*monotonic reads were tested.*PASSED  lin-kv")
         self.assertRegex(said.splitlines()[-1], "ryw: .* lin-kv: ")
         self.assertLessEqual(len(said.splitlines()), SCREEN)
@@ -127,7 +127,7 @@ class Run(Case):
         self.assertEqual(lines[-1], lines[0])
 
     def test_the_right_node_passes_and_need_not_keep_anything(self) -> None:
-        said = self.verdict(0, example("right.py"), *BRIEF)
+        said = self.verdict(0, example("right.py"), *BRIEF, "--fail-on-warning")
         self.assertRegex(said, "(?s)PASSED  ryw.*--durable.*no session tokens.*SKIPPED  lin-kv")
         self.assertRegex(said, r"^PASSED  ryw: \d+ scenarios? passed, \d+ skipped\. ")
         self.assertLessEqual(len(said.splitlines()), SCREEN)

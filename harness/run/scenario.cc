@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
@@ -191,15 +192,19 @@ absl::StatusOr<Scenario> UsersScenario(const std::string& path, const Options& o
     return absl::InvalidArgumentError(
         Concat(path, ": it checks lin-kv, which --workload leaves out"));
   }
-  for (const std::string& warning : script->warnings)
+  Scenario scenario = {OneLine(path),
+                       *text,
+                       *check,
+                       OneLine(path),
+                       RuleOf(JsonLines(*text)),
+                       "",
+                       Concat("--scenario ", ShellPath(path), " --only ", ShellPath(path))};
+  for (const std::string& warning : script->warnings) {
     transcript::ReportError("run", Concat(path, ":", warning));
-  return Scenario{OneLine(path),
-                  *text,
-                  *check,
-                  OneLine(path),
-                  RuleOf(JsonLines(*text)),
-                  "",
-                  Concat("--scenario ", ShellPath(path), " --only ", ShellPath(path))};
+    scenario.warnings.push_back(
+        OneLine(Concat(path, ":", absl::StrReplaceAll(warning, {{" warning:", ""}}))) + "\n");
+  }
+  return scenario;
 }
 
 class RequestAdapter {
@@ -247,11 +252,14 @@ class RequestAdapter {
 
 absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options) {
   std::vector<Scenario> scenarios;
-  for (const BuiltInScenario& built_in : BuiltInScenarios())
+  std::map<std::string, size_t> places;  // by name
+  for (const BuiltInScenario& built_in : BuiltInScenarios()) {
+    places.emplace(built_in.name, scenarios.size());
     scenarios.push_back(Prepared(built_in, options));
+  }
   for (std::string path : options.scenario_files) {
     if (ScenarioText(path).ok()) path.insert(0, "./");  // names must differ
-    if (std::ranges::count(scenarios, OneLine(path), &Scenario::name) > 0) continue;
+    if (!places.emplace(OneLine(path), scenarios.size()).second) continue;
     absl::StatusOr<Scenario> scenario = UsersScenario(path, options);
     if (!scenario.ok()) return scenario.status();
     scenarios.push_back(*std::move(scenario));
@@ -259,8 +267,9 @@ absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options) {
   if (options.only.empty()) return scenarios;
   std::vector<Scenario> chosen;
   for (const std::string& name : std::set(options.only.begin(), options.only.end())) {
-    const auto found = std::ranges::find(scenarios, OneLine(name), &Scenario::name);
-    if (found == scenarios.end()) return NoSuchScenario(name);
+    const auto place = places.find(OneLine(name));
+    if (place == places.end()) return NoSuchScenario(name);
+    Scenario* const found = &scenarios[place->second];
     if (found->workload == Workload::kLinKv && options.workloads == std::vector{Workload::kRyw})
       found->left_out = kNeedsLinKv;
     if (!found->left_out.empty())

@@ -25,6 +25,7 @@ struct Scenario {
   std::string left_out = {};   // why the options do not allow it; empty if they do
   std::string arguments = {};  // of `harness run`, to play it alone
   bool built_in = false;
+  std::vector<std::string> warnings = {};  // about its text
 };
 
 // Returns the built-in scenarios and the user's own, or those of Options::only. Prints warnings.

@@ -79,6 +79,7 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   if (!played.not_carried_out.empty()) {
     const std::string& first = played.not_carried_out[0];
     outcome.not_carried_out = OneLine(first.substr(first.find(' ') + 1));
+    outcome.awaited_election = first.ends_with(" within " + workload::Seconds(play.election_wait));
   }
   const bool stalled =
       !outcome.trouble.empty() &&
@@ -90,12 +91,13 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
 }  // namespace
 
 ScenarioRunner::ScenarioRunner(const Options& options, Workload workload, const Dialect& dialect,
-                               const Conditions& conditions,
+                               const Conditions& conditions, FixedLeader* fixed_leader,
                                std::function<std::string()> new_folder, StatusLine* status)
     : options_(options),
       workload_(workload),
       dialect_(dialect),
       conditions_(conditions),
+      fixed_leader_(*fixed_leader),
       new_folder_(std::move(new_folder)),
       status_(*status) {}
 
@@ -120,7 +122,9 @@ transcript::PlayOptions ScenarioRunner::NewPlayOptions() const {
   play.command = options_.command;
   play.dir = new_folder_();
   play.real_clock = true;
-  play.election_wait = options_.ElectionLimit();
+  // The same wait must suffice for a fixed leader to serve again after a partition.
+  const Duration limit = options_.ElectionLimit();
+  play.election_wait = Hurries() ? std::clamp(Duration::Millis(3000), limit / 5, limit) : limit;
   play.start_wait = options_.RecoveryLimit();
   play.own_folder = conditions_.own_folder;
   play.cancelled = [this] { return OutOfTime(); };
@@ -134,6 +138,7 @@ transcript::PlayOptions ScenarioRunner::NewPlayOptions() const {
 bool ScenarioRunner::IsWorthAnotherTry(const Try& last, const Outcome& outcome) const {
   constexpr int kMaxTries = 4;
   if (outcome.failed() || outcome.not_carried_out.empty() || IsLimited()) return false;
+  if (outcome.awaited_election && Hurries()) return false;
   const Duration limit = options_.ElectionLimit();
   return last.number < kMaxTries && last.took < limit * 2 &&
          (replaces_leaders_ || TimeAfterStart(outcome) < limit);
@@ -147,10 +152,19 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
   std::deque<Try> waiting;
   for (const Scenario& scenario : scenarios) waiting.push_back({&scenario});
   std::list<std::pair<Try, std::future<std::optional<PlayedScenario>>>> running;
+  // These get another try with the full wait, if a later cluster shows signs of an election.
+  std::vector<std::pair<Try, PlayedScenario>> hurried;
   bool starts_more = true;
   const auto may_start = [&] { return starts_more && !waiting.empty() && !cancelled(); };
   const auto take = [&](Try last, PlayedScenario played) {
     replaces_leaders_ = replaces_leaders_ || played.outcome.ReplacedLeader();
+    fixed_leader_.Add(played.outcome);
+    if (!Hurries()) {
+      for (const auto& one : std::exchange(hurried, {})) waiting.push_back(one.first);
+    } else if (last.hurried && played.outcome.awaited_election && !played.outcome.failed()) {
+      hurried.emplace_back(last, std::move(played));
+      return;
+    }
     last.took = {last.took.us + TimeAfterStart(played.outcome).us};
     if (IsWorthAnotherTry(last, played.outcome)) {
       status_.Log(Concat(last.scenario->name, " again, because ", played.outcome.not_carried_out));
@@ -169,6 +183,7 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
       const Scenario& scenario = *waiting.front().scenario;
       if (!IsLimited()) status_.Log(scenario.title);
       transcript::PlayOptions play = NewPlayOptions();
+      waiting.front().hurried = Hurries();
       play.cancelled = cancelled;
       play.checks_first_roles = scenario.built_in;
       running.emplace_back(waiting.front(), std::async(std::launch::async, PlayOne, scenario,
@@ -183,9 +198,10 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
         take(one.first, *std::move(played));
       return true;
     });
-    status_.Update(Concat(ended.size(), " of ", scenarios.size(),
+    status_.Update(Concat(ended.size() + hurried.size(), " of ", scenarios.size(),
                           IsLimited() ? " replays done" : " scenarios played"));
   }
+  for (auto& one : hurried) ended.push_back(std::move(one.second));
   return ended;
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/run/fixed_leader.h"
 #include "harness/run/outcome.h"
 #include "harness/run/scenario.h"
 #include "harness/run/status_line.h"
@@ -33,13 +34,14 @@ class ScenarioRunner {
  public:
   // All must outlive this object. `new_folder` returns an empty folder.
   ScenarioRunner(const Options& options, Workload workload, const Dialect& dialect,
-                 const Conditions& conditions, std::function<std::string()> new_folder,
-                 StatusLine* status);
+                 const Conditions& conditions, FixedLeader* fixed_leader,
+                 std::function<std::string()> new_folder, StatusLine* status);
 
   enum class Until { kAllHaveEnded, kViolation };
-  // Plays the scenarios, and returns their results in the order in which they finished. A signal or
-  // the deadline cancels the unfinished scenarios. A scenario may be replayed if one of its steps
-  // could not be carried out; only the result of the last replay is returned.
+  // Plays the scenarios, and returns their results. A signal or the deadline cancels the unfinished
+  // scenarios. A scenario may be replayed if one of its steps could not be carried out; only the
+  // result of the last replay is returned. Waits for an election are short while the leader is
+  // evidently fixed.
   std::vector<PlayedScenario> Play(const std::vector<Scenario>& scenarios, Until until);
 
   // Sets a deadline, `limit` from now, for all further scenarios. Those scenarios are not announced
@@ -54,16 +56,19 @@ class ScenarioRunner {
   struct Try {
     const Scenario* scenario = nullptr;
     int number = 1;
-    Duration took = {};  // the total time of the finished tries, without the nodes' startup
+    Duration took = {};    // the total time of the finished tries, without the nodes' startup
+    bool hurried = false;  // the current try has short waits for an election
   };
 
   bool IsLimited() const { return deadline_ != Time::Never(); }
+  bool Hurries() const { return fixed_leader_.IsEvident() && !IsLimited(); }
   bool IsWorthAnotherTry(const Try& last, const Outcome& outcome) const;
 
   const Options& options_;
   const Workload workload_;
   const Dialect& dialect_;
   const Conditions& conditions_;
+  FixedLeader& fixed_leader_;
   const std::function<std::string()> new_folder_;
   StatusLine& status_;
   Time deadline_ = Time::Never();

@@ -1,11 +1,13 @@
 #include "harness/run/schedule.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "absl/strings/str_join.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 #include "harness/run/nemesis.h"
+#include "harness/run/silence.h"
 #include "harness/workload/read_back.h"
 
 namespace tidemark::run {
@@ -69,6 +71,7 @@ Reached Schedule::Survey() {
   if (!Launch()) return Reached::kNotStarted;
   if (const Reached reached = SurveyWrites(); reached != Reached::kTested) return reached;
   if (const Reached reached = SurveyReads(); reached != Reached::kTested) return reached;
+  ReadMissingKey();
   probes_.AwaitLeader(bed_.names(), options_.ElectionLimit());
   pool_.SendRandomRequests(pool_.timeout(), 60, nullptr);
   return Reached::kTested;
@@ -81,9 +84,14 @@ Reached Schedule::SurveyWrites() {
     bed_.Fail(Concat("No node acknowledged a write.\nThe last attempt:", WhatCameOf(first)));
     return Reached::kNoWrite;
   }
-  const Call& second = pool_.WriteSomewhere(kPlainClient, limit);
-  if (second.ok) pool_.AllowFor(second.ended - second.invoked);
+  const Call& second = pool_.WriteSomewhere(kPlainClient, limit * 2);
   if (trial_.over()) return Reached::kNoWrite;  // no token can be the cause yet
+  if (!second.ok) {
+    bed_.Fail(Concat("One write was acknowledged, but no second one.\nThe last attempt:",
+                     WhatCameOf(second)));
+    return Reached::kStalled;
+  }
+  pool_.AllowFor(second.ended - second.invoked);
   if (!IsRyw()) return Reached::kTested;
 
   const bool has_index = first.Integer("commit_index").has_value();
@@ -138,6 +146,26 @@ Reached Schedule::SurveyReads() {
   return Reached::kNotOffered;
 }
 
+// LookFor needs such a read. In its cluster, a crash could also come from shared files.
+void Schedule::ReadMissingKey() {
+  if (trial_.over()) return;
+  const Json key = pool_.NewKey();
+  std::vector<const Call*> reads;
+  for (const std::string& node : bed_.names()) {
+    reads.push_back(&trial_.clients().Ask(trial_.clients().Add(), node,
+                                          {ReadOf(trial_.workload()), key}, pool_.timeout() * 4));
+  }
+  const auto ended = [&] { return std::ranges::none_of(reads, &Call::open); };
+  const auto served = [&] { return std::ranges::any_of(reads, &Call::ok); };
+  trial_.Until(ended, pool_.timeout());
+  trial_.Until([&] { return ended() || served(); }, workload::kNoTimeout);
+  dialect_.serves_missing_keys = served();
+  if (!bed_.trouble().empty()) {
+    occasion_ = Concat("\nThe last request was a ", IsRyw() ? "ryw_read" : "read",
+                       " of a key that nobody has written. Answer that with error 20.");
+  }
+}
+
 bool Schedule::HasTokens(Duration limit) {
   Client& client = pool_[kTokenClient];
   client.token = Json::Object();
@@ -156,8 +184,18 @@ Schedule::Found Schedule::LookFor(const Json& key) {
     const Call& read = trial_.clients().Ask(&client, pool_.writer(),
                                             {ReadOf(trial_.workload()), key}, pool_.timeout() * 4);
     if (trial_.Await(read)) return read.found ? Found::kYes : Found::kNo;
+    // These nodes would have served the read if they had the key.
+    if (!dialect_.serves_missing_keys) return Found::kNo;
   }
   return Found::kNoAnswer;
+}
+
+void Schedule::CheckSilence() {
+  if (!Begin("looking for requests that get no answer")) return;
+  SilenceCheck silence(options_, &trial_, &pool_, &probes_);
+  if (IsRyw() && options_.nodes >= 3 && options_.faults.contains(FaultKind::kLag))
+    dropped_read_ = silence.FindDroppedRead();
+  if (dropped_read_.empty()) warnings_ = silence.FindIgnoredRequests();
 }
 
 // --- Random faults ---
@@ -201,7 +239,10 @@ Outcome Schedule::Finish() {
         Concat("The nodes used ", absl::StrJoin(bed_.services_used(), ", "),
                ". No service is ever stale here, but under Maelstrom seq-kv and lww-kv may be."));
   }
-  return {trial_.Finish(), bed_.trouble(), scratch_};
+  return {.result = trial_.Finish(),
+          .trouble = bed_.trouble().empty() ? dropped_read_ : bed_.trouble() + occasion_,
+          .scratch = scratch_,
+          .warnings = warnings_};
 }
 
 }  // namespace tidemark::run

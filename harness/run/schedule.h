@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "harness/run/client_pool.h"
 #include "harness/run/outcome.h"
@@ -19,6 +20,7 @@ namespace tidemark::run {
 enum class Reached : uint8_t {
   kNotStarted,  // a node did not answer init
   kNoWrite,     // the first writes brought no acknowledgement, or trouble
+  kStalled,     // the nodes acknowledged one write, but no other
   kBadToken,    // trouble came during the request with a session token
   kNotOffered,  // the node writes, but lacks something else that the workload needs
   kTested,
@@ -33,6 +35,8 @@ class Schedule {
 
   // Starts the nodes, and sends requests without faults.
   Reached Survey();
+  // After Survey, and before any fault: looks for requests that get no answer.
+  void CheckSilence();
   // After Survey. `must_recover`: it is trouble if the nodes do not serve afterwards.
   void RandomFaults(bool must_recover);
   // A slow node needs longer to show enough.
@@ -52,6 +56,7 @@ class Schedule {
   bool AwaitInits();
   Reached SurveyWrites();
   Reached SurveyReads();
+  void ReadMissingKey();
   bool HasTokens(Duration limit);
   bool IsRyw() const { return trial_.workload() == Workload::kRyw; }
 
@@ -64,6 +69,9 @@ class Schedule {
   ClientPool pool_;
   workload::Probes probes_;
   Duration init_time_;
+  std::string occasion_;      // a line that says what led to the testbed's trouble; may be empty
+  std::string dropped_read_;  // is the trouble, unless there is other
+  std::vector<std::string> warnings_;
 };
 
 }  // namespace tidemark::run

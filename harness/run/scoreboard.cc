@@ -1,6 +1,7 @@
 #include "harness/run/scoreboard.h"
 
 #include <algorithm>
+#include <map>
 #include <string_view>
 
 #include "common/base/concat.h"
@@ -43,20 +44,22 @@ std::string RuleLine(const Scenario& scenario) {
 Scoreboard::Scoreboard(const std::vector<Scenario>& scenarios, const std::vector<Outcome>& outcomes,
                        bool strict)
     : strict_(strict) {
+  std::map<std::string, const Outcome*> by_name;
+  for (const Outcome& outcome : outcomes) by_name.emplace(outcome.scenario, &outcome);
   for (const Scenario& scenario : scenarios) {
-    const auto outcome = std::ranges::find(outcomes, scenario.name, &Outcome::scenario);
-    if (outcome == outcomes.end()) {
+    const Outcome* const outcome = by_name[scenario.name];
+    if (outcome == nullptr) {
       rows_.push_back({&scenario, nullptr,
                        scenario.left_out.empty() ? Score::kNotPlayed : Score::kLeftOut,
                        scenario.left_out});
     } else if (!outcome->result.violations.empty()) {
-      rows_.push_back({&scenario, &*outcome, Score::kFailed,
+      rows_.push_back({&scenario, outcome, Score::kFailed,
                        "a wrong answer. " + Explain(outcome->result).sentence});
     } else if (outcome->failed()) {
-      rows_.push_back({&scenario, &*outcome, outcome->crashed ? Score::kCrashed : Score::kNoVerdict,
+      rows_.push_back({&scenario, outcome, outcome->crashed ? Score::kCrashed : Score::kNoVerdict,
                        OneLine(outcome->trouble.substr(0, outcome->trouble.find('\n')), 120)});
     } else {
-      rows_.push_back({&scenario, &*outcome,
+      rows_.push_back({&scenario, outcome,
                        outcome->not_carried_out.empty() ? Score::kPassed : Score::kNotCarriedOut,
                        outcome->not_carried_out});
     }
@@ -123,6 +126,20 @@ std::string Scoreboard::Lines() const {
   const std::string failures =
       Concat(LinesOf(Score::kFailed), LinesOf(Score::kCrashed), LinesOf(Score::kNoVerdict));
   return failures.empty() ? LinesOf(Score::kNotCarriedOut) : failures;
+}
+
+std::string Scoreboard::LeftOutLine() const {
+  std::map<std::string, size_t> reasons;
+  size_t count = 0;
+  for (const Row& row : rows_) {
+    if (row.score != Score::kLeftOut) continue;
+    ++reasons[row.why];
+    ++count;
+  }
+  std::string text;
+  for (const auto& [why, rows] : reasons)
+    ConcatTo(&text, text.empty() ? "" : ", ", why, " (", rows, ")");
+  return count == 0 ? "" : Concat("  The reasons for the other ", count, ": ", text, ".\n");
 }
 
 void Scoreboard::AddResults(Workload workload, std::vector<transcript::Result>* results) const {

@@ -34,6 +34,8 @@ class Scoreboard {
   // Returns a few indented lines about the scenarios that were played and did not pass. A wrong
   // answer gets a hint that states the rule that the scenario tests.
   std::string Lines() const;
+  // Returns a line that counts the reasons for which scenarios were left out; empty if none was.
+  std::string LeftOutLine() const;
   // Adds a test case for each scenario.
   void AddResults(Workload workload, std::vector<transcript::Result>* results) const;
 

@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/concat.h"
 #include "harness/run/signals.h"
+#include "harness/workload/traffic.h"
 
 namespace tidemark::run {
 namespace {
@@ -17,7 +18,6 @@ namespace {
 using workload::Call;
 using workload::Indented;
 using workload::Result;
-using workload::Trace;
 
 Verdict NotTested(std::string headline, const std::string& cause) {
   return {{.headline = std::move(headline), .details = Indented(cause), .cause = cause}};
@@ -45,27 +45,21 @@ struct Tally {
 
 // If the reply does not say who served the read, the node's messages show whether it passed the key
 // on.
-bool WasRedirected(const Call& read, const Trace& trace) {
-  if (read.Redirected() || (read.reply && read.reply->Find("served_by") != nullptr))
-    return read.Redirected();
-  const std::string key = read.key().Spaced();
-  return std::ranges::any_of(trace.messages(), [&](const Trace::Message& message) {
-    return message.sent >= read.invoked && message.sent <= read.ended &&
-           message.from == read.node && message.to == read.leader &&
-           message.body.find(key) != std::string::npos &&
-           message.body.find("read") != std::string::npos;
-  });
+bool WasRedirected(const Call& read, const workload::Traffic& traffic) {
+  if (read.Redirected()) return !traffic.RulesOutRedirect(read);
+  return read.Text("served_by").empty() && traffic.PassedKeyOn(read);
 }
 
 std::string FollowerReads(const std::vector<Outcome>& outcomes) {
   size_t asked = 0, served = 0, waited = 0, redirected = 0;
   bool tells_waits = false;
   for (const Outcome& outcome : outcomes) {
+    const workload::Traffic traffic(outcome.result);
     for (const Call& call : outcome.result.calls) {
       if (!call.IsRead() || call.leader.empty() || call.node == call.leader) continue;
       ++asked;
       if (!call.ok) continue;
-      const bool itself = !WasRedirected(call, outcome.result.trace);
+      const bool itself = !WasRedirected(call, traffic);
       ++(itself ? served : redirected);
       tells_waits |= call.Integer("waited_ms").has_value();
       waited += itself && call.Integer("waited_ms") > 0 ? 1 : 0;

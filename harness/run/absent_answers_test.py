@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+"""Checks what `harness run` makes of absent answers, untrue fields and nodes without elections."""
+import json
+import re
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+import slips
+from run_case import EXAMPLES, Case
+
+RYW = ["--workload=ryw", "--hold=500ms", "--time-limit=0.1"]
+LAG, CALM = [*RYW, "--nemesis=lag"], [*RYW, "--nemesis=none"]
+START = [{"start": ["n1", "n2", "n3"]}, {"check": "ryw"}]
+ONE_NODE = '{"start": ["n1"]}\n{"check": "ryw"}\n{"roles": ["$L"]}\n{"read_back": true}\n'
+
+# It waits for as long as it takes, but forgets a read at the moment when the write arrives.
+FORGETS_AT_WAKE_UP = """
+    wait = 1e9
+    def look_at_reads(self):
+        for _, read in self.reads:
+            read["behind"] = read.get("behind") or not self.may_serve(read)
+        super().look_at_reads()
+    def serve(self, read, waited):
+        if not read["behind"]:
+            super().serve(read, waited)
+"""
+
+COUNTS_FROM_ZERO = """
+    def reply(self, request, **body):
+        if "commit_index" in body:
+            body["commit_index"] -= 1
+        super().reply(request, **body)
+"""
+
+PRETENDS_TO_REDIRECT = """
+    def stop_waiting(self, read, _):
+        self.reply(read, type="ryw_read_ok", value=self.values.get(json.dumps(read["key"])), served_by=self.leader,
+                   reason="follower_behind_redirected_to_leader")
+"""
+
+
+def request(client, node, kind, **body):
+    return {"src": client, "dest": node, "body": {"type": kind, **body}, "wait_ms": 60_000}
+
+
+def write(key, value):
+    return request("c1", "n1", "write", key=key, value=value)
+
+
+class Transcribing(Case):
+    def transcript(self, *lines):
+        return self.file("t.jsonl", "".join(json.dumps(line) + "\n" for line in [*START, *lines]))
+
+    def replay(self, status, methods, *lines):
+        return self.harness(status, "replay", "--clock=real", "--timeout-ms=60000", "--node", self.variant(methods),
+                            self.transcript(*lines))
+
+
+class Slips(Case):
+    """Tests one slip for each kind of fault. slips.py tests all."""
+
+    def test_a_slip_of_each_kind_is_reported_for_what_it_is(self):
+        all_slips = list(slips.slips())
+        for fault, change, flags, words in [
+            ("crash", r"serve: self.values.get.* -> self.values\[", CALM, "^NOT TESTED .* exited with status 1"),
+            ("stale", "apply: self.values.* -> pass", [*CALM, "--jobs=2"], "^FAILED .* did not read its own write"),
+            ("silent", "stop_waiting: .* -> pass", LAG, "^NOT TESTED .* never answered a ryw_read"),
+            ("dropped", r"handle: self.send\(self.leader, body\) -> pass", CALM, r"^PASSED .* 1 warning\."),
+            ("twice", "commit: self.writes.pop.* -> self.writes.get", CALM, r"^PASSED .* 1 warning\."),
+            ("untrue", r"look_at_reads: .* -> time.monotonic\(\) \+ since", CALM, r"^PASSED .* 1 warning\."),
+        ]:
+            with self.subTest(fault):
+                (slip,) = (one for one in all_slips if re.match(change, one.change))
+                self.assertEqual(slips.fault_of(slip.program), fault)
+                status, verdict = slips.run(slip.program, [*flags, "--init-seconds=60"])
+                self.assertRegex(verdict, words)
+                self.assertTrue(slips.is_reported(fault, status, verdict))
+
+    def test_the_simulation_finds_no_fault_in_the_right_node(self):
+        self.assertEqual(slips.fault_of(slips.RIGHT.read_text()), "none")
+
+
+class Silence(Case):
+    def test_a_follower_that_forgets_a_read_when_the_write_arrives_is_not_tested(self):
+        said = self.verdict(3, self.variant(FORGETS_AT_WAKE_UP), *LAG)
+        self.assertRegex(said, "(?s)never answered a ryw_read for which it was behind.*none was lost.*no answer")
+
+    def test_a_follower_that_only_waits_gets_no_warning(self):
+        said = self.verdict(0, self.variant("    wait = 1e9"), *LAG, "--fail-on-warning")
+        self.assertNotIn("warning", said)
+
+    def test_a_crash_at_a_missing_key_is_shown_even_if_only_followers_have_it(self):
+        node = self.variant("""
+    def serve(self, read, waited):
+        if self.name == "n3" and not read["last_write_index"]:
+            dict(self.log)[read["key"]]
+        super().serve(read, waited)""")
+        self.assertRegex(self.verdict(3, node, *LAG), "(?s)n3 exited.*KeyError")
+        self.assertNotIn("one cluster", self.progress)
+
+    def test_silence_at_a_missing_key_is_not_taken_for_shared_files(self):
+        node = self.variant("""
+    def serve(self, read, waited):
+        if json.dumps(read["key"]) in self.values:
+            super().serve(read, waited)""")
+        said = self.verdict(0, node, *CALM, "--nodes=1", "--scenario", self.file("one.jsonl", ONE_NODE))
+        self.assertIn("ryw_read of a missing key unanswered", said)
+        self.assertNotIn("one cluster", self.progress)
+
+    def test_a_crash_in_only_the_second_cluster_is_shown(self):
+        node = self.variant(f"""
+    def serve(self, read, waited):
+        with open("{self.folder}/readers", "a+") as readers:
+            print(os.getpid(), file=readers)
+            readers.seek(0)
+            if list(dict.fromkeys(readers.read().split()))[1:] == [str(os.getpid())]:
+                sys.exit("a damaged file")
+        super().serve(read, waited)""")
+        said = self.verdict(0, node, *CALM, "--nodes=1", "--scenario", self.file("one.jsonl", ONE_NODE))
+        self.assertRegex(self.progress, "(?s)a damaged file.*only one cluster")
+        self.assertIn("In a second cluster, n1 exited", said)
+
+
+class Warnings(Transcribing):
+    def test_a_warning_has_an_example_and_fails_only_on_request(self):
+        node = self.variant("""
+    def reply(self, request, **body):
+        if "served_by" in body:
+            body.update(served_by=self.leader, reason="follower_behind_redirected_to_leader")
+        super().reply(request, **body)""")
+        said = self.verdict(0, node, *CALM, "--junit=results.xml")
+        self.assertRegex(said, r"warning: \d+ replies have a served_by .*\n.*for example.*\n.*ryw_read.*\n.*ryw_read_ok")
+        self.assertRegex(said, r"warning: \d+ replies have a reason ")
+        for line in 0, -1:
+            self.assertIn(" 2 warnings.", said.splitlines()[line])
+        self.assertIn("have a served_by", (self.folder / "results.xml").read_text())
+        self.assertIn("No answer was wrong", self.verdict(1, node, *CALM, "--fail-on-warning"))
+        self.assertFalse((self.folder / "harness-run/failure.jsonl").exists())
+
+    def test_a_warning_about_a_scenario_counts(self):
+        path = self.transcript(write("x", "new"), request("c1", "n1", "ryw_read", key="x", last_write_index=7))
+        said = self.verdict(1, self.variant("    pass"), *RYW, f"--scenario={path}", f"--only={path}", "--fail-on-warning")
+        self.assertRegex(said, "warning: t.jsonl:4: .*last_write_index")
+
+
+class Causes(Transcribing):
+    BEHIND = (write("x", "old"), request("c1", "n2", "ryw_read", key="x"), {"hold": "n2"}, write("x", "new"),
+              request("c1", "n2", "ryw_read", key="x"))
+
+    def test_a_follower_that_sent_nothing_has_not_redirected(self):
+        patient = "    def look_at_reads(self):\n        self.wait = 0 if self.applied else 1e9\n        super().look_at_reads()"
+        said = self.replay(1, patient + PRETENDS_TO_REDIRECT, *self.BEHIND)
+        self.assertIn("exchanged no messages", " ".join(said.split()))
+
+    def test_an_index_that_the_follower_had_is_suspected(self):
+        lines = (write("y", "first"), write("x", "old"), write("y", "later"), request("c1", "n2", "ryw_read", key="x"))
+        waits = "    wait = 1e9\n    def may_serve(self, read):\n        return self.applied >= max(3, read['last_write_index'])"
+        said = self.replay(1, waits + COUNTS_FROM_ZERO, *lines, *self.BEHIND[2:])
+        self.assertIn("that commit_index is too low", " ".join(said.split()))
+
+    def test_an_empty_follower_must_not_serve_a_read_that_needs_an_index(self):
+        lines = {"hold": "n2"}, write("x", "new"), request("c1", "n2", "ryw_read", key="y")
+        said = self.replay(1, "    def may_serve(self, _): return True", *lines)
+        self.assertIn("had not applied the client's last write", " ".join(said.split()))
+
+    def test_a_leader_may_leave_the_followers_index_at_zero(self):
+        self.replay(0, "    def reply(self, request, **body): super().reply(request, follower_applied_index=0, **body)",
+                    write("x", "new"), request("c1", "n1", "ryw_read", key="y"), request("c1", "n1", "ryw_read", key="x"))
+
+
+class FixedLeader(Case):
+    def test_later_waits_are_short_and_the_verdict_says_why_scenarios_were_skipped(self):
+        said = self.verdict(0, self.variant("    pass"), "--workload=ryw", "--hold=1.6", "--jobs=1", "--junit=results.xml",
+                            "--only=leader_killed", "--only=old_leader")
+        self.assertIn("2 scenarios need an election, but no follower ever began one.", said.splitlines()[0])
+        self.assertEqual(re.findall(r"within (\S+) s", (self.folder / "results.xml").read_text()), ["4.00", "3.00"])
+
+
+class VirtualClock(Transcribing):
+    def test_the_example_waits_and_redirects_in_virtual_time(self):
+        path = self.transcript({"hold": "n2"}, write("x", "new"), request("c1", "n2", "ryw_read", key="x"),
+                               {"release": True}, {"advance_ms": 10_000}, request("c1", "n2", "ryw_read", key="x"))
+        node = f"'{sys.executable}' -B -S '{EXAMPLES / 'virtual_clock.py'}'"
+        first, second = (self.harness(0, "replay", "--trace", "--node", node, path) for _ in range(2))
+        self.assertRegex(first, '(?s)follower_behind_redirected_to_leader.*"served_by": "n2"')
+        self.assertEqual(re.findall(r".*ryw_read.*", first), re.findall(r".*ryw_read.*", second))
+
+
+if __name__ == "__main__":
+    unittest.main()

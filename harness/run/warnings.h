@@ -1,0 +1,17 @@
+// Finds mistakes of a node that make no answer wrong.
+#ifndef TIDEMARK_HARNESS_RUN_WARNINGS_H_
+#define TIDEMARK_HARNESS_RUN_WARNINGS_H_
+
+#include <string>
+#include <vector>
+
+#include "harness/run/outcome.h"
+
+namespace tidemark::run {
+
+// Returns the outcomes' own warnings, and one for each kind of mistake that their replies show.
+std::vector<std::string> WarningsOf(const std::vector<Outcome>& outcomes);
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_WARNINGS_H_
