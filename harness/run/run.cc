@@ -386,6 +386,7 @@ class Runner {
     for (const std::string& warning : warnings) text += workload::Indented("warning: " + warning);
     board.AddResults(test.workload, &results_);
     results_.push_back({Concat(NameOf(test.workload), "/verdict"), ResultOf(verdict.status), text});
+    results_.back().warnings = warnings.size();
     if (serves) text += counts_first ? board.Lines() : workload::Indented(board.Counts());
     if (!no_election.empty()) text += board.LeftOutLine();
     if (serves && !options_.keep_going && !test.unplayed.empty() && CaughtSignal() == 0)

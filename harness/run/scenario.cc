@@ -201,8 +201,7 @@ absl::StatusOr<Scenario> UsersScenario(const std::string& path, const Options& o
                        Concat("--scenario ", ShellPath(path), " --only ", ShellPath(path))};
   for (const std::string& warning : script->warnings) {
     transcript::ReportError("run", Concat(path, ":", warning));
-    scenario.warnings.push_back(
-        OneLine(Concat(path, ":", absl::StrReplaceAll(warning, {{" warning:", ""}}))) + "\n");
+    scenario.warnings.push_back(ScenarioWarning(path, warning));
   }
   return scenario;
 }
@@ -277,6 +276,10 @@ absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options) {
     chosen.push_back(*found);
   }
   return chosen;
+}
+
+std::string ScenarioWarning(const std::string& name, const std::string& warning) {
+  return OneLine(Concat(name, ":", absl::StrReplaceAll(warning, {{": warning:", ":"}}))) + "\n";
 }
 
 std::string ScenarioList() {

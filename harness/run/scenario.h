@@ -31,6 +31,9 @@ struct Scenario {
 // Returns the built-in scenarios and the user's own, or those of Options::only. Prints warnings.
 absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options);
 
+// Turns "LINE: warning: WHAT" about a scenario into the form of Outcome::warnings.
+std::string ScenarioWarning(const std::string& name, const std::string& warning);
+
 // Returns a line for each built-in scenario, with its name and its title.
 std::string ScenarioList();
 // Returns a built-in scenario as it is written. Errors: NotFound.

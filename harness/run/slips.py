@@ -102,12 +102,12 @@ class Simulation:
     """Three clients write their own keys and read them anywhere. With an odd seed, n3 hears from n1 late."""
 
     def __init__(self, program: str, seed: int) -> None:
+        self.now = 0.0
         scope: Body = {"__name__": "node"}
         exec(program, scope)  # noqa: S102
         scope["time"] = types.SimpleNamespace(monotonic=lambda: self.now)
-        self.nodes = {name: scope["Node"]() for name in NODES}
+        self.nodes: dict[str, Any] = {name: scope["Node"]() for name in NODES}
         self.random, self.lags = random.Random(seed), seed % 2 == 1
-        self.now = 0.0
         self.order = itertools.count()
         self.events: list[tuple[float, int, str, str, Body]] = []  # time, order, source, destination, body
         self.requests: list[tuple[str, float, Body]] = []  # by msg_id: the node, the time and the body
@@ -173,8 +173,8 @@ class Simulation:
         self.nodes[dest].look_at_reads()
 
     def run(self) -> set[str]:
-        for name, node in self.nodes.items():
-            node.send = lambda dest, body, src=name: self.post(src, dest, body)
+        for name in NODES:
+            self.nodes[name].send = lambda dest, body, src=name: self.post(src, dest, body)
             self.ask("c0", name, type="init", node_id=name, node_ids=NODES)
             for tick in range(1, 160):
                 heapq.heappush(self.events, (tick * 0.05, next(self.order), "timer", name, {}))
