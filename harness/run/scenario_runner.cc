@@ -11,6 +11,7 @@
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <variant>
 
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
@@ -57,6 +58,19 @@ Duration TimeAfterStart(const Outcome& outcome) {
   return first == outcome.result.calls.end() ? outcome.took : Time() + outcome.took - first->ended;
 }
 
+// `step` is "LINE: why" of a step that was not carried out.
+bool AwaitedElection(const std::string& step, const transcript::Script& script,
+                     const transcript::PlayOptions& play, const cluster::FaultLog& faults) {
+  if (!step.ends_with(" within " + workload::Seconds(play.election_wait))) return false;
+  // A read_back of all nodes ends the faults, so the old leader could serve unless a node is dead.
+  const bool had_no_fault = std::ranges::any_of(script.lines, [&](const auto& line) {
+    const auto* const read_back = std::get_if<transcript::ReadBack>(&line.step);
+    return read_back != nullptr && read_back->nodes.empty() &&
+           step.starts_with(Concat(line.number, ":"));
+  });
+  return !had_no_fault || faults.Had(FaultKind::kKill);
+}
+
 // Returns nothing if it was cancelled.
 std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::string& text,
                                       const transcript::PlayOptions& play) {
@@ -79,7 +93,7 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   if (!played.not_carried_out.empty()) {
     const std::string& first = played.not_carried_out[0];
     outcome.not_carried_out = OneLine(first.substr(first.find(' ') + 1));
-    outcome.awaited_election = first.ends_with(" within " + workload::Seconds(play.election_wait));
+    outcome.awaited_election = AwaitedElection(first, *script, play, outcome.result.faults);
   }
   const bool stalled =
       !outcome.trouble.empty() &&
