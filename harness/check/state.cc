@@ -4,6 +4,7 @@
 #include <charconv>
 #include <system_error>
 
+#include "absl/container/flat_hash_map.h"
 #include "harness/check/list_text.h"
 #include "harness/check/operation.h"
 #include "harness/check/written.h"
@@ -150,9 +151,20 @@ std::optional<Model::Changes> Model::ApplyTxn(const Operation& op,
                                               absl::FunctionRef<State(TextId)> held) const {
   Changes changes;
   if (op.txn == 0) return changes;
+  // Most transactions are too short to gain from a table, so the first changes are searched.
+  constexpr size_t kSearched = 16;
+  absl::flat_hash_map<TextId, size_t> places;  // of the later changes
+  const auto change_of = [&](TextId key) {
+    for (size_t i = 0; i < std::min(changes.size(), kSearched); ++i) {
+      if (changes[i].first == key) return changes.begin() + i;
+    }
+    for (size_t i = kSearched + places.size(); i < changes.size(); ++i)
+      places.emplace(changes[i].first, i);
+    const auto place = places.find(key);
+    return place == places.end() ? changes.end() : changes.begin() + place->second;
+  };
   for (const TxnStep& step : history_.txn(op.txn - 1)) {
-    auto changed = std::find_if(changes.begin(), changes.end(),
-                                [&](const auto& change) { return change.first == step.key; });
+    auto* const changed = change_of(step.key);
     const bool untouched = changed == changes.end();
     State read_only = kNothing;
     State* state = &read_only;

@@ -55,6 +55,22 @@ TEST(Jsonl, TheIndexZeroOfAReadIsNotAnAbsentIndex) {
   EXPECT_THAT(broken_by(line(R"("f": "write", "key": 1, "value": 1)", zero)), IsEmpty());
 }
 
+TEST(Jsonl, ALongTransactionReadsItsOwnWrites) {
+  std::string steps;
+  for (const char* kind : {"w", "r"}) {
+    for (int key = 0; key < 100; ++key) {
+      const std::string number = std::to_string(key);
+      steps += std::string(", [\"") + kind + "\", " + number + ", " + number + "]";
+    }
+  }
+  const absl::StatusOr<History> history =
+      ParseJsonl(R"({"session": 1, "f": "txn", "outcome": "ok", "index": 1, "invoked": 0, )"
+                 R"("returned": 1, "txn": [)" +
+                 steps.substr(2) + "]}");
+  ASSERT_TRUE(history.ok()) << history.status();
+  EXPECT_THAT(CheckHistory(*history, {}), IsEmpty());
+}
+
 TEST(Jsonl, WhatIsRead) {
   const absl::StatusOr<History> history = ParseJsonl(kEach);
   ASSERT_TRUE(history.ok()) << history.status();
