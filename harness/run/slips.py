@@ -117,11 +117,14 @@ class Simulation:
         self.requests_left = dict.fromkeys(CLIENTS, 12)
         self.faults: set[str] = set()
 
+    def schedule(self, at: float, src: str, dest: str, body: Body) -> None:
+        heapq.heappush(self.events, (at, next(self.order), src, dest, body))
+
     def post(self, src: str, dest: str, body: Body) -> None:
         if src in NODES and dest != src and body.get("type") == "ryw_read":
             self.redirected.add(body["msg_id"])
         delay = 0.25 if self.lags and (src, dest) == ("n1", "n3") else 0.001
-        heapq.heappush(self.events, (self.now + delay, next(self.order), src, dest, json.loads(json.dumps(body))))
+        self.schedule(self.now + delay, src, dest, json.loads(json.dumps(body)))
 
     def ask(self, client: str, node: str, **body: Any) -> None:
         self.post(client, node, {**body, "msg_id": len(self.requests)})
@@ -177,7 +180,7 @@ class Simulation:
             self.nodes[name].send = lambda dest, body, src=name: self.post(src, dest, body)
             self.ask("c0", name, type="init", node_id=name, node_ids=NODES)
             for tick in range(1, 160):
-                heapq.heappush(self.events, (tick * 0.05, next(self.order), "timer", name, {}))
+                self.schedule(tick * 0.05, "timer", name, {})
         for client in CLIENTS:
             self.ask_next(client)
         try:
