@@ -143,6 +143,14 @@ class Warnings(Transcribing):
         said = self.verdict(1, self.variant("    pass"), *RYW, f"--scenario={path}", f"--only={path}", "--fail-on-warning")
         self.assertRegex(said, "warning: t.jsonl:4: .*last_write_index")
 
+    def test_a_line_of_a_scenario_that_touches_nothing_is_named_by_its_place_in_the_file(self):
+        path = self.transcript(write("x", "new"), request("c1", "n1", "ryw_read", key="x"), {"hold_entries": "n2"})
+        file = self.folder / path
+        file.write_text("\n" + file.read_text())
+        said = self.verdict(1, self.variant("    pass"), *RYW, f"--scenario={path}", f"--only={path}", "--latency=1",
+                            "--fail-on-warning")
+        self.assertRegex(said, "warning: t.jsonl:6: .*hold_entries")
+
 
 class Causes(Transcribing):
     BEHIND = (write("x", "old"), request("c1", "n2", "ryw_read", key="x"), {"hold": "n2"}, write("x", "new"),

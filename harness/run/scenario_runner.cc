@@ -72,6 +72,25 @@ bool AwaitedElection(const std::string& step, const transcript::Script& script,
 }
 
 // Returns nothing if it was cancelled.
+// Returns the warnings of a user's scenario with the line numbers of its file. The `adapted` script
+// lacks the blank lines, and may have a line for the latency after its start.
+std::vector<std::string> WarningsAtOwnLines(const Scenario& scenario,
+                                            const transcript::Script& adapted,
+                                            const std::vector<std::string>& warnings) {
+  const std::vector<transcript::ScriptLine> own = transcript::ParseScript(scenario.text)->lines;
+  std::vector<std::string> renumbered;
+  for (const std::string& warning : warnings) {
+    const size_t from_end = adapted.lines.size() - std::stoul(warning);
+    if (from_end >= own.size()) continue;
+    const transcript::ScriptLine& line = own[own.size() - 1 - from_end];
+    if (line.step.index() != adapted.lines[adapted.lines.size() - 1 - from_end].step.index())
+      continue;
+    renumbered.push_back(
+        ScenarioWarning(scenario.name, Concat(line.number, warning.substr(warning.find(':')))));
+  }
+  return renumbered;
+}
+
 std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::string& text,
                                       const transcript::PlayOptions& play) {
   const absl::StatusOr<transcript::Script> script = transcript::ParseScript(text);
@@ -90,6 +109,8 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
                      TroubleOf(played, *script, play), play.dir, scenario.name};
   outcome.took = {(std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1)};
   outcome.crashed = played.ended_at_init || !CrashIn(played).empty();
+  if (!scenario.built_in && played.not_carried_out.empty())
+    outcome.warnings = WarningsAtOwnLines(scenario, *script, played.warnings);
   if (!played.not_carried_out.empty()) {
     const std::string& first = played.not_carried_out[0];
     outcome.not_carried_out = OneLine(first.substr(first.find(' ') + 1));
