@@ -71,7 +71,6 @@ bool AwaitedElection(const std::string& step, const transcript::Script& script,
   return !had_no_fault || faults.Had(FaultKind::kKill);
 }
 
-// Returns nothing if it was cancelled.
 // Returns the warnings of a user's scenario with the line numbers of its file. The `adapted` script
 // lacks the blank lines, and may have a line for the latency after its start.
 std::vector<std::string> WarningsAtOwnLines(const Scenario& scenario,
@@ -91,6 +90,7 @@ std::vector<std::string> WarningsAtOwnLines(const Scenario& scenario,
   return renumbered;
 }
 
+// Returns nothing if it was cancelled.
 std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::string& text,
                                       const transcript::PlayOptions& play) {
   const absl::StatusOr<transcript::Script> script = transcript::ParseScript(text);
