@@ -56,8 +56,10 @@ python_test(
         "b30c5f9d/*.tar.xz",
         "fbbc2ba5/*.tar.xz",
         "316dc22c/*.tar.xz",
+        "e8bb32c7/*.tar.xz",
         "fbbc2ba5/transcripts/*.jsonl",
         "316dc22c/transcripts/*.jsonl",
+        "e8bb32c7/transcripts/*.jsonl",
     ]) + [
         "offered.py",
         ":example",
@@ -121,6 +123,7 @@ python_test(
             "b30c5f9d/*",
             "fbbc2ba5/*",
             "316dc22c/*",
+            "e8bb32c7/*",
             "*_lock.*",
             "*_names.*",
             "*_site.*",
@@ -164,5 +167,6 @@ python_test(
         ("rolling_426d0031_test", "426d0031"),
         ("rolling_fbbc2ba5_test", "fbbc2ba5"),
         ("rolling_316dc22c_test", "316dc22c"),
+        ("rolling_e8bb32c7_test", "e8bb32c7"),
     ]
 ]

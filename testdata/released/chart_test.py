@@ -45,5 +45,9 @@ class ChartOf08(ChartOf07):
     release = "316dc22c"
 
 
+class ChartOf09(ChartOf07):
+    release = "e8bb32c7"
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -7,6 +7,7 @@ the request came with, and the cookies that the response sets. With FOLDER, the 
 store in that folder. express_site.js does the same.
 """
 
+import contextlib
 import json
 import sys
 from typing import Any
@@ -35,7 +36,15 @@ django.setup()
 
 
 def view(request: Any) -> JsonResponse:
-    found = {"token": request.tidemark.token, "session": dict(request.session.items())}
+    try:
+        found = {"token": request.tidemark.token, "session": dict(request.session.items())}
+    except OSError:  # The old store has failed. A logout then fails too, but leaves a marker.
+        if changes != "null":
+            raise
+        settings.SESSION_COOKIE_AGE = 3650 * 86400  # the marker's lifetime, and the longest that a node accepts
+        with contextlib.suppress(OSError):
+            request.session.flush()
+        return JsonResponse({}, status=500)
     if changes == "null":
         request.session.flush()
     elif changes != "{}":

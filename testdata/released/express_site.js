@@ -1,5 +1,6 @@
 "use strict";
 // Serves one request of an Express site that keeps its sessions in Tidemark. It is used like django_site.py.
+// COMPACT=true sets the store's option `compact`.
 
 const fs = require("node:fs");
 const express = require("express");
@@ -19,7 +20,10 @@ function oldStore() {
   process.on("exit", () => fs.writeFileSync(file, JSON.stringify(store.sessions)));
   return store;
 }
-const store = sessionStore(session, db, oldFolder ? { move: { from: oldStore(), step: Number(step) } } : undefined);
+const store = sessionStore(session, db, {
+  ...(oldFolder && { move: { from: oldStore(), step: Number(step) } }),
+  ...(process.env.COMPACT === "true" && { compact: true }),
+});
 
 app.use(middleware({ secret }));
 app.use((req, _, next) => {

@@ -1,5 +1,5 @@
 "use strict";
-// Serves one request of a Fastify site that keeps its sessions in Tidemark. It is used like django_site.py.
+// Serves one request of a Fastify site that keeps its sessions in Tidemark. It is used like express_site.js.
 
 const { Client } = require("../../clients/js");
 const { plugin, sessionStore } = require("../../clients/js/fastify");
@@ -7,6 +7,7 @@ const { plugin, sessionStore } = require("../../clients/js/fastify");
 const [endpoint, cookieHeader, changes] = process.argv.slice(2);
 const secret = "the secret of the samples";
 const db = new Client(endpoint, { timeoutMs: 60_000 });
+const store = sessionStore(db, process.env.COMPACT === "true" ? { compact: true } : undefined);
 const app = require("fastify")();
 let token;
 
@@ -16,7 +17,7 @@ app.addHook("onRequest", async (request) => {
 });
 app.register(require("@fastify/cookie"));
 app.register(require("@fastify/session"), {
-  secret: secret.repeat(2), store: sessionStore(db), saveUninitialized: false,
+  secret: secret.repeat(2), store, saveUninitialized: false,
   cookie: { secure: false, maxAge: 100 * 365 * 86_400_000 }, // so that the samples do not expire
 });
 app.get("/", async ({ session }) => {

@@ -99,8 +99,10 @@ class FeedWithSignOffs(Feed):
 
 
 class CompressedLoad(InFolder):
+    sample = "316dc22c/compressed"
+
     def test_a_replica_loads_the_compressed_page_of_the_release(self):
-        known = self.unpack("316dc22c/compressed")
+        known = self.unpack(self.sample)
         upstream = start_upstream(self, CompressingUpstream, transcript=Feed.transcript, status=known["status"], page=known["page"])
         with Served(NODE, self.folder, []) as fleet:
             fleet.start_replica("r1", [upstream])
@@ -109,12 +111,16 @@ class CompressedLoad(InFolder):
         self.assertEqual((found["served_by"], found["items"]), ("r1", known["scan"]["items"]))
 
     def test_a_node_sends_a_subscriber_of_the_release_a_zstd_frame_in_the_same_fields(self):
-        known = self.unpack("316dc22c/compressed")
+        known = self.unpack(self.sample)
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all()
             cluster.call("n1", type="read", key="key/0")
             page = cluster.ask("n1", **known["request"])
         self.assertEqual(*((list(one), one["type"], base64.b64decode(one["zstd"])[:4]) for one in (page, known["page"])))
+
+
+class CompressedLoadOf09(CompressedLoad):
+    sample = "e8bb32c7/compressed"
 
 
 if __name__ == "__main__":

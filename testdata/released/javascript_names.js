@@ -1,7 +1,9 @@
 "use strict";
 // Prints, as JSON, what the JavaScript packages export: each name with its base classes and public members.
 
+const { EventEmitter } = require("node:events");
 const fs = require("node:fs");
+const { Client } = require("../../clients/js");
 
 const SERVER = `${__dirname}/../../packaging/server/js`;
 
@@ -28,4 +30,6 @@ for (const entry of ["", "/express", "/fastify", "/next", "/openfeature", "/web"
 for (const [, name, body] of fs.readFileSync(`${SERVER}/index.d.ts`, "utf8").matchAll(/^export interface (\w+)(.*?)^\}/gms)) {
   names[`tidemark-server interface ${name}`] = [...body.matchAll(/^ {2}(?:readonly )?(\w+)/gm)].map(([, member]) => member);
 }
+const store = require("../../clients/js/express").sessionStore(require("express-session"), new Client("127.0.0.1:1"));
+names["tidemark/express sessionStore()"] = membersOf(store).filter((name) => !(name in EventEmitter.prototype));
 console.log(JSON.stringify(names));

@@ -8,6 +8,7 @@ its `token`. From 1d17fce3 on, the packages in this tree must be those of the re
 """
 
 import concurrent.futures
+import contextlib
 import functools
 import json
 import shutil
@@ -15,13 +16,14 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 import offered
+from make_sessions import expiring_markers, moving_sessions, web_sessions
 from nodes import Body, Cluster, Piped, Served, wait_for
-from packages import run_script, visit
+from packages import run_script
 
 THREE = ["n1", "n2", "n3"]
 SNAPSHOTS = ("--snapshot-log-bytes", "65536")
@@ -286,21 +288,6 @@ def restored_single(programs: Path, folder: Path) -> Body:
     return known
 
 
-def web_sessions(programs: Path, folder: Path, sites: Iterable[str] = ("django", "express")) -> Body:
-    session = {"user": "ada", "theme": "dark", "cart": [{"item": "ü😀", "count": 2}, None, 1.5]}
-    known = {}
-    with Served(programs / "node", folder, ["n1"], http=True) as cluster:
-        cluster.start_all("--bootstrap")
-        cluster.call("n1", type="read", key="first")
-        for site in sites:
-            cookies: dict[str, str] = {}
-            visit(site, cluster.address("n1", "http"), cookies, session)
-            known[site] = {"cookies": cookies, "session": session}
-        known["items"] = cluster.call("n1", type="scan")["items"]
-        cluster.stop("n1")
-    return known
-
-
 def feeding_single(programs: Path, folder: Path) -> Body:
     """The recording of a node that feeds a replica, through which a client writes and reads."""
     with Served(programs / "node", folder, ["n1"], "--record", "recording") as cluster:
@@ -421,28 +408,6 @@ def saved_configurations(programs: Path, folder: Path) -> Body:
     return {}
 
 
-def moving_sessions(programs: Path, folder: Path) -> Body:
-    """Three sessions of each site at step 2 of a move. The folder `old` is the old store, which has missed the logout."""
-    known: Body = {}
-    old = folder / "old"
-    old.mkdir()
-    with Served(programs / "node", folder, ["n1"], http=True) as cluster:
-        cluster.start_all("--bootstrap")
-        cluster.call("n1", type="read", key="first")
-        endpoint = cluster.address("n1", "http")
-        for site in "django", "express":
-            browsers = known[site] = {"copied": {}, "ended": {}, "idle": {}}
-            for user, cookies in browsers.items():
-                visit(site, endpoint, cookies, {"user": user}, move=(old, 1))
-            before = {path: path.read_bytes() for path in old.iterdir()}
-            visit(site, endpoint, browsers["copied"], {"theme": "dark"}, move=(old, 2))
-            visit(site, endpoint, dict(browsers["ended"]), None, move=(old, 2))
-            for path, content in before.items():
-                path.write_bytes(content)
-        cluster.stop("n1")
-    return known
-
-
 def compressed_load(programs: Path, folder: Path) -> Body:
     """What a node answers a replica that takes compressed pages."""
     request = {"type": "feed", "kind": "subscribe", "loads": True, "deltas": True, "zstd": True}
@@ -469,6 +434,50 @@ def growing_lists(programs: Path, folder: Path) -> Body:
     return {}
 
 
+@contextlib.contextmanager
+def small_leader(programs: Path, folder: Path, *flags: str) -> Iterator[Served]:
+    """Two nodes with 256 MiB each. Only the recording of its leader n1 is kept."""
+    with Served(programs / "node", folder, ["n1", "n2"], "--memory-guard", "256MiB", "--prefer-leader", "n1",
+                "--election-timeout-ms", "10000", "11000", "--heartbeat-ms", "500", "--request-timeout-ms", "60000",
+                *flags, relayed=True) as cluster:
+        cluster.start("n1", "--bootstrap", "--record", "recording", "--record-bytes", "1GiB")
+        cluster.start("n2", "--bootstrap")
+        cluster.leader(["n1"])
+        cluster.call("n1", type="write", key="short", value=1)
+        await_equal_logs(cluster)
+        yield cluster
+        await_equal_logs(cluster)
+        for name in "n2", "n1":
+            cluster.stop(name)
+    shutil.rmtree(folder / "data")
+
+
+def waiting_deletions(programs: Path, folder: Path) -> Body:
+    """The recording of a leader at which so many transactions wait to delete a large value that it refuses reads."""
+    with small_leader(programs, folder) as cluster, concurrent.futures.ThreadPoolExecutor(20) as pool:
+        for key in range(2):
+            cluster.call("n1", type="write", key=key, value="v" * 950_000)
+        cluster.relay("n2").flows.clear()
+        deletions = [pool.submit(cluster.ask, "n1", type="txn", txn=[["delete", number % 2]]) for number in range(20)]
+        wait_for(lambda: cluster.ask("n1", type="status").get("reason") == "overloaded", "a refusal")
+        assert cluster.ask("n1", type="ryw_read", key="short", last_write_index=1)["reason"] == "overloaded"
+        cluster.relay("n2").flows.set()
+        outcomes = [deletion.result().get("reason", "ok") for deletion in deletions]
+        assert set(outcomes) == {"ok", "overloaded"}, outcomes
+    return {"outcomes": outcomes}
+
+
+def lagging_follower(programs: Path, folder: Path) -> Body:
+    """The recording of a leader that sends a follower more long entries than the queue for that follower holds."""
+    with small_leader(programs, folder, "--learners", "n2", "--snapshot-log-bytes", "128MiB") as cluster:
+        cluster.relay("n2").flows.clear()
+        for _ in range(19):
+            cluster.call("n1", type="write", key="long", value="v" * 900_000)
+        wait_for(lambda: "further messages to it are dropped" in cluster.log("n1"), "a full queue")
+        cluster.relay("n2").flows.set()
+    return {}
+
+
 def chart_objects(release: str, folder: Path, values: str = "values.yaml") -> offered.Facts:
     import chart  # Only releases with a chart need helm.
 
@@ -490,16 +499,17 @@ def listings_with_replicas(requests: list[str], commands: list[str]) -> Listings
     }
 
 
-def listings_from_0_7_on(release: str) -> Listings:
-    return {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_7),
+def listings_from_0_7_on(release: str, commands: list[str]) -> Listings:
+    return {**listings_with_replicas(offered.REQUESTS_OF_0_5, commands),
             "phrases": lambda programs, folder: offered.phrases(programs / "node", folder),
             "chart": lambda _, folder: chart_objects(release, folder),
             "replicas_chart": lambda _, folder: chart_objects(release, folder, "replicas_values.yaml")}
 
 
 LISTINGS: dict[str, Listings] = {
-    "316dc22c": listings_from_0_7_on("316dc22c"),
-    "fbbc2ba5": listings_from_0_7_on("fbbc2ba5"),
+    "e8bb32c7": listings_from_0_7_on("e8bb32c7", offered.COMMANDS_OF_0_9),
+    "316dc22c": listings_from_0_7_on("316dc22c", offered.COMMANDS_OF_0_7),
+    "fbbc2ba5": listings_from_0_7_on("fbbc2ba5", offered.COMMANDS_OF_0_7),
     "426d0031": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_6),
                  "chart": lambda _, folder: chart_objects("426d0031", folder)},
     "b30c5f9d": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_5),
@@ -519,8 +529,11 @@ SAMPLES_OF_0_4 = {"single": versioned_single, "cluster": versioned_cluster, "res
 SAMPLES_OF_0_6 = {**SAMPLES_OF_0_4, "single": dumped_backup, "backups": backup_folder,
                   "web": functools.partial(web_sessions, sites=("django", "express", "fastify"))}
 SAMPLES_OF_0_7 = {**SAMPLES_OF_0_6, "kept_reads": limited_reads, "far": far_follower, "configurations": saved_configurations}
+SAMPLES_OF_0_8 = {**SAMPLES_OF_0_7, "moving": moving_sessions, "compressed": compressed_load, "lists": growing_lists}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
-    "316dc22c": {**SAMPLES_OF_0_7, "moving": moving_sessions, "compressed": compressed_load, "lists": growing_lists},
+    "e8bb32c7": {**SAMPLES_OF_0_8, "moving": expiring_markers, "deletions": waiting_deletions, "lagging": lagging_follower,
+                 "compact": functools.partial(web_sessions, sites=("express", "fastify"), compact=True)},
+    "316dc22c": SAMPLES_OF_0_8,
     "fbbc2ba5": SAMPLES_OF_0_7,
     "426d0031": SAMPLES_OF_0_6,
     "b30c5f9d": {**SAMPLES_OF_0_4, "backups": backup_folder},

@@ -90,6 +90,10 @@ COMMANDS_OF_0_7 = [
     *COMMANDS_OF_0_6, "import exported --if-missing", "write e 1 --ttl 1w", "write e 1 --ttl '1h 30min'",
     "--route nearest get e", "--route ordered get e",
 ]
+COMMANDS_OF_0_9 = [
+    *COMMANDS_OF_0_7, "get e --last-write-index 1", "get e --trace", "--trace get e", "status leader",
+    "-c 'use leader' -c 'get e'", "-h",
+]
 
 # The client and the read replica of the releases search the texts of errors for these.
 PHRASES = ["nothing was done:", "nothing was done.", "may still happen:", "may have happened:", "may have been before:",

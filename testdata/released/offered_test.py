@@ -28,7 +28,7 @@ class Offered(InFolder):
         self.expect_all("replica_metrics.txt", offered.metrics(NODE, self.folder, at_replica=True))
 
     def test_commands_of_the_client(self):
-        self.expect_all("commands.txt", offered.commands(NODE, CLIENT, self.folder, offered.COMMANDS_OF_0_7))
+        self.expect_all("commands.txt", offered.commands(NODE, CLIENT, self.folder, offered.COMMANDS_OF_0_9))
 
     def test_errors_have_the_phrases_that_released_programs_search_for(self):
         released = offered.load(HERE / "fbbc2ba5/phrases.txt")

@@ -12,7 +12,7 @@ from samples import HERE, NODE, InFolder
 class Package(InFolder):
     def expect_names(self, listing, script):
         today = run_script(script)
-        for release in "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c":
+        for release in "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c", "e8bb32c7":
             released = offered.load(HERE / release / listing)
             self.assertGreater(len(released), 10)
             self.assertEqual(offered.dropped(released, today), {})
@@ -27,8 +27,8 @@ class Package(InFolder):
             self.assertIsInstance(run_script(*attempt)["holder"], str)
             self.assertEqual(cluster.call("n1", type="scan")["items"], [])
 
-    def expect_sessions(self, release, site):
-        known = self.unpack(f"{release}/web")
+    def expect_sessions(self, release, site, sample="web", compact=False):
+        known = self.unpack(f"{release}/{sample}")
         cookies, session = known[site]["cookies"], known[site]["session"]
         with Served(NODE, self.folder, ["n1"], http=True) as cluster:
             cluster.start_all()
@@ -37,19 +37,20 @@ class Package(InFolder):
             for cookie in (known[one]["cookies"]["tidemark"] for one in SITES if one in known):
                 found = visit(site, endpoint, cookies | {"tidemark": cookie}, {})
                 self.assertEqual((found["session"], found["token"]), (session, cookie.partition(".")[0]))
-            visit(site, endpoint, cookies, {"theme": "light", "new": 1})
+            visit(site, endpoint, cookies, {"theme": "light", "new": 1}, compact=compact)
             self.assertEqual(visit(site, endpoint, cookies, {})["session"], session | {"theme": "light", "new": 1})
             stolen = dict(cookies)
             visit(site, endpoint, cookies, None)
             self.assertEqual(visit(site, endpoint, stolen | {"tidemark": cookies["tidemark"]}, {})["session"], {})
 
-    def expect_move_to_go_on(self, site):
-        browsers = self.unpack("316dc22c/moving")[site]
+    def expect_move_to_go_on(self, release, site, more_sessions=None):
+        browsers = self.unpack(f"{release}/moving")[site]
         with Served(NODE, self.folder, ["n1"], http=True) as cluster:
             cluster.start_all()
             found = {user: visit(site, cluster.address("n1", "http"), cookies, {}, move=(self.folder / "old", 2))["session"]
                      for user, cookies in browsers.items()}
-        self.assertEqual(found, {"copied": {"user": "copied", "theme": "dark"}, "ended": {}, "idle": {"user": "idle"}})
+        self.assertEqual(found, {"copied": {"user": "copied", "theme": "dark"}, "ended": {}, "idle": {"user": "idle"},
+                                 **(more_sessions or {})})
 
 
 class Python(Package):
@@ -57,7 +58,10 @@ class Python(Package):
         self.expect_names("python.txt", "python_names.py")
 
     def test_the_markers_of_a_move_of_0_8_still_count(self):
-        self.expect_move_to_go_on("django")
+        self.expect_move_to_go_on("316dc22c", "django")
+
+    def test_the_markers_of_a_move_of_0_9_still_count(self):
+        self.expect_move_to_go_on("e8bb32c7", "django", {"saved": {"user": "saved", "theme": "dark"}, "ended in an outage": {}})
 
     def test_django_sessions(self):
         self.expect_sessions("1d17fce3", "django")
@@ -92,13 +96,22 @@ class Python(Package):
     def test_a_lock_excludes_one_of_0_8(self):
         self.expect_same_lock_keys("316dc22c", "python_lock.py")
 
+    def test_django_sessions_of_0_9(self):
+        self.expect_sessions("e8bb32c7", "django")
+
+    def test_a_lock_excludes_one_of_0_9(self):
+        self.expect_same_lock_keys("e8bb32c7", "python_lock.py")
+
 
 class JavaScript(Package):
     def test_names(self):
         self.expect_names("javascript.txt", "javascript_names.js")
 
     def test_the_markers_of_a_move_of_0_8_still_count(self):
-        self.expect_move_to_go_on("express")
+        self.expect_move_to_go_on("316dc22c", "express")
+
+    def test_the_markers_of_a_move_of_0_9_still_count(self):
+        self.expect_move_to_go_on("e8bb32c7", "express", {"saved": {"user": "saved", "theme": "dark"}})
 
     def test_express_sessions(self):
         self.expect_sessions("1d17fce3", "express")
@@ -140,6 +153,15 @@ class JavaScript(Package):
     def test_a_lock_excludes_one_of_0_8(self):
         self.expect_same_lock_keys("316dc22c", "javascript_lock.js")
 
+    def test_express_sessions_of_0_9(self):
+        self.expect_sessions("e8bb32c7", "express")
+
+    def test_compact_express_sessions_of_0_9(self):
+        self.expect_sessions("e8bb32c7", "express", "compact", compact=True)
+
+    def test_a_lock_excludes_one_of_0_9(self):
+        self.expect_same_lock_keys("e8bb32c7", "javascript_lock.js")
+
 
 class Fastify(Package):
     def test_sessions_of_0_6(self):
@@ -150,6 +172,12 @@ class Fastify(Package):
 
     def test_sessions_of_0_8(self):
         self.expect_sessions("316dc22c", "fastify")
+
+    def test_sessions_of_0_9(self):
+        self.expect_sessions("e8bb32c7", "fastify")
+
+    def test_compact_sessions_of_0_9(self):
+        self.expect_sessions("e8bb32c7", "fastify", "compact", compact=True)
 
 
 if __name__ == "__main__":

@@ -16,8 +16,8 @@ from samples import NODE, THREE, InFolder
 
 RELEASE = sys.argv.pop(1)
 HAS_VERSIONS = RELEASE != "3293cd5b"
-HAS_REPLICAS = RELEASE in ("ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c")  # and level 3
-HAS_TODAYS_LEVEL = RELEASE in ("fbbc2ba5", "316dc22c")
+HAS_REPLICAS = RELEASE in ("ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c", "e8bb32c7")  # and level 3
+HAS_TODAYS_LEVEL = RELEASE in ("fbbc2ba5", "316dc22c", "e8bb32c7")
 # Bazel gives the test a link to this file in the repository.
 REPOSITORY = Path(__file__).resolve().parents[2]
 APPENDS_IN_EACH_PHASE = 100

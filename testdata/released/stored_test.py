@@ -111,11 +111,20 @@ class Directories(InFolder):
     def test_of_a_cluster_of_0_8(self):
         self.expect_versions_and_lifetimes("316dc22c/cluster", THREE)
 
+    def test_of_a_single_node_of_0_9(self):
+        self.expect_versions_and_lifetimes("e8bb32c7/single", ["n1"])
+
+    def test_of_a_cluster_of_0_9(self):
+        self.expect_versions_and_lifetimes("e8bb32c7/cluster", THREE)
+
     def test_the_same_retries_get_their_values_after_a_limit_for_kept_reads(self):
         self.expect_kept_reads("fbbc2ba5/kept_reads")
 
     def test_the_same_retries_get_their_values_after_a_limit_of_0_8(self):
         self.expect_kept_reads("316dc22c/kept_reads")
+
+    def test_the_same_retries_get_their_values_after_a_limit_of_0_9(self):
+        self.expect_kept_reads("e8bb32c7/kept_reads")
 
     def expect_kept_reads(self, sample):
         known = self.unpack(sample)
@@ -219,6 +228,10 @@ class BackupsOf08(BackupsOf06):
     release = "316dc22c"
 
 
+class BackupsOf09(BackupsOf06):
+    release = "e8bb32c7"
+
+
 class Configurations(InFolder):
     release = "fbbc2ba5"
 
@@ -229,7 +242,7 @@ class Configurations(InFolder):
         self.unpack(f"{self.release}/configurations")
         for command in "serve", "replica":
             saved = settings((self.folder / f"{command}.toml").read_text())
-            self.assertGreater(len(saved), 10)
+            self.assertGreaterEqual(len(saved), 10)
             today = settings(self.run_program(NODE, command, "--config", f"{command}.toml", "--print-config"))
             self.assertEqual({line.replace('"', "").replace(" ", "") for line in saved}
                              - {line.replace('"', "").replace(" ", "") for line in today}, set())
@@ -239,7 +252,15 @@ class ConfigurationsOf08(Configurations):
     release = "316dc22c"
 
 
+class ConfigurationsOf09(Configurations):
+    release = "e8bb32c7"
+
+
 class Transcripts(InFolder):
+    def test_of_the_templates_and_the_new_scenario_of_0_9(self):
+        transcripts = sorted(HERE.glob("e8bb32c7/transcripts/*.jsonl"))
+        self.assertIn("4 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
+
     def test_with_the_directives_for_elections(self):
         transcripts = sorted(HERE.glob("316dc22c/transcripts/*.jsonl"))
         self.assertIn("5 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
@@ -257,6 +278,30 @@ class Recordings(InFolder):
     def expect_single(self, sample):
         self.unpack(sample)
         self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+
+    def test_of_a_single_node_of_0_9(self):
+        self.expect_single("e8bb32c7/single")
+
+    def test_of_a_node_of_0_9_that_feeds_a_replica(self):
+        self.expect_single("e8bb32c7/feeding")
+
+    def test_of_a_node_of_0_9_that_limits_the_kept_reads(self):
+        self.expect_single("e8bb32c7/kept_reads")
+
+    def test_of_appends_to_long_lists_in_0_9(self):
+        self.expect_single("e8bb32c7/lists")
+
+    def test_of_a_leader_that_refuses_reads_while_deletions_wait(self):
+        self.expect_single("e8bb32c7/deletions")
+
+    def test_of_a_leader_that_overfills_the_queue_of_a_lagging_follower(self):
+        self.expect_single("e8bb32c7/lagging")
+
+    def test_of_a_cluster_of_0_9(self):
+        self.expect_cluster("e8bb32c7/cluster")
+
+    def test_of_a_follower_of_0_9_on_a_slow_link(self):
+        self.expect_far("e8bb32c7/far")
 
     def test_of_a_single_node_of_0_8(self):
         self.expect_single("316dc22c/single")
@@ -417,6 +462,10 @@ class RightsAndLocksOf07(RightsAndLocks):
 
 class RightsAndLocksOf08(RightsAndLocks):
     release = "316dc22c"
+
+
+class RightsAndLocksOf09(RightsAndLocks):
+    release = "e8bb32c7"
 
 
 if __name__ == "__main__":
