@@ -44,6 +44,7 @@ package_group(
 # Their commands are tried (docs/tests/commands_test.py).
 exports_files(
     [
+        ".dockerignore",
         "CONTRIBUTING.md",
         "Dockerfile",
         "LICENSE",

@@ -87,6 +87,25 @@ python_test(
     ],
 )
 
+# It needs a Docker engine, which mounts the test's folders. It is never cached, because it may have been skipped.
+python_test(
+    name = "docker_test",
+    timeout = "eternal",
+    data = FILES + [
+        "//:.dockerignore",
+        "//cluster:loopback.py",
+        "//docs/tests:typed_test.py",
+        "//examples/ryw_nodes:nodes",
+        "//testdata/ryw:transcripts_files",
+    ],
+    tags = [
+        "external",
+        "full",
+        "no-sandbox",
+        "no-sanitizers",
+    ],
+)
+
 # It reads the source tree, which Bazel does not know as its input. So it is never cached.
 python_test(
     name = "version_test",

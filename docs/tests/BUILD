@@ -6,7 +6,10 @@ load("//:tools/bundle.bzl", "no_other_tests")
 load("//:tools/python_test.bzl", "python_test")
 
 exports_files(
-    ["links_test.py"],
+    [
+        "links_test.py",
+        "typed_test.py",
+    ],
     visibility = ["//packaging:__pkg__"],
 )
 

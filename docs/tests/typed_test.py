@@ -3,7 +3,8 @@
 
 A block `console` has commands behind their prompts, and their output. A block `sh` has commands that must succeed, and a
 block `json` has the output of the last of them.
-README's exchange is compared with a transcript, and //packaging:server_test runs its Python.
+README's exchange is compared with a transcript, //packaging:server_test runs its Python, and
+//packaging:docker_test its commands for Docker.
 
 The scripts of tools/ and the programs are real. Bazel, Maelstrom and tools/setup have stand-ins, so that nothing is
 built or installed. Run it at the top of a tree that has tools/, the pages and the programs, as Bazel does.
@@ -177,6 +178,7 @@ class Pages(unittest.TestCase):
         self.open_terminal()
         blocks = re.findall(r"^```(\w*)\n(.*?)^```$", pathlib.Path(name).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
         self.assertGreater(len(blocks), 3)
+        blocks = [("docker" if block.startswith("docker ") else kind, block) for kind, block in blocks]
         typists = {"sh": self.type_commands, "console": self.type_console, "json": lambda shown: self.assertEqual(self.output, shown)}
         for kind, block in blocks:
             if kind in typists:
@@ -195,7 +197,7 @@ class Pages(unittest.TestCase):
             self.assertTrue(without_ids(json.loads(body)) in replayed, body)  # each search goes on after the last one
 
     def test_readme(self):
-        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", "import "])
+        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", "docker ", "import "])
 
     def test_a_new_cluster_refuses_the_indexes_in_readme(self):
         shown = re.findall(r"^Request: +(.*)", pathlib.Path("README.md").read_text(encoding="utf-8"), re.MULTILINE)

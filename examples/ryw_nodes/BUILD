@@ -5,5 +5,6 @@ filegroup(
         "//client_cli:__pkg__",
         "//docs/tests:__pkg__",
         "//harness/run:__pkg__",
+        "//packaging:__pkg__",
     ],
 )

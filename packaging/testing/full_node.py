@@ -1,0 +1,75 @@
+"""The clients of docker_test.py's full node, which has the host name `tidemark`.
+
+usage: full_node.py fill          fills the store, overwrites keys beside stalled watchers, and prints the number of keys
+       full_node.py check KEYS    checks what the store has afterwards
+"""
+import base64
+import json
+import random
+import socket
+import sys
+
+HOST, TIMEOUT = "tidemark", 120
+VALUE_BYTES, BATCH = 8000, 8
+WATCHERS = 200
+OVERWRITTEN = 800  # more than the kernel would queue for a watcher by default
+NOISE = base64.b64encode(random.Random(1).randbytes(1 << 20)).decode()
+
+link = socket.create_connection((HOST, 7411), TIMEOUT).makefile("rwb", 1 << 17)
+
+
+def value_of(number, is_overwritten):
+    start = (number * 1037389 + is_overwritten) % (len(NOISE) - VALUE_BYTES)
+    return NOISE[start:start + VALUE_BYTES]
+
+
+def ask(request):
+    link.write(request.encode() + b"\n")
+    link.flush()
+    return json.loads(link.readline() or sys.exit("the node has closed the connection"))
+
+
+def call(**request):
+    return ask(json.dumps({"msg_id": 1, **request}))
+
+
+def write_batch(first, is_overwritten):
+    # json.dumps would take more time than the node does.
+    writes = ",".join(f'["w","k{number}","{value_of(number, is_overwritten)}"]' for number in range(first, first + BATCH))
+    return ask(f'{{"type":"txn","msg_id":1,"txn":[{writes}]}}')
+
+
+def stalled_watcher():
+    stream = socket.create_connection((HOST, 7410), TIMEOUT)
+    stream.sendall(f"GET /v1/changes?prefix=k HTTP/1.1\r\nHost: {HOST}\r\nAccept: text/event-stream\r\n\r\n".encode())
+    head = stream.recv(999)
+    assert head.startswith(b"HTTP/1.1 200"), head
+    return stream
+
+
+def fill():
+    keys = 0
+    while (reply := write_batch(keys, False))["type"] == "txn_ok":
+        keys += BATCH
+    assert reply["reason"] == "data_full" and keys > OVERWRITTEN, (keys, reply)
+    print(f"the store is full with {keys} keys", file=sys.stderr)
+    watchers = [stalled_watcher() for _ in range(WATCHERS)]
+    for first in range(0, OVERWRITTEN, BATCH):
+        reply = write_batch(first, True)
+        assert reply["type"] == "txn_ok", reply
+    for watcher in watchers:
+        watcher.close()
+    print(keys)
+
+
+def check(keys):
+    counted = call(type="scan", count_only=True)
+    assert counted.get("count") == keys, counted
+    for number in *range(0, keys, 37), OVERWRITTEN - 1, keys - 1:
+        assert call(type="read", key=f"k{number}").get("value") == value_of(number, number < OVERWRITTEN), number
+
+
+if sys.argv[1] == "fill":
+    fill()
+else:
+    check(int(sys.argv[2]))
