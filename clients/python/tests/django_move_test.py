@@ -259,6 +259,13 @@ class Move(Case):
         with server(2):
             self.assertGreater(django_move.SessionStore()._marker(ada.id).ttl, 0.9 * settings.SESSION_COOKIE_AGE)
 
+    def test_such_a_logout_also_holds_if_sessions_outlive_the_longest_lifetime_of_a_key(self):
+        ada = User(0)
+        with (override_settings(SESSION_COOKIE_AGE=20 * 365 * 86400),
+              mock.patch.object(redis.Redis, "execute_command", side_effect=redis.ConnectionError)):
+            self.assertRaises((ConnectionError, redis.ConnectionError), ada.visit, 2, "/logout")
+        self.assertEqual(ada.seen_at(2), {})
+
     def test_failed_reads_log_nobody_out_although_redis_answers_other_commands(self):
         for step, error in (1, redis.ConnectionError), (2, redis.TimeoutError):
             ada = User(0)

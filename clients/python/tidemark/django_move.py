@@ -312,7 +312,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             # after a miss, Django deletes the cookie, and a repeated logout then succeeds without knowing the id.
             try:
                 plain.client().compare_and_set(self._marker_key(session_key), marker, True,
-                                               ttl=settings.SESSION_COOKIE_AGE)
+                                               ttl=min(settings.SESSION_COOKIE_AGE, plain._MAX_TTL))
             except ConditionFailed:
                 return True  # another request has copied or saved the session
             raise
