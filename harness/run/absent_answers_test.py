@@ -7,7 +7,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 import slips
-from run_case import EXAMPLES, Case
+from run_case import EXAMPLES, HARNESS, Case
 
 RYW = ["--workload=ryw", "--hold=500ms", "--time-limit=0.1"]
 LAG, CALM = [*RYW, "--nemesis=lag"], [*RYW, "--nemesis=none"]
@@ -73,7 +73,7 @@ class Slips(Case):
             with self.subTest(fault):
                 (slip,) = (one for one in all_slips if re.match(change, one.change))
                 self.assertEqual(slips.fault_of(slip.program), fault)
-                status, verdict = slips.run(slip.program, [*flags, "--init-seconds=60"])
+                status, verdict = slips.run(slip.program, [*flags, "--init-seconds=60"], HARNESS)
                 self.assertRegex(verdict, words)
                 self.assertTrue(slips.is_reported(fault, status, verdict))
 

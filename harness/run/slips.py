@@ -198,11 +198,11 @@ def fault_of(program: str) -> str:
     return next((fault for fault in FAULTS if fault in faults), "none")
 
 
-def run(program: str, flags: Iterable[str]) -> tuple[int, str]:
+def run(program: str, flags: Iterable[str], harness: str = HARNESS) -> tuple[int, str]:
     """Returns the exit status and the first line of `harness run`."""
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "node.py").write_text(program)
-        done = subprocess.run([HARNESS, "run", "--bin", f"'{sys.executable}' -S '{folder}/node.py'", *flags], cwd=folder,
+        done = subprocess.run([harness, "run", "--bin", f"'{sys.executable}' -S '{folder}/node.py'", *flags], cwd=folder,
                               capture_output=True, text=True, check=False)
     return done.returncode, done.stdout.partition("\n")[0]
 
