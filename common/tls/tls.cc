@@ -1,11 +1,14 @@
 #include "common/tls/tls.h"
 
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <cstring>
+#include <iterator>
 #include <new>
 #include <optional>
 #include <utility>
@@ -55,6 +58,19 @@ BIO* NewBio(const BIO_METHOD* method) {
   BIO* const bio = BIO_new(method);
   if (bio == nullptr) throw std::bad_alloc();
   return bio;
+}
+
+// A client that has closed its side cannot finish the handshake. If those that have given up cost
+// a handshake each, a long queue would never end. Less than a whole record costs nothing, and
+// OpenSSL says what is wrong with it.
+bool HasLeftAfterHello(int fd) {
+  pollfd closed{fd, POLLRDHUP, 0};
+  uint8_t header[5];  // ends with the length of the rest
+  int arrived = 0;
+  return poll(&closed, 1, 0) > 0 &&
+         recv(fd, header, sizeof header, MSG_PEEK) == std::ssize(header) &&
+         ioctl(fd, FIONREAD, &arrived) == 0 &&
+         arrived >= std::ssize(header) + (header[3] << 8 | header[4]);
 }
 
 // Idle connections need no buffers, and sessions are never resumed. Only the certificates in the
@@ -317,10 +333,7 @@ class Tls::Connection final : public Transport {
     }
     first_byte_checked_ = true;
     if (got <= 0) return {State::kEndOfInput};  // somebody has only checked whether we listen
-    // A client that has closed its side cannot finish the handshake. If those that have given up
-    // cost a handshake each, a long queue would never end.
-    pollfd closed{fd_, POLLRDHUP, 0};
-    if (first == '\x16') return {poll(&closed, 1, 0) > 0 ? State::kEndOfInput : State::kDone};
+    if (first == '\x16') return {HasLeftAfterHello(fd_) ? State::kEndOfInput : State::kDone};
     const std::string& refusal = *refusal_;
     if (!refusal.empty()) (void)send(fd_, refusal.data(), refusal.size(), MSG_NOSIGNAL);
     problem_ = "it does not speak TLS";
