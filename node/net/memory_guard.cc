@@ -130,8 +130,8 @@ uint64_t MemoryGuard::SpareMemory(const Usage& usage) const {
 }
 
 // Clients give way to all other uses of the spare memory. A quarter stays free, because the data
-// can grow while their connections are being closed. The memory that an arriving snapshot will take
-// is not known.
+// can grow while their connections are being closed, and buffers take more than they hold. The
+// memory that an arriving snapshot will take is not known.
 uint64_t MemoryGuard::MemoryForClients(const Usage& usage) const {
   if (usage.receives_snapshot) return 0;
   const uint64_t taken = usage.memory.aside + kMemoryPerLogByte * usage.backlog_bytes;

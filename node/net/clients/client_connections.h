@@ -94,8 +94,8 @@ class ClientConnections {
   protocol::Error TooManyConnections() const;
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
-  // Half of the free memory stays for the answers that clients have asked for already.
-  bool may_buffer_ahead() const { return !BuffersExceed(options_.buffered_bytes_for_turns, 40); }
+  // Most of the free memory stays for the answers that clients have asked for already.
+  bool may_buffer_ahead() const { return !BuffersExceed(options_.buffered_bytes_for_turns, 30); }
   // Gives a spare connection a regular slot. Returns false if none is free.
   bool MakeRegular(ServedConnection* connection);
   void QueueHandshake(ServedConnection* connection) { handshakes_.Add(connection); }
@@ -133,9 +133,8 @@ class ClientConnections {
   std::vector<std::shared_ptr<ServedConnection>> AllConnections() const;
   void CountBufferedBytes(ServedConnection* connection, size_t now);
   // Whether the connections of all threads buffer more than `bytes` and a part of the free memory,
-  // and those of this thread more than its share. A buffer takes up to a quarter more memory than
-  // it counts.
-  bool BuffersExceed(size_t bytes, size_t percent_of_free = 80) const;
+  // and those of this thread more than its share.
+  bool BuffersExceed(size_t bytes, size_t percent_of_free = 100) const;
   bool buffers_fill_up() const { return BuffersExceed(options_.buffered_bytes_for_turns); }
   void ShrinkIfNeeded(ServedConnection* connection) const;
   size_t connection_limit() const { return options_.ConnectionLimit(limits_->free_memory()); }
