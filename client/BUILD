@@ -2,21 +2,29 @@
 
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
+load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//visibility:private"])
 
+# The public classes, and the connections to nodes.
+CLIENT = sources([
+    "client.cc",
+    "client_impl.*",
+    "endpoint_connection.*",
+    "endpoint_host.*",
+    "endpoint_link.*",
+    "environment.*",
+    "lock.cc",
+    "lock_table.h",
+    "network.*",
+    "operations.cc",
+    "signals_blocked.h",
+])
+
 bundled_library(
     name = "client",
-    srcs = [
-        "client.cc",
-        "client_impl.cc",
-        "client_impl.h",
-        "lock.cc",
-        "lock_table.h",
-        "operations.cc",
-        "signals_blocked.h",
-    ],
+    srcs = CLIENT,
     hdrs = [
         "client.h",
         "requests.h",
@@ -24,14 +32,22 @@ bundled_library(
     visibility = ["//visibility:public"],
     deps = [
         ":core",
-        ":network",
         "//common/base",
+        "//common/base:status_text",
         "//common/json",
+        "//common/net:address",
         "//common/net:connection",
         "//common/text",
+        "//common/text:files",
+        "//common/tls",
         "//protocol",
         "//third_party:absl",
     ],
+)
+
+merged(
+    into = ":client",
+    names = ["network"],
 )
 
 cc_binary(
@@ -41,85 +57,13 @@ cc_binary(
     deps = [":client"],
 )
 
-# Connections to nodes.
-bundled_library(
-    name = "network",
-    srcs = [
-        "endpoint_connection.cc",
-        "endpoint_host.cc",
-        "endpoint_link.cc",
-        "environment.cc",
-        "network.cc",
-    ],
-    hdrs = [
-        "endpoint_connection.h",
-        "endpoint_host.h",
-        "endpoint_link.h",
-        "environment.h",
-        "network.h",
-    ],
-    visibility = ["//client_cli:__subpackages__"],
-    deps = [
-        ":core",
-        "//common/base",
-        "//common/base:status_text",
-        "//common/json",
-        "//common/net:address",
-        "//common/net:connection",
-        "//common/net:sockets",
-        "//common/text",
-        "//common/text:files",
-        "//common/tls",
-        "//third_party:absl",
-    ],
-)
-
 # What a client does, without I/O.
 bundled_library(
     name = "core",
-    srcs = [
-        "attempts.cc",
-        "core.cc",
-        "core_events.cc",
-        "describe.cc",
-        "json.cc",
-        "prefix_deletion.cc",
-        "reply.cc",
-        "request_text.cc",
-        "results.cc",
-        "routing/attempts_routing.cc",
-        "routing/cluster_choice.cc",
-        "routing/core_routing.cc",
-        "routing/evidence.cc",
-        "routing/probe_plan.cc",
-        "routing/router.cc",
-        "routing/routing.cc",
-        "session_state.cc",
-        "token.cc",
-        "token_validation.cc",
-        "writer.cc",
-    ],
-    hdrs = [
-        "alarm.h",
-        "attempts.h",
-        "client.h",
-        "core.h",
-        "describe.h",
-        "prefix_deletion.h",
-        "reply.h",
-        "request_text.h",
-        "requests.h",
-        "results.h",
-        "routing/cluster_choice.h",
-        "routing/evidence.h",
-        "routing/probe_plan.h",
-        "routing/router.h",
-        "routing/routing.h",
-        "session_state.h",
-        "token.h",
-        "token_validation.h",
-        "writer.h",
-    ],
+    srcs = sources(exclude = CLIENT + [
+        "body.h",
+        "example.cc",
+    ]),
     visibility = [
         "//:harness_users",
         "//client:__subpackages__",
@@ -155,15 +99,13 @@ bundled_tests(
         ":body",
         ":client",
         ":core",
-        ":network",
         "//client/testing:fake_endpoints",
         "//client/testing:fake_node",
-        "//cluster:temp_dir",
+        "//cluster",
         "//cluster/testing:served_cluster",
         "//common/base",
         "//common/json",
         "//common/net:connection",
-        "//common/net:sockets",
         "//common/testing:stopped_clock",
         "//protocol:codec",
         "//third_party:gtest_main",

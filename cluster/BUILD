@@ -1,8 +1,10 @@
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
+load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = [
     "//:harness_users",
+    "//client:__pkg__",
     "//client_cli:__subpackages__",
     "//cluster:__subpackages__",
 ])
@@ -12,75 +14,31 @@ exports_files(
     visibility = ["//:__subpackages__"],
 )
 
+NODE_PROGRAM = sources([
+    "node_command.*",
+    "node_program.*",
+])
+
 bundled_library(
     name = "cluster",
-    srcs = [
-        "bad_line.cc",
-        "entry_holds.cc",
-        "envelope.cc",
-        "fault.cc",
-        "fault_log.cc",
-        "fault_state.cc",
-        "fields.cc",
-        "network.cc",
-        "process.cc",
-        "real_world.cc",
-        "service.cc",
-        "spawn.cc",
-        "virtual_world.cc",
-        "world.cc",
-    ],
-    hdrs = [
-        "bad_line.h",
-        "entry_holds.h",
-        "envelope.h",
-        "fault.h",
-        "fault_log.h",
-        "fault_state.h",
-        "fields.h",
-        "network.h",
-        "process.h",
-        "real_world.h",
-        "service.h",
-        "spawn.h",
-        "virtual_world.h",
-        "world.h",
-    ],
+    srcs = sources(exclude = NODE_PROGRAM),
     deps = [
         "//common/base",
         "//common/json",
         "//common/text",
-        "//common/text:file_name",
+        "//common/text:files",
         "//third_party:absl",
     ],
 )
 
-bundled_library(
-    name = "temp_dir",
-    srcs = ["temp_dir.cc"],
-    hdrs = ["temp_dir.h"],
-    visibility = [
-        "//:harness_users",
-        "//client:__pkg__",
-        "//client_cli:__subpackages__",
-        "//cluster/testing:__pkg__",
-    ],
-    deps = [
-        "//common/base",
-        "//third_party:absl",
-    ],
+merged(
+    into = ":cluster",
+    names = ["temp_dir"],
 )
 
 bundled_library(
     name = "node_program",
-    srcs = [
-        "node_command.cc",
-        "node_program.cc",
-    ],
-    hdrs = [
-        "node_command.h",
-        "node_program.h",
-    ],
+    srcs = NODE_PROGRAM,
     deps = [
         "//common/base",
         "//common/process",
@@ -104,7 +62,6 @@ bundled_tests(
     size = "small",
     deps = [
         ":cluster",
-        ":temp_dir",
         "//cluster/testing:fake_node_path",
         "//common/base",
         "//common/text:files",

@@ -1,6 +1,6 @@
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(default_visibility = ["//visibility:public"])
 
@@ -20,44 +20,11 @@ cc_binary(
 
 bundled_library(
     name = "commands",
-    srcs = [
-        "check_command.cc",
-        "commands.cc",
-        "draw_replay.cc",
-        "draw_replay.h",
-        "help.cc",
-        "help.h",
-        "merge_command.cc",
-        "new_command.cc",
-        "player_options.cc",
-        "record_command.cc",
-        "replay_command.cc",
-        "replay_summary.cc",
-        "replay_summary.h",
-        "report_command.cc",
-        "rerun_command.cc",
-        "review_command.cc",
-        "run_command.cc",
-        "session_commands.cc",
-        "shrink_command.cc",
-    ],
-    hdrs = [
-        "check_command.h",
-        "commands.h",
-        "player_options.h",
-        "recording_commands.h",
-        "replay_command.h",
-        "report_command.h",
-        "rerun_command.h",
-        "review_command.h",
-        "run_command.h",
-        "session_commands.h",
-        "transcript_commands.h",
-    ],
+    srcs = sources(exclude = ["main.cc"]),
     visibility = ["//verification/commands:__pkg__"],
     deps = [
+        "//cluster",
         "//cluster:node_program",
-        "//cluster:temp_dir",
         "//common/base",
         "//common/base:status_text",
         "//common/process",
@@ -68,7 +35,6 @@ bundled_library(
         "//common/text:files",
         "//common/text:spelling",
         "//harness/check:checkers",
-        "//harness/check:history",
         "//harness/check/formats",
         "//harness/recording",
         "//harness/report",
@@ -92,5 +58,3 @@ cc_test(
         "//third_party:gtest_main",
     ],
 )
-
-no_other_tests()

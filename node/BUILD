@@ -65,7 +65,11 @@ bundled_library(
         "//node/upgrade:command.cc",
     ],
     hdrs = ["operator_commands.h"],
-    visibility = ["//node/inspect:__pkg__"],
+    also_compiles = ["//node/flags:settings"],
+    visibility = [
+        "//node/flags:__pkg__",
+        "//node/inspect:__pkg__",
+    ],
     deps = [
         "//common/process:cli_app",
         "//node/credentials",

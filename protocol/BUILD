@@ -1,44 +1,43 @@
 # What clients ask and what they are told: the structs, and their JSON.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
+load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//:protocol_users"])
 
+FIELDS = [
+    "client_fields.h",
+    "command_fields.h",
+    "feed_fields.h",
+    "limits_fields.h",
+    "membership_fields.h",
+    "query_fields.h",
+]
+
+CODEC = sources([
+    "backup_pieces.*",
+    "client_json.h",
+    "reply_codec.*",
+    "reply_fields.h",
+    "reply_names.*",
+    "reply_reader.cc",
+    "request_codec.*",
+    "request_fields.h",
+    "session_codec.*",
+    "session_text.*",
+    "txn_codec.*",
+])
+
 bundled_library(
     name = "protocol",
-    srcs = [
-        "key_order.cc",
-        "replica_reports.cc",
-    ],
-    hdrs = [
-        "command.h",
-        "error_phrases.h",
-        "feed.h",
-        "ids.h",
-        "key_order.h",
-        "limits.h",
-        "membership.h",
-        "query.h",
-        "replica_reports.h",
-        "requests.h",
-        "session.h",
-        "tag.h",
-        "version.h",
-    ],
+    srcs = sources(exclude = CODEC + FIELDS + ["environment.*"]),
     deps = ["//common/base"],
 )
 
 cc_library(
     name = "fields",
-    hdrs = [
-        "client_fields.h",
-        "command_fields.h",
-        "feed_fields.h",
-        "limits_fields.h",
-        "membership_fields.h",
-        "query_fields.h",
-    ],
+    hdrs = FIELDS,
     deps = [
         ":protocol",
         "//common/base",
@@ -47,26 +46,8 @@ cc_library(
 
 bundled_library(
     name = "codec",
-    srcs = [
-        "reply_codec.cc",
-        "reply_names.cc",
-        "reply_reader.cc",
-        "request_codec.cc",
-        "session_codec.cc",
-        "session_text.cc",
-        "txn_codec.cc",
-    ],
-    hdrs = [
-        "client_json.h",
-        "reply_codec.h",
-        "reply_fields.h",
-        "reply_names.h",
-        "request_codec.h",
-        "request_fields.h",
-        "session_codec.h",
-        "session_text.h",
-        "txn_codec.h",
-    ],
+    srcs = CODEC,
+    also_compiles = ["//protocol/replica_tree"],
     deps = [
         ":fields",
         ":protocol",
@@ -74,19 +55,13 @@ bundled_library(
         "//common/json",
         "//common/net:address",
         "//third_party:absl",
+        "//third_party:xxhash",
     ],
 )
 
-bundled_library(
-    name = "backup_pieces",
-    srcs = ["backup_pieces.cc"],
-    hdrs = ["backup_pieces.h"],
-    deps = [
-        ":protocol",
-        "//common/base",
-        "//third_party:absl",
-        "//third_party:xxhash",
-    ],
+merged(
+    into = ":codec",
+    names = ["backup_pieces"],
 )
 
 # The environment variables of the node and the client.

@@ -1,5 +1,4 @@
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "no_other_tests")
 
 # Transcripts and other test data are in packages of their own, one for each topic.
 TOPICS = [
@@ -44,5 +43,3 @@ cc_test(
         "//third_party:gtest_main",
     ],
 )
-
-no_other_tests()

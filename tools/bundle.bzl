@@ -1,6 +1,6 @@
 """Compiles several sources together, because most of the cost of each is in the headers that it includes.
 
-A unit is a generated file that joins some sources of a folder. Therefore names in the anonymous
+A unit is a generated file that joins some sources of a library. Therefore names in the anonymous
 namespaces of two sources must differ, and a source must undefine its macros.
 """
 
@@ -12,122 +12,86 @@ load("@rules_cc//cc:cc_test.bzl", "cc_test")
 _UNIT = 50
 _UNIT_OF_TESTS = 20
 
-# The libraries of a group are small and instantiate the same templates, so they share one unit. No library
-# outside a group may lie between two of its members in the dependency graph. verification/mutants must
-# list the sources of all members of a group, or of none.
-_GROUPS = [
-    ["//client:client", "//client:network"],
-    ["//cluster:cluster", "//cluster:temp_dir"],
-    ["//common/net:connection", "//common/net:sockets", "//common/tls:tls"],
-    ["//common/text:files", "//common/text:file_name"],
-    ["//harness/check:checkers", "//harness/check:history"],
-    ["//node:operator_commands", "//node/flags:settings"],
-    ["//node/host:host", "//node/disk_workers:disk_workers", "//node/stdio:stdio", "//node/wire:gateway"],
-    ["//node/logging:logging", "//node/log_messages:log_messages", "//node/net:hello"],
-    ["//node/monitoring:monitoring", "//node/net/dev:dev"],
-    ["//node/net:clients", "//node/net:mailbox", "//node/net:peers", "//node/net:security", "//node/net/http:connection"],
-    ["//node/net:roles", "//node/net:access"],
-    ["//node/storage:storage", "//node/storage/snapshot:snapshot"],
-    ["//node/upgrade:upgrade", "//node/inspect:inspect"],
-    ["//node/wire/peer:peer", "//node/wire/disk:disk", "//node/server:interface"],
-    ["//protocol:codec", "//protocol:backup_pieces", "//protocol/replica_tree:replica_tree"],
-]
+_OUR_PACKAGES = ["//:__subpackages__"]
+
+def sources(include = ["**"], exclude = []):
+    """Like glob, but returns only C++ sources and headers, and no *_test.cc. By default it returns all of the package."""
+    code = native.glob(["**/*.cc", "**/*.h"], exclude = exclude + ["**/*_test.cc"], allow_empty = True)
+    return [file for file in native.glob(include, allow_empty = False) if file in code]
 
 # A unit has the text of its sources. If it included them, Bazel would count them as headers, and a change to one
 # source would make everything that depends on the library miss the disk cache.
-def _unit_impl(ctx):
-    ctx.actions.run_shell(
-        command = 'out=$1; shift; for source; do echo "#line 1 \\"./$source\\""; echo "$(<"$source")"; done >"$out"',
-        arguments = [file.path for file in [ctx.outputs.out] + ctx.files.srcs],
-        inputs = ctx.files.srcs,
-        outputs = [ctx.outputs.out],
-        execution_requirements = {"no-cache": "1", "no-sandbox": "1"},
-        mnemonic = "JoinSources",
-    )
+def _units_impl(ctx):
+    srcs = ctx.files.srcs
+    count = (len(srcs) + ctx.attr.unit_size - 1) // ctx.attr.unit_size
+    units = [ctx.actions.declare_file("%s_%d.cc" % (ctx.label.name, number + 1)) for number in range(count)]
+    for number, unit in enumerate(units):
+        joined = srcs[number * len(srcs) // count:(number + 1) * len(srcs) // count]
+        ctx.actions.run_shell(
+            command = 'out=$1; shift; for source; do echo "#line 1 \\"./$source\\""; echo "$(<"$source")"; done >"$out"',
+            arguments = [file.path for file in [unit] + joined],
+            inputs = joined,
+            outputs = [unit],
+            execution_requirements = {"no-cache": "1", "no-sandbox": "1"},
+            mnemonic = "JoinSources",
+        )
+    return [DefaultInfo(files = depset(units))]
 
-_unit = rule(
-    implementation = _unit_impl,
+_units = rule(
+    implementation = _units_impl,
     attrs = {
         "srcs": attr.label_list(allow_files = [".cc"]),
-        "out": attr.output(mandatory = True),
+        "unit_size": attr.int(),
     },
 )
 
-def _full_label(label):
-    if label.startswith(":"):
-        return "//" + native.package_name() + label
-    return label if ":" in label else "%s:%s" % (label, label.rpartition("/")[2])
+def _with_suffix(label, suffix):
+    return (label if ":" in label else "%s:%s" % (label, label.rpartition("/")[2])) + suffix
 
-def _member_of_group(name, group, sources, private_headers, hdrs, deps, visibility = None, copts = []):
-    """Offers a library's headers and sources to the first member of its group, which compiles them with its own copts."""
-    packages = depset([member.partition(":")[0] + ":__pkg__" for member in group]).to_list()
-    native.filegroup(name = name + "_sources", srcs = sources, visibility = packages)
-    cc_library(
-        name = name + "_headers",
-        hdrs = hdrs + private_headers,
-        visibility = packages,
-        deps = [_full_label(dep) + "_headers" if _full_label(dep) in group else dep for dep in deps],
-    )
-    cc_library(name = name, visibility = visibility, deps = [group[0] + "_group"])
-    if _full_label(":" + name) == group[0]:
-        _unit(
-            name = name + "_unit_1",
-            srcs = [member + "_sources" for member in group],
-            out = name + "_unit_1.cc",
-            visibility = ["//visibility:private"],
-        )
-        cc_library(
-            name = name + "_group",
-            srcs = [name + "_unit_1.cc"],
-            copts = copts,
-            visibility = packages,
-            deps = [member + "_headers" for member in group],
-        )
+def sources_of(library):
+    """Returns the label of the *.cc files that a bundled_library has, including those of its `also_compiles`."""
+    return _with_suffix(library, "_sources")
 
-def bundled_library(name, srcs, unit_size = _UNIT, **kwargs):
+def bundled_library(name, srcs, hdrs = None, deps = [], also_compiles = [], compiled_in = None, unit_size = _UNIT, **kwargs):
     """A cc_library whose sources are compiled in units.
+
+    Small libraries of different packages that instantiate the same templates can share a unit. One of them names the
+    others in `also_compiles`, and the others name that one in `compiled_in`. To use each other, these libraries depend
+    on <name>_headers. No other library may lie between two of them in the dependency graph.
 
     Args:
       name: of the library
-      srcs: its sources and its private headers
+      srcs: its sources and headers, usually from sources()
+      hdrs: its public headers, by default all headers in srcs
+      deps: of the library
+      also_compiles: other libraries, whose sources are compiled in this library's unit and with its flags
+      compiled_in: the library that compiles this library's sources
       unit_size: the most sources of a unit
       **kwargs: other arguments of cc_library
     """
-    sources = sorted([source for source in srcs if source.endswith(".cc")])
-    private_headers = [source for source in srcs if not source.endswith(".cc")]
-    for group in _GROUPS:
-        if _full_label(":" + name) in group:
-            _member_of_group(name, group, sources, private_headers, **kwargs)
-            return
-    count = (len(sources) + unit_size - 1) // unit_size
-    units = ["%s_unit_%d.cc" % (name, number + 1) for number in range(count)]
-    for number, unit in enumerate(units):
-        _unit(
-            name = unit[:-len(".cc")],
-            testonly = kwargs.get("testonly"),
-            srcs = sources[number * len(sources) // count:(number + 1) * len(sources) // count],
-            out = unit,
-            visibility = ["//visibility:private"],
-        )
+    testonly = kwargs.get("testonly")
+    headers = [file for file in srcs if file.endswith(".h")]
+    native.filegroup(
+        name = name + "_sources",
+        testonly = testonly,
+        srcs = sorted([file for file in srcs if file not in headers]) + [sources_of(other) for other in also_compiles],
+        visibility = _OUR_PACKAGES,
+    )
+    hdrs = hdrs or headers
+    private_headers = [file for file in headers if file not in hdrs]
+    if also_compiles or compiled_in:
+        cc_library(name = name + "_headers", testonly = testonly, srcs = private_headers, hdrs = hdrs, visibility = _OUR_PACKAGES, deps = deps)
+    if compiled_in:
+        cc_library(name = name, deps = [compiled_in], **kwargs)
+        return
+    _units(name = name + "_unit", testonly = testonly, srcs = [name + "_sources"], unit_size = unit_size, visibility = ["//visibility:private"])
     cc_library(
         name = name,
-        srcs = units + private_headers,
+        srcs = [name + "_unit"] + private_headers,
+        hdrs = hdrs,
+        deps = deps + [_with_suffix(other, "_headers") for other in also_compiles if _with_suffix(other, "_headers") not in deps],
         **kwargs
     )
-
-def _tests_of_no_target():
-    found = {}
-    for rule in native.existing_rules().values():
-        if rule["kind"] == "_unit" or rule["kind"].startswith("cc_"):
-            for source in rule.get("srcs") or []:
-                found[source.lstrip(":")] = True
-    return [source for source in native.glob(["**/*_test.cc"]) if source not in found]
-
-def no_other_tests():
-    """Fails if the folder has a *_test.cc that no target above contains. For folders without bundled_tests."""
-    forgotten = _tests_of_no_target()
-    if forgotten:
-        fail("No target is made of %s." % ", ".join(forgotten))
 
 def bundled_tests(name, deps, visibility = None, **kwargs):
     """A cc_test of all *_test.cc in the package that no target above contains. It must be the last target.
@@ -138,9 +102,10 @@ def bundled_tests(name, deps, visibility = None, **kwargs):
       visibility: of the library
       **kwargs: other arguments of cc_test
     """
-    srcs = _tests_of_no_target()
+    taken = [file.lstrip(":") for rule in native.existing_rules().values() for file in rule.get("srcs") or []]
+    srcs = [file for file in native.glob(["**/*_test.cc"]) if file not in taken]
     if not srcs:
-        fail("All tests of this folder are in targets above: no_other_tests() holds them to it.")
+        fail("All tests of this folder are in targets above, so remove this target.")
     bundled_library(
         name = name + "_lib",
         testonly = True,

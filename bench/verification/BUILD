@@ -13,7 +13,6 @@ cc_binary(
     visibility = ["//harness/check:__pkg__"],
     deps = [
         "//harness/check:checkers",
-        "//harness/check:history",
         "//harness/check:testing",
         "//third_party:benchmark_main",
     ],

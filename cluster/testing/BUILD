@@ -13,7 +13,6 @@ cc_library(
     deps = [
         "//cluster",
         "//cluster:node_program",
-        "//cluster:temp_dir",
         "//common/base",
         "//common/json",
         "//common/net:connection",

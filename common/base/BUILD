@@ -1,38 +1,16 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//visibility:public"])
 
 bundled_library(
     name = "base",
-    srcs = [
-        "assert.cc",
-        "byte_fields.cc",
-        "byte_reader.cc",
-        "fatal_message.cc",
-        "siphash.cc",
-    ],
-    hdrs = [
-        "assert.h",
-        "byte_fields.h",
-        "byte_reader.h",
-        "byte_writer.h",
-        "concat.h",
-        "described.h",
-        "fatal_message.h",
-        "hash.h",
-        "in_place.h",
-        "mutex.h",
-        "overloaded.h",
-        "random.h",
-        "shared_bytes.h",
-        "shared_value.h",
-        "short_text.h",
-        "siphash.h",
-        "strong.h",
-        "time.h",
-    ],
+    srcs = sources(exclude = [
+        "abort_report.*",
+        "status_text.h",
+        "tsan_suppressions.cc",
+    ]),
     deps = ["//third_party:absl"],
 )
 

@@ -1,7 +1,7 @@
 # Sockets, connections and the threads that serve them.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//visibility:public"])
@@ -29,44 +29,17 @@ cc_library(
 )
 
 bundled_library(
-    name = "sockets",
-    srcs = [
-        "endpoint.cc",
-        "transport.cc",
-    ],
-    hdrs = [
-        "endpoint.h",
-        "transport.h",
-    ],
-    deps = [
-        ":address",
-        "//common/base",
-        "//third_party:absl",
-    ],
-)
-
-bundled_library(
     name = "connection",
-    srcs = [
-        "connection.cc",
-        "event_loop.cc",
-        "io_thread.cc",
-        "lingering_socket.cc",
-        "listener.cc",
-    ],
-    hdrs = [
-        "connection.h",
-        "event_loop.h",
-        "io_thread.h",
-        "lingering_socket.h",
-        "listener.h",
-        "outgoing.h",
-    ],
+    srcs = sources(exclude = [
+        "address.*",
+        "clock.h",
+        "doorbell.h",
+    ]),
+    also_compiles = ["//common/tls"],
     copts = ["-Wno-subobject-linkage"],  # g++ takes the sources of a unit for headers
     deps = [
         ":address",
         ":clock",
-        ":sockets",
         "//common/base",
         "//third_party:absl",
     ],
@@ -74,7 +47,10 @@ bundled_library(
 
 merged(
     into = ":connection",
-    names = ["event_loop"],
+    names = [
+        "event_loop",
+        "sockets",
+    ],
 )
 
 bundled_tests(
@@ -83,7 +59,6 @@ bundled_tests(
     deps = [
         ":address",
         ":connection",
-        ":sockets",
         "//common/testing:await",
         "//third_party:gtest_main",
     ],

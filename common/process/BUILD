@@ -1,39 +1,19 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//visibility:public"])
 
 bundled_library(
     name = "process",
-    srcs = [
-        "cgroup.cc",
-        "cgroup.h",
-        "help_text.cc",
-        "memory.cc",
-        "names.cc",
-        "processors.cc",
-        "program.cc",
-        "progress.cc",
-        "standard_streams.cc",
-        "typed_values.cc",
-        "units.cc",
-        "workspace_path.cc",
-    ],
-    hdrs = [
-        "command_line.h",
-        "help_text.h",
-        "memory.h",
-        "names.h",
-        "processors.h",
-        "program.h",
-        "progress.h",
-        "standard_streams.h",
-        "typed_values.h",
-        "units.h",
-        "workspace_path.h",
-    ],
+    srcs = sources(exclude = [
+        "cli_app.h",
+        "counts.h",
+        "flags.*",
+        "interrupt.*",
+        "short_help.*",
+    ]),
     copts = ["-Wno-subobject-linkage"],  # g++ takes the sources of a unit for headers
     linkopts = ["-pthread"],
     deps = [

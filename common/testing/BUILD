@@ -35,7 +35,7 @@ cc_library(
     deps = [
         ":await",
         "//common/base",
-        "//common/net:sockets",
+        "//common/net:connection",
         "//common/tls",
     ],
 )

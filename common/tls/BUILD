@@ -1,32 +1,18 @@
 # TLS with OpenSSL.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//visibility:public"])
 
 bundled_library(
     name = "tls",
-    srcs = [
-        "certificates.cc",
-        "certificates.h",
-        "openssl.cc",
-        "openssl.h",
-        "problems.cc",
-        "problems.h",
-        "sha256.cc",
-        "tls.cc",
-        "watched_files.cc",
-    ],
-    hdrs = [
-        "sha256.h",
-        "tls.h",
-        "watched_files.h",
-    ],
+    srcs = sources(exclude = ["issuer.*"]),
+    compiled_in = "//common/net:connection",
     deps = [
         "//common/base",
         "//common/base:status_text",
-        "//common/net:sockets",
+        "//common/net:connection_headers",
         "//common/text:files",
         "//third_party:absl",
         "//third_party:openssl",

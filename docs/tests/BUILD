@@ -2,7 +2,6 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "no_other_tests")
 load("//:tools/python_test.bzl", "python_test")
 
 exports_files(
@@ -99,5 +98,3 @@ python_test(
     size = "small",
     tags = ["external"],
 )
-
-no_other_tests()

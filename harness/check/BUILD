@@ -1,93 +1,31 @@
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
-load("//:tools/moved.bzl", "moved")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
+load("//:tools/moved.bzl", "merged", "moved")
 
 package(default_visibility = ["//:harness_users"])
 
+# The checkers, and the report of all of them on one history.
 bundled_library(
-    name = "history",
-    srcs = [
-        "describe.cc",
-        "history.cc",
-    ],
-    hdrs = [
-        "describe.h",
-        "history.h",
-        "violation.h",
-    ],
+    name = "checkers",
+    srcs = sources(exclude = ["testing/*"]),
     deps = [
         "//common/base",
+        "//common/json",
         "//common/text",
         "//third_party:absl",
     ],
 )
 
-# The checkers, and the report of all of them on one history.
-bundled_library(
-    name = "checkers",
-    srcs = [
-        "digest.h",
-        "findings.cc",
-        "groups.cc",
-        "groups.h",
-        "key_range.cc",
-        "list_text.cc",
-        "log_order.cc",
-        "log_order.h",
-        "report.cc",
-        "search.cc",
-        "session_indexes.cc",
-        "session_lists.cc",
-        "session_values.cc",
-        "state.cc",
-        "timeline.cc",
-        "timeline.h",
-        "transactions.cc",
-        "unplaced.cc",
-        "unplaced.h",
-        "versions/key_log.cc",
-        "versions/key_log.h",
-        "versions/listings.cc",
-        "versions/listings.h",
-        "versions/versions.cc",
-        "witness.cc",
-        "written.cc",
-    ],
-    hdrs = [
-        "findings.h",
-        "key_range.h",
-        "list_text.h",
-        "operation.h",
-        "report.h",
-        "search.h",
-        "sessions.h",
-        "state.h",
-        "transactions.h",
-        "versions/versions.h",
-        "witness.h",
-        "written.h",
-    ],
-    deps = [
-        ":history",
-        "//common/base",
-        "//common/json",
-        "//third_party:absl",
-    ],
+merged(
+    into = ":checkers",
+    names = ["history"],
 )
 
 bundled_library(
     name = "testing",
     testonly = True,
-    srcs = [
-        "testing/permutations.cc",
-        "testing/random_history.cc",
-    ],
-    hdrs = [
-        "testing/build_history.h",
-        "testing/permutations.h",
-        "testing/random_history.h",
-    ],
+    srcs = sources(["testing/*"]),
     deps = [
-        ":history",
+        ":checkers",
         "//common/base",
     ],
 )
@@ -101,7 +39,6 @@ bundled_tests(
     size = "small",
     deps = [
         ":checkers",
-        ":history",
         ":testing",
         "//common/base",
         "//third_party:absl",

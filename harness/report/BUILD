@@ -2,7 +2,7 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:harness_users"])
 
@@ -54,51 +54,16 @@ genrule(
 
 bundled_library(
     name = "report",
-    srcs = [
-        "groups.cc",
-        "mismatch.cc",
-        "page.cc",
-        "read_file.cc",
-        "read_history.cc",
-        "read_replay.cc",
-        "read_transcript.cc",
-        "run.cc",
-        "states.cc",
-        "svg.cc",
-        "svg_labels.cc",
-        "svg_labels.h",
-        "text.cc",
-        "texts.cc",
-        "timeline.cc",
-        "timeline.h",
-        "words.cc",
-    ],
-    hdrs = [
-        "groups.h",
-        "mismatch.h",
-        "page.h",
-        "read_file.h",
-        "read_history.h",
-        "read_replay.h",
-        "read_transcript.h",
-        "run.h",
-        "states.h",
-        "svg.h",
-        "text.h",
-        "texts.h",
-        "words.h",
-    ],
+    srcs = sources(exclude = ["page_files.h"]),
     deps = [
         ":page_files",
         "//cluster",
-        "//cluster:temp_dir",
         "//common/base",
         "//common/base:status_text",
         "//common/json",
         "//common/text",
         "//common/text:files",
         "//harness/check:checkers",
-        "//harness/check:history",
         "//harness/check/formats",
         "//harness/transcript",
         "//third_party:absl",

@@ -1,7 +1,7 @@
 # `harness run`: tests any node with real processes, clients and faults.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:harness_users"])
@@ -36,17 +36,9 @@ genrule(
 
 bundled_library(
     name = "run",
-    srcs = glob(
-        [
-            "*.cc",
-            "*.h",
-        ],
-        exclude = [
-            "built_in_scenarios.h",
-            "options.h",
-            "run.h",
-        ],
-    ),
+    srcs = sources(exclude = ["built_in_scenarios.h"]) + [
+        "regression_test.cc",  # not a test: it turns a failed run into one
+    ],
     hdrs = [
         "options.h",
         "run.h",
@@ -55,7 +47,6 @@ bundled_library(
         ":built_in_scenarios",
         "//cluster",
         "//cluster:node_program",
-        "//cluster:temp_dir",
         "//common/base",
         "//common/base:status_text",
         "//common/json",
@@ -65,7 +56,6 @@ bundled_library(
         "//common/text:files",
         "//common/text:spelling",
         "//harness/check:checkers",
-        "//harness/check:history",
         "//harness/check/formats",
         "//harness/report",
         "//harness/transcript",

@@ -1,31 +1,13 @@
 # Reads backups, and restores them. The side of a running node is in node/server/backup.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(default_visibility = ["//:node_users"])
 
-# The files that mutants are made from.
-exports_files(
-    glob(
-        ["*.cc"],
-        exclude = ["commands.cc"],
-    ),
-    visibility = ["//verification/mutants:__pkg__"],
-)
-
 bundled_library(
     name = "backup",
-    srcs = [
-        "backup_directory.cc",
-        "backup_file.cc",
-        "restore.cc",
-    ],
-    hdrs = [
-        "backup_directory.h",
-        "backup_file.h",
-        "restore.h",
-    ],
+    srcs = sources(exclude = ["commands.*"]),
     deps = [
         "//common/base",
         "//node/kv",

@@ -1,6 +1,6 @@
 # `node certs` and `node token`: what TLS and access need, on a machine without a checkout.
 
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
@@ -13,13 +13,7 @@ exports_files(
 
 bundled_library(
     name = "credentials",
-    srcs = [
-        "files.cc",
-    ],
-    hdrs = [
-        "commands.h",
-        "files.h",
-    ],
+    srcs = sources(exclude = ["commands.cc"]),
     deps = [
         "//common/base",
         "//common/base:status_text",
@@ -29,7 +23,7 @@ bundled_library(
         "//common/tls",
         "//common/tls:issuer",
         "//node/host",
-        "//node/net:access",
+        "//node/net:roles",
         "//third_party:absl",
         "//third_party:cli11",
     ],

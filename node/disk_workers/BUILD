@@ -1,34 +1,14 @@
 # The real disk under a host: what every front end of a node on this machine needs.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:node_users"])
 
-# What a mutant is made of.
-exports_files(
-    glob(["*.cc"]),
-    visibility = ["//verification/mutants:__pkg__"],
-)
-
 bundled_library(
     name = "disk_workers",
-    srcs = [
-        "inbox.cc",
-        "log_read_pace.cc",
-        "log_worker.cc",
-        "snapshot_worker.cc",
-        "transfer_watch.cc",
-        "workers.cc",
-    ],
-    hdrs = [
-        "inbox.h",
-        "log_read_pace.h",
-        "log_worker.h",
-        "snapshot_worker.h",
-        "transfer_watch.h",
-        "workers.h",
-    ],
+    srcs = sources(exclude = ["testing/*"]),
+    compiled_in = "//node/host",
     deps = [
         "//common/base",
         "//node/kv",

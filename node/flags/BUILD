@@ -1,7 +1,7 @@
 # What the command line says, in the words of those who are told.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
@@ -35,16 +35,11 @@ cc_library(
 
 bundled_library(
     name = "flags",
-    srcs = [
-        "node_flags.cc",
-        "serve_options.cc",
-        "timestamp.cc",
-    ],
-    hdrs = [
-        "node_flags.h",
-        "serve_options.h",
-        "timestamp.h",
-    ],
+    srcs = sources(exclude = [
+        "config_file.*",
+        "settings.*",
+        "typed_lists.*",
+    ]),
     deps = [
         "//common/base",
         "//common/process",
@@ -67,6 +62,7 @@ bundled_library(
     name = "settings",
     srcs = ["settings.cc"],
     hdrs = ["settings.h"],
+    compiled_in = "//node:operator_commands",
     deps = [
         ":config_file",
         ":typed_lists",

@@ -1,32 +1,20 @@
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:node_users"])
 
-# What a mutant is made of.
-exports_files(
-    glob(["*.cc"]),
-    visibility = ["//verification/mutants:__pkg__"],
-)
-
 bundled_library(
     name = "host",
-    srcs = [
-        "exit_status.cc",
-        "local_node.cc",
-        "node_host.cc",
-        "node_start.cc",
-    ],
-    hdrs = [
-        "exit_status.h",
-        "local_node.h",
-        "node_host.h",
-        "node_start.h",
+    srcs = sources(),
+    also_compiles = [
+        "//node/disk_workers",
+        "//node/stdio",
+        "//node/wire:gateway",
     ],
     deps = [
         "//common/base",
         "//common/base:abort_report",
         "//node/backup",
-        "//node/disk_workers",
+        "//node/disk_workers:disk_workers_headers",
         "//node/kv",
         "//node/logging:notice",
         "//node/raft:types",

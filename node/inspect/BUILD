@@ -1,28 +1,17 @@
 # Examines the directories of nodes that are stopped: the subcommands check and dump.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//visibility:private"])
 
 bundled_library(
     name = "inspect",
-    srcs = [
-        "check.cc",
-        "dump.cc",
-        "dump_lines.cc",
-        "export.cc",
-        "node_directories.cc",
-        "node_reader.cc",
-    ],
-    hdrs = [
-        "check.h",
-        "dump.h",
-        "dump_lines.h",
-        "export.h",
-        "node_directories.h",
-        "node_reader.h",
-    ],
+    srcs = sources(exclude = [
+        "commands.*",
+        "exit_status.h",
+    ]),
+    compiled_in = "//node/upgrade",
     deps = [
         "//common/base",
         "//common/json",

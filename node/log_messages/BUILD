@@ -1,21 +1,13 @@
 # Words for what nodes report: consensus and server name facts, and the operator reads sentences.
 
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:node_users"])
 
 bundled_library(
     name = "log_messages",
-    srcs = [
-        "link_notices.cc",
-        "raft_notices.cc",
-        "raft_notices.h",
-        "server_notices.cc",
-    ],
-    hdrs = [
-        "link_notices.h",
-        "server_notices.h",
-    ],
+    srcs = sources(),
+    compiled_in = "//node/logging",
     deps = [
         "//common/base",
         "//common/process",

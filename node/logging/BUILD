@@ -2,7 +2,7 @@
 # without delaying the node.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:node_users"])
 
@@ -13,21 +13,10 @@ cc_library(
 
 bundled_library(
     name = "logging",
-    srcs = [
-        "journal.cc",
-        "line.cc",
-        "log.cc",
-        "repetitions.cc",
-        "states.cc",
-        "writer.cc",
-    ],
-    hdrs = [
-        "journal.h",
-        "line.h",
-        "log.h",
-        "repetitions.h",
-        "states.h",
-        "writer.h",
+    srcs = sources(exclude = ["notice.h"]),
+    also_compiles = [
+        "//node/log_messages",
+        "//node/net:hello",
     ],
     deps = [
         ":notice",

@@ -1,7 +1,7 @@
 # Health, metrics and the live page (docs/monitor.md).
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
@@ -35,27 +35,8 @@ cc_library(
 
 bundled_library(
     name = "monitoring",
-    srcs = [
-        "exposition.cc",
-        "metrics.cc",
-        "metrics.h",
-        "monitor.cc",
-        "observer.cc",
-        "probes.cc",
-        "probes.h",
-        "replica_collector.cc",
-        "replica_monitor.cc",
-        "service_manager.cc",
-    ],
-    hdrs = [
-        "exposition.h",
-        "monitor.h",
-        "observer.h",
-        "replica_collector.h",
-        "replica_monitor.h",
-        "service_manager.h",
-        "time_histogram.h",
-    ],
+    srcs = sources(exclude = ["page_files.h"]),
+    also_compiles = ["//node/net/dev"],
     deps = [
         ":page_files",
         "//common/base",
@@ -65,11 +46,8 @@ bundled_library(
         "//common/text",
         "//common/text:files",
         "//node/host",
-        "//node/net:clients",
-        "//node/net:mailbox",
+        "//node/net:connections",
         "//node/net:memory_guard",
-        "//node/net:peers",
-        "//node/net:security",
         "//node/net/http",
         "//node/raft",
         "//node/replica",

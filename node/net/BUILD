@@ -1,93 +1,81 @@
 # The front end on a network: sockets, TLS, clients, peers.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
+load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//:node_users"])
 
-# What clients may do.
+ROLES = sources([
+    "clients/access.*",
+    "clients/authorize.*",
+    "clients/rights.*",
+    "clients/tokens.*",
+])
+
+CONNECTIONS = sources(
+    [
+        "clients/*",
+        "mailbox.*",
+        "peers/*",
+        "security.*",
+    ],
+    exclude = ROLES + [
+        "peers/hello.*",
+        "peers/waiting_frames.h",
+    ],
+)
+
+MEMORY_GUARD = sources([
+    "memory_guard.*",
+    "memory_reserve.*",
+    "page_purger.*",
+])
+
+# What clients may do, and which rights an access token gives.
 bundled_library(
     name = "roles",
-    srcs = [
-        "clients/access.cc",
-        "clients/authorize.cc",
-        "clients/rights.cc",
-    ],
-    hdrs = [
-        "clients/access.h",
-        "clients/authorize.h",
-        "clients/rights.h",
-    ],
+    srcs = ROLES,
     deps = [
         "//common/base",
+        "//common/base:status_text",
         "//common/json",
         "//common/text",
+        "//common/text:files",
+        "//common/tls",
         "//protocol",
         "//third_party:absl",
     ],
 )
 
-# Which rights an access token gives.
-bundled_library(
-    name = "access",
-    srcs = ["clients/tokens.cc"],
-    hdrs = ["clients/tokens.h"],
-    deps = [
-        ":roles",
-        "//common/base",
-        "//common/base:status_text",
-        "//common/text",
-        "//common/text:files",
-        "//common/tls",
-        "//third_party:absl",
-    ],
+merged(
+    into = ":roles",
+    names = ["access"],
 )
 
+# The ports for clients and peers.
 bundled_library(
-    name = "clients",
-    srcs = [
-        "clients/client_connection.cc",
-        "clients/client_connections.cc",
-        "clients/client_port.cc",
-        "clients/compressed_reply.cc",
-        "clients/connection_slots.cc",
-        "clients/handshake_queue.cc",
-        "clients/read_turns.cc",
-        "clients/refusal.cc",
-        "clients/request_counts.cc",
-        "clients/served_connection.cc",
-    ],
-    hdrs = [
-        "clients/client_connection.h",
-        "clients/client_connections.h",
-        "clients/client_options.h",
-        "clients/client_port.h",
-        "clients/compressed_reply.h",
-        "clients/handshake_queue.h",
-        "clients/own_ports.h",
-        "clients/read_turns.h",
-        "clients/refusal.h",
-        "clients/request_counts.h",
-        "clients/request_queue.h",
-        "clients/request_table.h",
-        "clients/request_times.h",
-        "clients/served_connection.h",
-    ],
+    name = "connections",
+    srcs = CONNECTIONS,
+    also_compiles = ["//node/net/http:connection"],
     deps = [
-        ":access",
         ":hello",
-        ":mailbox",
+        ":roles",
+        ":waiting_frames",
         "//common/base",
+        "//common/base:status_text",
         "//common/json",
         "//common/net:connection",
-        "//common/net:sockets",
         "//common/text",
+        "//common/tls",
         "//node/logging:notice",
         "//node/net/http",
+        "//node/net/peers/links",
         "//node/raft:types",
         "//node/server",
         "//node/server:interface",
         "//node/wire:gateway",
+        "//node/wire/peer",
         "//protocol",
         "//protocol:codec",
         "//third_party:absl",
@@ -95,66 +83,26 @@ bundled_library(
     ],
 )
 
+merged(
+    into = ":connections",
+    names = [
+        "clients",
+        "mailbox",
+        "peers",
+        "security",
+    ],
+)
+
 bundled_library(
     name = "hello",
     srcs = ["peers/hello.cc"],
     hdrs = ["peers/hello.h"],
+    compiled_in = "//node/logging",
     deps = [
         "//common/base",
         "//common/net:address",
         "//common/text",
         "//node/logging:notice",
-        "//node/raft:types",
-        "//third_party:absl",
-    ],
-)
-
-bundled_library(
-    name = "peers",
-    srcs = [
-        "peers/incoming_connection.cc",
-        "peers/incoming_connections.cc",
-        "peers/outgoing_connection.cc",
-        "peers/peer_port.cc",
-    ],
-    hdrs = [
-        "peers/incoming_connection.h",
-        "peers/incoming_connections.h",
-        "peers/notice_delay.h",
-        "peers/outgoing_connection.h",
-        "peers/peer_context.h",
-        "peers/peer_port.h",
-    ],
-    deps = [
-        ":clients",
-        ":hello",
-        ":mailbox",
-        ":waiting_frames",
-        "//common/base",
-        "//common/net:connection",
-        "//common/net:sockets",
-        "//common/text",
-        "//node/logging:notice",
-        "//node/net/peers/links",
-        "//node/raft:types",
-        "//node/server",
-        "//node/server:interface",
-        "//node/wire/peer",
-        "//third_party:absl",
-    ],
-)
-
-bundled_library(
-    name = "security",
-    srcs = ["security.cc"],
-    hdrs = ["security.h"],
-    deps = [
-        ":clients",
-        ":peers",
-        "//common/base",
-        "//common/base:status_text",
-        "//common/net:sockets",
-        "//common/tls",
         "//node/raft:types",
         "//third_party:absl",
     ],
@@ -168,61 +116,18 @@ cc_library(
 
 bundled_library(
     name = "serve",
-    srcs = [
-        "bootstrap_deadline.cc",
-        "command/bootstrap_checks.cc",
-        "command/client_flags.cc",
-        "command/dev_cluster.cc",
-        "command/open_files.cc",
-        "command/probe_command.cc",
-        "command/serve_flags.cc",
-        "command/usage.cc",
-        "driver.cc",
-        "guarded_server.cc",
-        "network_driver.cc",
-        "ports.cc",
-        "replica/replica_command.cc",
-        "replica/replica_driver.cc",
-        "replica/upstream_inputs.cc",
-        "replica/upstream_port.cc",
-        "serve_command.cc",
-        "signals.cc",
-        "step_scheduler.cc",
-    ],
-    hdrs = [
-        "bootstrap_deadline.h",
-        "command/bootstrap_checks.h",
-        "command/client_flags.h",
-        "command/dev_cluster.h",
-        "command/open_files.h",
-        "command/probe_command.h",
-        "command/serve_flags.h",
-        "command/usage.h",
-        "driver.h",
-        "guarded_server.h",
-        "longest_step.h",
-        "network_driver.h",
-        "ports.h",
-        "replica/replica_driver.h",
-        "replica/upstream_inputs.h",
-        "replica/upstream_port.h",
-        "serve_command.h",
-        "signals.h",
-        "step_scheduler.h",
-        "step_times.h",
-    ],
+    srcs = sources(exclude = ROLES + CONNECTIONS + MEMORY_GUARD + [
+        "peers/hello.*",
+        "peers/waiting_frames.h",
+    ]),
     deps = [
-        ":clients",
+        ":connections",
         ":hello",
-        ":mailbox",
         ":memory_guard",
-        ":peers",
-        ":security",
         "//common/base",
         "//common/net:address",
         "//common/net:connection",
         "//common/net:doorbell",
-        "//common/net:sockets",
         "//common/process",
         "//common/process:cli_app",
         "//common/text",
@@ -257,32 +162,12 @@ bundled_library(
 
 bundled_library(
     name = "memory_guard",
-    srcs = [
-        "memory_guard.cc",
-        "memory_reserve.cc",
-        "page_purger.cc",
-    ],
-    hdrs = [
-        "memory_guard.h",
-        "memory_reserve.h",
-        "page_purger.h",
-    ],
+    srcs = MEMORY_GUARD,
     deps = [
         "//common/base",
         "//common/process",
         "//node/kv",
         "//protocol",
-    ],
-)
-
-bundled_library(
-    name = "mailbox",
-    srcs = ["mailbox.cc"],
-    hdrs = ["mailbox.h"],
-    deps = [
-        "//common/base",
-        "//node/logging:notice",
-        "//node/server:interface",
     ],
 )
 
@@ -295,17 +180,13 @@ bundled_tests(
     ],
     shard_count = 2,
     deps = [
-        ":clients",
+        ":connections",
         ":hello",
-        ":mailbox",
         ":memory_guard",
-        ":peers",
-        ":security",
         ":serve",
         "//common/base",
         "//common/net:connection",
         "//common/net:doorbell",
-        "//common/net:sockets",
         "//common/testing:await",
         "//common/testing:certificates_fixture",
         "//common/testing:client",

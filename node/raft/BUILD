@@ -1,26 +1,24 @@
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:node_users"])
 
-# What a mutant is made of.
+# The list of mutants quotes the assertions in this file.
 exports_files(
-    glob(["*.cc"]),
+    ["invariants.cc"],
     visibility = ["//verification/mutants:__pkg__"],
 )
 
+TYPES = sources([
+    "events.h",
+    "log_cursor.h",
+    "messages.*",
+    "snapshot.h",
+    "types.*",
+])
+
 bundled_library(
     name = "types",
-    srcs = [
-        "messages.cc",
-        "types.cc",
-    ],
-    hdrs = [
-        "events.h",
-        "log_cursor.h",
-        "messages.h",
-        "snapshot.h",
-        "types.h",
-    ],
+    srcs = TYPES,
     deps = [
         "//common/base",
         "//protocol",
@@ -30,59 +28,7 @@ bundled_library(
 
 bundled_library(
     name = "raft",
-    srcs = [
-        "answers.cc",
-        "bootstrap.cc",
-        "bootstrap_answers.cc",
-        "compaction.cc",
-        "disk_watch.cc",
-        "election.cc",
-        "installing.cc",
-        "invariants.cc",
-        "leader.cc",
-        "levels.cc",
-        "log.cc",
-        "log_reads.cc",
-        "membership.cc",
-        "pings.cc",
-        "progress.cc",
-        "raft.cc",
-        "reads.cc",
-        "receiver_watch.cc",
-        "replication.cc",
-        "room.cc",
-        "rounds.cc",
-        "sending.cc",
-        "snapshot_transfer.cc",
-        "state.cc",
-        "term_hashes.cc",
-        "terms.cc",
-        "timeouts.cc",
-        "transfer.cc",
-        "voter_set.cc",
-    ],
-    hdrs = [
-        "behavior.h",
-        "bootstrap_answers.h",
-        "disk_watch.h",
-        "incoming_snapshot.h",
-        "invariants.h",
-        "log.h",
-        "options.h",
-        "progress.h",
-        "raft.h",
-        "ready.h",
-        "receiver_watch.h",
-        "roles.h",
-        "room.h",
-        "rounds.h",
-        "snapshot_transfer.h",
-        "start.h",
-        "term_hashes.h",
-        "terms.h",
-        "timeouts.h",
-        "voter_set.h",
-    ],
+    srcs = sources(exclude = TYPES),
     deps = [
         ":types",
         "//common/base",

@@ -1,15 +1,9 @@
 # Writes down everything that determines what a node does. harness/recording does it again.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:node_users"])
-
-# What a mutant is made of.
-exports_files(
-    glob(["*.cc"]),
-    visibility = ["//verification/mutants:__pkg__"],
-)
 
 cc_library(
     name = "options",
@@ -18,22 +12,7 @@ cc_library(
 
 bundled_library(
     name = "recorder",
-    srcs = [
-        "byte_end.h",
-        "bytes.h",
-        "codec.cc",
-        "files.cc",
-        "input_fields.h",
-        "option_fields.h",
-        "output_codec.cc",
-        "recorder.cc",
-    ],
-    hdrs = [
-        "codec.h",
-        "files.h",
-        "output_codec.h",
-        "recorder.h",
-    ],
+    srcs = sources(exclude = ["options.h"]),
     deps = [
         ":options",
         "//common/base",

@@ -1,43 +1,24 @@
 # The front end on stdin and stdout: Maelstrom's lines, real or virtual time, and their end.
 
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = [
     "//node:__pkg__",
     "//verification/mutants:__pkg__",
 ])
 
-# What a mutant is made of.
-exports_files(
-    glob(["*.cc"]),
-    visibility = ["//verification/mutants:__pkg__"],
-)
-
 bundled_library(
     name = "stdio",
-    srcs = [
-        "auto_directory.cc",
-        "envelope_advice.cc",
-        "line_reader.cc",
-        "seen_ids.cc",
-        "stdio_driver.cc",
-        "stdio_driver_end.cc",
-    ],
-    hdrs = [
-        "auto_directory.h",
-        "envelope_advice.h",
-        "line_reader.h",
-        "seen_ids.h",
-        "stdio_driver.h",
-    ],
+    srcs = sources(),
+    compiled_in = "//node/host",
     deps = [
         "//common/base",
         "//common/json",
         "//common/net:clock",
         "//common/text",
         "//common/text:files",
-        "//node/disk_workers",
-        "//node/host",
+        "//node/disk_workers:disk_workers_headers",
+        "//node/host:host_headers",
         "//node/log_messages",
         "//node/logging",
         "//node/raft",
@@ -46,7 +27,7 @@ bundled_library(
         "//node/server:interface",
         "//node/storage",
         "//node/storage/files",
-        "//node/wire:gateway",
+        "//node/wire:gateway_headers",
         "//node/wire/peer",
         "//protocol",
         "//protocol:codec",

@@ -1,35 +1,14 @@
 # The log, term and vote on disk. README.md describes the files.
 
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//visibility:private"])
 
-# The files that mutants are made from.
-exports_files(
-    glob(["*.cc"]),
-    visibility = ["//verification/mutants:__pkg__"],
-)
-
 bundled_library(
     name = "storage",
-    srcs = [
-        "early_apply.cc",
-        "force_new_cluster.cc",
-        "largest_entry.cc",
-        "memory_storage.cc",
-        "node_directory.cc",
-        "node_storage.cc",
-        "rolled_back.cc",
-    ],
-    hdrs = [
-        "early_apply.h",
-        "force_new_cluster.h",
-        "largest_entry.h",
-        "node_directory.h",
-        "node_storage.h",
-        "rolled_back.h",
-    ],
+    srcs = sources(),
+    also_compiles = ["//node/storage/snapshot"],
     visibility = ["//:node_users"],
     deps = [
         "//common/base",
@@ -41,7 +20,7 @@ bundled_library(
         "//node/server",
         "//node/server:interface",
         "//node/storage/files",
-        "//node/storage/snapshot",
+        "//node/storage/snapshot:snapshot_headers",
         "//node/storage/wal",
         "//protocol",
         "//third_party:absl",

@@ -1,30 +1,15 @@
 # Converts directories of format 2: the subcommand upgrade. testdata/released tests it on real ones.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//visibility:private"])
 
 bundled_library(
     name = "upgrade",
-    srcs = [
-        "new_cluster.cc",
-        "new_cluster.h",
-        "old_directory.cc",
-        "old_records.cc",
-        "old_state.cc",
-        "old_writers.cc",
-        "plan.cc",
-        "upgrade.cc",
-    ],
-    hdrs = [
-        "old_directory.h",
-        "old_records.h",
-        "old_state.h",
-        "old_writers.h",
-        "plan.h",
-        "upgrade.h",
-    ],
+    srcs = sources(exclude = ["command.*"]),
+    also_compiles = ["//node/inspect"],
+    visibility = ["//node/inspect:__pkg__"],
     deps = [
         "//common/base",
         "//common/text",

@@ -1,21 +1,15 @@
 # Bytes and messages: the gateway stands on the rooms below, each of which knows one kind of them.
 
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//:node_users"])
 
-# What a mutant is made of.
-exports_files(
-    ["gateway.cc"],
-    visibility = ["//verification/mutants:__pkg__"],
-)
-
 bundled_library(
     name = "gateway",
-    srcs = ["gateway.cc"],
-    hdrs = ["gateway.h"],
+    srcs = sources(),
+    compiled_in = "//node/host",
     deps = [
         "//common/base",
         "//common/json",

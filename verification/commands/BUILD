@@ -1,17 +1,10 @@
 # The commands of the harness that test Tidemark's own node from the inside.
 
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 bundled_library(
     name = "commands",
-    srcs = [
-        "explore_command.cc",
-        "simulate_command.cc",
-    ],
-    hdrs = [
-        "explore_command.h",
-        "simulate_command.h",
-    ],
+    srcs = sources(),
     visibility = ["//harness:__pkg__"],
     deps = [
         "//common/base",

@@ -3,29 +3,17 @@
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//visibility:private"])
 
 bundled_library(
     name = "crash",
-    srcs = [
-        "durable_terms.cc",
-        "kill_run.cc",
-        "session_client.cc",
-        "small_disk.cc",
-        "strace_log.cc",
-        "test_client.cc",
-    ],
-    hdrs = [
-        "durable_terms.h",
-        "kill_run.h",
-        "session_client.h",
-        "small_disk.h",
-        "strace_log.h",
-        "test_client.h",
-    ],
+    srcs = sources(exclude = [
+        "failing_calls.cc",
+        "held_load.cc",
+    ]),
     deps = [
         "//cluster",
         "//common/base",
@@ -41,8 +29,8 @@ cc_library(
     srcs = ["kill_test.cc"],
     deps = [
         ":crash",
+        "//cluster",
         "//cluster:node_program",
-        "//cluster:temp_dir",
         "//common/process:flags",
         "//third_party:absl",
     ],
@@ -75,7 +63,6 @@ cc_library(
         ":crash",
         "//cluster",
         "//cluster:node_program",
-        "//cluster:temp_dir",
         "//common/process:flags",
         "//third_party:absl",
     ],
@@ -123,7 +110,6 @@ cc_test(
         ":crash",
         "//cluster",
         "//cluster:node_program",
-        "//cluster:temp_dir",
         "//common/process:flags",
         "//third_party:absl",
     ],
@@ -199,7 +185,6 @@ bundled_tests(
         ":crash",
         "//cluster",
         "//cluster:node_program",
-        "//cluster:temp_dir",
         "//common/base",
         "//common/json",
         "//third_party:absl",

@@ -1,6 +1,6 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(default_visibility = [
     "//:verification_users",
@@ -9,53 +9,12 @@ package(default_visibility = [
 
 bundled_library(
     name = "explorer",
-    srcs = [
-        "commands.cc",
-        "digest.cc",
-        "durable_state.cc",
-        "election.cc",
-        "event.cc",
-        "explorer.cc",
-        "fingerprint.cc",
-        "layer.cc",
-        "model.cc",
-        "node.cc",
-        "node_rules.cc",
-        "past.cc",
-        "quorum_rule.cc",
-        "report.cc",
-        "searches.cc",
-        "starts.cc",
-        "successors.cc",
-        "trace_event.cc",
-        "world.cc",
-    ],
-    hdrs = [
-        "commands.h",
-        "digest.h",
-        "durable_state.h",
-        "event.h",
-        "explorer.h",
-        "fingerprint.h",
-        "intern.h",
-        "layer.h",
-        "model.h",
-        "node.h",
-        "node_rules.h",
-        "options.h",
-        "past.h",
-        "quorum_rule.h",
-        "report.h",
-        "searches.h",
-        "starts.h",
-        "visited.h",
-        "world.h",
-    ],
+    srcs = sources(),
     linkopts = ["-pthread"],
     deps = [
         "//common/base",
         "//common/base:abort_report",
-        "//harness/check:history",
+        "//harness/check:checkers",
         "//node/kv",
         "//node/kv:command",
         "//node/raft",
@@ -151,5 +110,3 @@ cc_test(
     tags = ["full"],
     deps = [":searches"],
 )
-
-no_other_tests()

@@ -1,6 +1,6 @@
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(
     default_testonly = True,
@@ -9,18 +9,7 @@ package(
 
 bundled_library(
     name = "fuzzer",
-    srcs = [
-        "fuzzer.cc",
-        "peers.cc",
-        "peers_log.cc",
-        "reactions.cc",
-        "requests.cc",
-    ],
-    hdrs = [
-        "fuzzer.h",
-        "peers_log.h",
-        "requests.h",
-    ],
+    srcs = sources(exclude = ["main.cc"]),
     deps = [
         "//common/base",
         "//node/host",

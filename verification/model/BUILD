@@ -1,20 +1,12 @@
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(default_visibility = ["//harness/model:__pkg__"])
 
 # A model of rounds, reads and tokens that shares no code with the product: see docs/internals/exploration.md.
 bundled_library(
     name = "model",
-    srcs = [
-        "checker.cc",
-        "reads.cc",
-        "text.cc",
-    ],
-    hdrs = [
-        "checker.h",
-        "reads.h",
-    ],
+    srcs = sources(),
 )
 
 cc_test(
@@ -39,5 +31,3 @@ cc_test(
         "//third_party:gtest_main",
     ],
 )
-
-no_other_tests()

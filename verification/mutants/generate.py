@@ -2,9 +2,9 @@
 """Generates C++ sources from the tables of mutants. docs/internals/mutants.md describes a table's rows.
 
   generate.py check TABLE...                                   checks that all rows apply (run at the top of the tree; needs no build)
-  generate.py switch --into=DIR --sources=PATH,... TABLE...    writes copies of these files that contain all their mutants; at most
+  generate.py switch --into=DIR --sources='PATH...' TABLE...   writes copies of these files that contain all their mutants; at most
                                                                one mutant is active at a time
-  generate.py list --into=FILE --sources=PATH,... TABLE...     writes the rows as C++ for mutant.h, and lists what may catch a mutant:
+  generate.py list --into=FILE --sources='PATH...' TABLE...    writes the rows as C++ for mutant.h, and lists what may catch a mutant:
                                                                the simulator's checks (--checks) and the invariants in
                                                                node/raft/invariants.cc (--invariants)
 
@@ -259,7 +259,7 @@ def switch(options):
     for row in read(options.tables):
         for edit in row["edits"]:
             edits[edit.file].append(edit)
-    for source in options.sources.split(","):
+    for source in options.sources.split():
         text = pathlib.Path(source).read_text(encoding="utf-8")
         copy = pathlib.Path(options.into, source)
         copy.parent.mkdir(parents=True, exist_ok=True)
@@ -270,7 +270,7 @@ def list_rows(options):
     rows = read(options.tables)
     for row in rows:
         for edit in row["edits"]:
-            require(edit.where, edit.file in options.sources.split(","), "verification/mutants/BUILD does not name " + edit.file)
+            require(edit.where, edit.file in options.sources.split(), "verification/mutants/BUILD does not name the library of " + edit.file)
     known = [checks(pathlib.Path(options.checks).read_text(encoding="utf-8")),
              invariants(pathlib.Path(options.invariants).read_text(encoding="utf-8"))]
     text = LIST % ("\n".join(initialiser(row) for row in rows), *(literal(names) for names in known))

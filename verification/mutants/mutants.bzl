@@ -7,89 +7,77 @@ program is linked, so the archive members with the same symbols are not used.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources_of")
 
 _GENERATOR = [
     "functions.py",
     "generate.py",
 ]
 
-# These folders have few files, which include the same headers. They are compiled with another one.
-_TOGETHER = {
-    "node/disk_workers": "node/host",
-    "node/recorder": "node/host",
-    "node/stdio": "node/host",
-    "node/storage": "node/storage/snapshot",
-    "node/storage/files": "node/storage/wal",
-    "node/wire": "common/json",
-}
-
-def _path(label):
-    return label[2:].replace(":", "/")
-
-def _generate(name, command, srcs, tables, **kwargs):
-    native.genrule(
-        name = name,
-        testonly = True,
-        srcs = srcs + tables + _GENERATOR,
-        cmd = "python3 $(location generate.py) %s %s" % (
-            command,
-            " ".join(["$(location %s)" % table for table in tables]),
-        ),
-        **kwargs
+def _switched_copies_impl(ctx):
+    copies = [ctx.actions.declare_file("%s/%s" % (ctx.label.name, file.path)) for file in ctx.files.srcs]
+    ctx.actions.run_shell(
+        command = 'python3 "$@"',
+        arguments = [
+            ctx.files.generator[-1].path,
+            "switch",
+            "--into=" + copies[0].path[:-len(ctx.files.srcs[0].path)],
+            "--sources=" + " ".join([file.path for file in ctx.files.srcs]),
+        ] + [table.path for table in ctx.files.tables],
+        inputs = ctx.files.srcs + ctx.files.tables + ctx.files.generator,
+        outputs = copies,
+        use_default_shell_env = True,
+        mnemonic = "PlantMutants",
     )
+    return [DefaultInfo(files = depset(copies))]
 
-def switched_sources(name, sources, tables, checks, invariants, deps):
-    """Makes libraries of the product's files with their mutants in them, and the list of mutants.
+_switched_copies = rule(
+    implementation = _switched_copies_impl,
+    attrs = {
+        "generator": attr.label_list(allow_files = [".py"], doc = "Its modules, and last its program."),
+        "srcs": attr.label_list(allow_files = [".cc"]),
+        "tables": attr.label_list(allow_files = [".toml"]),
+    },
+)
+
+def switched_sources(name, libraries, tables, checks, invariants):
+    """Makes copies of the product's libraries with their mutants in them, and the list of mutants.
 
     Args:
-      name: the name of the library of all; <name>/node/kv is that of one folder, and <name>_list makes list.cc
-      sources: all files of the product's libraries of which rows of the tables change a file. If one is missing, the
-        linker finds symbols of that library twice
+      name: the name of the library of all; <name>/node/kv is the copy of //node/kv, and <name>_list makes list.cc
+      libraries: lists of bundled libraries. The copy of a library includes those in its `also_compiles`
       tables: the tables
       checks: the page that names the checks which may catch mutants
       invariants: the file with the assertions that are made at the end of each step
-      deps: the libraries that the files need
     """
-    paths = [_path(source) for source in sources]
-    _generate(
-        name = name + "_sources",
-        command = "switch --into=$(RULEDIR)/%s --sources=%s" % (name, ",".join(paths)),
-        srcs = sources,
-        tables = tables,
-        outs = ["%s/%s" % (name, path) for path in paths],
-    )
-    _generate(
-        name = name + "_list",
-        command = "list --into=$@ --sources=%s --checks=$(location %s) --invariants=$(location %s)" % (
-            ",".join(paths),
-            checks,
-            invariants,
-        ),
-        srcs = [
-            checks,
-            invariants,
-        ],
-        tables = tables,
-        outs = ["list.cc"],
-    )
-    folders = {}
-    for source, path in zip(sources, paths):
-        folder = source[2:].partition(":")[0]
-        folders.setdefault("%s/%s" % (name, _TOGETHER.get(folder, folder)), []).append("%s/%s" % (name, path))
-    for folder, copies in folders.items():
+    originals = [library for together in libraries for library in together]
+    copies = {name + together[0][1:]: together for together in libraries}
+    for copy, together in copies.items():
+        _switched_copies(
+            name = copy + "_copies",
+            generator = _GENERATOR,
+            srcs = [sources_of(library) for library in together],
+            tables = tables,
+        )
         bundled_library(
-            name = folder,
+            name = copy,
             testonly = True,
-            srcs = copies,
+            srcs = [copy + "_copies"],
             copts = ["-w"],
-            deps = deps + [":active"],
+            deps = originals + [":active"],
             alwayslink = True,
         )
-    cc_library(
-        name = name,
+    cc_library(name = name, testonly = True, deps = copies.keys())
+    native.genrule(
+        name = name + "_list",
         testonly = True,
-        deps = [":" + folder for folder in folders],
+        srcs = [checks, invariants] + tables + _GENERATOR + [sources_of(library) for library in originals],
+        outs = ["list.cc"],
+        cmd = "python3 $(location generate.py) list --into=$@ --sources='$(SRCS)' --checks=$(location %s) --invariants=$(location %s) %s" % (
+            checks,
+            invariants,
+            " ".join(["$(location %s)" % table for table in tables]),
+        ),
     )
 
 def mutant_tests(name, program, tables, shards):

@@ -4,7 +4,7 @@ load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//visibility:private"])
@@ -33,20 +33,18 @@ sh_test(
 bundled_library(
     name = "recorded_clients",
     testonly = True,
-    srcs = [
-        "recorded_client.cc",
-        "recorded_clients.cc",
-    ],
-    hdrs = [
-        "recorded_client.h",
-        "recorded_clients.h",
-    ],
+    srcs = sources(exclude = [
+        "fill.*",
+        "lasting_leader.h",
+        "members_run.cc",
+        "partition_run.cc",
+        "times.h",
+    ]),
     deps = [
         "//client",
         "//common/base",
         "//common/net:connection",
         "//harness/check:checkers",
-        "//harness/check:history",
     ],
 )
 
@@ -58,7 +56,6 @@ cc_binary(
         ":recorded_clients",
         "//cluster",
         "//cluster:node_program",
-        "//cluster:temp_dir",
         "//common/base",
         "//common/net:connection",
         "//common/process:flags",
@@ -283,7 +280,6 @@ bundled_tests(
         "//client",
         "//cluster",
         "//cluster:node_program",
-        "//cluster:temp_dir",
         "//cluster/testing:served_cluster",
         "//common/base",
         "//common/net:connection",

@@ -17,7 +17,7 @@ cc_library(
         "//node/host",
         "//node/storage/testing:simulated_file_system",
         "//protocol",
-        "//protocol:backup_pieces",
+        "//protocol:codec",
         "//third_party:absl",
     ],
 )
@@ -42,7 +42,6 @@ bundled_tests(
         "//node/storage",
         "//node/storage/files",
         "//node/storage/snapshot",
-        "//protocol:backup_pieces",
         "//protocol:codec",
         "//third_party:gtest_main",
         "//third_party:xxhash",

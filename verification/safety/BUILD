@@ -1,28 +1,13 @@
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:verification_users"])
 
 bundled_library(
     name = "safety",
-    srcs = [
-        "history_tree.cc",
-        "past.cc",
-        "reference_executor.cc",
-        "reference_executor_versions.cc",
-        "safety_checker.cc",
-        "wanted_members.cc",
-    ],
-    hdrs = [
-        "history_tree.h",
-        "past.h",
-        "reference_executor.h",
-        "safety_checker.h",
-        "wanted_members.h",
-    ],
+    srcs = sources(),
     deps = [
         "//common/base",
         "//harness/check:checkers",
-        "//harness/check:history",
         "//node/kv",
         "//node/kv:command",
         "//node/raft",

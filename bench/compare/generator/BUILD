@@ -1,5 +1,5 @@
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(
     default_testonly = True,
@@ -8,22 +8,7 @@ package(
 
 bundled_library(
     name = "load",
-    srcs = [
-        "grpc.cc",
-        "http.cc",
-        "lines.cc",
-        "link.cc",
-        "load.cc",
-        "resp.cc",
-        "sessions.cc",
-    ],
-    hdrs = [
-        "dialect.h",
-        "link.h",
-        "load.h",
-        "sessions.h",
-    ],
-    # The node loads these when it needs them, so //third_party:openssl has only their headers.
+    srcs = sources(exclude = ["main.cc"]),
     linkopts = [
         "-lssl",
         "-lcrypto",

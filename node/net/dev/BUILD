@@ -1,33 +1,23 @@
 # The parts of `serve --dev`: its directory, its ports and its processes.
 
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
 bundled_library(
     name = "dev",
-    srcs = [
-        "dev_directory.cc",
-        "dev_ports.cc",
-        "node_processes.cc",
-        "port_holder.cc",
-        "port_holder.h",
-    ],
-    hdrs = [
-        "dev_directory.h",
-        "dev_ports.h",
-        "node_processes.h",
-    ],
+    srcs = sources(),
+    compiled_in = "//node/monitoring",
     deps = [
         "//common/base",
         "//common/net:address",
         "//common/net:clock",
-        "//common/net:sockets",
+        "//common/net:connection",
         "//common/text",
         "//node/host",
         "//node/logging",
-        "//node/monitoring",
+        "//node/monitoring:monitoring_headers",
         "//node/storage/files",
         "//node/storage/wal",
         "//third_party:absl",

@@ -1,7 +1,7 @@
 # The front end for HTTP (docs/http.md).
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
@@ -42,33 +42,12 @@ cc_library(
 # Bytes become requests of the protocol, and replies become bytes. It does no I/O.
 bundled_library(
     name = "http",
-    srcs = [
-        "backup.cc",
-        "conversation.cc",
-        "cursor.cc",
-        "cursor.h",
-        "exchange.cc",
-        "head_text.h",
-        "headers.cc",
-        "headers.h",
-        "keys.cc",
-        "lists.cc",
-        "problem.cc",
-        "reply_json.h",
-        "routes.cc",
-        "store.h",
-        "translation.cc",
-        "url.cc",
-    ],
-    hdrs = [
-        "conversation.h",
-        "exchange.h",
-        "header_values.h",
-        "problem.h",
-        "routes.h",
-        "translation.h",
-        "url.h",
-    ],
+    srcs = sources(exclude = [
+        "http_connection.*",
+        "openapi.h",
+        "parser.*",
+        "request.h",
+    ]),
     deps = [
         ":openapi",
         ":parser",
@@ -77,7 +56,6 @@ bundled_library(
         "//common/text",
         "//node/net:roles",
         "//protocol",
-        "//protocol:backup_pieces",
         "//protocol:codec",
         "//third_party:absl",
     ],
@@ -87,10 +65,11 @@ bundled_library(
     name = "connection",
     srcs = ["http_connection.cc"],
     hdrs = ["http_connection.h"],
+    compiled_in = "//node/net:connections",
     deps = [
         ":http",
         "//common/base",
-        "//node/net:clients",
+        "//node/net:connections_headers",
     ],
 )
 

@@ -9,8 +9,8 @@ cc_library(
     hdrs = ["next_release.h"],
     deps = [
         "//common/base",
+        "//node/net:connections",
         "//node/net:hello",
-        "//node/net:peers",
         "//node/server:interface",
         "//node/wire/peer",
         "//node/wire/testing:sealed_frame",
@@ -24,9 +24,9 @@ cc_library(
     srcs = ["peer_node.cc"],
     hdrs = ["peer_node.h"],
     deps = [
+        "//common/net:connection",
         "//common/net:doorbell",
-        "//common/net:sockets",
         "//common/testing:await",
-        "//node/net:peers",
+        "//node/net:connections",
     ],
 )

@@ -1,12 +1,11 @@
 # Tests of one read replica, whose upstreams the test plays.
 
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 bundled_library(
     name = "fixture",
     testonly = True,
-    srcs = ["fixture.cc"],
-    hdrs = ["fixture.h"],
+    srcs = sources(),
     deps = [
         "//common/base",
         "//node/replica",

@@ -1,4 +1,4 @@
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(
     default_testonly = True,
@@ -7,11 +7,7 @@ package(
 
 bundled_library(
     name = "fleet",
-    srcs = ["fleet.cc"],
-    hdrs = [
-        "fleet.h",
-        "replica_fixture.h",
-    ],
+    srcs = sources(),
     deps = [
         "//common/base",
         "//common/json",

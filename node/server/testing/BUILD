@@ -1,5 +1,5 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(
     default_testonly = True,
@@ -8,14 +8,10 @@ package(
 
 bundled_library(
     name = "cluster",
-    srcs = [
-        "cluster.cc",
-        "memory_disk.cc",
-    ],
-    hdrs = [
-        "cluster.h",
-        "memory_disk.h",
-    ],
+    srcs = sources(exclude = [
+        "queries.h",
+        "sessions.h",
+    ]),
     deps = [
         "//common/base",
         "//node/host",

@@ -3,18 +3,13 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(default_visibility = ["//:node_users"])
 
 bundled_library(
     name = "simulated_file_system",
-    srcs = [
-        "crashable_disk.cc",
-        "crashable_disk.h",
-        "simulated_file_system.cc",
-    ],
-    hdrs = ["simulated_file_system.h"],
+    srcs = sources(exclude = ["storage_testing.h"]),
     deps = [
         "//common/base",
         "//node/storage/files",
@@ -52,5 +47,3 @@ cc_library(
         "//third_party:gtest_main",
     ],
 )
-
-no_other_tests()

@@ -1,31 +1,21 @@
 # What a node keeps on its disk: records, and the state in snapshots.
 
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//:node_users"])
 
 bundled_library(
     name = "disk",
-    srcs = [
-        "binary.cc",
-        "record_text.cc",
-        "state_codec.cc",
-    ],
-    hdrs = [
-        "binary.h",
-        "record_fields.h",
-        "record_text.h",
-        "state_codec.h",
-        "state_fields.h",
-    ],
+    srcs = sources(),
+    compiled_in = "//node/wire/peer",
     deps = [
         "//common/base",
         "//common/json",
         "//node/kv:command",
         "//node/raft:types",
-        "//node/server:interface",
-        "//node/wire/peer",
+        "//node/server:interface_headers",
+        "//node/wire/peer:peer_headers",
         "//protocol:fields",
         "//third_party:absl",
     ],

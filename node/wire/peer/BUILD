@@ -1,34 +1,23 @@
 # What nodes say to each other.
 
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:node_users"])
 
 bundled_library(
     name = "peer",
-    srcs = [
-        "command_codec.cc",
-        "command_codec.h",
-        "frame.cc",
-        "message_bytes.cc",
-        "messages.cc",
-        "peer_codec.cc",
-    ],
-    hdrs = [
-        "consensus_fields.h",
-        "frame.h",
-        "message_bytes.h",
-        "messages.h",
-        "peer_codec.h",
-        "question_fields.h",
+    srcs = sources(),
+    also_compiles = [
+        "//node/wire/disk",
+        "//node/server:interface",
     ],
     deps = [
         "//common/base",
         "//common/json",
         "//node/kv:command",
         "//node/raft:types",
-        "//node/server:interface",
+        "//node/server:interface_headers",
         "//protocol",
         "//protocol:codec",
         "//protocol:fields",

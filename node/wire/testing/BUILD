@@ -1,7 +1,7 @@
 # Helpers for tests.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(
     default_testonly = True,
@@ -10,14 +10,11 @@ package(
 
 bundled_library(
     name = "random_messages",
-    srcs = [
-        "message_maker.cc",
-        "random_messages.cc",
-    ],
-    hdrs = [
-        "message_maker.h",
-        "random_messages.h",
-    ],
+    srcs = sources(exclude = [
+        "enumerators.h",
+        "sealed_frame.*",
+        "vocabulary.*",
+    ]),
     deps = [
         "//common/base",
         "//node/kv:command",

@@ -1,6 +1,6 @@
 # The rules for addresses, hellos and links, without I/O. The node and the simulator both run them.
 
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = [
     "//node/net:__subpackages__",
@@ -8,32 +8,9 @@ package(default_visibility = [
     "//verification/simulation:__subpackages__",
 ])
 
-# What a mutant is made of.
-exports_files(
-    glob(["*.cc"]),
-    visibility = ["//verification/mutants:__pkg__"],
-)
-
 bundled_library(
     name = "links",
-    srcs = [
-        "heard.cc",
-        "link.cc",
-        "links.cc",
-        "missing_peers.cc",
-        "peer.cc",
-        "view.cc",
-    ],
-    hdrs = [
-        "context.h",
-        "heard.h",
-        "link.h",
-        "link_types.h",
-        "links.h",
-        "missing_peers.h",
-        "peer.h",
-        "view.h",
-    ],
+    srcs = sources(),
     deps = [
         "//common/base",
         "//common/net:address",
