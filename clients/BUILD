@@ -77,171 +77,161 @@ DRILLS = [
     "mistakes_test",
 ]
 
+# The tests that need other software, or a cluster of their own: the target's name, its needs, and its files.
+SEPARATE = [
+    (
+        "python_contention_test",
+        [],
+        ["python/tests/contention_test.py"],
+    ),
+    (
+        "python_frameworks_test",
+        [
+            "aiohttp",
+            "celery",
+        ],
+        ["python/tests/frameworks_test.py"],
+    ),
+    (
+        "django_test",
+        ["django"],
+        ["python/tests/django_test.py"],
+    ),
+    (
+        "django_move_test",
+        [
+            "django",
+            "redis",
+        ],
+        ["python/tests/django_move_test.py"],
+    ),
+    (
+        "express_move_test",
+        [
+            "express",
+            "redis",
+        ],
+        [
+            "js/tests/like_redis.test.js",
+            "js/tests/move.test.js",
+        ],
+    ),
+    (
+        "socket_io_test",
+        [
+            "express",
+            "socket.io",
+        ],
+        ["js/tests/socket_io.test.js"],
+    ),
+    (
+        "fastapi_test",
+        ["fastapi"],
+        ["python/tests/fastapi_test.py"],
+    ),
+    (
+        "uwsgi_test",
+        ["uwsgi"],
+        ["python/tests/uwsgi_test.py"],
+    ),
+    (
+        "fastify_test",
+        [
+            "express",
+            "fastify",
+        ],
+        [
+            "js/tests/fastify.test.js",
+            "js/tests/wrappers.test.js",
+        ],
+    ),
+    (
+        "gevent_test",
+        ["gevent"],
+        ["python/tests/gevent_test.py"],
+    ),
+    (
+        "express_test",
+        ["express"],
+        [
+            "js/tests/all_sessions.test.js",
+            "js/tests/express.test.js",
+            "js/tests/middleware.test.js",
+            "js/tests/store.test.js",
+            "js/tests/visitors.test.js",
+        ],
+    ),
+    (
+        "adapters_test",
+        [
+            "express",
+            "adapters",
+        ],
+        [
+            "js/tests/adapters.test.js",
+            "js/tests/manual.test.js",
+        ],
+    ),
+    (
+        "install_test",
+        ["pip"],
+        ["testing/install_test.py"],
+    ),
+    (
+        "mistakes_test",
+        [
+            "django",
+            "express",
+        ],
+        ["testing/mistakes_test.py"],
+    ),
+    (
+        "logins_test",
+        [
+            "django",
+            "express",
+            "haproxy",
+        ],
+        ["testing/logins_test.py"],
+    ),
+]
+
+TAKEN = [file for _, _, files in SEPARATE for file in files] + ["js/tests/million_sessions.test.js"]
+
 [
     python_test(
         name = name,
-        timeout = "long" if name == "python_test" else None,
-        src = files[0],
-        args = ["clients/" + file for file in files[1:]],
+        src = "testing/with_nodes.py" if files[0].endswith(".js") else files[0],
+        args = ["clients/" + file for file in files if file.endswith(".js")],
         data = DATA,
         needs = needs,
         tags = ["slow"] if name in ONLY_WITH_BROWSER_SETUP + DRILLS else [],
     )
-    for name, needs, files in [
-        (
-            "python_test",
-            [],
-            ["python/tests/all.py"],
-        ),
-        (
-            "python_contention_test",
-            [],
-            ["python/tests/contention_test.py"],
-        ),
-        (
-            "python_frameworks_test",
-            [
-                "aiohttp",
-                "celery",
-            ],
-            ["python/tests/frameworks_test.py"],
-        ),
-        (
-            "django_test",
-            ["django"],
-            ["python/tests/django_test.py"],
-        ),
-        (
-            "django_move_test",
-            [
-                "django",
-                "redis",
-            ],
-            ["python/tests/django_move_test.py"],
-        ),
-        (
-            "express_move_test",
-            [
-                "express",
-                "redis",
-            ],
-            [
-                "testing/with_nodes.py",
-                "js/tests/like_redis.test.js",
-                "js/tests/move.test.js",
-            ],
-        ),
-        (
-            "socket_io_test",
-            [
-                "express",
-                "socket.io",
-            ],
-            [
-                "testing/with_nodes.py",
-                "js/tests/socket_io.test.js",
-            ],
-        ),
-        (
-            "fastapi_test",
-            ["fastapi"],
-            ["python/tests/fastapi_test.py"],
-        ),
-        (
-            "uwsgi_test",
-            ["uwsgi"],
-            ["python/tests/uwsgi_test.py"],
-        ),
-        (
-            "fastify_test",
-            [
-                "express",
-                "fastify",
-            ],
-            [
-                "testing/with_nodes.py",
-                "js/tests/fastify.test.js",
-                "js/tests/wrappers.test.js",
-            ],
-        ),
-        (
-            "gevent_test",
-            ["gevent"],
-            ["python/tests/gevent_test.py"],
-        ),
-        (
-            "javascript_test",
-            ["node"],
-            [
-                "testing/with_nodes.py",
-                "js/tests/addresses.test.js",
-                "js/tests/batches.test.js",
-                "js/tests/client.test.js",
-                "js/tests/connections.test.js",
-                "js/tests/doubt.test.js",
-                "js/tests/environment.test.js",
-                "js/tests/faults.test.js",
-                "js/tests/http.test.js",
-                "js/tests/lock.test.js",
-                "js/tests/mirror.test.js",
-                "js/tests/operations.test.js",
-                "js/tests/outage.test.js",
-                "js/tests/proxies.test.js",
-                "js/tests/routing.test.js",
-                "js/tests/sessions.test.js",
-                "js/tests/signing.test.js",
-                "js/tests/streams.test.js",
-                "js/tests/web.test.js",
-            ],
-        ),
-        (
-            "express_test",
-            ["express"],
-            [
-                "testing/with_nodes.py",
-                "js/tests/all_sessions.test.js",
-                "js/tests/express.test.js",
-                "js/tests/middleware.test.js",
-                "js/tests/store.test.js",
-                "js/tests/visitors.test.js",
-            ],
-        ),
-        (
-            "adapters_test",
-            [
-                "express",
-                "adapters",
-            ],
-            [
-                "testing/with_nodes.py",
-                "js/tests/adapters.test.js",
-                "js/tests/manual.test.js",
-            ],
-        ),
-        (
-            "install_test",
-            ["pip"],
-            ["testing/install_test.py"],
-        ),
-        (
-            "mistakes_test",
-            [
-                "django",
-                "express",
-            ],
-            ["testing/mistakes_test.py"],
-        ),
-        (
-            "logins_test",
-            [
-                "django",
-                "express",
-                "haproxy",
-            ],
-            ["testing/logins_test.py"],
-        ),
-    ]
+    for name, needs, files in SEPARATE
 ]
+
+python_test(
+    name = "python_test",
+    timeout = "long",
+    src = "python/tests/all.py",
+    args = ["clients/" + file for file in glob(
+        ["python/tests/*_test.py"],
+        exclude = TAKEN,
+    )],
+    data = DATA,
+    needs = [],
+)
+
+python_test(
+    name = "javascript_test",
+    src = "testing/with_nodes.py",
+    args = ["clients/" + file for file in glob(
+        ["js/tests/*.test.js"],
+        exclude = TAKEN,
+    )],
+    data = DATA,
+    needs = ["node"],
+)
 
 [
     python_test(

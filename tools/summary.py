@@ -1,9 +1,10 @@
 """Prints the end of tools/test's output, and exits with that tool's status.
 
-    summary.py EVENTS TESTS STATUS [EXPECTED_SKIPS]
+    summary.py EVENTS TESTS RULES STATUS [EXPECTED_SKIPS]
 
 EVENTS has Bazel's build events, and STATUS is Bazel's exit status. TESTS has the XML of a query for all tests among the
-targets. Each of those tests must have run, unless one of its tags or an option of the user excludes it.
+targets. Each of those tests must have run, unless one of its tags or an option of the user excludes it. RULES has
+the XML of all rules. Each file of tests in the tree must be run by one of them.
 """
 
 import json
@@ -11,8 +12,11 @@ import re
 import sys
 import urllib.parse
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
+
+from unrun_tests import unrun_tests
 
 # How our scripts, GoogleTest, unittest and Node.js say that they have skipped something.
 SKIP = re.compile(r"SKIPPED: |^\[  SKIPPED \] \S+ \(|^OK \(.*skipped=|^[#ℹ] skipped [1-9]")
@@ -96,10 +100,14 @@ class Summary:
                  (filtered, "test{} left out by your filters")]
         return [f"{count} {text.format(' was' if count == 1 else 's were')}" for count, text in lines if count]
 
-    def finish(self, status: int, tests_path: str) -> int:
+    def finish(self, status: int, tests_path: str, rules_path: str) -> int:
         self.failed |= self.selected & self.broken
         has_finished = status in (0, 3, 4)  # all passed, some failed, or none was selected
         left_out = self.account_for(tags_by_test(tests_path)) if has_finished else []
+        if has_finished:
+            for path, reason in unrun_tests(Path(), ElementTree.parse(rules_path).getroot()):
+                print(f"{reason}: {path}")
+                self.failed.add(path)
         self.passed -= self.failed | self.skipped.keys()
         if status != 0 and not self.failed:
             self.failed = self.broken
@@ -123,11 +131,11 @@ class Summary:
         return status or (1 if self.failed or not (self.passed or self.skipped) else 0)
 
 
-def main(events_path: str, tests_path: str, status: str, expected_skips: str | None = None) -> int:
+def main(events_path: str, tests_path: str, rules_path: str, status: str, expected_skips: str | None = None) -> int:
     summary = Summary(expected_skips)
     for event in events_in(events_path):
         summary.add(event)
-    return summary.finish(int(status), tests_path)
+    return summary.finish(int(status), tests_path, rules_path)
 
 
 if __name__ == "__main__":

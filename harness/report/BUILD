@@ -76,6 +76,7 @@ bundled_library(
     name = name,
     size = "medium",
     srcs = ["page_test.sh"],
+    args = ["$(location page_test.py)"],
     data = [
         "page_test.py",
         "testdata/stale_read.jsonl",

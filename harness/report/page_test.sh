@@ -9,4 +9,4 @@ command -v chromedriver >/dev/null || skip 'there is no chromedriver here (chrom
 # Debian installs selenium for its own python3, which may not be the first one.
 /usr/bin/python3 -c 'import selenium' 2>/dev/null || skip 'python3 has no selenium here (python3-selenium)'
 export HOME=$TEST_TMPDIR
-exec /usr/bin/python3 harness/report/page_test.py
+exec /usr/bin/python3 "$@"

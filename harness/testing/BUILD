@@ -102,7 +102,15 @@ python_test(
         "//:tools/summary.py",
         "//:tools/test",
         "//:tools/toolchain.sh",
+        "//:tools/unrun_tests.py",
     ],
+)
+
+python_test(
+    name = "unrun_tests_test",
+    size = "small",
+    data = ["//:tools/unrun_tests.py"],
+    imports = ["tools"],
 )
 
 python_test(

@@ -19,7 +19,7 @@ class Summary(unittest.TestCase):
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.dir / "tools").mkdir()
-        for name in "build.sh", "progress.py", "summary.py", "test", "toolchain.sh":
+        for name in "build.sh", "progress.py", "summary.py", "test", "toolchain.sh", "unrun_tests.py":
             shutil.copy(f"tools/{name}", self.dir / "tools")
         for name, text in STAND_INS.items():
             (self.dir / "tools" / name).write_text(f"#!/bin/sh\n{text}\n")
@@ -27,7 +27,8 @@ class Summary(unittest.TestCase):
 
     def summary(self, log, *arguments, status=0, not_run=(), options=()):
         """Returns what tools/test prints if one test passes with this log. `not_run` has one tag of each other test."""
-        rules = (f'<rule name="//a:{tag}"><list name="tags"><string value="{tag}"/></list></rule>' for tag in ("test", *not_run))
+        rules = (f'<rule class="sh_test" name="//a:{tag}"><list name="tags"><string value="{tag}"/></list></rule>'
+                 for tag in ("test", *not_run))
         (self.dir / "tests").write_text(f"<query>{''.join(rules)}</query>")
         (self.dir / "log").write_text(f"first line\n{log}\n", encoding="utf-8")
         test = {"label": "//a:test"}
@@ -61,6 +62,11 @@ class Summary(unittest.TestCase):
         for tag in "external", "manual", "slow":
             said = self.summary("", not_run=[tag], options=["--test_tag_filters=-long"], status=1)
             self.assertRegex(said, f"^did not run.*//a:{tag}\nfailed: //a:{tag}\n1 passed, 1 failed\n$")
+
+    def test_a_file_of_tests_that_no_target_runs_is_a_failure(self):
+        (self.dir / "new_test.py").touch()
+        self.assertEqual(self.summary("", status=1),
+                         "no target runs this file: new_test.py\nfailed: new_test.py\n1 passed, 1 failed\n")
 
     def test_tests_that_the_users_filters_leave_out_are_counted(self):
         for option in "--test_size_filters=small", "--test_tag_filters=test", "--test_tag_filters=-external":

@@ -102,6 +102,7 @@ sh_test(
     name = "transcript_page_test",
     size = "small",
     srcs = ["transcript_page_test.sh"],
+    args = ["$(location transcript_page_test.py)"],
     data = [
         "transcript_page_test.py",
         "//docs:golden.md",

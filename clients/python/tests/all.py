@@ -1,8 +1,7 @@
-"""Runs the tests that need only the standard library, with one cluster for all."""
+"""Runs the tests of several files in this folder, with one cluster for all: all.py FILE..."""
 
+import sys
 import unittest
+from pathlib import Path
 
-unittest.main(module=None, argv=[
-    "all", "addresses_test", "atomic_test", "client_test", "connections_test", "distance_test", "doubt_test",
-    "environment_test", "faults_test", "lock_test", "middleware_test", "mirror_test", "outage_test", "proxies_test",
-    "route_test", "sessions_test", "streams_test", "threads_test", "wrappers_test"])
+unittest.main(module=None, argv=[Path(word).stem if word.endswith(".py") else word for word in sys.argv])
