@@ -42,11 +42,19 @@ struct Served {
 
 // The throttle cannot tell applications apart, so reads of one kind and of similar size compete.
 // Each of its size classes spans a factor of eight (see LinkShare).
-bool MayShareFlow(const Application& one, const Application& other) {
+// `bytes` is the size that the throttle expects for an answer to `one`.
+bool MayShareFlow(const Application& one, int64_t bytes, const Application& other) {
   constexpr auto kScan = Application::Query::kScan;
   return !other.forbids_upstream() && (one.query == kScan) == (other.query == kScan) &&
-         one.answer_bytes() <= 8 * other.answer_bytes() &&
-         other.answer_bytes() <= 8 * one.answer_bytes();
+         bytes <= 8 * other.answer_bytes() && other.answer_bytes() <= 8 * bytes;
+}
+
+// The size that the throttle expects without local data or an earlier answer (see AnswerSizes).
+int64_t FirstGuessFor(const Application& one) {
+  constexpr int64_t kForKey = 8 << 10;
+  constexpr int64_t kForPage = 128 << 10;
+  if (one.query == Application::Query::kScan) return kForPage;
+  return one.query == Application::Query::kBatch ? one.keys * kForKey : kForKey;
 }
 
 class MixedRunner {
@@ -177,9 +185,7 @@ class MixedRunner {
     const Application& one = mix_.applications[number];
     // Some read options forbid forwarding. A restarted replica forwards even those reads until it
     // has loaded its data, so they are not checked in runs that restart a replica.
-    const bool loads =
-        mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout != Layout::kFollower;
-    if (one.forbids_upstream()) return loads ? std::nullopt : CheckNotForwarded(number);
+    if (one.forbids_upstream()) return RestartsReplica() ? std::nullopt : CheckNotForwarded(number);
     // The longest time that a read may take on an idle link. This includes waiting behind the
     // answers to other applications.
     const Duration idle{kIdleMargin.us + scenario_.round_trip.us * 3 +
@@ -235,11 +241,16 @@ class MixedRunner {
     if (Finding finding = ExpectReads(number, backlog_)) return finding;
     // A late read does not count, because it could succeed just by waiting for the catch-up's end.
     const Span early{backlog_.from, backlog_.to - within};
+    // A restarted replica has to guess the size until the application's first answer arrives. The
+    // guess may put the application's reads into the class that overloads the link.
+    const bool is_guessed = RestartsReplica() && Count(number, early, within).forwarded == 0;
     int64_t served_bytes = 0;
     int64_t served_at_all = 0;
     for (size_t other = 0; other < mix_.applications.size(); ++other) {
       const Application& similar = mix_.applications[other];
-      if (!MayShareFlow(one, similar)) continue;
+      const bool shares_by_guess =
+          is_guessed && similar.overloads && MayShareFlow(one, FirstGuessFor(one), similar);
+      if (!shares_by_guess && !MayShareFlow(one, one.answer_bytes(), similar)) continue;
       served_bytes += Count(other, early, within).in_time_or_forwarded * similar.answer_bytes();
       served_at_all += Count(other, backlog_, Duration{kTimeoutSeconds * kSecondUs}).in_time;
     }
@@ -294,6 +305,9 @@ class MixedRunner {
     return served;
   }
 
+  bool RestartsReplica() const {
+    return mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout != Layout::kFollower;
+  }
   const Application* Overload() const {
     return mix_.applications.back().overloads ? &mix_.applications.back() : nullptr;
   }

@@ -121,7 +121,9 @@ INSTANTIATE_TEST_SUITE_P(
         // Sidecar replicas with pending reads switch back to a hub that is still loading.
         1500943,
         // Watchers fetch pages of changes before the backlog on the link is detected.
-        1700507));
+        1700507,
+        // A restarted replica takes a large value for one of the small ones that overload the link.
+        32000741));
 
 TEST_P(SteadySeed, ARandomScenarioViolatesNoInvariant) {
   const Outcome outcome = steady::Run(DrawScenario(GetParam()), GetParam());
