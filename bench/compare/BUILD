@@ -67,3 +67,9 @@ python_test(
     size = "small",
     data = [":modules"],
 )
+
+python_test(
+    name = "report_test",
+    size = "small",
+    data = [":modules"],
+)

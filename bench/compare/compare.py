@@ -30,7 +30,7 @@ import regions
 import replicas
 import sizes
 import tasks
-from report import Report, conditions, placed
+from report import Report, conditions, place
 from settings import (
     PROGRAMS,
     Failed,
@@ -96,7 +96,8 @@ def arguments() -> argparse.Namespace:
     add("--replicas", type=int, default=50, metavar="N", help="the most read replicas (50); a fifth as many learners")
     add("--results", type=users_path, metavar="DIR", help="save each scenario's rounds and charts here")
     add("--saved", action="store_true", help="measure nothing, and report what --results has")
-    add("--page", type=users_path, metavar="FILE", help="put the tables into this page, and the charts into images/ beside it")
+    add("--page", type=users_path, action="append", default=[], dest="pages", metavar="FILE",
+        help="put the tables into this page; may be repeated. The charts go into images/ beside the first page")
     for name in PROGRAMS:
         add(f"--{name}", metavar="PROGRAM", help=f"or ${name.upper()}; by default {PROGRAMS[name][0]}")
     add("--other-node", metavar="PROGRAM", help="in table, http and feed, measure this beside --node")
@@ -114,8 +115,9 @@ def arguments() -> argparse.Namespace:
         parser.error("--replicas must be at least 3")
     if options.saved and not options.results:
         parser.error("--saved needs --results")
-    if options.page and not options.page.is_file():
-        parser.error(f"there is no {options.page}")
+    for page in options.pages:
+        if not page.is_file():
+            parser.error(f"there is no {page}")
     if options.other_node and not set(options.scenarios) <= {"table", "http", "feed"}:
         parser.error("--other-node is for table, http and feed. Run the other scenarios once with each --node")
     if "all" in options.scenarios:
@@ -125,19 +127,18 @@ def arguments() -> argparse.Namespace:
 
 def publish(name: str, saved: Json, options: argparse.Namespace) -> None:
     report = SCENARIOS[name].report(saved["results"])
-    text = f"{report.text}\n\n{conditions(saved, SCENARIOS[name].has_rounds)}"
-    print(f"### {name}\n\n{text}\n", flush=True)
-    for file, chart in (report.charts | report.other_charts).items():
-        if options.results:
-            (options.results / file).write_text(chart, encoding="utf-8")
-        if options.page:
-            images = options.page.with_name("images")
-            images.mkdir(exist_ok=True)
-            (images / file).write_text(chart, encoding="utf-8")
-    if options.page:
-        pictures = "".join(f"![A chart of the table below](images/{file})\n\n" for file in report.charts)
-        page = placed(options.page.read_text(encoding="utf-8"), name, pictures + text)
-        options.page.write_text(page, encoding="utf-8")
+    footer = conditions(saved, SCENARIOS[name].has_rounds)
+    print(f"### {name}", report.text, *report.parts.values(), footer, sep="\n\n", end="\n\n", flush=True)
+    images = options.pages[0].with_name("images") if options.pages else None
+    folders = [folder for folder in (options.results, images) if folder]
+    for folder in folders:
+        for file, chart in (report.charts | report.other_charts).items():
+            folder.mkdir(exist_ok=True)
+            (folder / file).write_text(chart, encoding="utf-8")
+    if images:
+        place(options.pages, name, f"{report.text}\n\n{footer}", [images / file for file in report.charts])
+        for part, text in report.parts.items():
+            place(options.pages, f"{name} {part}", f"{text}\n\n{footer}")
 
 
 def report_saved(options: argparse.Namespace) -> None:

@@ -1,11 +1,13 @@
 """Results as Markdown, and their place in a page."""
 import dataclasses
+import os
+import pathlib
 import re
 import statistics
 import textwrap
 from collections.abc import Iterator, Sequence
 
-from settings import Json
+from settings import Json, say
 
 
 @dataclasses.dataclass
@@ -13,6 +15,7 @@ class Report:
     text: str
     charts: dict[str, str] = dataclasses.field(default_factory=dict)  # SVG, by the name of its file
     other_charts: dict[str, str] = dataclasses.field(default_factory=dict)  # those that another page shows
+    parts: dict[str, str] = dataclasses.field(default_factory=dict)  # tables with a mark of their own, by its last word
 
 
 def table(head: Sequence[str], rows: Sequence[Sequence[str]], texts: int = 1) -> str:
@@ -43,7 +46,14 @@ def conditions(saved: Json, has_rounds: bool) -> str:
     return textwrap.fill(text, 120)
 
 
-def placed(page: str, scenario: str, text: str) -> str:
-    """Replaces what is between the scenario's two marks, if the page has them."""
-    begin, end = f"<!-- compare {scenario} -->", "<!-- end -->"
-    return re.sub(f"{begin}.*?{end}", lambda _: f"{begin}\n\n{text}\n\n{end}", page, count=1, flags=re.DOTALL)
+def place(pages: Sequence[pathlib.Path], mark: str, text: str, charts: Sequence[pathlib.Path] = ()) -> None:
+    """Replaces what is between the mark and its end, in each page that has them."""
+    begin, end, placed = f"<!-- compare {mark} -->", "<!-- end -->", False
+    for page in pages:
+        old = page.read_text(encoding="utf-8")
+        if found := re.search(f"{begin}(.*?){end}", old, re.DOTALL):
+            links = [f"![A chart of the table below]({os.path.relpath(chart, page.parent)})" for chart in charts]
+            page.write_text("\n\n".join([old[:found.start(1)], *links, text, old[found.end(1):]]), encoding="utf-8")
+            placed = True
+    if not placed:
+        say(f"compare: no --page has the mark {begin}")
