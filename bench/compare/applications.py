@@ -17,10 +17,11 @@ from collections.abc import Callable, Iterator, Sequence
 from measure import (
     DAY_MS,
     Contender,
+    exact,
     in_turn,
     median_round,
     ratio,
-    versus,
+    short,
 )
 from pages import PAGES, TERMS, WRITING_PAGES, measure_pages
 from report import Report, table
@@ -31,6 +32,8 @@ from stores import HOST, DurableRedis, Redis, Store, Tidemark, TidemarkWithHttp
 READERS = TOP / "bench/compare/readers"
 PYTHON = ["env", f"PYTHONPATH={TOP}/clients/python", sys.executable, "-B"]
 FIRST_KEY = "session:" + 32 * "0"
+COLUMNS = ["Tidemark", "Redis", "Tidemark / Redis", "library for Redis", "requests per page, Tidemark vs Redis",
+           "writes per page, Tidemark vs Redis"]
 
 
 def has_library(name: str, *probe: object) -> bool:
@@ -89,10 +92,10 @@ def measure_libraries(settings: Settings) -> Iterator[Json]:
             calls = per_second * settings.seconds
             contenders = {"Tidemark": caller(program, kinds[0], store.http_ports[0], calls, () if writes else tokens)}
             if peer and writes:
-                contenders[f"{peer}, syncing"] = caller(program, kinds[1], durable_redis, calls)
+                contenders[f"{peer}, with fsync"] = caller(program, kinds[1], durable_redis, calls)
             elif peer:
                 contenders[peer] = caller(program, kinds[1], redis, calls)
-            return {"title": f"{title}, in µs", "rounds": in_turn(settings, contenders, "cost")}
+            return {"title": f"{title}, in µs", "table": "calls", "rounds": in_turn(settings, contenders, "cost")}
 
         if has_library("Node.js", "node", "--version"):
             peer = "ioredis" if redis and has_modules("ioredis") else None
@@ -188,9 +191,10 @@ def measure_bulk(settings: Settings) -> Iterator[Json]:
         if settings.has("redis"):
             contenders["Redis"] = functools.partial(bulk_redis, settings, folder, keys)
         rounds = in_turn(settings, contenders, "import")
-    for field, title in [("import", f"importing {keys:,} sessions"), ("at_once", "restarting right after that"),
-                         ("after_snapshot", "restarting after a snapshot of them")]:
-        yield {"title": f"{title}, in s",
+    for field, title in [("import", f"import of {keys:,} sessions"),
+                         ("at_once", f"restart right after importing {keys:,} sessions"),
+                         ("after_snapshot", f"restart from a snapshot of {keys:,} sessions")]:
+        yield {"title": f"{title}, in s", "table": "restarts",
                "rounds": [(store, [{"cost": one[field]} for one in each]) for store, each in rounds]}
 
 
@@ -198,16 +202,25 @@ def measure_applications(settings: Settings) -> list[Json]:
     return [*measure_sites(settings), *measure_libraries(settings), *measure_bulk(settings), {"versions": versions()}]
 
 
+def cost_cells(row: Json) -> list[str]:
+    """The title, and a cell for each of `COLUMNS`."""
+    sides = [rounds for _, rounds in row["rounds"]]
+    shown = median_round(sides, "cost")
+    costs = [(exact if row.get("exact") else short)(one["cost"]) for one in shown]
+    peer = [costs[1], ratio(sides[0], sides[1], "cost"), row["rounds"][1][0]] if len(sides) == 2 else ["-"] * 3
+    counts = [" vs ".join(exact(one[field]) for one in shown) if field in shown[0] else "-"
+              for field in ("requests", "writes")]
+    return [row["title"], costs[0], *peer, *counts]
+
+
 def report_applications(results: list[Json]) -> Report:
-    lines, note = [], ""
-    for row in results:
-        if "versions" in row:
-            note = "\n\n" + textwrap.fill(", ".join(map(" ".join, sorted(row["versions"].items()))) + ".", 120)
-            continue
-        sides = [rounds for _, rounds in row["rounds"]]
-        beside = [row["rounds"][1][0], ratio(sides[0], sides[1], "cost")] if len(sides) == 2 else ["-", "-"]
-        figures = [versus(median_round(sides, "cost"), field) if field in sides[0][0] else "-"
-                   for field in ("cost", "requests", "writes")]
-        lines.append([row["title"], *beside, *figures])
-    head = ["what", "beside", "ratio (lower is better)", "cost", "requests", "writes"]
-    return Report(table(head, lines, texts=2) + note)
+    def costs(name: str, subject: str, columns: int) -> str:
+        rows = [cost_cells(row)[:1 + columns] for row in results
+                if "rounds" in row and row.get("table", "pages") == name]
+        return table([subject, *COLUMNS[:columns]], rows) if rows else ""
+
+    notes = [textwrap.fill(", ".join(map(" ".join, sorted(row["versions"].items()))) + ".", 120)
+             for row in results if "versions" in row]
+    paragraphs = [costs("pages", "cost to a site", columns=6), costs("calls", "cost of one call", columns=4), *notes]
+    restarts = costs("restarts", "time at a single node", columns=3)
+    return Report("\n\n".join(filter(None, paragraphs)), parts={"restarts": restarts} if restarts else {})

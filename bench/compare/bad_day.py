@@ -17,7 +17,7 @@ from typing import NamedTuple
 import charts
 from applications import PYTHON, READERS, has_library
 from documents import write
-from measure import short
+from measure import exact
 from report import Report, table
 from settings import Failed, Json, Settings, say
 from sites import ROUND_TRIP_MS, Sites
@@ -176,7 +176,7 @@ def measure_bad_day(settings: Settings) -> Json:
 def report_bad_day(results: Json) -> Report:
     faults = results["faults"]
     rows = [[one["name"], str(one["failed"]),
-             f"over {one['allowed']:g} s" if one["back"] is None else f"{short(one['back'])} s",
+             f"over {one['allowed']:g} s" if one["back"] is None else f"{exact(one['back'])} s",
              f"{math.floor(1000 * one['share']) / 10:g} % after {one['allowed']:g} s"] for one in faults]
     text = table(["fault", "failed reads", "from the repair until 99 % are local", "local reads"], rows)
     series = {f"region {region}": values for region, values in zip(REGIONS, results["latencies"])}

@@ -8,7 +8,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from measure import short
+from measure import exact, rounded, short
 
 INK = "#768390"
 TIDEMARK = "#2f81f7"
@@ -17,8 +17,9 @@ COLOURS = {"etcd": "#d9730d", "Redis": "#e5484d", "linearizable": "#1f9e77", "Ti
 PEERS = "etcd", "Redis"
 TOKEN, ETCD, SERIALIZABLE = "Tidemark, session token", "etcd, linearizable", "etcd, serializable"
 REPEATED = "etcd, repeated local read"
-LEADERS_COST, TOTAL_READS = "the leader's CPU for a write in µs", "reads each second of all replicas, computed"
-MIXED_READS = "with 5 % writes, computed"
+LEADERS_COST = "leader's CPU per write, in µs"
+TOTAL_READS = "reads per second beside 1,000 writes per second, computed"
+MIXED_READS = "reads per second with 5 % writes, computed"
 WIDTH, LEFT, TOP, LONGEST_BAR, ROW = 720, 200, 46, 370, 21
 
 Series = Mapping[str, Sequence[float]]
@@ -33,10 +34,6 @@ class Bar(NamedTuple):
 
 def colour_of(contender: str) -> str:
     return next((colour for word, colour in COLOURS.items() if word in contender), INK)
-
-
-def rounded(value: float) -> float:
-    return float(f"{value:.3g}")
 
 
 def text(x: float, y: float, words: str, more: str = "") -> str:
@@ -115,8 +112,8 @@ def read_replicas(totals: Mapping[str, float], mixed: Mapping[str, float], costs
         return TIDEMARK if name in totals else INK
 
     *_, most = totals
-    loads = {"beside 1,000 writes a second": totals, "with 5 % writes": mixed}
-    reads, y = panel({f"Token reads each second {load}, computed": [Bar(name, rate, TIDEMARK) for name, rate in rates.items()]
+    loads = {"beside 1,000 writes per second": totals, "with 5 % writes": mixed}
+    reads, y = panel({f"Token reads per second {load}, computed": [Bar(name, rate, TIDEMARK) for name, rate in rates.items()]
                       for load, rates in loads.items()}, TOP, winner="")
     cost, y = panel({"The leader's CPU time for a write, measured": [
         Bar(name, us, colour(name)) for name, us in costs.items()]}, y, " µs", winner="")
@@ -126,18 +123,16 @@ def read_replicas(totals: Mapping[str, float], mixed: Mapping[str, float], costs
 
 def voters(sizes: Sequence[str], series: Series) -> str:
     load, rates = next(iter(series.items()))
-    gain = rounded(rates[-1]) / rounded(rates[0])
-    return bars(f"{sizes[-1]} serve {gain:.1f}× as many {load} as {sizes[0]} (computed)",
-                "Reads each second with one core for each voter, computed from the CPU time of the busiest node.",
+    return bars(f"{sizes[-1]} serve {short(rates[-1])} {load}/s, and {sizes[0]} serves {short(rates[0])} (computed)",
+                "Reads per second with one core for each voter, computed from the CPU time of the busiest node.",
                 {name: [Bar(size, rate, colour_of(name)) for size, rate in zip(sizes, values)]
                  for name, values in series.items()})
 
 
 def sizes(rates: Mapping[str, float]) -> str:
     smallest, *_, largest = rates
-    percent = 100 * rounded(rates[largest]) / rounded(rates[smallest])
-    return bars(f"With {largest}, the write rate is {percent:.0f} % of that with {smallest}",
-                "Durable writes each second. Three nodes on one machine, with 1,024 writes of 128 bytes under way.",
+    return bars(f"{short(rates[largest])} writes/s with {largest}, and {short(rates[smallest])} with {smallest}",
+                "Durable writes per second. Three nodes on one machine, with 1,024 writes of 128 bytes under way.",
                 {"": [Bar(name, rate, TIDEMARK) for name, rate in rates.items()]})
 
 
@@ -168,7 +163,7 @@ def bad_day(reads: int, returns_s: Sequence[float | None], step_s: float,
             if points := " ".join(f"{x((at + 0.5) * step_s):.1f},{y(ms):.1f}" for at, ms in run if ms is not None):
                 parts.append(f'<polyline points="{points}" fill="none" stroke="{colour}" stroke-width="1.5"/>')
     known = [seconds for seconds in returns_s if seconds is not None]
-    finding = (f"Reads are local again at most {short(max(known))} s after each repair" if known == list(returns_s)
+    finding = (f"Reads are local again at most {exact(max(known))} s after each repair" if known == list(returns_s)
                else f"Reads are local again in time after {len(known)} of {len(returns_s)} repairs")
     return document(finding, f"The median time of a token read. None of {reads:,} missed its write.",
                     parts, bottom + 16)
@@ -178,7 +173,7 @@ def ratios(rows: Sequence[tuple[str, str, float]]) -> str:
     """Each row has a load, the other contender, and Tidemark's rate divided by that contender's.
 
     Rows that compare Tidemark with itself are left out."""
-    rows = [(load, other, round(ratio, 2)) for load, other, ratio in rows if other.startswith(PEERS)]
+    rows = [(load, other, rounded(ratio)) for load, other, ratio in rows if other.startswith(PEERS)]
 
     def finding(contender: str) -> str:
         values = sorted(ratio for _, other, ratio in rows if other == contender)
@@ -186,6 +181,6 @@ def ratios(rows: Sequence[tuple[str, str, float]]) -> str:
 
     others = list(dict.fromkeys(other for _, other, _ in rows))
     return bars("Tidemark is " + ", and ".join(map(finding, others[:2])),
-                "Operations each second, relative to the other store. Three nodes on one machine, mostly 64 connections.",
+                "Operations per second, relative to the other store. Three nodes on one machine, mostly 64 connections.",
                 {load: [Bar("Tidemark", ratio, TIDEMARK), Bar(other, 1, colour_of(other))]
                  for load, other, ratio in rows}, "×")

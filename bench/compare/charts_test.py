@@ -19,7 +19,8 @@ IMAGES = pathlib.Path("docs/images")
 def table(scenario, file="docs/performance.md"):
     page = pathlib.Path(file).read_text(encoding="utf-8")
     text = re.search(f"<!-- compare {scenario} -->(.*?)<!-- end -->", page, re.DOTALL)[1]
-    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in text.splitlines() if line.startswith("| ")]
+    first = next(paragraph for paragraph in text.split("\n\n") if paragraph.startswith("| "))
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in first.splitlines() if line.startswith("| ")]
 
 
 def numbers(cells):
@@ -28,21 +29,22 @@ def numbers(cells):
 
 def charts_of_the_tables():
     head, *rows = table("distance")
-    times = {name: numbers(cells) for name, *cells, _ in rows}
+    times = {name: numbers(cells) for name, *cells in rows}
     replicas, sizes = table("replicas"), table("sizes")
-    (_, *fleets), *of_fleets = table("read-replicas")
+    columns, *fleets = table("read-replicas")
 
     def by_fleet(title):
-        (cells,) = (cells for first, *cells in of_fleets if first == title)
-        return {fleet: numbers([cell])[0] for fleet, cell in zip(fleets, cells) if cell != "-"}
+        column = columns.index(title)
+        return {row[0]: numbers([row[column]])[0] for row in fleets if row[column] != "-"}
 
     return {
-        "own_write.svg": charts.own_write(head[1:-1], times),
-        "distance.svg": charts.distance(head[1:-1], times),
+        "own_write.svg": charts.own_write(head[1:], times),
+        "distance.svg": charts.distance(head[1:], times),
         "replicas.svg": charts.read_replicas(*map(by_fleet, (charts.TOTAL_READS, charts.MIXED_READS, charts.LEADERS_COST))),
         "voters.svg": charts.voters(replicas[0][1:], {name: numbers(cells) for name, *cells in replicas[1:]}),
-        "sizes.svg": charts.sizes(dict(zip(sizes[0][1:-1], numbers(sizes[1][1:-1])))),
-        "ratios.svg": charts.ratios([(load, other, *numbers([ratio])) for load, other, ratio, *_ in table("table")[1:]]),
+        "sizes.svg": charts.sizes(dict(zip(sizes[0][1:], numbers(sizes[1][1:])))),
+        "ratios.svg": charts.ratios([(load, sides.split(" vs ")[1], *numbers([ratio]))
+                                     for load, sides, _, ratio, *_ in table("table")[1:]]),
     }
 
 
@@ -66,19 +68,19 @@ class Charts(unittest.TestCase):
 
     def test_a_read_that_may_be_stale_does_not_win(self):
         shown = texts(charts.distance(["50 ms"], {charts.TOKEN: [2], charts.SERIALIZABLE: [1], charts.ETCD: [100]}))
-        self.assertEqual(shown[-5::2], ["2 ms (fastest)", "1 ms (may miss the write)", "100 ms"])
+        self.assertEqual(shown[-5::2], ["2.0 ms (fastest)", "1.0 ms (may miss the write)", "100 ms"])
 
     def test_the_headline_names_the_fastest_correct_read_of_etcd(self):
         shown = texts(charts.own_write(["0 ms from the leader", "50 ms from the leader", "50 ms, writer beside the leader"], {
             charts.TOKEN: [9, 2, 3], charts.REPEATED: [9, 4, 25], charts.ETCD: [9, 100, 101], charts.SERIALIZABLE: [1, 1, 1]}))
-        self.assertEqual(shown[0], "Read your own write in 2 ms, or in 4 ms with etcd")
+        self.assertEqual(shown[0], "Read your own write in 2.0 ms, or in 4.0 ms with etcd")
         self.assertEqual(shown[-7::2], ["The writer is beside the leader, and tells the reader in no time",
-                                        "3 ms (fastest)", "25 ms", "101 ms"])
+                                        "3.0 ms (fastest)", "25 ms", "100 ms"])
 
     def test_another_contender_can_win(self):
         shown = texts(charts.ratios([("reads", "Redis GET", 0.5)]))
-        self.assertEqual(shown[0], "Tidemark is 0.5× as fast as Redis GET")
-        self.assertEqual(shown[-4:], ["Tidemark", "0.5×", "Redis GET", "1× (fastest)"])
+        self.assertEqual(shown[0], "Tidemark is 0.50× as fast as Redis GET")
+        self.assertEqual(shown[-4:], ["Tidemark", "0.50×", "Redis GET", "1.0× (fastest)"])
 
     def test_tidemark_does_not_compete_with_itself(self):
         beside_etcd = [("writes", "etcd", 2)]

@@ -47,7 +47,8 @@ class CompareTest(unittest.TestCase):
         done = self.compare("all", f"--results={results}")
         self.assertIn("etcd is left out", done.stderr)
         self.assertIn("redis is left out", done.stderr)
-        self.assertEqual(done.stdout.count("\n|---|"), 17)
+        # The table of pages needs Django or Express.
+        self.assertEqual(done.stdout.count("\n|--") - done.stdout.count("| cost to a site |"), 23)
         table = json.loads((results / "table.json").read_text())["results"]
         self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 1, 1, 2, 2, 1, 2])
 
@@ -73,7 +74,7 @@ class CompareTest(unittest.TestCase):
         def sessions(lie, status):
             return self.compare("--rows=sessions", f"--node={HERE}/testing/lying_node.py", status=status, LIE=lie)
 
-        self.assertIn("| sessions of", sessions("none", 0).stdout)
+        self.assertIn("| 1 write per 19 reads |", sessions("none", 0).stdout)
         for lie, complaint in [("stale", r" 0 wrong and [1-9]\d* stale"), ("changed", r" [1-9]\d* wrong and 0 stale"),
                                ("missing", r" [1-9]\d* wrong and 0 stale")]:
             with self.subTest(lie):

@@ -47,7 +47,7 @@ def at_distance(settings: Settings, round_trip_ms: int, beside_leader: bool, wit
 
 
 def heading(round_trip_ms: int, beside_leader: bool) -> str:
-    return f"{round_trip_ms} ms" + (", writer beside the leader" if beside_leader else " from the leader")
+    return f"{round_trip_ms} ms round trip" + (", writer beside the leader" if beside_leader else "")
 
 
 def measure_distance(settings: Settings) -> list[Json]:
@@ -59,15 +59,14 @@ def measure_distance(settings: Settings) -> list[Json]:
 
 
 def report_distance(results: list[Json]) -> Report:
-    def stale(rounds: list[Json]) -> str:
-        return short(100 * sum(one["stale"] for one in rounds) / sum(one["checked"] for one in rounds))
+    def cell(rounds: list[Json]) -> str:
+        stale = 100 * sum(one["stale"] for one in rounds) / sum(one["checked"] for one in rounds)
+        return f"{short(median(rounds, 'read_p50_ms'))} ms" + (f" ({short(stale)} % stale)" if stale else "")
 
     groups = [heading(one["round_trip_ms"], one.get("beside_leader", False)) for one in results]
     sides = {name: [dict(one["rounds"])[name] for one in results] for name, _ in results[0]["rounds"]}
     series = {name: [median(rounds, "read_p50_ms") for rounds in each] for name, each in sides.items()}
-    text = table(["a read in ms", *groups, "% that miss the write"], [
-        [name, *map(short, series[name]), ", ".join(map(stale, each))]
-        for name, each in sides.items()])
+    text = table(["median latency of a read", *groups], [[name, *map(cell, each)] for name, each in sides.items()])
     report = Report(text, {"distance.svg": charts.distance(groups, series)})
     if ETCD in series:
         report.other_charts["own_write.svg"] = charts.own_write(groups, series)
@@ -102,5 +101,5 @@ def measure_replicas(settings: Settings) -> list[Json]:
 def report_replicas(results: list[Json]) -> Report:
     groups = [name for name, _ in results[0]["rounds"]]
     series = {one["title"]: [median(rounds, "capacity") for _, rounds in one["rounds"]] for one in results}
-    text = table(["reads each second, computed", *groups], [[name, *map(short, each)] for name, each in series.items()])
+    text = table(["reads per second, computed", *groups], [[name, *map(short, each)] for name, each in series.items()])
     return Report(text, {"voters.svg": charts.voters(groups, series)})

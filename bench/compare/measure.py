@@ -1,6 +1,7 @@
 """Rounds of the load generator, and contenders in turn."""
 import contextlib
 import json
+import math
 import os
 import statistics
 import subprocess
@@ -115,12 +116,24 @@ def versus(results: list[Json], field: str = "rate") -> str:
 
 
 def ratio(above: list[Json], below: list[Json], field: str = "rate") -> str:
-    """The median of the ratios of neighbouring rounds, with their range."""
+    """The median of the ratios of neighbouring rounds, with their range if there are several."""
     ratios = [a[field] / b[field] for a, b in zip(above, below)]
-    return f"**{statistics.median_low(ratios):.2f}** ({min(ratios):.2f} to {max(ratios):.2f})"
+    spread = f" ({short(min(ratios))} to {short(max(ratios))})" if len(ratios) > 1 else ""
+    return f"**{short(statistics.median_low(ratios))}**{spread}"
+
+
+def rounded(number: float) -> float:
+    """Two significant digits. A third would show only the noise of the machine."""
+    return float(f"{number:.2g}")
 
 
 def short(number: float) -> str:
-    """Three significant digits."""
-    rounded = float(f"{number:.3g}")
-    return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
+    """A measured time, rate or ratio. Both digits are shown, even if the second is 0."""
+    if not (value := rounded(number)):
+        return "0"
+    return f"{value:,.{max(0, 1 - math.floor(math.log10(abs(value))))}f}"
+
+
+def exact(count: float) -> str:
+    """A count, or an average of counts with up to two decimals."""
+    return f"{count:,.2f}".rstrip("0").rstrip(".")

@@ -86,7 +86,7 @@ def measure_pages(settings: Settings, framework: str, program: Sequence[object],
         for_writes = dict(for_views)
         if peer:
             for_views[peer] = Site(program, stack.enter_context(Redis(settings)), users)
-            for_writes[f"{peer}, syncing"] = Site(program, stack.enter_context(DurableRedis(settings)), users)
+            for_writes[f"{peer}, with fsync"] = Site(program, stack.enter_context(DurableRedis(settings)), users)
         sizes = [(name, [{"cost": session_bytes(site.store)}]) for name, site in for_views.items()]
         for page in pages:
             title, sites = PAGES[page], for_writes if page in WRITING_PAGES else for_views
@@ -102,4 +102,4 @@ def measure_pages(settings: Settings, framework: str, program: Sequence[object],
                                          for field, total in site.totals().items()})
             yield {"title": f"{framework}: CPU for {title}, in µs",
                    "rounds": [(name, each[1:]) for name, each in rounds.items()]}
-        yield {"title": f"{framework}: a stored session, in bytes", "rounds": sizes}
+        yield {"title": f"{framework}: size of a stored session, in bytes", "exact": True, "rounds": sizes}

@@ -9,6 +9,7 @@ import charts
 from measure import (
     SESSIONS,
     Contender,
+    exact,
     fill,
     in_turn,
     load,
@@ -82,11 +83,11 @@ def main_rows(settings: Settings) -> Rows:
                   side("Redis GET", Redis, work="read", **SESSIONS)),
         "http-reads": ("token reads over HTTP", side("Tidemark", TidemarkWithHttp, http=True, **SESSION_READS),
                        side("Redis GET", Redis, work="read", **SESSIONS)),
-        "sessions": ("sessions of 1 write and 19 reads", *sessions()),
-        "objects": ("sessions with JSON objects of 1 kB", *sessions(items=10)),
+        "sessions": ("1 write per 19 reads", *sessions()),
+        "objects": ("1 write per 19 reads, JSON objects of 1 kB", *sessions(items=10)),
         "large": ("writes of 1 MB",
                   *beside_etcd(work="write", bytes=1_000_000, connections=8, keys=100, tolerant=True)),
-        "growth": (f"writes with {settings.sizes[1]:,} keys", grown(settings.sizes[1]), grown(settings.sizes[0])),
+        "growth": ("pipelined writes", grown(settings.sizes[1]), grown(settings.sizes[0])),
         "tls": ("token reads with TLS", side("TLS", TidemarkWithTls, **SESSION_READS),
                 side("plain TCP", Tidemark, **SESSION_READS)),
         "redis-tls": ("token reads with TLS", side("Tidemark", TidemarkWithTls, **SESSION_READS),
@@ -127,27 +128,27 @@ def measure_http(settings: Settings) -> list[Json]:
 
 
 def report_rows(results: list[Json]) -> Report:
-    def latency(result: Json) -> str:
-        kind = "read" if result["reads"] else "write"
-        return " / ".join(short(result[f"{kind}_{part}_ms"]) for part in ("p50", "p99"))
+    def latency(shown: list[Json], part: str) -> str:
+        return " vs ".join(short(one[f"{'read' if one['reads'] else 'write'}_{part}_ms"]) for one in shown)
 
     lines = []
     for row in results:
-        sides = list(dict(row["rounds"]).values())
-        shown = median_round(sides)
-        cells = [versus(shown), " vs ".join(map(latency, shown)), versus(shown, "cpu_us")]
-        beside = [row["rounds"][1][0], ratio(*sides)] if len(sides) == 2 else ["-", "-"]
-        lines.append([row["title"], *beside, *cells])
-    return Report(table(["what", "beside", "ratio", "each second", "p50 / p99 in ms", "CPU in µs"], lines, texts=2))
+        sides = dict(row["rounds"])
+        shown = median_round(sides.values())
+        lines.append([row["title"], " vs ".join(sides), versus(shown),
+                      ratio(*sides.values()) if len(sides) == 2 else "-",
+                      latency(shown, "p50"), latency(shown, "p99"), versus(shown, "cpu_us")])
+    return Report(table(["workload", "A vs B", "operations per second", "throughput, A / B", "median latency, in ms",
+                         "p99 latency, in ms", "servers' CPU per operation, in µs"], lines, texts=2))
 
 
 def report_table(results: list[Json]) -> Report:
     report = report_rows(results)
     for row in results:
-        counts = [[one["snapshots"] for one in rounds if "snapshots" in one] for _, rounds in row["rounds"]]
-        if all(counts):
-            report.text += (f"\n\nSummed over the rounds of the row *{row['title']}*, the leaders completed "
-                            f"{' vs '.join(str(sum(each)) for each in counts)} snapshots.")
+        if all("snapshots" in rounds[0] for _, rounds in row["rounds"]):
+            head = ["pipelined writes with", "snapshots that the leader completed, in all rounds"]
+            report.parts["details"] = table(head, [
+                [name, exact(sum(one["snapshots"] for one in rounds))] for name, rounds in row["rounds"]])
     ratios = [(row["title"], row["rounds"][1][0],
                statistics.median_low(ours["rate"] / theirs["rate"] for ours, theirs in zip(*dict(row["rounds"]).values())))
               for row in results if len(row["rounds"]) == 2]

@@ -135,29 +135,34 @@ def measure_regions(settings: Settings) -> Json:
 def report_regions(results: Json) -> Report:
     places, kinds = dict(results["requests"]), dict(results["objects"])
     far, waited, catch_up = results["far_leader"], results["waited"], results["catch_up"]
-    requests = table(["median time in ms", *places], [
+    columns = [place if place.startswith("etcd") else f"Tidemark's {place}" for place in places]
+    requests = table(["median latency, in ms", *columns], [
         [request, *(short(median(rounds, request)) if request in rounds[0] else "-" for rounds in places.values())]
         for request in REQUESTS])
 
     def cpu(field: str) -> str:
         costs = versus(median_round([kinds["objects"], kinds["strings"]], field), field)
-        return f"{costs} µs: {ratio(kinds['objects'], kinds['strings'], field)}"
+        return f"{costs} µs, ratio {ratio(kinds['objects'], kinds['strings'], field)}"
 
     def hits(place: str) -> str:
         return " of ".join(map(str, results["mirrors"][place]))
 
-    rows = [[f"the time of a linearizable read at the {role}, divided by etcd's",
-             ratio(places[role], places[f"etcd's {role}"], "linearizable read")]
-            for role in ("follower", "leader") if f"etcd's {role}" in places]
-    rows += [
-        ["a write beside two voters, when the far third has become the leader", f"{short(far['at_first'])} ms"],
-        [f"the same {far['seconds']:g} s later", f"{short(far['later'])} ms"],
+    rows = [
+        ["a write in a region with two voters, right after the distant third became the leader",
+         f"{short(far['at_first'])} ms"],
+        [f"a write in a region with two voters, {far['seconds']:g} s after the distant third became the leader",
+         f"{short(far['later'])} ms"],
         [f"token reads over HTTP that wait at a follower, after {results['quiet_s']:g} s without requests",
          f"{sum(waited)} of {len(waited)}"],
         [f"reads that a mirror answers from memory, with voters {MIRROR_VOTERS_MS} ms apart", hits("follower")],
-        [f"the same at a replica {MIRROR_REPLICA_MS} ms from the voters", hits("replica")],
-        [f"a follower's catch-up at {LINK_BYTES_PER_S / 1e6:g} MB/s, by the log vs by a snapshot",
-         f"{short(catch_up['log'])} vs {short(catch_up['snapshot'])} s: **{catch_up['log'] / catch_up['snapshot']:.2f}**"],
-        ["CPU for a key in a batch read, with JSON objects vs strings of 1 kB", cpu("batch_us")],
-        ["the same for a key that a new replica loads", cpu("load_us")]]
-    return Report(f"{requests}\n\n{table(['what', 'result'], rows, texts=2)}")
+        [f"reads that a mirror answers from memory, at a replica {MIRROR_REPLICA_MS} ms from the voters",
+         hits("replica")],
+        [f"a follower's catch-up at {LINK_BYTES_PER_S / 1e6:g} MB/s, from the log vs from a snapshot",
+         f"{short(catch_up['log'])} vs {short(catch_up['snapshot'])} s"]]
+    details = [[f"latency of a linearizable read at the {role}, Tidemark / etcd",
+                ratio(places[role], places[f"etcd's {role}"], "linearizable read")]
+               for role in ("follower", "leader") if f"etcd's {role}" in places]
+    details += [["leader's CPU per key of a batch read, JSON objects vs strings of 1 kB", cpu("batch_us")],
+                ["new replica's CPU per key that it loads, JSON objects vs strings of 1 kB", cpu("load_us")]]
+    head = ["measurement", "result"]
+    return Report(f"{requests}\n\n{table(head, rows, texts=2)}", parts={"details": table(head, details, texts=2)})

@@ -182,6 +182,37 @@ def measure_read_replicas(settings: Settings) -> Json:
     return measure_fleets(settings) | {"roles": measure_roles(settings)} | measure_one(settings)
 
 
+def table_of_clusters(columns: dict[str, dict[str, str]]) -> str:
+    """Each column has its cells by the name of the cluster. The first column has all clusters."""
+    return table(["cluster", *columns], [[name, *(cells.get(name, "-") for cells in columns.values())]
+                                         for name in next(iter(columns.values()))])
+
+
+def table_of_roles(points: Sequence[capacity.Point]) -> str:
+    head = ["upstream's CPU per write and replica that it feeds, in µs" if role == "subscriber"
+            else f"{role}'s CPU per write, in µs" for role in capacity.ROLES]
+    return table(["writes per second", *head], [
+        [short(point["rate"]), *(short(1e6 * point[role] / point["rate"]) for role in capacity.ROLES)]
+        for point in points], texts=0)
+
+
+def table_of_one_replica(results: Json) -> str:
+    def spread(values: list[float], unit: str) -> str:
+        return f"median {short(statistics.median(values))} {unit}, at most {short(max(values))} {unit}"
+
+    sides, own_write, outage = dict(results["beside_follower"]).values(), results["own_write"], results["outage"]
+    return table(["measurement at one replica", "result"], [
+        ["token reads per second, replica vs follower", f"{versus(median_round(sides))}, ratio {ratio(*sides)}"],
+        [f"latency of a read after one's own write, {ROUND_TRIP_MS} ms from the upstream",
+         f"median {short(median(own_write, 'read_p50_ms'))} ms, p99 {short(median(own_write, 'read_p99_ms'))} ms"],
+        ["latency of the first stale read after all voters are killed", f"{short(outage['first_ms'])} ms"],
+        [f"latency of {outage['reads']:,} later stale reads while all voters are down",
+         f"median {short(outage['median_ms'])} ms, at most {short(outage['longest_ms'])} ms"],
+        [f"memory (`RssAnon`) while idle, with {results['keys']:,} keys", spread(results["idle"]["mib"], "MiB")],
+        ["share of a core while idle", spread(results["idle"]["percent"], "%")],
+    ], texts=2)
+
+
 def report_read_replicas(results: Json) -> Report:
     leader, reads = dict(results["leader"]), dict(results["reads"])
     lone = next(iter(reads.values()))
@@ -190,36 +221,23 @@ def report_read_replicas(results: Json) -> Report:
            for name, rounds in reads.items()}
     costs = {name: median(rounds, "leader_us") for name, rounds in leader.items()}
     totals = {name: int(name.split()[0]) * median(rounds, "per_cpu_s") for name, rounds in reads.items()}
-    rows = {
+    clusters = table_of_clusters({
         charts.LEADERS_COST: {name: short(cost) for name, cost in costs.items()},
-        "times that of the voters alone": {name: ratio(rounds, leader[ALONE], "leader_us")
-                                           for name, rounds in leader.items() if name != ALONE},
-        "writes each second meanwhile": {name: short(median(rounds, "rate")) for name, rounds in leader.items()},
-        "one replica's reads for each CPU second": {name: short(median(rounds, "per_cpu_s")) for name, rounds in reads.items()},
-        "times those of a lone one": {name: ratio(rounds, lone, "per_cpu_s") for name, rounds in reads.items() if rounds is not lone},
+        f"leader's CPU, relative to {ALONE}": {
+            name: ratio(rounds, leader[ALONE], "leader_us") for name, rounds in leader.items() if name != ALONE},
         charts.TOTAL_READS: {name: short(total) for name, total in totals.items()},
         charts.MIXED_READS: {name: short(one.reads) for name, one in mix.items()},
-        "writes each second then": {name: short(one.writes) for name, one in mix.items()},
-        "the busiest process then": {name: one.busiest for name, one in mix.items()},
-    }
-    fleets = table(["", *leader], [[title, *(cells.get(name, "-") for name in leader)] for title, cells in rows.items()])
-
-    def spread(values: list[float], unit: str) -> str:
-        return f"median {short(statistics.median(values))} {unit}, at most {short(max(values))} {unit}"
-
-    sides, own_write, outage = dict(results["beside_follower"]).values(), results["own_write"], results["outage"]
-    others = table(["what", "result"], [
-        [f"RssAnon of an idle replica with {results['keys']:,} keys", spread(results["idle"]["mib"], "MiB")],
-        ["its share of a core", spread(results["idle"]["percent"], "%")],
-        ["token reads each second at a replica and at a follower",
-         f"{versus(median_round(sides))}: {ratio(*sides)}"],
-        [f"a read after one's own write, {ROUND_TRIP_MS} ms from the upstream",
-         f"median {short(median(own_write, 'read_p50_ms'))} ms, p99 {short(median(own_write, 'read_p99_ms'))} ms"],
-        ["the first stale read after all voters are killed", f"{short(outage['first_ms'])} ms"],
-        [f"the next {outage['reads']:,}", f"median {short(outage['median_ms'])} ms, at most {short(outage['longest_ms'])} ms"],
-    ], texts=2)
-    roles = table(["writes each second", *(short(point["rate"]) for point in points)], [
-        [f"a {role}'s CPU for a write in µs" if role != "subscriber" else "an upstream's, for each subscriber",
-         *(short(1e6 * point[role] / point["rate"]) for point in points)] for role in capacity.ROLES])
+        "bottleneck with 5 % writes": {name: one.busiest for name, one in mix.items()},
+    })
+    inputs = table_of_clusters({
+        "writes per second while the leader's CPU is measured": {
+            name: short(median(rounds, "rate")) for name, rounds in leader.items()},
+        "one replica's reads per CPU second": {
+            name: short(median(rounds, "per_cpu_s")) for name, rounds in reads.items()},
+        "reads per CPU second, relative to the cluster with 1 replica": {
+            name: ratio(rounds, lone, "per_cpu_s") for name, rounds in reads.items() if rounds is not lone},
+        "writes per second with 5 % writes, computed": {name: short(one.writes) for name, one in mix.items()},
+    })
     chart = charts.read_replicas(totals, {name: one.reads for name, one in mix.items()}, costs)
-    return Report(f"{fleets}\n\n{roles}\n\n{others}", {"replicas.svg": chart})
+    return Report(f"{clusters}\n\n{table_of_one_replica(results)}", {"replicas.svg": chart},
+                  parts={"details": f"{inputs}\n\n{table_of_roles(points)}"})

@@ -55,5 +55,33 @@ class Pages(unittest.TestCase):
         self.assertEqual(self.stderr.getvalue(), "compare: no --page has the mark <!-- compare x details -->\n")
 
 
+class Tables(unittest.TestCase):
+    def test_sizes_round_measurements_but_neither_counts_nor_parameters(self) -> None:
+        report = compare.SCENARIOS["sizes"].report([
+            {"keys": keys, "rate": 1234, "errors": 1234} for keys in (256, 1024)])
+        self.assertIn("| 256 keys | 1,024 keys |", report.text)
+        self.assertIn("| writes per second | 1,200 | 1,200 |", report.text)
+        self.assertIn("| 1,234 | 1,234 |", report.parts["details"])
+
+    def test_applications_keep_counts_exact_and_restarts_apart(self) -> None:
+        def sides(**fields: float) -> list[object]:
+            return [("Tidemark", [{"cost": 328, **fields}]), ("peer", [{"cost": 251, **fields}])]
+
+        report = compare.SCENARIOS["applications"].report([
+            {"title": "view", "rounds": sides(requests=1.02, writes=0)},
+            {"title": "bytes", "exact": True, "rounds": sides()},
+            {"title": "import", "table": "restarts", "rounds": sides()[:1]}])
+        self.assertEqual(report.text.splitlines()[2:], ["| view | 330 | 250 | **1.3** | peer | 1.02 vs 1.02 | 0 vs 0 |",
+                                                        "| bytes | 328 | 251 | **1.3** | peer | - | - |"])
+        self.assertEqual(report.parts["restarts"].splitlines()[2:], ["| import | 330 | - | - |"])
+
+    def test_even_one_stale_read_is_shown_beside_its_latency(self) -> None:
+        rounds = [(name, [{"read_p50_ms": 0.186, "stale": stale, "checked": 10_000}])
+                  for name, stale in [("Tidemark, session token", 0), ("etcd, serializable", 1)]]
+        report = compare.SCENARIOS["distance"].report([{"round_trip_ms": 50, "rounds": rounds}])
+        self.assertEqual(report.text.splitlines()[2:], ["| Tidemark, session token | 0.19 ms |",
+                                                        "| etcd, serializable | 0.19 ms (0.010 % stale) |"])
+
+
 if __name__ == "__main__":
     unittest.main()

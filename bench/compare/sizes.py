@@ -5,12 +5,13 @@ import threading
 import time
 
 import charts
-from measure import fill, key_name, load, median, short
+from measure import exact, fill, key_name, load, median, short
 from report import Report, table
 from settings import Failed, Json, Settings, say
 from stores import HOST, Tidemark
 
 TIMEOUT_S = 900
+COUNTS = "snapshots", "elections", "errors", "replayed", "fill_elections"  # these results are not rounded
 
 
 def overwrite(store: Tidemark, keys: int, seconds: float) -> Json:
@@ -128,20 +129,29 @@ def measure_sizes(settings: Settings) -> list[Json]:
 
 
 def report_sizes(results: list[Json]) -> Report:
-    rows = {"rate": "writes each second", "write_p99_ms": "their p99 in ms", "stall_ms": "the longest stall in ms",
-            "cpu_us": "CPU for a write in µs", "snapshots": "snapshots meanwhile", "elections": "elections meanwhile",
-            "errors": "failed writes", "memory_mib": "a node's memory in MiB", "peak_mib": "its peak in MiB",
-            "disk_mib": "a node's disk in MiB", "restart_s": "a node's restart in s",
-            "load_s": "a restart from a snapshot in s", "replay_s": "a restart from a snapshot and a log in s",
-            "replayed": "the entries in that log",
-            "catch_up_s": "a new member's catch-up in s", "fill_s": "loading the keys in s",
-            "fill_elections": "elections while loading"}
     groups = [f"{one['keys']:,} keys" for one in results]
-    before, last = results[-2:]
-    text = table(["", *groups, "last to previous"], [
-        [title, *(short(one[field]) for one in results), f"{last[field] / before[field]:.2f}" if before[field] else "-"]
-        for field, title in rows.items() if field in last])  # only the saved results of older releases have restart_s
-    return Report(text, {"sizes.svg": charts.sizes({group: one["rate"] for group, one in zip(groups, results)})})
+
+    def by_size(**titles: str) -> str:
+        return table(["three nodes with", *groups], [
+            [title, *((exact if field in COUNTS else short)(one[field]) for one in results)]
+            for field, title in titles.items() if field in results[-1]])
+
+    text = by_size(rate="writes per second", write_p99_ms="p99 latency of a write, in ms",
+                   stall_ms="longest time without an acknowledged write, in ms",
+                   cpu_us="servers' CPU per write, in µs", memory_mib="a node's memory, in MiB",
+                   peak_mib="a node's peak memory, in MiB", disk_mib="a node's disk space, in MiB")
+    parts = {
+        "restarts": by_size(restart_s="a node's restart, in s",  # only in the saved results of older releases
+                            load_s="a follower's restart from a snapshot, in s",
+                            replay_s="a follower's restart from a snapshot and a log, in s",
+                            catch_up_s="a new member's catch-up, in s"),
+        "details": by_size(fill_s="time to load the keys, in s", fill_elections="elections while the keys are loaded",
+                           snapshots="snapshots while the keys are overwritten",
+                           elections="elections while the keys are overwritten",
+                           errors="failed writes while the keys are overwritten",
+                           replayed="log entries that a restart replays")}
+    chart = charts.sizes({group: one["rate"] for group, one in zip(groups, results)})
+    return Report(text, {"sizes.svg": chart}, parts=parts)
 
 
 def measure_deletion(settings: Settings) -> Json:
@@ -164,5 +174,5 @@ def report_deletion(result: Json) -> Report:
     before, after = result["before"], result["after"]
     head = ["a node's", f"with {result['keys']:,} keys", f"{result['seconds']:g} s after deleting 90 %", "ratio"]
     return Report(table(head, [
-        [title, short(before[field]), short(after[field]), f"**{after[field] / before[field]:.2f}**"]
+        [title, short(before[field]), short(after[field]), f"**{short(after[field] / before[field])}**"]
         for field, title in (("memory_mib", "memory in MiB"), ("disk_mib", "disk in MiB"))]))
