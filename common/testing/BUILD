@@ -1,5 +1,6 @@
 # What the tests of several programs share.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 
 package(default_visibility = ["//visibility:public"])
@@ -51,3 +52,22 @@ cc_library(
 )
 
 exports_files(["certificates.sh"])
+
+cc_binary(
+    name = "libidle_clock.so",
+    srcs = ["idle_clock.cc"],
+    linkopts = [
+        "-ldl",
+        "-pthread",
+    ],
+    linkshared = True,
+)
+
+# A test with this clock needs the tag no-sanitizers, because a sanitizer must be the first library of a program.
+filegroup(
+    name = "idle_clock",
+    srcs = [
+        "idle_clock.py",
+        ":libidle_clock.so",
+    ],
+)
