@@ -233,6 +233,21 @@ python_test(
 )
 
 python_test(
+    name = "timeouts_test",
+    size = "small",
+    data = [
+        ":without_harness",
+        "//cluster:loopback.py",
+        "//common/testing:idle_clock",
+    ],
+    imports = [
+        "cluster",
+        "common/testing",
+    ],
+    tags = ["no-sanitizers"],
+)
+
+python_test(
     name = "tools_run_test",
     size = "small",
     data = [
@@ -247,11 +262,16 @@ python_test(
     name = "first_session_test",
     size = "small",
     data = [
-        "testing/steady_node.sh",
-        ":without_harness",
+        ":for_prompt",
         "//:README.md",
+        "//:tools/build.sh",
+        "//:tools/run",
+        "//:tools/toolchain.sh",
+        "//common/testing:idle_clock",
         "//docs:tutorial.md",
     ],
+    imports = ["common/testing"],
+    tags = ["no-sanitizers"],
 )
 
 [python_test(

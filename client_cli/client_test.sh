@@ -2,6 +2,7 @@
 # Runs the client with the real node and checks what it prints and how it exits. Nothing here
 # sleeps. A session whose replies depend on the nodes' timers has --replayable, which gives the nodes
 # virtual time. So a busy machine causes no election, and turns no wait into a redirect.
+# timeouts_test.py measures how long the client waits.
 set -uo pipefail
 
 client=$PWD/client_cli/client_cli

@@ -52,7 +52,7 @@ class DefaultTimeouts(unittest.TestCase):
     def test_a_member_that_hangs_is_given_up_early(self):
         self.nodes[1].process.send_signal(signal.SIGSTOP)
         self.addCleanup(self.nodes[1].kill)
-        # Five digits would mean that it has waited for the endpoint's whole timeout.
+        # Five digits would mean that it has waited for the endpoint's whole timeout. timeouts_test.py measures the wait.
         wanted = r"n2 +learner +not ready: .* has not answered within \d{4} ms\ndegraded: "
         wait_for(lambda: re.search(wanted, self.client("health").stdout), "the state degraded")
 

@@ -1,15 +1,22 @@
-"""Types the openings of README and the tutorial at a terminal, without --replayable, and compares what the client shows."""
+"""Types the openings of README and the tutorial at the prompt of a plain tools/run, and compares what the client shows.
 
+Bazel and tools/setup have stand-ins. The programs have their default timeouts, and IdleClock keeps a busy machine from
+causing an election, or from turning a wait into a redirect.
+"""
+
+import contextlib
 import os
 import pty
 import re
-import select
+import shutil
 import subprocess
+import tempfile
 import unittest
 from pathlib import Path
 
+from idle_clock import IdleClock
+
 PROMPT = r"n\d @\d+> "
-TIMEOUT_S = 120
 
 
 def without_times(text):
@@ -21,39 +28,58 @@ def session_in(page, end):
     return "".join(re.findall(rf"^({PROMPT}.*?)^```", text[:text.index(end)], re.MULTILINE | re.DOTALL))
 
 
+def readme():
+    return session_in("README.md", "Add `--trace`")
+
+
 def tutorial():
     return session_in("docs/tutorial.md", "## The JSON behind")
+
+
+def programs_started_by(parent):
+    programs = []
+    for process in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if b"\nPPid:\t%d\n" % parent.pid in (process / "status").read_bytes():
+                programs.append((process / "exe").readlink())
+    return programs
 
 
 class FirstSessionTest(unittest.TestCase):
     def start_client(self):
         self.terminal, other_end = pty.openpty()
         self.addCleanup(os.close, self.terminal)
-        home = os.environ["TEST_TMPDIR"]
-        client = subprocess.Popen(
-            ["client_cli/client_cli", "--node=client_cli/testing/steady_node.sh", "--timeout-ms=120000"],
-            stdin=other_end, stdout=other_end, stderr=other_end,
-            env={"HOME": home, "TMPDIR": home, "TERM": "dumb"},
+        top = Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
+        shutil.copytree("tools", top / "tools")
+        for name, text in {"tools/setup": "", "tools/which_bazel": f"echo '{top}/bazel'",
+                           "bazel": f"[ $1 != info ] || echo '{Path.cwd()}'"}.items():
+            (top / name).write_text(f"#!/bin/sh\n{text}\n")
+            (top / name).chmod(0o755)
+        self.clock = IdleClock(top, step_ms=1)
+        self.client = subprocess.Popen(
+            ["tools/run"], cwd=top, stdin=other_end, stdout=other_end, stderr=other_end,
+            env={"PATH": os.environ["PATH"], "HOME": top, "TMPDIR": top, "TERM": "dumb", **self.clock.env},
         )
         os.close(other_end)
-        self.addCleanup(client.wait)
-        self.addCleanup(client.terminate)
+        self.addCleanup(self.clock.run_until, lambda: self.client.poll() is not None)
+        self.addCleanup(self.client.terminate)
 
     def until_prompt(self):
         shown = ""
         while not re.search(rf"\n{PROMPT}\Z", shown):
-            self.assertTrue(select.select([self.terminal], [], [], TIMEOUT_S)[0], shown)
+            self.clock.run_until_readable(self.terminal)
             shown += os.read(self.terminal, 4096).decode(errors="replace").replace("\r", "")
         return shown
 
+    def type(self, command):
+        os.write(self.terminal, f"{command}\n".encode())
+        return self.until_prompt()
+
     def type_session(self, session):
-        # Otherwise the follower would rightly redirect this read if a busy machine delays the entry.
-        session = re.sub(r"get x(?=\n.* until it had)", "get x --if-behind wait", session)
         self.start_client()
-        shown = self.until_prompt().rpartition("\n")[2]
-        for command in re.findall(rf"^{PROMPT}(.*\n)", session, re.MULTILINE):
-            os.write(self.terminal, command.encode())
-            shown += self.until_prompt()
+        greeting, _, shown = self.until_prompt().rpartition("\n")
+        self.assertNotIn("has not answered", greeting)
+        shown += "".join(map(self.type, re.findall(rf"^{PROMPT}(.*)", session, re.MULTILINE)))
         self.maxDiff = None
         self.assertEqual(without_times(shown[: shown.rindex("\n") + 1]), without_times(session))
 
@@ -61,7 +87,21 @@ class FirstSessionTest(unittest.TestCase):
         self.type_session(tutorial())
 
     def test_the_client_shows_what_readme_does(self):
-        self.type_session(session_in("README.md", "Add `--trace`"))
+        self.type_session(readme())
+
+    def test_the_nodes_without_serve_keep_readmes_write_across_a_restart(self):
+        reduced = [Path("node/without_serve/node").resolve()] * 3
+        self.type_session(readme())
+        self.assertEqual(programs_started_by(self.client), reduced)
+        for command in "kill", "restart":
+            for node in "n1", "n2", "n3":
+                self.assertIn(f"{command}ed {node}", self.type(f"{command} {node}"))
+        self.assertIn('\n"new" ', self.type("read x"))
+        self.assertIn("\nok at index", self.type("write x newer"))
+        self.assertEqual(programs_started_by(self.client), reduced)
+
+    def test_the_first_write_needs_no_wait_although_a_follower_is_killed(self):
+        self.type_session("n1 @0> kill n3\nkilled n3\nn1 @0> write x 1\nok at index 4 (n1, 9 ms)\n")
 
     def test_the_tutorial_has_a_write_a_wait_a_redirect_and_a_stale_read(self):
         self.assertRegex(

@@ -168,7 +168,8 @@ class Pages(unittest.TestCase):
     def type_console(self, block):
         """A page may begin at the prompt of tools/run without showing that command again.
 
-        In virtual time, a busy machine cannot change the replies. //client_cli:first_session_test uses real time.
+        In virtual time, a busy machine cannot change the replies. //client_cli:first_session_test types the
+        openings at a plain tools/run, which starts the node without `serve`.
         """
         starts_client = self.terminal.prompt == "$ " and block.startswith("n1 @0> ")
         self.type_session(f"$ tools/run --replayable\n…\n{block}" if starts_client else block)
