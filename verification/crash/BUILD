@@ -177,6 +177,25 @@ cc_binary(
     ("load_in_place_full_test", "full", []),
 ]]
 
+python_test(
+    name = "full_disk_time_test",
+    size = "small",
+    data = [
+        "//cluster:loopback.py",
+        "//common/testing:idle_clock",
+        "//node",
+    ],
+    imports = [
+        "cluster",
+        "common/testing",
+    ],
+    tags = [
+        "external",  # it may have been skipped
+        "no-sanitizers",
+        "slow",
+    ],
+)
+
 bundled_tests(
     name = "tests",
     size = "medium",

@@ -160,6 +160,21 @@ python_test(
 )
 
 python_test(
+    name = "stop_time_test",
+    size = "small",
+    data = [
+        "//cluster:loopback.py",
+        "//common/testing:idle_clock",
+        "//node",
+    ],
+    imports = [
+        "cluster",
+        "common/testing",
+    ],
+    tags = ["no-sanitizers"],
+)
+
+python_test(
     name = "slow_link_test",
     data = [
         "//:tools/certs",

@@ -49,7 +49,7 @@ for limit in 3 4 5 6 7 8 9 10 11 12; do
 done
 
 # --- A disk that hangs. A node that is told to stop then must end all the same ---
-"${strace[@]}" -o syncs -e trace=fdatasync -e 'inject=fdatasync:delay_enter=3600s:when=40+' \
+"${strace[@]}" -o syncs -e 'trace=fdatasync,?alarm,setitimer' -e 'inject=fdatasync:delay_enter=3600s:when=40+' \
   bash -c 'echo $$ >pid && exec "$@"' - \
   "$node" serve --id n1 --cluster n1=127.0.0.1 --bootstrap --client-listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 --data-dir hangs 2>errors &
 tracer=$!
@@ -80,6 +80,8 @@ until grep -q '^State:.*zombie' "/proc/$pid/status"; do
 done
 kill -9 "$pid" $tracer
 wait $tracer
+# The kernel keeps the time, so the timer's argument shows the limit on a machine of any speed.
+grep -qE 'alarm\(5\b|it_value=\{tv_sec=5,' syncs || fail 'node serve: its limit is not five seconds' "$(grep -v fdatasync syncs)"
 
 # --- A file that may not grow ---
 (ulimit -f 1 && exec "$harness" simulate --sim-seconds 5 --history history --jobs 1 >output 2>errors)
