@@ -104,11 +104,12 @@ def held(run):
 
 @scenario("The wait ends during an outage")
 def outage(run):
-    run.db.put(run.key, "theirs", ttl=HOUR)
-    run.link.at_next(rb"changes", run.link.go_down)
-    waiter = run.start()
-    wait_for(lambda: run.link.is_down, "the outage")
-    run.link.on_request = lambda _: run.clock.skip(HOUR)
+    waiter = run.start_waiter()
+    run.link.go_down()
+    run.db.put(run.key, "theirs", ttl=HOUR)  # ends the long poll
+    run.link.seen.clear()
+    wait_for(lambda: len(run.link.seen) > 2, "retries")
+    run.clock.skip(HOUR)  # only once, so that a waiter with a later deadline hangs
     run.finish(waiter, OUTAGE, "theirs")
 
 

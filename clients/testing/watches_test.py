@@ -27,6 +27,7 @@ LIBRARIES = runnable({"threads": [sys.executable, HERE / "watch_user.py", "threa
 ALL = [*LIBRARIES, "command"]
 REFUSED, OUTAGE = 1, 3
 POLL = rb'max_wait_ms(=|": )[1-9]'
+POLL_SECONDS = 5  # a call may take this much longer than its timeout
 SCENARIOS = {}
 
 
@@ -107,11 +108,15 @@ def hang(run):
 def outage(run):
     run.start_watching(timeout_ms=TIMEOUT * 1000)
     run.busiest_link()
-    said = run.errors.read_text()
     for link in run.links:
         link.go_down()
     missed = run.write("second")
-    wait_for(lambda: run.errors.read_text() != said or run.user.poll() or run.clock.skip(TIMEOUT), "the warning")
+    for link in run.links:
+        link.seen.clear()
+    wait_for(lambda: all(len(link.seen) > 2 for link in run.links), "retries")
+    said = run.errors.read_text()
+    run.clock.skip(TIMEOUT + POLL_SECONDS)  # only once, so that a client with a longer timeout never warns
+    wait_for(lambda: run.errors.read_text() != said or run.user.poll(), "the warning")
     run.links[1].is_down = False
     run.sees(missed, run.write("third"))
 
