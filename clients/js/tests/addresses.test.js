@@ -14,7 +14,8 @@ const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Client } = require("../index.js");
 const { lookUp } = require("../lib/lookups.js");
-const { CUT, Queue, never, problem } = require("./support.js");
+const { Tries } = require("../lib/tries.js");
+const { CUT, Queue, never, problem, virtualTime } = require("./support.js");
 
 const BUSY = problem(503, 11);
 const BODIES = { GET: "1", PUT: '{"commit_index": 2}', POST: '{"client": 1, "key": "00"}' };
@@ -183,6 +184,28 @@ for (const [how, answer, count, route] of [
     assert.deepEqual(broken.map(({ calls }) => calls), Array(count).fill(1));
   });
 }
+
+test("a call succeeds if an address works for the last three of its ten seconds", async (t) => {
+  const all = await world(t, 2);
+  const [[ipv6, ipv4], hung, { mock }] = [all.nodes, new Set(), t.mock.method(Tries.prototype, "start")];
+  const openTries = () => mock.calls.at(-1).this.open;
+  all.found = [overIpv6(ipv6), ipv4];
+  performance.now.mock.restore();
+  virtualTime(t, { hangs: () => openTries().every((one) => hung.has(one)) });
+  const faults = { closes: () => CUT, isBusy: () => BUSY, hangs: () => (hung.add(openTries().at(-1)), never()) };
+  for (const passing of Object.values(faults)) {
+    for (const lasting of Object.values(faults)) {
+      for (const [working, broken] of [[ipv6, ipv4], [ipv4, ipv6]]) {
+        const [db, end] = [new Client(all.name), performance.now() + 7000];
+        working.answer = (request) => (performance.now() < end ? passing() : served(request));
+        broken.answer = lasting;
+        const result = await db.get("k").catch(String);
+        await db.close();
+        assert.equal(result, 1, `${working.address} ${passing.name}, the other address ${lasting.name}: ${result}`);
+      }
+    }
+  }
+});
 
 test("two concurrent failures do not lead back to the failed IP family", async (t) => {
   const all = await world(t, 2);

@@ -77,6 +77,17 @@ test("when the time is over", async (t) => {
   await assert.rejects(client(nodes.dead, { timeoutMs: 100 }).put(key, 1), Unavailable);
 });
 
+test("a call ends at its timeout, which is ten seconds by default", async (t) => {
+  const { client, proxy, key } = await fixture(t);
+  virtualTime(t, { hangs: () => true });
+  proxy.meddle = () => new Promise(() => {});
+  for (const [timeoutMs, expected] of [[2000, 2000], [undefined, 10_000]]) {
+    const began = performance.now();
+    await assert.rejects(client(proxy.endpoint, { timeoutMs }).get(key), Unavailable);
+    assert.equal(Math.round(performance.now() - began), expected);
+  }
+});
+
 test("no try follows a pause that lasts until the time is over, though timers are early", async (t) => {
   const { client, proxy, key } = await fixture(t);
   virtualTime(t, { earlyMs: 300 });

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import itertools
 import shutil
 import socket
 import ssl
@@ -26,6 +27,7 @@ from support import (
     virtual_time,
 )
 from tidemark._steps import Wait
+from tidemark._tries import Tries
 
 NAME = "localhost:1"  # nodes accept "localhost" in the Host header
 
@@ -194,6 +196,31 @@ class Names(Case):
         self.found, hung.meddle = [over_ipv6(hung), self.proxy()], self.hanging()
         self.client(NAME, timeout=10).get(self.key)
         self.assertEqual(calls(hung), 1)
+
+    def test_a_call_succeeds_if_an_address_works_for_the_last_three_of_its_ten_seconds(self):
+        added = self.enterContext(mock.patch.object(Tries, "add", autospec=True, side_effect=Tries.add))
+        never, hung, ipv6, ipv4 = self.gate(), threading.Semaphore(0), self.proxy(), self.proxy()
+        self.found, hung_tries = [over_ipv6(ipv6), ipv4], set()
+
+        def all_tries_hang(_):
+            tries, latest = added.call_args.args
+            if hung.acquire(blocking=False):
+                hung_tries.add(latest)
+            return hung_tries.issuperset(tries.open)
+
+        self.enterContext(virtual_time(hangs=all_tries_hang))
+        clock = tidemark._calls.time.monotonic
+        faults = {"closes": lambda _: CUT, "is busy": lambda _: problem(503, 11),
+                  "hangs": lambda _: hung.release() or (never.wait() and CUT)}
+
+        def for_seven_seconds(fault):
+            end = clock() + 7
+            return lambda request: fault(request) if clock() < end else (200, {}, b"1")
+
+        for passing, lasting, (working, broken) in itertools.product(faults, faults, ((ipv6, ipv4), (ipv4, ipv6))):
+            with self.subTest(passing=passing, lasting=lasting, ipv6_works=working is ipv6):
+                working.meddle, broken.meddle = for_seven_seconds(faults[passing]), faults[lasting]
+                self.assertEqual(self.client(NAME, timeout=None).get(self.key), 1)
 
     def test_two_concurrent_failures_do_not_lead_back_to_the_failed_ip_family(self):
         broken, both = self.proxy(), threading.Barrier(2, timeout=20)

@@ -145,6 +145,15 @@ class Faults(Case):
             self.assertRaises(expected, self.client(self.faults.endpoint, timeout=2).put, self.key, 1)
         self.assertRaises(tidemark.Unavailable, self.client(f"127.0.0.1:{STACK.port()}", timeout=0.1).put, self.key, 1)
 
+    @virtual_time(hangs=lambda _: True)
+    def test_a_call_ends_at_its_timeout_which_is_ten_seconds_by_default(self):
+        never, clock = self.gate(), tidemark._calls.time.monotonic
+        self.faults.meddle = lambda _: never.wait() and CUT
+        for timeout, seconds in (2, 2), (None, 10):
+            began = clock()
+            self.assertRaises(tidemark.Unavailable, self.client(self.faults.endpoint, timeout=timeout).get, self.key)
+            self.assertAlmostEqual(clock() - began, seconds, places=2)
+
     def test_no_try_follows_a_pause_that_lasts_until_the_time_is_over_though_timers_are_early(self):
         opened, busy = (200, {}, b'{"client": 1, "key": "00"}'), problem(503, 11)
         busy = (*busy[:2], busy[2].replace(b'"code"', b'"retry_after_ms": 9000, "code"'))

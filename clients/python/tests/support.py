@@ -20,6 +20,7 @@ import nodes
 import tidemark
 from loopback import in_background
 from stack import Stack
+from tidemark._steps import any_of
 from tidemark._tries import Tries
 
 STACK = Stack()
@@ -143,10 +144,20 @@ def virtual_time(hangs=lambda _: False, early=0):
     """
     now, real_wait, overdue = time.monotonic(), Tries.wait, threading.Semaphore(0)
 
+    def wait_briefly(tries):
+        if len(tries.open) == 1:
+            return (yield from real_wait(tries, now + 0.01))
+        # The real wait for several tries would never time out on a clock that stands still.
+        if all(one.task.step for one in tries.open):
+            yield any_of([one.task for one in tries.open], 0.01)
+            for one in tries.open:
+                one.task.poll()
+        return (yield from real_wait(tries, now))
+
     def wait(tries, until):
         nonlocal now
         while not all(hangs(one.endpoint.name) for one in tries.open):
-            if ended := (yield from real_wait(tries, now + 0.01)):
+            if ended := (yield from wait_briefly(tries)):
                 return ended
             if overdue.acquire(blocking=False):
                 now = tries.open[-1].attempt.overdue_at
@@ -209,8 +220,10 @@ class Case(unittest.TestCase):
         self.key = self.prefix + "key"
         self.db = self.client(self.cluster.endpoints)
 
-    def client(self, endpoints, **options):
-        options = {"timeout": 100, **options}
+    def client(self, endpoints, timeout=100, **options):
+        """A timeout of None stands for the package's default."""
+        if timeout is not None:
+            options["timeout"] = timeout
         db = (tidemark.AsyncClient if self.is_async else tidemark.Client)(endpoints, **options)
         db = Blocking(db) if self.is_async else db
         self.addCleanup(db.close)
