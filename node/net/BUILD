@@ -194,6 +194,7 @@ bundled_tests(
         "//common/text:files",
         "//common/tls",
         "//node/flags",
+        "//node/net/http:connection",
         "//node/net/testing:next_release",
         "//node/net/testing:peer_node",
         "//node/raft:types",

@@ -1,0 +1,35 @@
+#include "node/net/clients/request_table.h"
+
+#include "gtest/gtest.h"
+
+namespace tidemark::net {
+namespace {
+
+TEST(RequestTable, EndsOnlyTheWaitingRequestsThatAreUnanswered) {
+  RequestTable table;
+  table.Add({.msg_id = 1});
+  const size_t answered = table.Add({.msg_id = 2, .waits = true});
+  const size_t waiting = table.Add({.msg_id = 3, .waits = true});
+  table.Remove(answered);
+  const auto ended = table.EndWaiting();
+  ASSERT_EQ(ended.size(), 1u);
+  EXPECT_EQ(ended[0].msg_id, 3);
+  EXPECT_TRUE(table.EndWaiting().empty());
+  EXPECT_EQ(table.unanswered(), 1u);
+  EXPECT_TRUE(table.Remove(waiting).ended);
+  EXPECT_EQ(table.unanswered(), 1u);
+}
+
+// A table that has freed its slots starts again with the first number.
+TEST(RequestTable, FreesTheSlotsOfABurstWhileAWatcherWaits) {
+  RequestTable table;
+  table.Add({.waits = true});
+  const size_t first = table.Add({});
+  const size_t second = table.Add({});
+  table.Remove(first);
+  table.Remove(second);
+  EXPECT_EQ(table.Add({}), first);
+}
+
+}  // namespace
+}  // namespace tidemark::net
