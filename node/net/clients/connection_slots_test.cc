@@ -4,31 +4,36 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "common/base/assert.h"
+#include "common/testing/stopped_clock.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/net/clients/client_connections.h"
+#include "node/net/http/http_connection.h"
 
 namespace tidemark::net {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-// Plain text after a handshake that says when it begins.
+// Plain text after a handshake that says when it begins, and never ends if it `hangs`.
 class SlowHandshake final : public Transport {
  public:
-  SlowHandshake(int fd, int client, std::vector<int>* begun)
-      : plain_(NewPlainTransport(fd)), client_(client), begun_(begun) {}
+  SlowHandshake(int fd, int client, std::vector<int>* begun, bool hangs)
+      : plain_(NewPlainTransport(fd)), client_(client), begun_(begun), hangs_(hangs) {}
 
   IoResult Handshake() override {
     begun_->push_back(client_);
-    return {};
+    return hangs_ ? IoResult{IoResult::State::kAwaitsReadable} : IoResult{};
   }
   bool HasCostlyHandshake() const override { return true; }
   IoResult Read(absl::Span<char> into) override { return plain_->Read(into); }
@@ -43,6 +48,7 @@ class SlowHandshake final : public Transport {
   const std::unique_ptr<Transport> plain_;
   const int client_;
   std::vector<int>* const begun_;
+  const bool hangs_;
 };
 
 class ConnectionSlots : public ::testing::Test {
@@ -51,22 +57,33 @@ class ConnectionSlots : public ::testing::Test {
   static constexpr std::string_view kRequest = "{\"type\": \"status\", \"msg_id\": 1}\n";
   static constexpr std::string_view kWatch =
       "{\"type\": \"changes\", \"msg_id\": 1, \"max_wait_ms\": 1000}\n";
+  static constexpr std::string_view kPoll =
+      "{\"type\": \"changes\", \"msg_id\": 1, \"max_wait_ms\": 0}\n";
+  static constexpr std::string_view kHalfAHandshake = "?";
   static constexpr int kSpares = kSpareConnections;
 
-  ConnectionSlots() { limits_.set_free_memory(1'000); }
+  explicit ConnectionSlots(ThreadNumber thread = {}, size_t max_connections = 10'000)
+      : connections_({&loop_, absl::MakeSpan(buffer_)}, thread,
+                     {.max_connections = max_connections,
+                      .reserved_connections = 2,
+                      .bytes_per_connection = 1},
+                     &limits_, &core_, &counts_) {
+    limits_.set_free_memory(1'000);
+  }
   ~ConnectionSlots() override {
     for (const int fd : clients_) close(fd);
   }
 
-  // Clients are numbered from zero. All ports speak lines here. Returns false after a refusal.
+  // Clients are numbered from zero. All ports speak `protocol_`. Returns false after a refusal.
   bool Connect(std::string_view first_bytes, ClientPortKind port = ClientPortKind::kLines,
                Slot slot = Slot::kRegular) {
     int ends[2];
     TM_ASSERT(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
-    auto transport = std::make_unique<SlowHandshake>(ends[0], std::ssize(clients_), &handshakes_);
+    auto transport = std::make_unique<SlowHandshake>(ends[0], std::ssize(clients_), &handshakes_,
+                                                     first_bytes == kHalfAHandshake);
     clients_.push_back(ends[1]);
     Send(clients_.size() - 1, first_bytes);
-    Protocol protocol = LineProtocol();
+    Protocol protocol = protocol_;
     protocol.port = port;
     if (slot == Slot::kRegular) {
       ++counts_.connections;
@@ -94,7 +111,7 @@ class ConnectionSlots : public ::testing::Test {
     for (int client = 0; client < std::ssize(clients_); ++client) {
       ssize_t got = 1;
       while (got > 0) got = read(clients_[client], buffer_.data(), buffer_.size());
-      if (got == 0) closed.push_back(client);
+      if (got == 0 || errno == ECONNRESET) closed.push_back(client);
     }
     return closed;
   }
@@ -102,7 +119,17 @@ class ConnectionSlots : public ::testing::Test {
     limits_.set_free_memory(free_connections);
     connections_.FitIntoMemory();
   }
+  // How many closed sockets still accept input after their clients have read everything.
+  size_t Lingering() {
+    Closed();
+    clock_.Advance(Duration::Millis(100));
+    Settle();
+    return counts_.lingering;
+  }
 
+  const StoppedClock clock_;
+  const http::Site site_{.node = "n1"};
+  Protocol protocol_ = LineProtocol();
   std::array<char, 4'096> buffer_{};
   SharedLimits limits_{Limits()};
   Mailbox core_{size_t{32} << 20, [] {}};
@@ -110,12 +137,7 @@ class ConnectionSlots : public ::testing::Test {
   std::vector<int> clients_;
   std::vector<int> handshakes_;
   EventLoop loop_;
-  ClientConnections connections_{{&loop_, absl::MakeSpan(buffer_)},
-                                 ThreadNumber{},
-                                 {.reserved_connections = 2, .bytes_per_connection = 1},
-                                 &limits_,
-                                 &core_,
-                                 &counts_};
+  ClientConnections connections_;
 };
 
 TEST_F(ConnectionSlots, TheHttpConnectionThatHasBeenIdleLongestGivesWay) {
@@ -132,6 +154,58 @@ TEST_F(ConnectionSlots, TheHttpConnectionThatHasBeenIdleLongestGivesWay) {
   EXPECT_TRUE(connections_.ClaimIdle() && connections_.CloseIdlest());
   EXPECT_FALSE(connections_.ClaimIdle() || connections_.CloseIdlest());
   EXPECT_THAT(Closed(), ElementsAre(2, 3));
+}
+
+TEST_F(ConnectionSlots, NoConnectionGivesWayThatIsSpareOrWithinAHandshakeOrALine) {
+  Connect(kPause, ClientPortKind::kHttp, Slot::kSpare);
+  Connect(kHalfAHandshake, ClientPortKind::kHttp);
+  Connect("{", ClientPortKind::kHttp);
+  PassSeconds(2);
+  EXPECT_FALSE(connections_.ClaimIdle() || connections_.CloseIdlest());
+}
+
+TEST_F(ConnectionSlots, AConnectionIsNotIdleRightAfterALateAnswer) {
+  Connect(kRequest, ClientPortKind::kHttp);
+  PassSeconds(2);
+  const auto request = std::get<protocol::ClientRequest>(core_.TakeAll().inputs.at(0));
+  connections_.SendReplies({{request.from, protocol::EchoOk{"1"}}});
+  EXPECT_FALSE(connections_.CloseIdlest());
+  PassSeconds(2);
+  EXPECT_TRUE(connections_.CloseIdlest());
+}
+
+TEST_F(ConnectionSlots, ANewConnectionIsNotIdle) {
+  for (const auto bytes : {kPause, kRequest}) Connect(bytes);
+  PassSeconds(2);
+  Connect("");
+  ShrinkTo(0);
+  EXPECT_THAT(Closed(), ElementsAre(0));
+}
+
+TEST_F(ConnectionSlots, OnlyTheSocketOfAnIdleConnectionWaitsForALateRequest) {
+  for (const auto bytes : {kPause, kRequest, kRequest, kRequest}) Connect(bytes);
+  PassSeconds(2);
+  ShrinkTo(0);
+  EXPECT_THAT(Closed(), ElementsAre(0, 3));
+  EXPECT_EQ(Lingering(), 1u);
+}
+
+TEST_F(ConnectionSlots, NoSocketWaitsForALateRequestWhileDescriptorsAreScarce) {
+  Connect(kPause, ClientPortKind::kHttp);
+  PassSeconds(2);
+  counts_.lingering = 20'000;
+  ASSERT_TRUE(connections_.CloseIdlest());
+  EXPECT_EQ(Lingering(), 20'000u);
+}
+
+TEST_F(ConnectionSlots, TheCoreLearnsOfAClosedConnectionOnlyIfItsClientHasWaitedForChanges) {
+  for (const auto bytes : {kRequest, kRequest, kPoll, kWatch}) Connect(bytes);
+  Settle();
+  ASSERT_EQ(core_.TakeAll().inputs.size(), 4u);
+  ShrinkTo(0);
+  const std::vector<server::Input> inputs = core_.TakeAll().inputs;
+  ASSERT_EQ(inputs.size(), 1u);
+  EXPECT_FALSE(std::get<server::ClientLeft>(inputs[0]).may_read);
 }
 
 TEST_F(ConnectionSlots, ShrinkingMemoryClosesIdleConnectionsThenWatchersButNoReservedOne) {
@@ -156,6 +230,68 @@ TEST_F(ConnectionSlots, ASpareConnectionMayWatchOnlyOnceARegularSlotIsFree) {
   EXPECT_THAT(Closed(), ElementsAre(2));
   EXPECT_EQ(core_.TakeAll().inputs.size(), 2u);
   EXPECT_TRUE(counts_.connections == 3 && counts_.spare == 0);
+}
+
+TEST_F(ConnectionSlots, OnlyWatchesAndSubscriptionsNeedARegularSlot) {
+  ShrinkTo(0);
+  for (int i = 0; i < 2; ++i) Connect(kWatch);
+  Connect(kPoll, ClientPortKind::kLines, Slot::kSpare);
+  for (const std::string kind : {"freshness", "subscribe"}) {
+    Connect(R"({"type": "feed", "msg_id": 1, "kind": ")" + kind + "\"}\n", ClientPortKind::kLines,
+            Slot::kSpare);
+  }
+  EXPECT_THAT(Closed(), ElementsAre(4));
+  EXPECT_EQ(core_.TakeAll().inputs.size(), 4u);
+}
+
+TEST_F(ConnectionSlots, LingeringSocketsKeepASpareConnectionFromARegularSlot) {
+  counts_.lingering = 10'000;
+  Connect(kWatch, ClientPortKind::kLines, Slot::kSpare);
+  EXPECT_THAT(Closed(), ElementsAre(0));
+}
+
+TEST_F(ConnectionSlots, ASpareConnectionThatHasBecomeRegularIsClosedAsARegularOne) {
+  for (int i = 0; i < 3; ++i) Connect(kWatch, ClientPortKind::kLines, Slot::kSpare);
+  Settle();
+  ShrinkTo(0);
+  EXPECT_THAT(Closed(), ElementsAre(2));
+  EXPECT_TRUE(counts_.connections == 2 && counts_.spare == 0);
+}
+
+TEST_F(ConnectionSlots, AClientThatLeavesFreesItsSpareSlot) {
+  for (int i = 0; i < kSpares; ++i) Connect(kPause, ClientPortKind::kLines, Slot::kSpare);
+  shutdown(clients_[7], SHUT_WR);
+  Settle();
+  EXPECT_EQ(counts_.spare, kSpareConnections - 1);
+  EXPECT_TRUE(Connect("", ClientPortKind::kLines, Slot::kSpare));
+}
+
+TEST_F(ConnectionSlots, SpareConnectionsGiveWayInTheOrderOfTheWorkThatIsLost) {
+  for (const std::string_view bytes : {kRequest, kPause, kPause, kHalfAHandshake, {}})
+    Connect(bytes, ClientPortKind::kHttp, Slot::kSpare);
+  for (int i = 5; i < kSpares; ++i) Connect(kRequest, ClientPortKind::kHttp, Slot::kSpare);
+  PassSeconds(2);
+  Send(1, kPause);
+  Settle();
+  std::vector<int> closed;
+  for (const int next : {4, 3, 2, 1}) {
+    EXPECT_TRUE(Connect(kRequest, ClientPortKind::kHttp, Slot::kSpare));
+    closed.insert(closed.begin(), next);
+    EXPECT_EQ(Closed(), closed);
+  }
+}
+
+TEST_F(ConnectionSlots, NewClientsThatSendNothingKeepNobodyFromTheLinePort) {
+  for (int i = 0; i <= kSpares; ++i) EXPECT_TRUE(Connect("", ClientPortKind::kLines, Slot::kSpare));
+  EXPECT_THAT(Closed(), ElementsAre(0));
+}
+
+TEST_F(ConnectionSlots, AMonitoringConnectionAlwaysGivesWayAndDoesNotLinger) {
+  for (int i = 0; i < kSpares; ++i) Connect(kRequest, ClientPortKind::kHttp, Slot::kMonitoring);
+  Settle();
+  EXPECT_TRUE(Connect("", ClientPortKind::kHttp, Slot::kMonitoring));
+  EXPECT_EQ(counts_.sockets(), 0u);
+  EXPECT_THAT(Closed(), ElementsAre(0));
 }
 
 TEST_F(ConnectionSlots, NeitherANewClientNorAStopCutsOffTheRequestOfASpareConnection) {
@@ -203,6 +339,82 @@ TEST_F(ConnectionSlots, AConnectionThatIsClosedInTheQueueGetsNoHandshake) {
   ShrinkTo(1);
   Settle();
   EXPECT_THAT(handshakes_, ElementsAre(0, 1, 2));
+}
+
+// This thread has four of at most six connections.
+class SlotsOfTwoThreads : public ConnectionSlots {
+ protected:
+  SlotsOfTwoThreads() : ConnectionSlots({.count = 2}, /*max_connections=*/6) {
+    for (int i = 0; i < 4; ++i) Connect(kRequest);
+    Settle();
+  }
+};
+
+TEST_F(SlotsOfTwoThreads, AThreadKeepsMoreThanItsShareUntilTheNodeIsOverItsLimit) {
+  Connect(kRequest, ClientPortKind::kLines, Slot::kSpare);
+  ShrinkTo(2);
+  EXPECT_THAT(Closed(), IsEmpty());
+  counts_.connections += 4;
+  PassSeconds(1);
+  EXPECT_THAT(Closed(), ElementsAre(2, 3));
+}
+
+// The count exceeds the limit for a moment while idle connections are replaced.
+TEST_F(SlotsOfTwoThreads, OnlyALackOfMemoryClosesActiveConnections) {
+  counts_.connections += 4;
+  PassSeconds(1);
+  EXPECT_THAT(Closed(), IsEmpty());
+}
+
+TEST_F(SlotsOfTwoThreads, ARefusalNamesTheMemoryOnlyIfThatSetsTheLimit) {
+  EXPECT_THAT(connections_.TooManyConnections().text, HasSubstr("(6)"));
+  ShrinkTo(3);
+  EXPECT_THAT(connections_.TooManyConnections().text, HasSubstr("(5, for lack of memory)"));
+}
+
+class SlotsOfHttp : public ConnectionSlots {
+ protected:
+  SlotsOfHttp() { protocol_ = http::ProtocolOf(&site_); }
+
+  void Get(const std::string& path, Slot slot = Slot::kRegular) {
+    Connect("GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n", ClientPortKind::kHttp, slot);
+  }
+};
+
+TEST_F(SlotsOfHttp, AConnectionIsNotIdleFromTheFirstHeaderUntilALongResponseIsRead) {
+  Connect("GET /v1/status HTTP/1.1\r\n", ClientPortKind::kHttp);
+  Get("/v1/status");
+  Get("/v1/openapi.json");
+  PassSeconds(2);
+  EXPECT_FALSE(connections_.CloseIdlest());
+  EXPECT_THAT(Closed(), IsEmpty());  // reads the response
+  PassSeconds(1);
+  EXPECT_TRUE(connections_.CloseIdlest());
+  EXPECT_THAT(Closed(), ElementsAre(2));
+}
+
+TEST_F(SlotsOfHttp, AConnectionThatHasTimedOutIsNotOfferedAsIdle) {
+  Connect("\r\n", ClientPortKind::kHttp);
+  PassSeconds(2);
+  ASSERT_TRUE(connections_.ClaimIdle());
+  clock_.Advance(Duration::Millis(200'000));
+  PassSeconds(1);
+  EXPECT_THAT(Closed(), ElementsAre(0));
+  EXPECT_FALSE(connections_.ClaimIdle());
+}
+
+TEST_F(SlotsOfHttp, ASpareSlotServesNoWatchAndAMonitoringSlotNoOrdinaryRequest) {
+  Get("/v1/status", Slot::kSpare);
+  Get("/v1/changes", Slot::kSpare);
+  Get("/v1/status", Slot::kMonitoring);
+  EXPECT_THAT(Closed(), ElementsAre(1, 2));
+  EXPECT_EQ(core_.TakeAll().inputs.size(), 1u);
+}
+
+TEST_F(SlotsOfHttp, TheSocketOfAClientThatIsRefusedWithinItsRequestTakesTheRest) {
+  Connect("PUT /v1/keys/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 999999999\r\n\r\n",
+          ClientPortKind::kHttp);
+  EXPECT_EQ(Lingering(), 1u);
 }
 
 }  // namespace

@@ -1,0 +1,149 @@
+// Tests what a port does with clients beyond its limit. The test moves the clock.
+#include <deque>
+#include <functional>
+#include <future>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/net/endpoint.h"
+#include "common/testing/await.h"
+#include "common/testing/client.h"
+#include "common/testing/stopped_clock.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "node/net/clients/client_port.h"
+
+namespace tidemark::net {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Optional;
+
+class PortAtItsLimit : public ::testing::Test {
+ protected:
+  ~PortAtItsLimit() override {
+    for (IoThread& thread : threads_) thread.Stop();
+  }
+
+  // The port speaks lines, but its idle connections give way like those of HTTP.
+  void Open(const ClientOptions& options, size_t thread_count = 1) {
+    std::vector<IoThread*> threads;
+    while (threads.size() < thread_count) threads.push_back(&threads_.emplace_back());
+    port_.emplace(threads, Listen({"127.0.0.1", 0})->fd, options, &limits_, NewPlainTransport,
+                  &core_);
+    const ListeningSocket listening = *Listen({"127.0.0.1", 0});
+    at_ = listening.endpoint.port();
+    Protocol protocol = LineProtocol();
+    protocol.port = ClientPortKind::kHttp;
+    port_->ListenOn(listening.fd, NewPlainTransport, protocol);
+  }
+  void RunInEachThread(const std::function<void()>& task) {
+    for (IoThread& thread : threads_) {
+      std::promise<void> done;
+      thread.loop()->Post([&] {
+        task();
+        done.set_value();
+      });
+      done.get_future().wait();
+    }
+  }
+  // A turn of a loop runs tasks three times, so seven tasks in a row span a whole turn.
+  void PassSeconds(int seconds) {
+    while (seconds-- > 0) {
+      clock_.Advance(Duration::Millis(1'001));
+      for (int task = 0; task < 7; ++task) RunInEachThread([] {});
+    }
+  }
+  Client* Connect() { return &clients_.emplace_back(at_); }
+  // The connection itself answers a malformed line, so no core is needed.
+  static Client* ExpectServed(Client* client) {
+    EXPECT_THAT(client->Ask("[]"), Optional(HasSubstr(R"("code": 12)")));
+    return client;
+  }
+  static void ExpectTurnedAway(Client* client) {
+    EXPECT_THAT(client->Line(), Optional(HasSubstr("as many connections as it accepts")));
+  }
+
+  const StoppedClock clock_;
+  SharedLimits limits_{Limits()};
+  Mailbox core_{size_t{32} << 20, [] {}};
+  std::deque<IoThread> threads_;
+  std::optional<ClientPort> port_;
+  uint16_t at_ = 0;
+  std::deque<Client> clients_;
+};
+
+TEST_F(PortAtItsLimit, ReplacesAnIdleConnectionOfAnyThread) {
+  Open({.max_connections = 2}, /*thread_count=*/2);
+  Client* const active = ExpectServed(Connect());
+  Client* const idle = ExpectServed(Connect());
+  PassSeconds(1);
+  ExpectServed(active);
+  PassSeconds(1);
+  ExpectServed(Connect());
+  ExpectTurnedAway(idle);
+  EXPECT_EQ(port_->counts().connections, 2u);
+}
+
+TEST_F(PortAtItsLimit, RefusesAClientIfTheIdleConnectionHasBecomeActive) {
+  Open({.max_connections = 1});
+  Client* const first = ExpectServed(Connect());
+  PassSeconds(2);
+  ExpectServed(first);
+  ExpectTurnedAway(Connect());
+  EXPECT_EQ(port_->counts().connections, 1u);
+}
+
+TEST_F(PortAtItsLimit, CountsALingeringSocket) {
+  Open({.max_connections = 1});
+  ExpectServed(Connect());
+  PassSeconds(2);
+  ExpectServed(Connect())->CloseOutput();
+  ASSERT_TRUE(Await([this] { return port_->counts().connections == 0; }));
+  ExpectTurnedAway(Connect());
+}
+
+TEST_F(PortAtItsLimit, ReplacesOnlyAFewConnectionsAtOnce) {
+  const ClientOptions options{.max_connections = 12};
+  Open(options);
+  while (clients_.size() < options.max_connections) ExpectServed(Connect());
+  PassSeconds(2);
+  // The thread is busy meanwhile, and so finds all these clients together.
+  RunInEachThread([&] {
+    for (size_t i = 0; i <= options.max_replaced_sockets(); ++i) Connect();
+  });
+  ExpectTurnedAway(&clients_.back());
+}
+
+TEST_F(PortAtItsLimit, GivesASpareSlotToAClientForWhichOnlyMemoryIsLacking) {
+  Open({.max_connections = 2, .reserved_connections = 1, .bytes_per_connection = 1});
+  for (int i = 0; i < 2; ++i) ExpectServed(Connect());
+  EXPECT_EQ(port_->counts().spare, 1u);
+  limits_.set_free_memory(1);
+  ExpectServed(Connect());
+  limits_.set_free_memory(0);
+  ExpectTurnedAway(Connect());
+}
+
+TEST_F(PortAtItsLimit, ClosesAConnectionAsSoonAsItsMemoryIsNeeded) {
+  limits_.set_free_memory(1);
+  Open({.bytes_per_connection = 1});
+  ExpectServed(Connect());
+  limits_.set_free_memory(0);
+  port_->FitIntoMemory();
+  RunInEachThread([this] { EXPECT_EQ(port_->counts().connections, 0u); });
+}
+
+TEST_F(PortAtItsLimit, FreesABufferAsSoonAsItsMemoryIsNeeded) {
+  limits_.set_free_memory(100'000);
+  Open({.max_buffered_bytes = 1'000});
+  Connect()->Send(std::string(2'000, ' '));
+  ASSERT_TRUE(Await([this] { return port_->counts().buffered_bytes == 2'000; }));
+  RunInEachThread([this] { limits_.set_free_memory(0); });
+  port_->FitIntoMemory();
+  RunInEachThread([this] { EXPECT_EQ(port_->counts().buffered_bytes, 0u); });
+}
+
+}  // namespace
+}  // namespace tidemark::net
