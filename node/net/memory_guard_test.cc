@@ -174,6 +174,16 @@ TEST_F(GuardedMemory, NoticesLessMemoryWhileTheDataIsSteadyAndHasNoLimit) {
   EXPECT_EQ(guard_.capacity(), 3'200u);
 }
 
+TEST_F(GuardedMemory, LooksUpTheMemoryOnlyEveryTenSecondsUnlessToldTo) {
+  NeedsLimit(1'000);
+  capacity_ /= 2;
+  guard_.NeedsLimit(now_ + Duration::Millis(9'999), usage_);
+  EXPECT_EQ(guard_.capacity(), 6'400u);
+  guard_.UpdateCapacity();
+  guard_.NeedsLimit(now_ + Duration::Millis(9'999), usage_);
+  EXPECT_EQ(guard_.capacity(), 3'200u);
+}
+
 TEST_F(GuardedMemory, ClientsGetOnlyMemoryThatNothingElseNeeds) {
   NeedsLimit(0);
   EXPECT_EQ(guard_.MemoryForClients(usage_), 9'600u);

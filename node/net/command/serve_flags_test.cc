@@ -177,5 +177,14 @@ TEST(ServeFlags, DataCapacityIsLowerInMemoryOnlyModeOrOnASharedMachine) {
   EXPECT_FALSE(OptionsOfServe("--memory-guard off").data_capacity);
 }
 
+TEST(ServeFlags, TheMemoryGuardTakesNoOtherWordAndNoTinySize) {
+  for (const char* text : {"on", "15MiB"}) {
+    ClientSide side;
+    EXPECT_THAT(SetMemory(text, {}, /*threads_beside_io=*/0, /*processes=*/1, &side),
+                ::testing::HasSubstr("at least 16MiB"));
+    EXPECT_FALSE(side.memory);
+  }
+}
+
 }  // namespace
 }  // namespace tidemark::net

@@ -1,0 +1,131 @@
+// Tests what the drivers of nodes and of read replicas share.
+#include "node/net/driver.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <fstream>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/testing/client.h"
+#include "common/testing/stopped_clock.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::net {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Optional;
+
+// Answers no request. It runs `task` once its port is open, and is then told to stop.
+class DriverWithoutCore final : public Driver {
+ public:
+  DriverWithoutCore(const ClientSide& side, Signals* signals, logging::Log* log)
+      : Driver(side, Limits(), signals, log) {}
+  ~DriverWithoutCore() override { StopThreads(); }
+
+  using Driver::SetLimits;
+  using Driver::SetMemoryForClients;
+  uint64_t free_memory() const { return limits_.free_memory(); }
+  const ClientCounts& counts() const { return clients_->counts(); }
+
+  std::function<void(uint16_t port)> task;
+  bool has_given_up_requests = false;
+
+ private:
+  absl::Status StartCore() override {
+    const ListeningSocket listening = *Listen({"127.0.0.1", 0});
+    ServeClients({.clients = {listening}});
+    task(listening.endpoint.port());
+    std::raise(SIGTERM);
+    return absl::OkStatus();
+  }
+  void Step() override {
+    alarm(0);  // otherwise it would end this process
+    has_given_up_requests |= phase() == Phase::kGivingUp;
+    clock_.Advance(Duration::Millis(1'000));
+    EndStep(Duration());
+  }
+  Time CoreDeadline() const override { return Time(); }
+
+  const StoppedClock clock_;
+};
+
+class AnyDriver : public ::testing::Test {
+ protected:
+  static constexpr uint64_t kMiB = uint64_t{1} << 20;
+  static constexpr Limits kLongAnswers{.answer = 64 * kMiB};
+
+  ~AnyDriver() override { close(log_fd_); }
+
+  // Each regular connection needs one MiB of free memory.
+  void RunWith(std::optional<uint64_t> memory_mib, const std::function<void(uint16_t)>& task) {
+    ClientSide side{.id = "n1", .clients = {.bytes_per_connection = kMiB}};
+    if (memory_mib) side.memory = [bytes = *memory_mib * kMiB] { return bytes; };
+    driver_.emplace(side, &signals_, &log_).task = task;
+    EXPECT_EQ(driver_->Run(), host::kExitOk);
+  }
+  // The refusal of the second line shows that the request has been read.
+  void OpenRequestAt(uint16_t port) {
+    EXPECT_THAT(client_.emplace(port).Ask("{\"type\": \"status\", \"msg_id\": 1}\n[]"),
+                Optional(HasSubstr(R"("code": 12)")));
+  }
+  std::vector<std::string> MemoryWarnings() const {
+    std::vector<std::string> warnings;
+    std::ifstream log(log_path_);
+    for (std::string line; std::getline(log, line);) {
+      if (line.find("MiB of memory") != std::string::npos) warnings.push_back(line);
+    }
+    return warnings;
+  }
+
+  const std::string log_path_ = ::testing::TempDir() + "/any_driver_log";
+  const int log_fd_ = open(log_path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
+  Signals signals_;  // before all threads
+  logging::Log log_{log_fd_, {}};
+  std::optional<DriverWithoutCore> driver_;
+  std::optional<Client> client_;
+};
+
+TEST_F(AnyDriver, WarnsOfLittleMemoryOnceIfTheClusterHasTheUsualLimits) {
+  RunWith(255, [this](uint16_t) { driver_->SetLimits(Limits()); });
+  EXPECT_THAT(MemoryWarnings(), ::testing::ElementsAre(::testing::EndsWith("at least 256 MiB")));
+}
+
+TEST_F(AnyDriver, WarnsOnceIfOnlyTheClustersLongMessagesNeedMoreMemory) {
+  RunWith(256, [this](uint16_t) {
+    EXPECT_TRUE(driver_->SetLimits(kLongAnswers));
+    EXPECT_FALSE(driver_->SetLimits(kLongAnswers));
+  });
+  EXPECT_THAT(MemoryWarnings(), ::testing::ElementsAre(HasSubstr("allow long messages")));
+}
+
+TEST_F(AnyDriver, GivesClientsAFixedAmountOfMemoryOnlyWithoutTheGuard) {
+  RunWith(std::nullopt, [this](uint16_t) { EXPECT_EQ(driver_->free_memory(), 1'024 * kMiB); });
+  RunWith(4'096, [this](uint16_t) { EXPECT_EQ(driver_->free_memory(), 0u); });
+}
+
+TEST_F(AnyDriver, ClosesConnectionsAsSoonAsTheirMemoryIsNeeded) {
+  RunWith(4'096, [this](uint16_t port) {
+    driver_->SetMemoryForClients(kMiB);
+    OpenRequestAt(port);
+    driver_->SetMemoryForClients(0);
+    EXPECT_THAT(client_->Line(), Optional(HasSubstr("for lack of memory")));
+  });
+}
+
+TEST_F(AnyDriver, DoesNotStopAtOnceWhileASpareConnectionHasAnOpenRequest) {
+  RunWith(4'096, [this](uint16_t port) {
+    OpenRequestAt(port);
+    EXPECT_EQ(driver_->counts().spare, 1u);
+  });
+  EXPECT_TRUE(driver_->has_given_up_requests);
+}
+
+}  // namespace
+}  // namespace tidemark::net
