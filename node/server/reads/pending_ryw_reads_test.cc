@@ -143,6 +143,30 @@ TEST_F(ReadPath, ANewLeaderIsAskedAtOnce) {
   EXPECT_EQ(ValueOf(Await(read, 50)), "0");
 }
 
+TEST_F(ReadPath, ANewLeaderIsAskedAtOnceForAReadIndex) {
+  Lose<ReadIndexRequest>();
+  cluster_.Send("n2", GetWith(Within(0, IfBehind::kWait)));
+  cluster_.Send("n1", protocol::TransferRequest{"n3"});
+  cluster_.Advance(20);
+  EXPECT_EQ(lost_, 2);
+}
+
+TEST_F(ReadPath, ANewLeaderIsAskedAtOnceForMissingEntries) {
+  Lose<CatchUpRequest>();
+  cluster_.Send("n2", GetOwn(99));
+  cluster_.Send("n1", protocol::TransferRequest{"n3"});
+  cluster_.Advance(20);
+  EXPECT_EQ(lost_, 2);
+}
+
+TEST_F(ReadPath, TheRoundTripToAFormerLeaderDoesNotShortenAWait) {
+  cluster_.Ask("n2", GetOwn(WriteX("1")));  // measures 2 ms
+  cluster_.Ask("n1", protocol::TransferRequest{"n3"});
+  cluster_.Advance(20);
+  Lose<CatchUpRequest>();
+  EXPECT_GE(MsUntilAnswer(GetOwn(Log("n3").last_index().value() + 1)), 100);
+}
+
 TEST_F(ReadPath, AReadThatPrefersTheLeaderKeepsOnlyTheLeaderFresh) {
   Lose<ReadIndexRequest>();
   protocol::RywReadRequest read = GetWith(Within(400));
