@@ -214,5 +214,38 @@ TEST(AppendsToALongList, CopyItAsInRelease08ExceptInTodaysServe) {
   EXPECT_EQ(copies(raft::Behavior::kNewest, 100'000), "-ccccccc");
 }
 
+TEST(AppendsToALongList, CopyItAsAtTheLeaderAfterASnapshotWasInstalled) {
+  testing::Cluster cluster({.options = {.raft = {.keep_log_bytes = 1'000, .max_log_bytes = 1'000},
+                                        .snapshot_log_bytes = 100'000}});
+  cluster.Write("n1", "x", "0");
+  cluster.Partition({{"n1", "n2"}, {"n3"}});
+  for (const char* key : {"a", "b", "c"}) cluster.Write("n1", key, std::string(40'000, '1'));
+  cluster.Advance(1'000);
+  ASSERT_GT(cluster.node("n1").raft().log().base().index,
+            cluster.node("n3").raft().log().last_index());
+  cluster.Heal();
+  cluster.Advance(1'000);
+  const protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "1", std::string(1'100, '1')}}};
+  for (int i = 0; i < 8; ++i) {
+    cluster.Ask("n3", WriteRequest{append});
+    EXPECT_EQ(cluster.node("n3").machine().extra_work(), cluster.node("n1").machine().extra_work());
+  }
+}
+
+TEST(EntriesForAnAbsentPeer, AreBoundedSinceRelease09IfTheDiskHasThemToo) {
+  testing::Cluster cluster({.node_ids = {"n1"}});
+  cluster.Write("n1", "x", std::string(1'000, '1'));
+  const auto kept_mib = [&n1 = cluster.node("n1")](raft::Behavior behavior, bool log_on_disk) {
+    // The percentage stands in for a large state.
+    const Options options{.raft = {.behavior = behavior, .log_on_disk = log_on_disk},
+                          .snapshot_state_percent = 100'000'000};
+    return SnapshotPace().RetentionOf(NodeView(&options, &n1.raft(), &n1.machine())).absent_bytes >>
+           20;
+  };
+  EXPECT_EQ(kept_mib(raft::Behavior::kRelease09, /*log_on_disk=*/true), 32u);
+  EXPECT_GT(kept_mib(raft::Behavior::kRelease09, /*log_on_disk=*/false), 32u);
+  EXPECT_GT(kept_mib(raft::Behavior::kRelease08, /*log_on_disk=*/true), 32u);
+}
+
 }  // namespace
 }  // namespace tidemark::server

@@ -1,0 +1,110 @@
+// Tests the exceptions that `serve` makes to the limits on open requests. Transcripts and older
+// recordings depend on not having these exceptions.
+#include <string>
+
+#include "gtest/gtest.h"
+#include "node/server/testing/sessions.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+// n2 is cut off, and writes fill its limit of 16 requests.
+class NodeFullOfWrites {
+ public:
+  explicit NodeFullOfWrites(raft::Behavior behavior = raft::Behavior::kNewest, bool serves = true)
+      : cluster_({.options = {.raft = {.behavior = behavior},
+                              .max_open_requests = 16,
+                              .applied_bytes_per_step = serves ? 100'000u : 0u}}) {
+    token_ = cluster_.AskInSession("n1", Put("0")).session;
+    cluster_.Advance(200);
+    cluster_.Partition({{"n2"}, {"n1", "n3"}});
+    for (int i = 0; i < 16; ++i) EXPECT_TRUE(Takes(Put("1")));
+  }
+
+  bool Takes(const protocol::RequestBody& body, bool with_token = false) {
+    const auto* const answer =
+        cluster_.Answer(cluster_.Send("n2", body, with_token ? token_ : Token()));
+    return answer == nullptr || AsError(*answer).reason != protocol::Reason::kOverloaded;
+  }
+
+ private:
+  Cluster cluster_;
+  Token token_;
+};
+
+TEST(ShareBesideWrites, IsAnEighthOfTheRequestsAndNotForWrites) {
+  NodeFullOfWrites node;
+  EXPECT_FALSE(node.Takes(Put("1")));
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(node.Takes(Get()), i < 2);
+}
+
+TEST(ShareBesideWrites, LimitsAStatusOnlyIfThatHasASessionToken) {
+  NodeFullOfWrites node;
+  for (int i = 0; i < 2; ++i) node.Takes(Get());
+  EXPECT_TRUE(node.Takes(protocol::StatusRequest()));
+  EXPECT_FALSE(node.Takes(protocol::StatusRequest(), /*with_token=*/true));
+}
+
+TEST(ShareBesideWrites, ExistsOnlyInServeSinceRelease10) {
+  EXPECT_TRUE(NodeFullOfWrites(raft::Behavior::kRelease10).Takes(Get()));
+  EXPECT_FALSE(NodeFullOfWrites(raft::Behavior::kRelease09).Takes(Get()));
+  EXPECT_FALSE(NodeFullOfWrites(raft::Behavior::kNewest, /*serves=*/false).Takes(Get()));
+}
+
+TEST(LimitOfTheMemoryGuard, PassesAnOverloadOnlyInServeSinceRelease09) {
+  const protocol::WriteRequest limit{protocol::SetLimit{1}};
+  EXPECT_TRUE(NodeFullOfWrites(raft::Behavior::kRelease09).Takes(limit));
+  EXPECT_FALSE(NodeFullOfWrites(raft::Behavior::kRelease08).Takes(limit));
+  EXPECT_FALSE(NodeFullOfWrites(raft::Behavior::kNewest, /*serves=*/false).Takes(limit));
+}
+
+class ExpectedResult : public ::testing::Test {
+ protected:
+  using Kind = protocol::TxnOp::Kind;
+
+  // How much more an open transaction holds on a value of `value_bytes` than on a missing key.
+  size_t BytesOf(Kind kind, size_t value_bytes = 2'000, size_t operations = 1) const {
+    Cluster cluster({.options = options_});
+    cluster.Write("n1", "x", std::string(value_bytes, '1'));
+    const auto held_for = [&](const char* key) {
+      protocol::Txn txn;
+      txn.ops.assign(operations, {kind, key, kind == Kind::kWrite ? "1" : ""});
+      const size_t before = cluster.node("n1").held_bytes();
+      cluster.Send("n1", protocol::WriteRequest{txn});
+      return cluster.node("n1").held_bytes() - before;
+    };
+    const size_t without_value = held_for("y");
+    return held_for("x") - without_value;
+  }
+
+  Options options_{.max_open_bytes = 1 << 20, .applied_bytes_per_step = 100'000};
+};
+
+TEST_F(ExpectedResult, CountsOnlyLongValuesThatAreReadOrDeleted) {
+  EXPECT_EQ(BytesOf(Kind::kRead), 2'000u);
+  EXPECT_EQ(BytesOf(Kind::kDelete), 2'000u);
+  EXPECT_EQ(BytesOf(Kind::kWrite), 0u);
+  EXPECT_EQ(BytesOf(Kind::kRead, 1'024), 0u);
+}
+
+TEST_F(ExpectedResult, CountsNoMoreThanTheLongestAnswer) {
+  EXPECT_EQ(BytesOf(Kind::kRead, Limits().answer / 50, /*operations=*/60), Limits().answer);
+}
+
+TEST_F(ExpectedResult, DoesNotCountWithTheUsualMemory) {
+  options_.max_open_bytes = Options().max_open_bytes;
+  EXPECT_EQ(BytesOf(Kind::kRead), 0u);
+}
+
+TEST_F(ExpectedResult, DoesNotCountOnStdin) {
+  options_.applied_bytes_per_step = 0;
+  EXPECT_EQ(BytesOf(Kind::kRead), 0u);
+}
+
+TEST_F(ExpectedResult, DoesNotCountInRelease08) {
+  options_.raft.behavior = raft::Behavior::kRelease08;
+  EXPECT_EQ(BytesOf(Kind::kRead), 0u);
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing
