@@ -255,6 +255,28 @@ TEST_F(SnapshotFollower, SkipsTheInstallIfItCaughtUpMeanwhile) {
   EXPECT_EQ(n1_.raft().snapshot(), kSnapshot);
 }
 
+TEST_F(SnapshotFollower, NoLongerReceivesASnapshotOnceANewLeaderHasSentItsEntries) {
+  EXPECT_FALSE(n1_.raft().receives_snapshot());
+  Send(0);
+  EXPECT_TRUE(n1_.raft().receives_snapshot());
+  std::vector<EntryRef> entries;
+  for (uint64_t i = 3; i <= 9; ++i) entries.push_back(Noop(2, i));
+  n1_.Hear(kN3, Append(4, At(1, 2), entries, 9));
+  EXPECT_FALSE(n1_.raft().receives_snapshot());
+}
+
+TEST_F(SnapshotFollower, ReceivesAWholeSnapshotUntilItIsLoadedEvenAfterCatchingUp) {
+  Send(0, 100);
+  Written(100);
+  std::vector<EntryRef> entries;
+  for (uint64_t i = 3; i <= 9; ++i) entries.push_back(Noop(2, i));
+  n1_.Hear(kN2, Append(3, At(1, 2), entries, 9));
+  n1_.Persist();
+  EXPECT_TRUE(n1_.raft().receives_snapshot());
+  Installed();
+  EXPECT_FALSE(n1_.raft().receives_snapshot());
+}
+
 class FollowerShortOfMemory : public SnapshotFollower {
  protected:
   void ReceiveAll() {

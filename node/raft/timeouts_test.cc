@@ -184,5 +184,21 @@ TEST(Probing, OnStdinEndsOnlyWithTheAnswerToTheLatestProbe) {
   EXPECT_TRUE(EndsProbing({}, {6}));
 }
 
+TEST(Probing, StartsAnewWithEachConflictAndDemandsTheWholeFirstProbe) {
+  NodeUnderTest n1(1, {Bootstrap()});
+  n1.Elect();
+  for (int i = 0; i < 8; ++i) n1.Propose();
+  const Log& log = n1.raft().log();
+  Progress peer(kN3, Index(9), Time(), Time());
+  peer.Conflicted({Index(9), Term(), Index(8)}, log);
+  peer.Sent(/*entries=*/1, /*bytes=*/0, Index(), /*any_probe_counts=*/true);
+  peer.Conflicted({Index(7), Term(), Index(3)}, log);
+  peer.Sent(/*entries=*/7, /*bytes=*/0, Index(), /*any_probe_counts=*/true);
+  for (const uint64_t match : {8, 9}) {
+    peer.Matched(Index(match), log, Index(), /*last_round=*/1);
+    EXPECT_EQ(peer.replicating(), match == 9);
+  }
+}
+
 }  // namespace
 }  // namespace tidemark::raft
