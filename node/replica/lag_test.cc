@@ -46,5 +46,44 @@ TEST(Lag, TheGracePeriodForBulkImportsResetsAfterTenSecondsWithoutLag) {
   }
 }
 
+// For how many seconds the copy may be behind without progress.
+int SecondsOfGrace(Lag lag, bool is_fallback = false) {
+  int seconds = -1;
+  for (; lag.lasting_seconds() == 0 && seconds < 60; ++seconds)
+    lag.AddBehind({.is_fallback = is_fallback});
+  return seconds;
+}
+
+TEST(Lag, ASlowOrFallbackUpstreamGetsLessTimeUntilTheCopyIsFresh) {
+  for (const bool is_fallback : {false, true}) {
+    Lag lag = Lag().ForNextFeed(/*was_slow=*/!is_fallback, is_fallback);
+    EXPECT_EQ(SecondsOfGrace(lag, is_fallback), 3);
+    lag.AddFresh();
+    EXPECT_EQ(SecondsOfGrace(lag, is_fallback), is_fallback ? 6 : 10);
+  }
+}
+
+TEST(Lag, AFreshCopyGivesASlowUpstreamNoTimeUntilThatHasKeptUp) {
+  Lag lag;
+  lag.AddFresh();
+  EXPECT_EQ(SecondsOfGrace(lag.ForNextFeed(/*was_slow=*/false, /*is_fallback=*/false)), 10);
+  lag = lag.ForNextFeed(/*was_slow=*/true, /*is_fallback=*/false);
+  for (int second = 0; second < 10; ++second) {
+    EXPECT_EQ(SecondsOfGrace(lag), 0);
+    lag.AddFresh();
+  }
+  EXPECT_EQ(SecondsOfGrace(lag), 10);
+}
+
+TEST(Lag, ASlowUpstreamGetsMoreTimeOnlyIfItReducesTheLag) {
+  for (const int64_t gain_ms : {0, 1'000}) {
+    Lag lag = Lag().ForNextFeed(/*was_slow=*/true, /*is_fallback=*/false);
+    for (int second = 0; second < 4; ++second)
+      lag.AddBehind({.age = Duration::Millis(9'000 - second * gain_ms)});
+    lag.AddBehind({.age = Duration::Millis(9'000)});
+    EXPECT_EQ(lag.lasting_seconds(), gain_ms == 0 ? 2 : 0);
+  }
+}
+
 }  // namespace
 }  // namespace tidemark::replica

@@ -193,6 +193,25 @@ TEST_F(Forwarding, DoesNotBlameAFormerUpstreamForARequestThatWentToAnother) {
   EXPECT_TRUE(Has(error().text, "the upstream did not answer in time"));
 }
 
+TEST_F(Forwarding, NamesTheProblemOfTheUpstreamThatHasTheRequest) {
+  options_.request_timeout = Ms(100);
+  StartAnew();
+  Send(Put());
+  Advance(99);
+  Feed(Error{.code = ErrorCode::kNotSupported});
+  Advance(1);
+  EXPECT_TRUE(Has(error().text, "the upstream a "));
+}
+
+TEST_F(Forwarding, DoesNotNameAProblemFromWhichTheUpstreamHasRecovered) {
+  Kill("a");
+  scripts_["a"] = {};
+  Advance(5'000);
+  Send(Put());
+  Advance(10'000);
+  EXPECT_TRUE(Has(error().text, "the upstream did not answer in time"));
+}
+
 TEST_F(Forwarding, DoesNotBlameTheUpstreamForAReadThatWasHeldBackForMostOfItsTime) {
   options_.request_timeout = Ms(100);
   StartAnew();

@@ -50,6 +50,15 @@ TEST_F(ReplicaItself, HasRoomForReadsWhenWritesFillTheLimit) {
   EXPECT_EQ(Result(Send(Get("x"), At(11))), "overloaded");
 }
 
+TEST_F(ReplicaItself, HasRoomForAShortReadWhenWritesFillTheLimitOnBytes) {
+  options_.max_open_bytes = 1'000;
+  Start();
+  Advance(10);
+  EXPECT_EQ(Result(Send(Put(std::string(995, '1')))), "open");
+  EXPECT_EQ(Result(Send(Get(std::string(200, 'k')), At(11))), "overloaded");
+  EXPECT_EQ(Result(Send(Get(std::string(100, 'k')), At(11))), "open");
+}
+
 TEST_F(ReplicaItself, RefusesAdministrationAndAnswersAnEcho) {
   Start();
   for (const RequestBody& body : {RequestBody(protocol::TransferRequest()),
