@@ -69,6 +69,15 @@ TEST_F(CoreTest, TheNextEndpointIsAskedAtOnceWhenOneDisconnects) {
   EXPECT_EQ(SummarizeProblems(result.attempts, kWords), "n1 disconnected");
 }
 
+TEST_F(CoreTest, AWriteKeepsItsOrderOfEndpointsIfAnotherOneIsToGiveTheClientId) {
+  endpoints_.Play("n3", {Replies{0, kOpenOk}});
+  endpoints_.Play("n1", {Replies{0, kWriteOk}});
+  Call call = CallFor(R"({"type": "write"})", true);
+  call.opens_at = 2;
+  EXPECT_TRUE(endpoints_.Run(std::move(call)).attempts.decided);
+  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre(HasSubstr("n3 <- "), HasSubstr("n1 <- ")));
+}
+
 TEST_F(CoreTest, UnreachableEndpointsTakeNoTime) {
   endpoints_.SetReachable("n1", false);
   endpoints_.SetReachable("n2", false);

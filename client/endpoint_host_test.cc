@@ -11,6 +11,7 @@
 
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
+#include "common/testing/stopped_clock.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::client {
@@ -53,12 +54,12 @@ class HostTest : public ::testing::Test {
   net::Endpoint OverIpv6(size_t node) const {
     return net::LookUp({Concat("::ffff:127.0.2.", node), At(node).port()})->front();
   }
-  // Connects endpoint 0, and returns the number of the node that has got the connection.
-  size_t ConnectToOneOf(const std::vector<net::Endpoint>& found) {
+  // Connects `link`, and returns the number of the node that has got the connection.
+  size_t ConnectToOneOf(const std::vector<net::Endpoint>& found, size_t link = 0) {
     if (node_ >= 0) close(node_);
-    host_->Connect(0);
+    host_->Connect(link);
     Answer(found);
-    RunUntil([this] { return !told_.empty() && told_.back() == "0 connected"; });
+    RunUntil([&] { return !told_.empty() && told_.back() == Concat(link, " connected"); });
     told_.clear();
     size_t node = 0;
     RunUntil([&] {
@@ -268,6 +269,164 @@ TEST_F(HostTest, TheLinkOfProbesFollowsItsEndpointToAnotherAddress) {
   host_->Connect(0);
   Answer(std::vector{At(2)});
   EXPECT_EQ(Told(3), (Lines{Concat(probes, ": "), "0 is kv", "0 connected"}));
+}
+
+// A name whose nodes have an address of each IP family. The test moves the clock.
+class TwoIpFamilies : public HostTest {
+ protected:
+  static constexpr char kServed[] = R"("type": "read_ok")";
+
+  // Like ConnectToOneOf, but the connection ends without a reply.
+  size_t FailAtOneOf(const std::vector<net::Endpoint>& found, size_t link = 0) {
+    const size_t node = ConnectToOneOf(found, link);
+    host_->Disconnect(link);
+    return node;
+  }
+  size_t EndpointsAfter(int64_t ms) {
+    for (; ms > 0; ms -= 250) {
+      clock_.Advance(Duration::Millis(250));
+      loop_.RunOne(Duration());
+    }
+    return context_.hosts.size();
+  }
+
+  const net::StoppedClock clock_;
+  const std::vector<net::Endpoint> one_node_{OverIpv6(1), At(2)};
+  const std::vector<net::Endpoint> two_nodes_{OverIpv6(1), OverIpv6(2), At(2), At(3)};
+};
+
+TEST_F(TwoIpFamilies, ChangePlacesOnlyWhenEveryEndpointHasFailedAnew) {
+  EXPECT_EQ(FailAtOneOf(two_nodes_, 0), 1u);
+  EXPECT_EQ(FailAtOneOf(two_nodes_, 1), 2u);
+  // Which IPv4 address belongs to endpoint 0 depends on the ports.
+  for (int i = 0; i < 2; ++i) EXPECT_NE(FailAtOneOf(two_nodes_, 0), 1u);
+}
+
+TEST_F(TwoIpFamilies, KeepTheirPlacesIfAFailedEndpointHasRecovered) {
+  FailAtOneOf(two_nodes_, 0);
+  ConnectToOneOf(two_nodes_, 0);
+  NodeSays(kServed);
+  host_->Disconnect(0);
+  FailAtOneOf(two_nodes_, 1);
+  EXPECT_EQ(ConnectToOneOf(two_nodes_, 0), 1u);
+}
+
+TEST_F(TwoIpFamilies, ChangePlacesWithoutWaitingForAnEndpointThatWasRemovedFromDns) {
+  FailAtOneOf(two_nodes_);
+  FailAtOneOf(one_node_);
+  EXPECT_EQ(ConnectToOneOf(one_node_), 2u);
+}
+
+TEST_F(TwoIpFamilies, ChangePlacesOnceIfTwoConnectionsToOneAddressFail) {
+  ConnectToOneOf(one_node_, ProbeLinkOf(0));
+  const int probed = std::exchange(node_, -1);
+  FailAtOneOf(one_node_);
+  host_->Disconnect(ProbeLinkOf(0));
+  close(probed);
+  EXPECT_EQ(ConnectToOneOf(one_node_), 2u);
+}
+
+TEST_F(TwoIpFamilies, ChangePlacesIfAnotherServiceAnswers) {
+  ConnectToOneOf(one_node_);
+  ASSERT_EQ(send(node_, "hello\n", 6, 0), 6);
+  ASSERT_EQ(Told(1), Lines{"hello"});
+  host_->Disconnect(0);
+  EXPECT_EQ(ConnectToOneOf(one_node_), 2u);
+}
+
+TEST_F(TwoIpFamilies, AreSeparatedForGoodIfNoRequestIsServed) {
+  ASSERT_EQ(ConnectToOneOf(one_node_), 1u);
+  host_->Send(0, "{}");
+  NodeSays(R"("type": "error", "code": 11, "text": "removed")");
+  EXPECT_EQ(EndpointsAfter(1'250), 1u);
+  ASSERT_EQ(EndpointsAfter(250), 2u);
+  EXPECT_TRUE(context_.unserved.empty());
+  host_->Disconnect(0);
+  EXPECT_EQ(ConnectToOneOf(one_node_, 1), 2u);
+}
+
+TEST_F(TwoIpFamilies, AreSeparatedSoThatTheNewEndpointGetsTheUnusedAddress) {
+  FailAtOneOf(one_node_);
+  ASSERT_EQ(ConnectToOneOf(one_node_), 2u);
+  ASSERT_EQ(EndpointsAfter(1'500), 2u);
+  host_->Disconnect(0);
+  EXPECT_EQ(ConnectToOneOf(one_node_, 1), 1u);
+}
+
+TEST_F(TwoIpFamilies, AreSeparatedLaterIfThereAreOtherEndpoints) {
+  ConnectToOneOf(two_nodes_);
+  EXPECT_EQ(EndpointsAfter(4'750), 2u);
+  EXPECT_EQ(EndpointsAfter(250), 4u);
+}
+
+TEST_F(TwoIpFamilies, AreSeparatedNoSoonerBecauseAnotherNameWaitsToo) {
+  ConnectToOneOf(one_node_);
+  Host other(&context_, {"other", 1});
+  other.Connect(1);
+  Answer(one_node_);
+  EXPECT_EQ(EndpointsAfter(4'750), 2u);
+  EXPECT_EQ(EndpointsAfter(250), 4u);
+}
+
+TEST_F(TwoIpFamilies, AreSeparatedWithoutTheAddressesThatWereRemovedFromDns) {
+  ConnectToOneOf(one_node_);
+  host_->Send(0, "{}");
+  EndpointsAfter(1'000);
+  Answer(std::vector{At(3)});
+  ASSERT_EQ(Told(2), (Lines{"1 is kv/127.0.2.3", "0 is lost"}));
+  EXPECT_EQ(EndpointsAfter(5'000), 2u);
+  EXPECT_EQ(told_, Lines{});
+}
+
+TEST_F(TwoIpFamilies, StayTogetherAsLongAsRequestsAreServed) {
+  ConnectToOneOf(one_node_);
+  for (int request = 0; request < 2; ++request) {
+    host_->Send(0, "{}");
+    NodeSays(kServed);
+  }
+  EXPECT_EQ(EndpointsAfter(2'000), 1u);
+  host_->Send(0, "{}");
+  EXPECT_EQ(EndpointsAfter(2'000), 2u);
+}
+
+TEST_F(TwoIpFamilies, StayTogetherWhileANodeHoldsARequestOnPurpose) {
+  ConnectToOneOf(one_node_);
+  NodeSays(kServed);
+  host_->Send(0, R"({"max_wait_ms": 9000})");
+  EXPECT_EQ(EndpointsAfter(2'000), 1u);
+}
+
+TEST_F(TwoIpFamilies, StayTogetherAfterTheConnectionHasEnded) {
+  FailAtOneOf(one_node_);
+  host_->Send(0, "{}");
+  EXPECT_EQ(EndpointsAfter(2'000), 1u);
+}
+
+TEST_F(TwoIpFamilies, StayTogetherIfTheNameHadOneAddressWhileItsNodeWasSilent) {
+  ConnectToOneOf({At(2)});
+  EndpointsAfter(2'000);
+  host_->Disconnect(0);
+  ConnectToOneOf(one_node_);
+  EXPECT_EQ(context_.hosts.size(), 1u);
+}
+
+TEST_F(TwoIpFamilies, AreNotLookedUpAgainAfterALongPollWasServed) {
+  ConnectToOneOf(one_node_);
+  NodeSays(kServed);
+  host_->Send(0, R"({"max_wait_ms": 9000})");
+  NodeSays(kServed);
+  EndpointsAfter(2'000);
+  EXPECT_TRUE(questions_.empty());
+}
+
+TEST_F(TwoIpFamilies, AreNotBothTriedByAnEndpointThatWasConnectingWhenTheyWereSeparated) {
+  context_.options.token = "secret";  // the connection is not ready until a node accepts this
+  context_.hosts.clear();
+  host_.emplace(&context_, net::Address{"kv", 1});
+  host_->Connect(0);
+  Answer(one_node_);
+  EndpointsAfter(context_.options.connect_timeout.ToMillis());
+  EXPECT_EQ(told_, (Lines{"1 is kv/127.0.2.2", "0: no answer"}));
 }
 
 }  // namespace

@@ -118,6 +118,27 @@ TEST_F(ResultsTest, AFailureNamesEachOtherReasonOnce) {
   EXPECT_EQ(std::get<Failure>(Write()).text, "timed_out at n3 (n1 answered \"disk_full at n1\")");
 }
 
+TEST_F(ResultsTest, AFailureNamesTheLatestTextOfAnEndpointsEarlierReason) {
+  const auto refusal = [](const std::string& reason, const std::string& text) {
+    return Replies{0, R"({"type": "error", "code": 11, "retry_after_ms": 10, "reason": ")" +
+                          reason + R"(", "text": ")" + text + R"("})"};
+  };
+  endpoints_.Play("n1", {refusal("overloaded", "busy"), refusal("overloaded", "still busy"),
+                         refusal("timed_out", "late")});
+  const CallResult result = endpoints_.Run(
+      {R"({"type": "it"})", {{0}, endpoints_.After(900), Duration::Millis(900), /*repeat=*/true}});
+  EXPECT_EQ(SummarizeProblems(result.attempts, kEndpoints),
+            "n1 did not answer, n1 answered \"still busy\"");
+}
+
+TEST_F(ResultsTest, ARefusalThatDecidesTheRequestNamesNoEarlierError) {
+  endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11, "text": "busy"})"}});
+  endpoints_.Play("n2", {Replies{0, R"({"type": "error", "code": 20, "text": "no key"})"}});
+  const AttemptsResult attempts = Run(/*is_write=*/false).attempts;
+  EXPECT_EQ(attempts.errors.size(), 1u);
+  EXPECT_EQ(SummarizeProblems(attempts, kEndpoints), "");
+}
+
 TEST_F(ResultsTest, AWriteWhoseOutcomeIsForgotten) {
   OpenClientId();
   endpoints_.Play("n1", {Disconnects{0}});
