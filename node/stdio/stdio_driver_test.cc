@@ -46,7 +46,7 @@ class StdioDriverTest : public ::testing::Test {
     input_.clear();
     const int in = open((place_ + "/in").c_str(), O_RDONLY);
     const int out = open((place_ + "/out").c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
-    const int errors = open("/dev/null", O_WRONLY);
+    const int errors = open((place_ + "/log").c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
     {
       logging::Log log(errors, {});
       status_ = StdioDriver(options_, in, out, &log).Run();
@@ -192,6 +192,85 @@ TEST_F(StdioDriverTest, ADirectoryThatCannotBeOpenedEndsIt) {
   Say(kInit);
   EXPECT_THAT(Run(), ElementsAre());
   EXPECT_EQ(status_, host::kExitStorage);
+}
+
+class AdviceOnStdin : public StdioDriverTest {
+ protected:
+  static constexpr char kInitOfTwo[] =
+      R"("type": "init", "node_id": "n1", "node_ids": ["n1", "n2"])";
+  static constexpr char kPassTimeout[] = R"("type": "advance", "ms": 11000)";
+  static constexpr char kRunAlone[] = "To try one node alone";
+  static constexpr char kMayTakeEffect[] = "may still take effect";
+
+  AdviceOnStdin() { options_.gateway.virtual_clock = true; }
+
+  // Counts lines in the log of the last run.
+  int LinesWith(const std::string& text) const {
+    std::ifstream log(place_ + "/log");
+    int count = 0;
+    for (std::string line; std::getline(log, line);)
+      count += line.find(text) != std::string::npos ? 1 : 0;
+    return count;
+  }
+};
+
+TEST_F(AdviceOnStdin, ToRunAloneComesOnceAndWithoutOtherAdvice) {
+  for (const char* body : {kInitOfTwo, kRead, kPassTimeout}) Say(body);
+  Say(WriteOf(1));
+  Run();
+  EXPECT_EQ(LinesWith(kRunAlone), 1);
+  for (const char* other : {"could not be served", "refused an index", "Ctrl-D", kMayTakeEffect})
+    EXPECT_EQ(LinesWith(other), 0) << other;
+}
+
+TEST_F(AdviceOnStdin, ToRunAloneIsNotForAMissingKey) {
+  Say(kInitOfTwo);
+  Say(R"("type": "ryw_read", "key": "x", "last_write_index": 0, "prefer_follower": true)");
+  EXPECT_THAT(Run(), ElementsAre(HasSubstr("init_ok"), HasSubstr(R"("code": 20)")));
+  EXPECT_EQ(LinesWith(kRunAlone), 0);
+}
+
+TEST_F(AdviceOnStdin, ToRunAloneIsNotForANodeThatHasHeardFromAPeer) {
+  for (const char* body : {kInitOfTwo, kRead, R"("type": "advance", "ms": 100)"}) Say(body);
+  const std::string from_n1 = Run().at(1);
+  Say(R"("type": "init", "node_id": "n2", "node_ids": ["n1", "n2"])", "n2");
+  input_ += from_n1 + "\n";
+  Say(kRead, "n2");
+  Run();
+  EXPECT_EQ(LinesWith("left unanswered"), 1);
+  EXPECT_EQ(LinesWith(kRunAlone), 0);
+}
+
+TEST_F(AdviceOnStdin, ToRunAloneIsNotForANodeThatIsAlone) {
+  Say(kInit);
+  Say(WriteOf(1));
+  Say(R"("type": "add_member", "node": "n2", "wait": true)");
+  Run();
+  EXPECT_EQ(LinesWith("left unanswered"), 1);
+  EXPECT_EQ(LinesWith(kRunAlone), 0);
+  EXPECT_EQ(LinesWith(kMayTakeEffect), 0);
+}
+
+// With the virtual clock, each run repeats the one before. So every round takes the nodes' exchange
+// one step further.
+TEST_F(AdviceOnStdin, ToRunAloneIsNotForANodeThatRestartsWithALog) {
+  options_.start.directory = place_ + "/data";
+  std::vector<std::string> printed;
+  for (const std::string node : {"n1", "n2", "n1", "n2", "n1"}) {
+    std::filesystem::remove_all(options_.start.directory);
+    Say(Concat(R"("type": "init", "node_id": ")", node, R"(", "node_ids": ["n1", "n2"])"), node);
+    if (node == "n1") Say(kRead);
+    Say(R"("type": "advance", "ms": 60)", node);
+    for (const std::string& line : printed) {
+      if (line.find(R"("dest": "c1")") == std::string::npos) ConcatTo(&input_, line, "\n");
+    }
+    printed = Run();
+  }
+  Say(kInitOfTwo);
+  Say(WriteOf(1));
+  Run();
+  EXPECT_EQ(LinesWith(kMayTakeEffect), 1);
+  EXPECT_EQ(LinesWith(kRunAlone), 0);
 }
 
 }  // namespace
