@@ -202,5 +202,26 @@ TEST(DataDeathTest, CopyingAForkOrCopyingTwiceAborts) {
   EXPECT_DEATH(base.BeginCopy(), "copy_");
 }
 
+TEST(ForkOfData, SizesItsItemsAsItsBaseDoes) {
+  for (const Sizing sizing : {Sizing::kExact, Sizing::kLoose}) {
+    Data base;
+    base.set_sizing(sizing);
+    Data fork(&base);
+    fork.Append("1", std::string(3'000, '1'));
+    EXPECT_EQ(fork.AppendsInPlace(*fork.ItemOf("1"), std::string(1'400, '1')),
+              sizing == Sizing::kLoose);
+  }
+}
+
+TEST(AppendInPlace, IsNotForAListThatABaseOrASnapshotStillNeeds) {
+  Data data;
+  data.Append("1", std::string(3'000, '1'));
+  const Item& list = *data.ItemOf("1");
+  EXPECT_TRUE(data.AppendsInPlace(list, "2"));
+  EXPECT_FALSE(Data(&data).AppendsInPlace(list, "2"));
+  data.BeginCopy();
+  EXPECT_FALSE(data.AppendsInPlace(list, "2"));
+}
+
 }  // namespace
 }  // namespace tidemark::kv
