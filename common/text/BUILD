@@ -65,6 +65,7 @@ bundled_tests(
     size = "small",
     deps = [
         ":files",
+        ":spelling",
         ":text",
         "//common/base",
         "//common/text/testing:saved_forms",

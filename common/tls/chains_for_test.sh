@@ -34,6 +34,8 @@ leaf() {
 
 root root
 root stranger
+openssl req -new -x509 -key root.key -subj /CN=root -days 10 -out brief-root.pem
+openssl req -new -x509 -key stranger.key -subj /CN=lasting -days 5000 -out lasting.pem
 openssl ecparam -name prime256v1 -genkey -noout -out issuer.key
 openssl req -new -key issuer.key -subj /CN=issuer -addext basicConstraints=critical,CA:TRUE -out request
 signs root -in request -out issuer.pem -days 3000

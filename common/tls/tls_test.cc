@@ -98,6 +98,8 @@ TEST(Tls, ANodeAtItsConnectionLimitIsNotSaidToLackTls) {
               "it has as many connections as it accepts");
     EXPECT_EQ(problem(R"({"body": {"code": 10, "text": "no TLS"}})", follows_hello),
               "it does not speak TLS");
+    EXPECT_EQ(problem(R"(HTTP/1.1 503 {"reason": "overloaded"})", follows_hello),
+              "it does not speak TLS");
   }
 }
 
@@ -215,6 +217,44 @@ TEST(Tls, AnExpiredCaIsIgnoredOnlyIfItHasASuccessorAndHasNotSignedTheOwnCertific
   EXPECT_FALSE(warns_of_ca({"by-root"}, {"root", "issuer"}, 3'100));
   EXPECT_TRUE(warns_of_ca({"by-issuer"}, {"root", "issuer"}, 3'100));
   EXPECT_TRUE(warns_of_ca({"by-stranger"}, {"root", "issuer"}, 4'000));
+}
+
+TEST(Tls, AnExpiredCaThatHasSignedTheOwnChainIsNotIgnored) {
+  const std::time_t later = std::time(nullptr) + 4'000 * 86'400L;
+  EXPECT_THAT(Server({"by-issuer", "issuer"}, {"root", "lasting"})->Warnings(later),
+              Contains(::testing::StartsWith("a CA in")));
+}
+
+TEST(Tls, ACallerWithoutACertificateIgnoresALeftOverCaAndCanAlwaysStart) {
+  const auto caller = *Tls::Load({.ca = Joined("caller-ca", {"root", "issuer"})});
+  EXPECT_THAT(caller->Warnings(std::time(nullptr) + 3'100 * 86'400L), IsEmpty());
+  EXPECT_FALSE(caller->ExpiryBlocksStart(std::time(nullptr) + 4'000 * 86'400L));
+}
+
+TEST(Tls, ACaThatWasRenewedGetsNoWarning) {
+  EXPECT_THAT(Server({"by-root"}, {"root", "brief-root"})->Warnings(std::time(nullptr)), IsEmpty());
+}
+
+TEST(Tls, AnExpiredCaBlocksOnlyTheStartOfAPeerThatIsNotTrusted) {
+  const auto blocks = [](Side side, Parts ca, int days) {
+    return Loaded("peer", side, {"by-stranger"}, ca)
+        ->ExpiryBlocksStart(std::time(nullptr) + days * 86'400L);
+  };
+  EXPECT_TRUE(blocks(Side::kBoth, {"brief-root"}, 20));
+  EXPECT_FALSE(blocks(Side::kBoth, {"brief-root"}, 0));
+  EXPECT_FALSE(blocks(Side::kBoth, {"brief-root", "stranger"}, 20));
+  EXPECT_FALSE(blocks(Side::kAccepts, {"brief-root"}, 20));
+}
+
+TEST(Tls, GarbageFromAClientThatHasLeftIsStillExplained) {
+  const auto server = Server({"by-root"}, {"root"});
+  int fds[2];
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+  constexpr std::string_view kGarbage = "\x16 is only the first byte of TLS";
+  ASSERT_GT(write(fds[1], kGarbage.data(), kGarbage.size()), 0);
+  shutdown(fds[1], SHUT_WR);
+  EXPECT_EQ(server->Accept(fds[0])->Handshake().state, State::kFailed);
+  for (const int fd : fds) close(fd);
 }
 
 TEST(Tls, AClientThatHasLeftGetsNoHandshake) {
