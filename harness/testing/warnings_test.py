@@ -127,6 +127,12 @@ class Faults(InFolder):
         hold = {"hold_entries": "n3"}
         self.assert_warns([*self.BEGIN, hold, WAIT, HEAL, hold, *written(2)], hold, '"entries"')
 
+    def test_a_cut_needs_no_message_only_if_the_transcript_waits_for_an_election(self):
+        begin, drop = [THREE, CHECK, write("new"), ask("ryw_read", key="x")], {"drop": ["n2", "n3"]}
+        self.assert_warns([*begin, drop, {"roles": ["$L"]}], drop, "no message used")
+        for step in {"roles": ["$L"], "among": ["n1"]}, {"await_leader": "n1"}:
+            self.assert_quiet([*begin, drop, step])
+
     def test_silence_needs_time_unless_the_node_has_no_peer(self):
         silence = {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [2]}}
         self.assert_warns([*self.BEGIN, write(2, msg_id=2), silence], silence, "no time passes")
@@ -191,6 +197,36 @@ class Assertions(InFolder):
         self.assert_quiet([*begin, {"restart": "n2"}, end])
         self.assert_warns([*begin, ask("ryw_read", key="x"), end], condition, "line 7 was skipped")
 
+    def test_any_clients_read_can_be_stale_under_lin_kv_but_only_after_a_write(self):
+        check, read = {"check": "lin-kv"}, ask("read", client="c2", key="x")
+        self.assert_quiet([ONE, check, write("new"), read])
+        self.assert_warns([ONE, check, read, read], check, "could be stale")
+
+    def test_a_read_with_a_session_token_or_an_expected_line_is_judged(self):
+        self.assert_quiet([ONE, CHECK, write("new"), ask("ryw_read", client="c2", key="x", session={})])
+        self.assert_quiet([ONE, CHECK, ask("ryw_read", key="x"), reply(**OPEN)])
+
+    def test_a_check_without_a_read_gets_only_one_warning(self):
+        self.assert_warns([ONE, CHECK, write("new")], CHECK, "nothing is read")
+
+    def test_a_step_that_was_not_carried_out_excuses_only_a_read_back(self):
+        begin = [THREE, CHECK, write("new"), {"kill": "n1"}, {"kill": "n3"}, {"pause": "n2"}]
+        self.assert_quiet([*begin, {"read_back": ["n2"]}])
+        self.assert_warns([*begin, ask("ryw_read", "n2", key="x"), {"if_served": "c1", "else": "paused"}], CHECK, "no read was served")
+
+    def test_a_condition_may_skip_writes_and_what_a_fault_was_for_but_no_expected_line(self):
+        condition = {"if_served": "c1"}
+        begin = [THREE, CHECK, write("old"), ask("ryw_read", key="x"), {"pause": "n2"}, write("new", node="n2")]
+        self.assert_quiet([*begin, {"kill": "n3"}, condition, write("newer")])
+        self.assert_warns([*begin, condition, ask("echo", client="c2", msg_id=1, echo=1), {**reply(**OPEN), "dest": "c2"}],
+                          condition, "line 9 was skipped")
+
+    def test_only_a_checked_request_without_a_reply_satisfies_a_never_by_silence(self):
+        never, read = {"never": reply("n2", type="ryw_read_ok", **OPEN)}, ask("ryw_read", "n2", key="x")
+        begin = [THREE, CHECK, write("new"), read, WAIT, never]
+        self.assert_warns(begin, never, "above the requests")
+        self.assert_quiet([*begin, {"pause": "n2"}, read])
+
 
 class Updates(InFolder):
     READS = (ONE, ask("ryw_read", msg_id=1, key="x"))
@@ -238,6 +274,19 @@ class Reports(InFolder):
         for status, flags, element in (0, [], "system-out"), (1, ["--fail-on-warning"], "failure"):
             self.replay(status, lines, "--junit=junit.xml", *flags)
             self.assertIn("t.jsonl:4: warning", ElementTree.parse(self.folder / "junit.xml").find(f".//{element}").text)
+
+    def test_a_later_run_that_passes_with_a_warning_does_not_hide_a_failure(self):
+        lines = [ONE, ask("ryw_read", msg_id=1, key="x"), reply(value="new", **OPEN), {"kill": "n1"}]
+        said = self.replay(1, lines, "--repeat=2", "--jobs=1", *self.scripted("old", *["new"] * 20))
+        self.assertIn("FAILED  t.jsonl  1 of 2 runs", said)
+
+    def test_the_advised_update_repeats_only_the_flags_that_it_needs(self):
+        def advice(*flags):
+            return re.search("accept it with: .*", self.replay(1, [ONE, ask("echo", msg_id=1, echo=1), reply()], *flags))[0]
+
+        self.assertNotRegex(advice("--match=bytes"), "--match|--timeout-ms")
+        self.assertNotIn("--match", advice(*self.scripted()))
+        self.assertIn("--timeout-ms=60000 --match=bytes", advice("--match=bytes", *self.scripted()))
 
     def test_every_actual_line_shows_what_the_node_sent(self):
         lines = [ONE]

@@ -32,5 +32,12 @@ TEST(Redaction, SaysWhatIsWrong) {
   EXPECT_NE(MessageOf(ParseRedaction("a", "<2..1>").status()).find("smaller"), std::string::npos);
 }
 
+TEST(Redactor, TheLastRedactionOfAFieldWins) {
+  const json::Json message = *json::ParseJson(R"({"a": 1})");
+  const Redaction all = {{"*"}, "<any>"}, one = {{"a"}, "<1..>"};
+  EXPECT_EQ(Redacted(message, {all, one}).Spaced(), R"({"a": "<1..>"})");
+  EXPECT_EQ(Redacted(message, {one, all}).Spaced(), R"({"a": "<any>"})");
+}
+
 }  // namespace
 }  // namespace tidemark::transcript
