@@ -76,5 +76,25 @@ TEST_F(FilesTest, TheTail) {
   EXPECT_EQ(TailOf(Path("none"), 2), "");
 }
 
+TEST_F(FilesTest, OnlyAFileWithTheNameAndTheTextOfATranscriptIsMissed) {
+  const std::string message = R"({"src": "c1", "dest": "n1", "body": {}})";
+  Put("missed.JSON", "\n" + message);
+  Put("notes.txt", message);
+  Put("build.json", R"({"src": "lib"})");
+  Put("list.json", "[1]");
+  Put("folder.jsonl/BUILD", "");
+  std::vector<LeftOut> left_out;
+  EXPECT_TRUE(FindTranscripts({dir_.path()}, &left_out).value().empty());
+  ASSERT_EQ(left_out.size(), 1u);
+  EXPECT_EQ(left_out[0].path, Path("missed.JSON"));
+}
+
+TEST_F(FilesTest, ANameIsCompletedOnlyIfThatFindsAMissingFile) {
+  for (const char* name : {"one.jsonl", "both.jsonl", "both"}) Put(name, "");
+  EXPECT_EQ(PathNamed(Path("one")), Path("one.jsonl"));
+  EXPECT_EQ(PathNamed(Path("both")), Path("both"));
+  EXPECT_EQ(PathNamed(Path("none")), Path("none"));
+}
+
 }  // namespace
 }  // namespace tidemark::transcript

@@ -158,5 +158,12 @@ TEST(Match, MessagesThatAnswerNothingAreToldApartByType) {
   EXPECT_FALSE(Occasion(R"({"exit": {"node": "n1"}})", R"({"exit": {"node": "n2"}})"));
 }
 
+TEST(AnyOrderList, ACaptureHasOneValueInAllItems) {
+  const json::Json expected = *json::ParseJson(R"(["<any_order>", "$v", "$v"])");
+  Captures same, different;
+  EXPECT_TRUE(SameJson(expected, *json::ParseJson("[1, 1]"), &same));
+  EXPECT_FALSE(SameJson(expected, *json::ParseJson("[1, 2]"), &different));
+}
+
 }  // namespace
 }  // namespace tidemark::transcript

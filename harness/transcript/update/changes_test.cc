@@ -59,5 +59,15 @@ TEST(Changes, EachCanBeMadeAlone) {
   EXPECT_EQ(ApplyChanges(Line(before), changes), Line(after)) << "without the last newline";
 }
 
+TEST(Changes, OnlySeveralChangesOfNothingButTheMsgIdAreGrouped) {
+  const std::string old = R"({"body": {"msg_id": 1, "value": 1}})";
+  const Change id = {1, old, R"({"body": {"msg_id": 2, "value": 1}})"};
+  const Change both = {2, old, R"({"body": {"msg_id": 2, "value": 2}})"};
+  const Change spelling = {3, old, R"({"body":{"msg_id":1,"value":1}})"};
+  using Groups = std::vector<std::vector<size_t>>;
+  EXPECT_EQ(GroupChanges({id, both, spelling}), (Groups{{0}, {1}, {2}}));
+  EXPECT_EQ(GroupChanges({id, both, spelling, id}), (Groups{{1}, {2}, {0, 3}}));
+}
+
 }  // namespace
 }  // namespace tidemark::transcript

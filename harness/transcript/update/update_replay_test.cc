@@ -1,4 +1,5 @@
 // Updates of whole transcripts: what is written, what is left as it is, and what is said about it.
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -205,6 +206,18 @@ TEST_F(ReplayTest, WhatNoTranscriptCanExpectIsNotWritten) {
   EXPECT_EQ(Play(lines), Verdict::kMismatch);
   EXPECT_TRUE(Printed("oops")) << replayed_.text;
   EXPECT_EQ(Split(*ReadWholeFile(path_)), lines);
+}
+
+TEST_F(ReplayTest, AnUpdateAwaitsTheRepeatOfARequestThatARestartHasLost) {
+  const Lines lines =
+      Updated({kThree, kRemind, R"({"restart": "n1"})", kRemind, kRemindUnanswered});
+  EXPECT_EQ(std::ranges::count(lines, std::string(kRemindOk)), 1);
+}
+
+TEST_F(ReplayTest, ARestartExcusesNoRequestThatIsSentAfterIt) {
+  const std::string restart = R"({"restart": "n1"})", excuse = R"({"unanswered": "killed"})";
+  EXPECT_EQ(Play({kThree, kEcho, kEchoOk, kRemind, restart, excuse}), Verdict::kPassed);
+  EXPECT_EQ(Play({kThree, kEcho, kEchoOk, restart, kRemind, excuse}), Verdict::kMismatch);
 }
 
 }  // namespace

@@ -1,0 +1,84 @@
+// Tests what a failed replay advises, and which changes it keeps for a review.
+#include <string>
+
+#include "gtest/gtest.h"
+#include "harness/transcript/testing/replay_fixture.h"
+#include "harness/transcript/update/pending.h"
+
+namespace tidemark::transcript {
+namespace {
+
+class ReplayAdviceTest : public ReplayTest {
+ protected:
+  static constexpr char kExit[] =
+      R"({"src": "c1", "dest": "n1", "body": {"type": "exit", "status": 3}})";
+  static constexpr char kExited[] = R"({"exit": {"node": "n1", "status": 3}})";
+  static constexpr char kIgnored[] =
+      R"({"src": "c1", "dest": "n2", "body": {"type": "unknown", "msg_id": 9}})";
+  static constexpr char kKill[] = R"({"kill": "n3"})";
+
+  bool FailsWith(const Lines& lines, const std::string& words) {
+    EXPECT_EQ(Play(lines), Verdict::kMismatch) << replayed_.text;
+    return Printed(words);
+  }
+};
+
+TEST_F(ReplayAdviceTest, ACrashThatNoUpdateCanFixRemovesTheOlderPendingChanges) {
+  options_.keep_pending = true;
+  EXPECT_TRUE(FailsWith({kThree, kEcho}, "To accept or refuse"));
+  EXPECT_TRUE(PendingOf(path_));
+  EXPECT_TRUE(FailsWith({kThree, kRemind, kExit}, "Fix the node"));
+  EXPECT_FALSE(PendingOf(path_));
+}
+
+TEST_F(ReplayAdviceTest, AnExitThatLeavesNoRequestOpenCanBeAccepted) {
+  EXPECT_TRUE(FailsWith({kThree, kExit}, "accept it with: UPDATE"));
+  EXPECT_FALSE(Printed("Fix the node"));
+}
+
+TEST_F(ReplayAdviceTest, AnUpdateThatCannotReachTheEndIsNeitherAdvisedNorWritten) {
+  // The reply to the first request has no field for the capture that the second request needs.
+  const Lines lines = {
+      kThree, kEcho, R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": 1, "index": "$i"}})",
+      R"({"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": 2, "echo": "$i"}})"};
+  EXPECT_FALSE(FailsWith(lines, "If what came is right"));
+  options_.update = true;
+  EXPECT_TRUE(FailsWith(lines, "was not updated"));
+  EXPECT_EQ(Split(*ReadWholeFile(path_)), lines);
+}
+
+TEST_F(ReplayAdviceTest, MoreTimeIsAdvisedOnlyIfItBringsAnAnswer) {
+  EXPECT_TRUE(FailsWith({kThree, kIgnored, kRemind}, "To let time pass"));
+  EXPECT_FALSE(FailsWith({kThree, kIgnored}, "UPDATE"));
+}
+
+TEST_F(ReplayAdviceTest, OnlyTheExitOfTheAskedNodeExplainsASilence) {
+  EXPECT_TRUE(FailsWith({kThree, kRemind, kExit, kExited}, "Before it answered"));
+  EXPECT_FALSE(FailsWith({kThree, kIgnored, kExit, kExited}, "Before it answered"));
+}
+
+TEST_F(ReplayAdviceTest, OnlyTheHoldOfAWholeNodeIsTakenForThePromptsHold) {
+  const std::string hold = R"({"hold": "n2"})";
+  EXPECT_TRUE(FailsWith({kThree, hold, kAsk}, "hold_entries"));
+  EXPECT_FALSE(FailsWith({kThree, R"({"hold": ["n1", "n2"]})", kAsk}, "hold_entries"));
+  options_.update = true;
+  EXPECT_TRUE(FailsWith({kThree, hold, kAsk}, "hold_entries"));
+  EXPECT_EQ(Play({kThree, hold, kEcho}), Verdict::kPassed);
+  EXPECT_FALSE(Printed("hold_entries")) << "the update has added no error";
+}
+
+TEST_F(ReplayAdviceTest, AWarningDoesNotHideAWorseVerdict) {
+  options_.fail_on_warning = true;
+  options_.play.command = {dir_.path() + "/missing"};
+  EXPECT_EQ(Play({kThree, R"({"redact": {"body": "<any>"}})"}), Verdict::kCannotRun);
+  EXPECT_EQ(replayed_.warnings, 1u);
+}
+
+TEST_F(ReplayAdviceTest, AWarningRefusesOnlyAnUpdateThatWouldChangeTheFile) {
+  options_.fail_on_warning = options_.update = true;
+  EXPECT_TRUE(FailsWith({kThree, kEcho, kKill}, "was not updated"));
+  EXPECT_FALSE(FailsWith({kThree, kEcho, kEchoOk, kKill}, "was not updated"));
+}
+
+}  // namespace
+}  // namespace tidemark::transcript
