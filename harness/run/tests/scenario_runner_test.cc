@@ -1,0 +1,129 @@
+#include "harness/run/scenario_runner.h"
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "cluster/temp_dir.h"
+#include "gtest/gtest.h"
+#include "harness/run/tests/outcomes.h"
+
+namespace tidemark::run {
+namespace {
+
+// Acknowledges a write of the value 1, ends at the value 0, and refuses all other requests.
+constexpr char kNodeWithoutElections[] = R"(
+import json, sys
+for message in map(json.loads, sys.stdin):
+    request = message["body"]
+    body = {"type": "error", "code": 11}
+    if request.get("value") == 0:
+        sys.exit(1)
+    if request["type"] == "init" or request.get("value") == 1:
+        body = {"type": request["type"] + "_ok", "commit_index": 1}
+    body["in_reply_to"] = request["msg_id"]
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+)";
+
+// An earlier cluster has shown a fixed leader.
+class ScenarioRunnerTest : public ::testing::Test {
+ protected:
+  static constexpr char kAwaitsCandidate[] = R"({"await": ["n2", "n1"]})";
+  static constexpr char kIdleFault[] = R"({"partition": [["n1", "n2"]]})";
+
+  ScenarioRunnerTest() { fixed_.Add(WithFault(ReadsAtFollower(""), cluster::Kill{"n1"}, 0)); }
+
+  static std::string Write(int value) {
+    return Concat(R"({"src": "c1", "dest": "n1", "wait_ms": 600000, )",
+                  R"("body": {"type": "write", "key": 1, "value": )", value, "}}\n");
+  }
+  static Scenario With(const std::string& steps) {
+    return {"name", Concat(R"({"start": ["n1", "n2"]})", "\n", R"({"check": "ryw"})", "\n",
+                           Write(1), steps)};
+  }
+  std::vector<PlayedScenario> Play(const std::vector<Scenario>& scenarios) {
+    return runner_.Play(scenarios, ScenarioRunner::Until::kAllHaveEnded);
+  }
+  void ShowElection() { fixed_.Add(WithMessage(ReadsAtFollower(""), {"n2", "n3"})); }
+  std::string NewFolder() {
+    if (++clusters_ == election_in_cluster_) ShowElection();
+    std::string folder = Concat(dir_.path(), "/", clusters_);
+    std::filesystem::create_directory(folder);
+    return folder;
+  }
+
+  int clusters_ = 0;
+  int election_in_cluster_ = 0;
+  const cluster::TempDir dir_ = *cluster::TempDir::Create();
+  Options options_ = {.command = {"/usr/bin/env", "python3", "-S", "-c", kNodeWithoutElections},
+                      .hold = Duration::Millis(8),
+                      .init_limit = Duration::Millis(120'000),
+                      .jobs = 1};
+  const Dialect dialect_;
+  const Conditions conditions_;
+  FixedLeader fixed_{options_.ElectionLimit()};
+  StatusLine status_{"ryw"};
+  ScenarioRunner runner_{options_,    Workload::kRyw, dialect_,
+                         conditions_, &fixed_,        [this] { return NewFolder(); },
+                         &status_};
+};
+
+TEST_F(ScenarioRunnerTest, WaitsAreShortUntilAnElectionIsSeen) {
+  options_.hold = Duration::Millis(6000);
+  EXPECT_EQ(runner_.NewPlayOptions().election_wait, Duration::Millis(3000));
+  ShowElection();
+  EXPECT_EQ(runner_.NewPlayOptions().election_wait, options_.ElectionLimit());
+}
+
+TEST_F(ScenarioRunnerTest, TheSearchForARegressionTestHasTheFullWaits) {
+  options_.hold = Duration::Millis(6000);
+  runner_.LimitTo(options_.hold);
+  EXPECT_EQ(runner_.NewPlayOptions().election_wait, options_.ElectionLimit());
+}
+
+TEST_F(ScenarioRunnerTest, AShortWaitIsNotRepeatedWhileTheLeaderStaysFixed) {
+  const std::vector<PlayedScenario> played = Play({With(kAwaitsCandidate), With("")});
+  ASSERT_EQ(played.size(), 2u);
+  EXPECT_TRUE(played[1].outcome.awaited_election);
+  EXPECT_EQ(clusters_, 2);
+}
+
+TEST_F(ScenarioRunnerTest, ALaterElectionRepeatsOnlyTheScenariosWhoseShortWaitRanOut) {
+  election_in_cluster_ = 3;
+  EXPECT_EQ(Play({With(kAwaitsCandidate), With(""), With("")}).size(), 3u);
+  EXPECT_EQ(clusters_, 4);
+}
+
+TEST_F(ScenarioRunnerTest, OnlyAUsersScenarioThatWasCarriedOutGetsWarnings) {
+  Scenario scenario = With(kIdleFault);
+  EXPECT_EQ(Play({scenario}).at(0).outcome.warnings.size(), 1u);
+  scenario.built_in = true;
+  EXPECT_EQ(Play({scenario}).at(0).outcome.warnings.size(), 0u);
+  scenario = With(Concat(kIdleFault, "\n", kAwaitsCandidate));
+  EXPECT_EQ(Play({scenario}).at(0).outcome.warnings.size(), 0u);
+}
+
+TEST_F(ScenarioRunnerTest, ANodeThatEndsDuringTheScenarioHasCrashed) {
+  EXPECT_FALSE(Play({With("")}).at(0).outcome.crashed);
+  EXPECT_TRUE(Play({With(Write(0))}).at(0).outcome.crashed);
+}
+
+TEST_F(ScenarioRunnerTest, OnlyAWaitForANewLeaderCountsAsAMissingElection) {
+  runner_.LimitTo(Duration::Millis(600'000));  // so no scenario is repeated
+  const auto awaited_election = [this](const std::string& steps) {
+    // After a lost message, a design need not recover.
+    const Outcome outcome =
+        Play({With(Concat(R"({"drop": ["n1", "n2"]})", "\n", steps))}).at(0).outcome;
+    EXPECT_NE(outcome.not_carried_out, "") << steps << outcome.trouble;
+    return outcome.awaited_election;
+  };
+  const std::string read_back = R"({"read_back": true})";
+  EXPECT_FALSE(awaited_election(Write(2) + R"({"if_served": "c1", "else": "refused"})"));
+  EXPECT_FALSE(awaited_election(read_back));
+  EXPECT_TRUE(awaited_election(Concat(R"({"kill": "n1"})", "\n", read_back)));
+  EXPECT_TRUE(awaited_election(Concat(kAwaitsCandidate, "\n", read_back)));
+  EXPECT_TRUE(awaited_election(R"({"read_back": ["n2"]})"));
+}
+
+}  // namespace
+}  // namespace tidemark::run

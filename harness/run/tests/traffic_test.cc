@@ -1,0 +1,71 @@
+#include "harness/workload/traffic.h"
+
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "harness/run/tests/outcomes.h"
+
+namespace tidemark::run {
+namespace {
+
+// Returns what the messages say about a redirect of the first read.
+std::string RedirectIs(Outcome outcome, const std::vector<PeerMessage>& messages) {
+  for (const PeerMessage& message : messages) outcome = WithMessage(outcome, message);
+  const workload::Traffic traffic(outcome.result);
+  const workload::Call& read = outcome.result.calls[0];
+  const std::string words = Concat(traffic.ShowsRedirect(read) ? "shown" : "",
+                                   traffic.RulesOutRedirect(read) ? "ruled out" : "");
+  return words.empty() ? "possible" : words;
+}
+
+Outcome ClaimedRedirect() { return ReadsAtFollower(R"("served_by": "n1")"); }
+
+TEST(Traffic, ARedirectNeedsAMessageToAndFromAnotherNodeOrAService) {
+  for (const char* peer : {"n1", "lin-kv"})
+    EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", peer}, {peer, "n2"}}), "shown");
+  for (const char* other : {"n2", "c1"}) {
+    EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", other}, {"n1", "n2"}}), "ruled out");
+    EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", "n1"}, {other, "n2"}}), "ruled out");
+  }
+}
+
+TEST(Traffic, OnlyMessagesThatArriveDuringTheReadCount) {
+  for (const Time arrived : {AtMs(99), AtMs(201), Time::Never()})
+    EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", "n1"}, {"n1", "n2", AtMs(0), arrived}}),
+              "ruled out");
+  const PeerMessage lost = {"n1", "n2", AtMs(0), Time::Never()};
+  EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", "n1"}, lost, lost, {"n1", "n2"}}), "shown");
+}
+
+TEST(Traffic, OnlyANewMessageAboutAReadOfTheKeyShowsARedirect) {
+  for (const PeerMessage& other :
+       {PeerMessage{"n2", "n1", AtMs(99)},
+        {.from = "n2", .to = "n1", .fields = R"("type": "read", "key": "y")"},
+        {.from = "n2", .to = "n1", .fields = R"("type": "write", "key": "x")"}}) {
+    EXPECT_EQ(RedirectIs(ClaimedRedirect(), {other, {"n1", "n2"}}), "possible") << other.fields;
+  }
+}
+
+TEST(Traffic, TheReplyMustClaimTheRedirectOrComeFromAnotherNode) {
+  const std::vector<PeerMessage> both = {{"n2", "n1"}, {"n1", "n2"}};
+  EXPECT_EQ(RedirectIs(ReadsAtFollower(R"("reason": "redirected")"), both), "shown");
+  EXPECT_EQ(RedirectIs(ReadsAtFollower(R"("served_by": "n2")"), both), "possible");
+  Outcome outcome = ReadsAtFollower(R"("served_by": 1)");
+  EXPECT_EQ(RedirectIs(outcome, both), "possible");
+  outcome.result.calls[0].replier = "n1";
+  EXPECT_EQ(RedirectIs(outcome, {}), "shown");
+  outcome.result.calls[0].replier.clear();
+  outcome.result.calls[0].reply.reset();
+  EXPECT_EQ(RedirectIs(outcome, {}), "possible");
+}
+
+TEST(Traffic, ATraceRulesOutNothingBeforeItsOldestMessage) {
+  Outcome outcome = WithMessage(ClaimedRedirect(), {"n1", "n3"}, kMoreThanATraceKeeps);
+  EXPECT_EQ(RedirectIs(outcome, {}), "possible");
+  outcome.result.calls[0].invoked = AtMs(160);
+  EXPECT_EQ(RedirectIs(outcome, {{"n1", "n3", AtMs(170), AtMs(180)}}), "ruled out");
+}
+
+}  // namespace
+}  // namespace tidemark::run
