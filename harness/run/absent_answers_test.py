@@ -7,7 +7,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 import slips
-from run_case import EXAMPLES, HARNESS, Case
+from run_case import EXAMPLES, HARNESS, Case, run_command
 
 RYW = ["--workload=ryw", "--hold=500ms", "--time-limit=0.1"]
 LAG, CALM = [*RYW, "--nemesis=lag"], [*RYW, "--nemesis=none"]
@@ -86,6 +86,18 @@ class Silence(Case):
         said = self.verdict(3, self.variant(FORGETS_AT_WAKE_UP), *LAG)
         self.assertRegex(said, "(?s)never answered a ryw_read for which it was behind.*none was lost.*no answer")
 
+    def test_a_node_that_acknowledges_only_one_write_is_not_tested(self):
+        node = self.variant("""
+    def write(self, request):
+        if self.log:
+            return self.reply(request, type="error", code=10)
+        super().write(request)""")
+        # The long latency makes the clients patient, so they do not miss the only acknowledgement.
+        self.assertIn("but no second one", self.verdict(3, node, *CALM, "--nodes=1", "--latency=5000"))
+
+    def test_no_follower_is_kept_behind_unless_lag_is_among_the_faults(self):
+        self.assertIn("Faults: none.", self.verdict(0, self.variant("    pass"), *CALM))
+
     def test_a_follower_that_only_waits_gets_no_warning(self):
         said = self.verdict(0, self.variant("    wait = 1e9"), *LAG, "--fail-on-warning")
         self.assertNotIn("warning", said)
@@ -142,6 +154,37 @@ class Warnings(Transcribing):
         path = self.transcript(write("x", "new"), request("c1", "n1", "ryw_read", key="x", last_write_index=7))
         said = self.verdict(1, self.variant("    pass"), *RYW, f"--scenario={path}", f"--only={path}", "--fail-on-warning")
         self.assertRegex(said, "warning: t.jsonl:4: .*last_write_index")
+
+    def test_a_warning_does_not_replace_the_verdict_on_a_crash(self):
+        flags = *RYW, "--scenario", self.transcript(write("x", "never read")), "--fail-on-warning"
+        self.assertIn("1 warning.", self.verdict(3, self.variant("    def write(self, _): sys.exit(1)"), *flags))
+
+    def test_a_warning_is_shown_once_for_both_workloads_and_for_a_scenario_that_is_named_twice(self):
+        path = self.transcript(write("x", "never read"))
+        said = self.verdict(3, self.variant("    def write(self, _): sys.exit(1)"), "--workload=ryw", "--workload=lin-kv",
+                            "--keep-going", f"--scenario={path}", f"--scenario={path}")
+        self.assertEqual((said.count("nothing is read"), self.progress.count("nothing is read")), (1, 1))
+        self.assertNotIn("In all", said)
+
+    def test_a_wrong_answer_is_shown_without_warnings(self):
+        node = self.variant("""
+    def serve(self, read, waited):
+        self.reply(read, type="ryw_read_ok", value=None)""")
+        said = self.verdict(1, node, *CALM, "--nodes=1", "--jobs=2", "--scenario", self.transcript(write("x", "never read")))
+        self.assertNotIn("warning", said)
+
+    def test_a_report_that_cannot_be_written_at_the_end_prevents_a_pass_but_hides_no_failure(self):
+        node = self.variant(f"""
+    def reply(self, request, **body):
+        import shutil
+        shutil.rmtree("{self.folder}/reports", ignore_errors=True)
+        for _ in range(2 if body["type"] == "write_ok" else 1):
+            super().reply(request, **body)""")
+        for status, flags, words in [(3, [], "report could not be written. In all, 1 warning."),
+                                     (1, ["--fail-on-warning"], "--fail-on-warning is set. 1 warning.")]:
+            (self.folder / "reports").mkdir()
+            said = self.harness(status, *run_command(node, [*CALM, "--nodes=1", "--junit=reports/junit.xml", *flags], 60))
+            self.assertTrue(said.endswith(words + "\n"), said)
 
     def test_a_line_of_a_scenario_that_touches_nothing_is_named_by_its_place_in_the_file(self):
         path = self.transcript(write("x", "new"), request("c1", "n1", "ryw_read", key="x"), {"hold_entries": "n2"})
