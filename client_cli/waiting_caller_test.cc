@@ -8,6 +8,7 @@
 
 #include "client/describe.h"
 #include "client/reply.h"
+#include "client_cli/local/local_cluster.h"
 #include "client_cli/local/local_nodes.h"
 #include "client_cli/local/pace.h"
 #include "client_cli/local/session_transcript.h"
@@ -111,6 +112,35 @@ TEST_F(WaitingCallerTest, AnInterruptWhileSlownessIsReportedEndsTheSlowCall) {
     EXPECT_TRUE(caller_.Await(Remind(1, 60'000)).attempts.cancelled);
   });
   EXPECT_TRUE(caller_.Await(Remind(0, 60'000)).attempts.cancelled);
+}
+
+TEST_F(WaitingCallerTest, OnlyTheUnansweredRequestsOfTheCurrentCommandAreNamed) {
+  for (const size_t endpoint : {0, 1})
+    ASSERT_TRUE(caller_.Await(Remind(endpoint, 0)).attempts.decided);
+  Start(0, R"({"type": "earlier"})");
+  nodes_.BeginCommand();
+  EXPECT_EQ(nodes_.Unanswered(), "");
+  Start(0, R"({"type": "a"})");
+  Start(0, R"({"type": "a"})");
+  Start(1, R"({"type": "b"})");
+  EXPECT_EQ(nodes_.Unanswered(), "the requests `a` and `b`");
+  EXPECT_EQ(nodes_.Unanswered("n2"), "the request `b`");
+  LocalCluster(&world_, &nodes_, &transcript_, kNodes, "", "", nullptr).Type("the next command");
+  EXPECT_EQ(nodes_.Unanswered(), "");
+}
+
+TEST_F(WaitingCallerTest, TidemarksNodesAreNotSuspectedOfLackingARequest) {
+  for (const char* type : {"open_ok", "status_ok", "scan_ok"}) {
+    LocalNodes nodes(&world_, &pace_, kNodes, Duration::Millis(1), &transcript_);
+    nodes.Connect(0);
+    nodes.Send({{0, R"({"type": "a", "msg_id": 1})"}});
+    EXPECT_EQ(nodes.Unanswered(), "the request `a`");
+    world_.seen().emplace_back(
+        cluster::Line{Time(), "n1", "c1",
+                      Concat(R"({"src": "n1", "dest": "c1", "body": {"type": ")", type, "\"}}")});
+    nodes.TakeEvents();
+    EXPECT_EQ(nodes.Unanswered(), "") << type;
+  }
 }
 
 }  // namespace

@@ -103,5 +103,10 @@ TEST(ToJson, RefusesWhatIsNotUtf8) {
   EXPECT_EQ(JsonOf("\xff").substr(0, 28), "error: a word is not UTF-8: ");
 }
 
+TEST(SplitCommands, AHashBeginsACommentOnlyAsTheFirstWordOrAlone) {
+  for (const char* two : {"get #a; b", "'get' #a; b", "a; #b; c", "a\n #b; c", "a; b # c; d"})
+    EXPECT_EQ(SplitCommands(two).size(), 2u) << two;
+}
+
 }  // namespace
 }  // namespace tidemark::cli

@@ -150,5 +150,12 @@ TEST(Health, NoNodeMayStopIfAVoterCannotStartAgain) {
           "\nhealthy: 3 of 3 voters are ready; do not stop a voter now, because n2 could not"));
 }
 
+TEST(Health, TwoEndpointsOfOneNodeGetOneCertificateWarning) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes[1].status->certificates = {{"peers", -1, 1'000, false}};
+  probes.push_back(probes[1]);
+  EXPECT_EQ(JudgeHealth(probes).certificate_warnings.size(), 1u);
+}
+
 }  // namespace
 }  // namespace tidemark::cli

@@ -274,5 +274,26 @@ TEST(Render, TheClientsOwn) {
             R"({"type": "use_ok", "node": "n2"})");
 }
 
+TEST(Render, ALowIndexIsStaleUnlessTheReadWasForwardedToAnotherNode) {
+  const auto is_stale = [](const char* server, std::string_view reason) {
+    const std::string body = Concat(R"({"follower_applied_index": 6, "served_by": ")", server,
+                                    R"(", "reason": ")", reason, "\"}");
+    return IndexOfStaleRead({"n2", 7}, *json::ParseJson(body)).has_value();
+  };
+  EXPECT_TRUE(is_stale("n1", ""));
+  for (const auto reason :
+       {protocol::Reason::kFollowerBehind, protocol::Reason::kLeaderPreferred}) {
+    EXPECT_FALSE(is_stale("n1", protocol::EnumName(reason)));
+    EXPECT_TRUE(is_stale("n2", protocol::EnumName(reason)));
+  }
+}
+
+TEST(Render, AStaleReadIsNotSaidToBeProved) {
+  EXPECT_EQ(RenderReply({.node = "n2", .need = 7, .is_stale = true},
+                        Typed(R"({"type": "ryw_read_ok", "value": 1, "served_by": "n2",
+                                  "follower_applied_index": 2, "proved_index": 6, "waited_ms": 0})")),
+            "1   served by n2 at index 6, waited 0 ms; STALE: the read asked for index 7");
+}
+
 }  // namespace
 }  // namespace tidemark::cli

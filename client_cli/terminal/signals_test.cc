@@ -1,9 +1,12 @@
 #include "client_cli/terminal/signals.h"
 
 #include <signal.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <optional>
 
+#include "common/process/interrupt.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::cli {
@@ -19,6 +22,20 @@ TEST(Signals, WhatIsIgnoredStaysIgnored) {
   raise(SIGTERM);
   EXPECT_EQ(signals.Take(), SIGTERM);
   signal(SIGHUP, before);
+}
+
+TEST(SignalsDeathTest, ACtrlCThatNobodyHasTakenStillEndsTheClient) {
+  const auto end_after_ctrl_c = [] {
+    signal(SIGINT, SIG_DFL);
+    {
+      const Signals signals;
+      siginfo_t from_terminal = {};
+      from_terminal.si_code = SI_KERNEL;
+      syscall(SYS_rt_sigqueueinfo, getpid(), SIGINT, &from_terminal);
+    }
+    _exit(DieIfInterrupted(0));
+  };
+  EXPECT_EXIT(end_after_ctrl_c(), testing::KilledBySignal(SIGINT), "");
 }
 
 }  // namespace

@@ -469,5 +469,16 @@ TEST_F(TerminalTest, EndsWithItsTerminal) {
   EXPECT_EQ(terminal.Wait(), 128 + SIGHUP);
 }
 
+TEST_F(TerminalTest, ARefusedLineDoesNotCountAgainstTheNextLine) {
+  Terminal terminal(home_.path());
+  ASSERT_TRUE(terminal.Shows("n1 @0> "));
+  terminal.Type("write x M\xfcller\r");
+  ASSERT_TRUE(terminal.Shows("nothing was done"));
+  ASSERT_TRUE(terminal.Shows("n1 @0> "));
+  terminal.Type("write x \uFFFD\ruse n2\r");
+  ASSERT_TRUE(terminal.Shows("using n2"));
+  EXPECT_TRUE(terminal.HasShown("ok at index"));
+}
+
 }  // namespace
 }  // namespace tidemark::cli
