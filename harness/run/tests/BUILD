@@ -25,7 +25,7 @@ bundled_tests(
     size = "small",
     deps = [
         ":fakes",
-        "//cluster:temp_dir",
+        "//cluster",
         "//harness/run",
         "//harness/workload",
         "//third_party:gtest_main",
