@@ -4,7 +4,7 @@
 
 EVENTS has Bazel's build events, and STATUS is Bazel's exit status. TESTS has the XML of a query for all tests among the
 targets. Each of those tests must have run, unless one of its tags or an option of the user excludes it. RULES has
-the XML of all rules. Each file of tests in the tree must be run by one of them.
+the XML of all rules, one of which must run each file of tests in the tree. If RULES is empty, that is not checked.
 """
 
 import json
@@ -104,7 +104,7 @@ class Summary:
         self.failed |= self.selected & self.broken
         has_finished = status in (0, 3, 4)  # all passed, some failed, or none was selected
         left_out = self.account_for(tags_by_test(tests_path)) if has_finished else []
-        if has_finished:
+        if has_finished and Path(rules_path).stat().st_size:
             for path, reason in unrun_tests(Path(), ElementTree.parse(rules_path).getroot()):
                 print(f"{reason}: {path}")
                 self.failed.add(path)

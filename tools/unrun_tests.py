@@ -6,15 +6,22 @@ A target runs a file that it compiles, or that is among its `srcs` or `args`. It
 import ast
 import os
 import re
+import shutil
+import subprocess
 from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 from xml.etree.ElementTree import Element
 
-TEST_FILE = re.compile(r"[_.](test|spec)\.(cc?|cpp|go|py|sh|[cm]?[jt]sx?)$|(^|/)test_\w+\.py$|^testdata/(?!released/).*\.jsonl$")
+TEST_FILE = re.compile("|".join([
+    r"[-_./](tests?|spec)\.(cc?|cpp|go|py|sh|[cm]?[jt]sx?)$",
+    r"(^|/)test_\w+\.(py|sh)$",
+    r"^testdata/(?!released/).*\.jsonl$",
+]))
 EXEMPT = re.compile("|".join([
     r"common/tls/chains_for_test\.sh",  # makes certificates for a test
     r"examples/go/\w+_test\.go",  # `go test` finds these, in //examples/go:go_test
+    r"tools/unrun_tests\.py",
 ]))
 # A folder with one of these files holds another repository, or installed packages.
 FOREIGN = ["WORKSPACE", ".git", "pyvenv.cfg", "conda-meta"]
@@ -26,6 +33,13 @@ def test_files(root: Path) -> Iterator[str]:
                       and not any(Path(folder, name, file).exists() for file in FOREIGN)]
         paths = (str(Path(folder, name).relative_to(root)) for name in files if not name.startswith("."))
         yield from (path for path in paths if TEST_FILE.search(path) and not EXEMPT.fullmatch(path))
+
+
+def ignored_by_git(root: Path, paths: list[str]) -> list[str]:
+    if not shutil.which("git") or not (root / ".git").exists():
+        return []
+    return subprocess.run(["git", "check-ignore", "--stdin", "-z"], input="\0".join(paths), cwd=root,
+                          capture_output=True, text=True, check=False).stdout.split("\0")
 
 
 def values(rule: Element, *attributes: str) -> list[str]:
@@ -58,33 +72,49 @@ def runs_by_file(query: Element) -> dict[str, list[list[str]]]:
     return runs
 
 
-def unrun_classes(source: str, runs: list[list[str]]) -> list[str]:
-    """Returns the classes of tests that are left out, if each run of a Python file names some of its classes."""
+def tests_among(nodes: list[ast.stmt]) -> set[str]:
+    return {node.name for node in nodes
+            if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and node.name.startswith("test_")}
+
+
+def unnamed_classes(module: ast.Module, runs: list[list[str]]) -> list[str]:
+    """Returns the classes with tests that are left out, if each run of the module names some classes or tests."""
+    tests: dict[str, set[str]] = {}
+    bases = set()
+    for node in module.body:
+        if isinstance(node, ast.ClassDef):
+            bases.update(own_bases := list(map(ast.unparse, node.bases)))
+            tests[node.name] = tests_among(node.body).union(*(tests.get(base, ()) for base in own_bases))
+    if not all(any(word.partition(".")[0] in tests for word in arguments) for arguments in runs):
+        return []
+    named = {word for arguments in runs for word in arguments}
+    return [name for name in tests if name not in named | bases and {f"{name}.{test}" for test in tests[name]} - named]
+
+
+def problem_in_python(file: Path, runs: list[list[str]]) -> str | None:
     try:
-        classes = {node.name: node for node in ast.parse(source).body if isinstance(node, ast.ClassDef)}
+        module = ast.parse(file.read_bytes())
     except SyntaxError:  # the test itself reports that
-        return []
-    named = [classes.keys() & {argument.partition(".")[0] for argument in arguments} for arguments in runs]
-    if not all(named):
-        return []
-    covered = set().union(*named)
-    for name, node in reversed(classes.items()):
-        if name in covered:
-            covered.update(map(ast.unparse, node.bases))
-    return [name for name, node in classes.items()
-            if name not in covered and any(getattr(member, "name", "").startswith("test") for member in node.body)]
+        return None
+    if tests_among(module.body):
+        return "unittest runs no test outside a class"
+    is_program = all(f"{file.name})" in " ".join(arguments) for arguments in runs)
+    main_line = max((node.lineno for node in ast.walk(module)
+                     if isinstance(node, ast.Call) and re.search(r"\bmain$", ast.unparse(node.func))), default=0)
+    if is_program and any(isinstance(node, ast.ClassDef) and tests_among(node.body) and node.lineno > main_line
+                          for node in module.body):
+        return "no unittest.main() follows the last test of this file"
+    if classes := unnamed_classes(module, runs):
+        return f"no target names the class {' or '.join(classes)} of this file"
+    return None
 
 
 def unrun_tests(root: Path, query: Element) -> Iterator[tuple[str, str]]:
     """Yields each file with tests that never run, and the reason. `query` is Bazel's XML of all rules."""
     runs = runs_by_file(query)
-    for path in sorted(test_files(root)):
+    paths = list(test_files(root))
+    for path in sorted(set(paths).difference(ignored_by_git(root, paths))):
         if path not in runs:
             yield path, "no target runs this file"
-        elif path.endswith(".py"):
-            source = (root / path).read_text(encoding="utf-8")
-            is_program = all(f"{Path(path).name})" in " ".join(arguments) for arguments in runs[path])
-            if is_program and re.search(r"def test\w*\(self", source) and "main(" not in source:
-                yield path, "this file does not call unittest.main()"
-            elif classes := unrun_classes(source, runs[path]):
-                yield path, f"no target names the class {' or '.join(classes)} of this file"
+        elif path.endswith(".py") and (problem := problem_in_python(root / path, runs[path])):
+            yield path, problem

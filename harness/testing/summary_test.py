@@ -67,6 +67,7 @@ class Summary(unittest.TestCase):
         (self.dir / "new_test.py").touch()
         self.assertEqual(self.summary("", status=1),
                          "no target runs this file: new_test.py\nfailed: new_test.py\n1 passed, 1 failed\n")
+        self.assertEqual(self.summary("", "//a:test"), "1 passed, 0 failed\n")
 
     def test_tests_that_the_users_filters_leave_out_are_counted(self):
         for option in "--test_size_filters=small", "--test_tag_filters=test", "--test_tag_filters=-external":

@@ -1,5 +1,7 @@
 """Which files of tests tools/test reports as never run."""
 import pathlib
+import shutil
+import subprocess
 import tempfile
 import unittest
 from xml.etree import ElementTree
@@ -39,7 +41,7 @@ def python_test(*classes):
 class UnrunTests(unittest.TestCase):
     def test_a_file_without_a_target_is_reported_in_each_language(self):
         files = ["a/x_test.cc", "a/x_test.py", "a/test_x.py", "a/x_test.sh", "a/b/x.test.js", "a/x.test.mjs", "a/x.test.ts",
-                 "examples/go/site/x_test.go", "testdata/new/x.jsonl"]
+                 "examples/go/site/x_test.go", "testdata/new/x.jsonl", "a/tests.py", "a/x-test.js"]
         self.assertCountEqual(reported(files), files)
 
     def test_helpers_and_the_files_of_other_projects_are_not_reported(self):
@@ -64,6 +66,22 @@ class UnrunTests(unittest.TestCase):
         self.assertIn("the class Two of", reported(["a/x_test.py"], python_test("One"), text=text)["a/x_test.py"])
         for other in python_test("Two"), python_test():
             self.assertEqual(reported(["a/x_test.py"], python_test("One"), other, text=text), {})
+
+    def test_a_class_is_reported_if_it_only_inherits_tests_or_is_named_in_part(self):
+        text = CLASSES + "    def test_more(self): ...\nunittest.main()"
+        self.assertIn("class One or Two of", reported(["a/x_test.py"], python_test("Two.test_two"), text=text)["a/x_test.py"])
+
+    def test_tests_that_unittest_does_not_find_are_reported(self):
+        for text in "unittest.main()" + CLASSES, CLASSES + "# unittest.main()", "def test_alone(): ...\nunittest.main()":
+            self.assertIn("a/x_test.py", reported(["a/x_test.py"], python_test(), text=text))
+
+    @unittest.skipUnless(shutil.which("git"), "git is not installed")
+    def test_a_file_that_git_ignores_is_not_reported(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run(["git", "init", "-q", root], check=True)
+        for name in ".gitignore", "x_test.py", "y_test.py":
+            (root / name).write_text("x_test.py")
+        self.assertCountEqual(dict(unrun_tests(root, ElementTree.Element("query"))), ["y_test.py"])
 
 
 if __name__ == "__main__":
