@@ -106,7 +106,7 @@ LANGUAGE = sources(
         "export/key_line.*",
         "export/key_reader.*",
         "export/other_formats.*",
-        "output/*",
+        "output/**",
         "terminal/completion.*",
         "terminal/escapes.*",
     ],
@@ -129,7 +129,7 @@ CALLS = sources(
         "export/large_write.*",
         "node_links.h",
         "session_file.*",
-        "terminal/*",
+        "terminal/**",
         "waiting_caller.*",
         "window.h",
     ],
@@ -182,7 +182,6 @@ bundled_library(
     srcs = sources(exclude = LANGUAGE + CALLS + [
         "flags.*",
         "main.cc",
-        "testing/*",
     ]),
     deps = [
         ":calls",

@@ -14,10 +14,22 @@ _UNIT_OF_TESTS = 20
 
 _OUR_PACKAGES = ["//:__subpackages__"]
 
-def sources(include = ["**"], exclude = []):
-    """Like glob, but returns only C++ sources and headers, and no *_test.cc. By default it returns all of the package."""
-    code = native.glob(["**/*.cc", "**/*.h"], exclude = exclude + ["**/*_test.cc"], allow_empty = True)
-    return [file for file in native.glob(include, allow_empty = False) if file in code]
+# Copies that editors, file managers and `git mergetool` leave beside a source.
+_STRAY = ["**/.*/**", "**/* *", "**/flycheck_*"] + ["**/*_%s_*" % side for side in ["BACKUP", "BASE", "LOCAL", "REMOTE"]]
+
+def sources(include = None, exclude = []):
+    """Like glob, but returns only C++ sources and headers, and no *_test.cc.
+
+    Args:
+      include: patterns. The default is the whole package, except its folder `testing`
+      exclude: patterns, or the result of another call
+
+    Returns:
+      The files.
+    """
+    code = native.glob(["**/*.cc", "**/*.h"], exclude = exclude + _STRAY + ["**/*_test.cc"], allow_empty = True)
+    included = native.glob(include, allow_empty = False) if include else native.glob(["**"], exclude = ["testing/**"])
+    return [file for file in included if file in code]
 
 # A unit has the text of its sources. If it included them, Bazel would count them as headers, and a change to one
 # source would make everything that depends on the library miss the disk cache.
@@ -103,7 +115,7 @@ def bundled_tests(name, deps, visibility = None, **kwargs):
       **kwargs: other arguments of cc_test
     """
     taken = [file.lstrip(":") for rule in native.existing_rules().values() for file in rule.get("srcs") or []]
-    srcs = [file for file in native.glob(["**/*_test.cc"]) if file not in taken]
+    srcs = [file for file in native.glob(["**/*_test.cc"], exclude = _STRAY) if file not in taken]
     if not srcs:
         fail("All tests of this folder are in targets above, so remove this target.")
     bundled_library(

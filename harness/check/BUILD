@@ -6,7 +6,7 @@ package(default_visibility = ["//:harness_users"])
 # The checkers, and the report of all of them on one history.
 bundled_library(
     name = "checkers",
-    srcs = sources(exclude = ["testing/*"]),
+    srcs = sources(),
     deps = [
         "//common/base",
         "//common/json",
@@ -23,7 +23,7 @@ merged(
 bundled_library(
     name = "testing",
     testonly = True,
-    srcs = sources(["testing/*"]),
+    srcs = sources(["testing/**"]),
     deps = [
         ":checkers",
         "//common/base",

@@ -6,7 +6,7 @@ package(default_visibility = ["//:harness_users"])
 # Reads, replays, reports, updates, reviews and shrinks transcripts.
 bundled_library(
     name = "transcript",
-    srcs = sources(exclude = ["testing/*"]),
+    srcs = sources(),
     deps = [
         "//cluster",
         "//common/base",

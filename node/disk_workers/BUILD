@@ -7,7 +7,7 @@ package(default_visibility = ["//:node_users"])
 
 bundled_library(
     name = "disk_workers",
-    srcs = sources(exclude = ["testing/*"]),
+    srcs = sources(),
     compiled_in = "//node/host",
     deps = [
         "//common/base",

@@ -28,7 +28,7 @@ bundled_library(
 
 bundled_library(
     name = "kv",
-    srcs = sources(exclude = COMMAND + ["testing/*"]),
+    srcs = sources(exclude = COMMAND),
     deps = [
         ":command",
         "//common/base",

@@ -15,9 +15,9 @@ ROLES = sources([
 
 CONNECTIONS = sources(
     [
-        "clients/*",
+        "clients/**",
         "mailbox.*",
-        "peers/*",
+        "peers/**",
         "security.*",
     ],
     exclude = ROLES + [

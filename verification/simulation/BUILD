@@ -16,7 +16,7 @@ exports_files(
 
 CAMPAIGN = sources(
     [
-        "campaign/*",
+        "campaign/**",
         "faults/fault_names.*",
         "transcript.*",
     ],
@@ -28,7 +28,7 @@ CAMPAIGN = sources(
 )
 
 STEADY = sources(
-    ["steady/*"],
+    ["steady/**"],
     exclude = ["steady/steady_seeds.cc"],
 )
 
