@@ -1,6 +1,7 @@
 # The front end on a network: sockets, TLS, clients, peers.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 load("//:tools/moved.bzl", "merged")
 
@@ -168,6 +169,17 @@ bundled_library(
         "//common/process",
         "//node/kv",
         "//protocol",
+    ],
+)
+
+# A program of its own, because it defines mallctl.
+cc_test(
+    name = "page_purger_test",
+    size = "small",
+    srcs = ["page_purger_test.cc"],
+    deps = [
+        ":memory_guard",
+        "//third_party:gtest_main",
     ],
 )
 
