@@ -38,13 +38,17 @@ class Case(unittest.TestCase):
         self.first = self.connect(self.node.client_port)
         self.replies = self.enterContext(self.first.makefile("rb"))
 
-    def start_with_tls(self):
+    def use_tls(self):
+        """Returns the flags for the server."""
         certs = self.stack.dir / "certs"
         subprocess.run(["tools/certs", certs, "n1"], check=True, capture_output=True)
         self.tls = ssl.create_default_context(cafile=certs / "client-ca.pem")
         self.tls.load_cert_chain(certs / "admin.pem", certs / "admin.key")
-        self.start("--client-cert", certs / "n1-client.pem", "--client-key", certs / "n1-client.key",
-                   "--client-ca", certs / "client-ca.pem")
+        return ("--client-cert", certs / "n1-client.pem", "--client-key", certs / "n1-client.key",
+                "--client-ca", certs / "client-ca.pem")
+
+    def start_with_tls(self):
+        self.start(*self.use_tls())
 
     def connect(self, port):
         client = self.enterContext(socket.socket())
@@ -168,6 +172,24 @@ class RaisedSizeLimits(Case):
         self.assertNotIn("may run out", self.node.log())
         self.assertIn(capacity_mib(self.node), range(400, 1024 - 208 - 315))
         self.assertIn(capacity_mib(replica), range(128, (512 - 176) // 2))
+
+
+class Replica(Case):
+    def mib_for_tls_clients(self, *flags_of_cluster):
+        """Returns what a replica with 64 MiB gives its clients beyond the reserve, which leaves 36 MiB."""
+        self.start(*flags_of_cluster)
+        self.ask(type="write", key=0, value=0)
+        upstream, self.node = self.node, Node(self.stack, "r1")
+        self.node.start_replica([upstream.client], "--memory-guard", "64MiB", *self.use_tls())
+        wait_for(lambda: self.metric("replica_has_copy"), "the copy")
+        self.metric("max_connections")  # causes a step, in which the replica shares out its memory
+        return (self.metric("max_connections") - RESERVED) / 16
+
+    def test_clients_get_three_quarters_of_the_free_memory(self):
+        self.assertEqual(self.mib_for_tls_clients(), 26)
+
+    def test_clients_get_less_as_soon_as_the_copy_shows_that_the_cluster_allows_long_messages(self):
+        self.assertEqual(self.mib_for_tls_clients("--max-line-bytes", "8MiB"), 13)
 
 
 class FreedMemory(Case):

@@ -178,6 +178,16 @@ class MemoryGuard(Case):
         leader, _ = self.start_with_learner("--data-dir", self.stack.dir)
         self.assertGreater(capacity(leader), 108 << 20)
 
+    def test_a_node_sets_memory_aside_as_soon_as_it_learns_that_the_cluster_allows_long_messages(self):
+        self.nodes = leader, learner = self.nodes[:2]
+        flags = "--learners", "n2", "--memory-guard", "256MiB", "--segment-bytes", "64MiB"
+        learner.start("--cluster", members(self.nodes), "--bootstrap", "--data-dir", self.stack.dir, *flags)
+        learner.ask(type="status")  # its guard has now begun with the default limits
+        self.start([leader], "--max-line-bytes", "8MiB", *flags)
+        decided(learner, type="read", key="large")
+        learner.ask(type="status")  # causes a step, in which the guard runs again
+        self.assertLess(capacity(learner), 72 << 20)
+
     def test_a_member_without_a_guard_needs_room_for_two_copies(self):
         leader, _ = self.start_with_learner("--data-dir", self.stack.dir, "--memory-guard", "off")
         self.assertLess(capacity(leader), 72 << 20)

@@ -2,8 +2,10 @@
 import concurrent.futures
 import json
 import os
+import select
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import unittest
@@ -62,7 +64,7 @@ class Options(FleetTest):
                               (f"--token-file={self.dir}/none", "--token-file: "), (f"--token-file={self.dir}/two", "one line"),
                               (f"--ca={self.dir}/two", f"{self.dir}/two"), (f"--cert={self.dir}/two", "--cert and --key"),
                               (f"--tokens={self.dir}/two", "without TLS"), (f"--config={self.dir}/node.toml", "data-dir"),
-                              ("--data-dir=here", "--data-dir")]:
+                              ("--data-dir=here", "--data-dir"), ("--memory-guard=much", "give auto, off")]:
             with self.subTest(flag):
                 done = run(NODE, "replica", "--from", own.peer, "--client-listen", own.client, flag)
                 self.assertEqual(done.returncode, 2, done.stderr)
@@ -77,6 +79,37 @@ class Options(FleetTest):
         plain = self.replica([node], "--prefix=my flags/")
         wait_for(lambda: "has loaded" in plain.log())
         self.assertNotIn("--prefix", plain.log())
+
+
+class LittleMemory(FleetTest):
+    def writes_held(self, *flags, clients, each, value):
+        """Returns how many writes a replica with 256 MiB lets wait for an upstream that is down."""
+        replica = self.replica([Process(self.stack, "down")], "--memory-guard=256MiB", "--request-timeout-ms=1h", *flags,
+                               patient=False, ready=False)
+        write = json.dumps({"type": "write", "msg_id": 2, "key": "x", "value": value}).encode() + b"\n"
+        for number in range(1, clients + 1):
+            client = self.enterContext(socket.create_connection((replica.host, replica.client_port), TIMEOUT))
+            replies = self.enterContext(client.makefile("rb"))
+            # A connection may have only a few open requests before its first answer.
+            client.sendall(b'{"type": "echo", "msg_id": 1, "echo": 0}\n')
+            self.assertIn(b"echo_ok", replies.readline())
+            client.sendall(write * each)
+
+            def is_refused(client=client):
+                return select.select([client], [], [], 0)[0]
+
+            wait_for(lambda sent=number * each: is_refused() or replica.metrics()["open_requests"] == sent)
+            if is_refused():
+                self.assertIn(b"has too many open requests", replies.readline())
+        return replica.metrics()["open_requests"]
+
+    def test_it_lowers_the_bytes_of_open_requests_unless_the_flag_sets_them(self):
+        load = {"clients": 11, "each": 1, "value": "v" * 900_000}
+        self.assertEqual(self.writes_held(**load), 10)  # a twelfth of the reserve of 112 MiB
+        self.assertEqual(self.writes_held("--max-open-bytes=64MiB", **load), 11)
+
+    def test_it_lowers_the_number_of_open_requests(self):
+        self.assertEqual(self.writes_held(clients=15, each=960, value=0), 14_336)  # one for each 8 KiB of the reserve
 
 
 class Signals(FleetTest):
@@ -100,6 +133,16 @@ class Signals(FleetTest):
         wait_for(lambda: "were reloaded" in replica.log())
         self.assertEqual(replica.web.get("/v1/keys/x", NEW | {"Authorization": f"Bearer {old}"}).status, 401)
         self.assertEqual(replica.metrics()["replica_loads_total"], 1)
+
+    def test_sighup_reloads_the_certificates_for_upstreams_and_reports_a_missing_file(self):
+        subprocess.run([NODE, "certs", self.dir / "certs", "n1"], check=True, capture_output=True)
+        ca = self.dir / "certs/client-ca.pem"
+        replica = self.replica([Process(self.stack, "down")], f"--ca={ca}", ready=False)
+        replica.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: "the certificates for upstreams were reloaded" in replica.log())
+        ca.unlink()
+        replica.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: "The former certificate for upstreams stays in use" in replica.log())
 
 
 class Clients(FleetTest):
