@@ -310,6 +310,11 @@ class Help(InAFolder):
                       r"--readmit auto\|ask what [^(]*\(default auto\)", r"--max-connections N how"):
             self.assertRegex(" ".join(text.split()), entry)
 
+    def test_h_prints_the_complete_help_where_the_short_one_does_not_apply(self):
+        for words in ["upgrade"], ["--help"], ["serve", "--dev"]:
+            self.assertEqual(run(NODE, *words, "-h")[:2], (0, run(NODE, *words, "--help")[1]), words)
+            self.assertNotIn("Everyday options", run(NODE, *words, "-h")[1])
+
     def test_a_flag_of_serve_without_serve_names_the_command(self):
         for flags in ["--dev"], ["--id", "n1", "--data-dir=db"], ["--dev", "serve"]:
             self.assert_refused(run(NODE, *flags), f"{flags[0]} is a flag of serve: begin with `node serve`")
