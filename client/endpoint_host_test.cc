@@ -311,6 +311,20 @@ TEST_F(TwoIpFamilies, KeepTheirPlacesIfAFailedEndpointHasRecovered) {
   EXPECT_EQ(ConnectToOneOf(two_nodes_, 0), 1u);
 }
 
+// A reply on an old connection does not show that the address still serves new ones.
+TEST_F(TwoIpFamilies, ChangePlacesEvenIfAnOlderConnectionStillGetsReplies) {
+  ConnectToOneOf(two_nodes_, 0);
+  NodeSays(kServed);
+  const int older = std::exchange(node_, -1);
+  FailAtOneOf(two_nodes_, ProbeLinkOf(0));
+  close(std::exchange(node_, older));
+  told_.clear();
+  NodeSays(kServed);
+  host_->Disconnect(0);
+  FailAtOneOf(two_nodes_, 1);
+  EXPECT_NE(ConnectToOneOf(two_nodes_, 0), 1u);
+}
+
 TEST_F(TwoIpFamilies, ChangePlacesWithoutWaitingForAnEndpointThatWasRemovedFromDns) {
   FailAtOneOf(two_nodes_);
   FailAtOneOf(one_node_);

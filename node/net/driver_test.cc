@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <csignal>
 #include <fstream>
 #include <functional>
@@ -11,6 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "common/net/clock.h"
+#include "common/testing/await.h"
 #include "common/testing/client.h"
 #include "common/testing/stopped_clock.h"
 #include "gmock/gmock.h"
@@ -22,19 +25,34 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Optional;
 
-// Answers no request. It runs `task` once its port is open, and is then told to stop.
+// Answers no request. It runs `task` once its port is open, and then fails or is told to stop.
 class DriverWithoutCore final : public Driver {
  public:
   DriverWithoutCore(const ClientSide& side, Signals* signals, logging::Log* log)
       : Driver(side, Limits(), signals, log) {}
-  ~DriverWithoutCore() override { StopThreads(); }
+  ~DriverWithoutCore() override {
+    is_destroyed_ = true;
+    StopThreads();
+  }
 
   using Driver::SetLimits;
   using Driver::SetMemoryForClients;
   uint64_t free_memory() const { return limits_.free_memory(); }
   const ClientCounts& counts() const { return clients_->counts(); }
+  // From now on, time passes but no connection is served or closed.
+  void StallConnections() {
+    threads_[0]->loop()->Post([this] {
+      EXPECT_TRUE(Await(
+          [this] {
+            clock_.Advance(Duration::Millis(20));
+            return is_destroyed_.load();
+          },
+          Duration::Millis(120'000)));
+    });
+  }
 
   std::function<void(uint16_t port)> task;
+  bool fails = false;
   bool has_given_up_requests = false;
 
  private:
@@ -42,6 +60,7 @@ class DriverWithoutCore final : public Driver {
     const ListeningSocket listening = *Listen({"127.0.0.1", 0});
     ServeClients({.clients = {listening}});
     task(listening.endpoint.port());
+    if (fails) return absl::InternalError("the core has failed");
     std::raise(SIGTERM);
     return absl::OkStatus();
   }
@@ -54,6 +73,7 @@ class DriverWithoutCore final : public Driver {
   Time CoreDeadline() const override { return Time(); }
 
   const StoppedClock clock_;
+  std::atomic<bool> is_destroyed_ = false;
 };
 
 class AnyDriver : public ::testing::Test {
@@ -68,7 +88,8 @@ class AnyDriver : public ::testing::Test {
     ClientSide side{.id = "n1", .clients = {.bytes_per_connection = kMiB}};
     if (memory_mib) side.memory = [bytes = *memory_mib * kMiB] { return bytes; };
     driver_.emplace(side, &signals_, &log_).task = task;
-    EXPECT_EQ(driver_->Run(), host::kExitOk);
+    const host::ExitStatus status = driver_->Run();
+    EXPECT_EQ(status != host::kExitOk, driver_->fails) << status;
   }
   // The refusal of the second line shows that the request has been read.
   void OpenRequestAt(uint16_t port) {
@@ -125,6 +146,18 @@ TEST_F(AnyDriver, DoesNotStopAtOnceWhileASpareConnectionHasAnOpenRequest) {
     EXPECT_EQ(driver_->counts().spare, 1u);
   });
   EXPECT_TRUE(driver_->has_given_up_requests);
+}
+
+TEST_F(AnyDriver, WaitsALimitedTimeForASpareConnectionAfterItsCoreHasFailed) {
+  Time failed_at;
+  RunWith(4'096, [&](uint16_t port) {
+    OpenRequestAt(port);
+    failed_at = Now();
+    driver_->fails = true;
+    driver_->StallConnections();
+  });
+  EXPECT_GE((Now() - failed_at).ToMillis(), 500);
+  EXPECT_EQ(driver_->counts().spare, 1u);
 }
 
 }  // namespace

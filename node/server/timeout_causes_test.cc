@@ -202,6 +202,27 @@ TEST_F(TimeoutCauseAtALeader, IsTheLogForAWriteDuringAHandOver) {
             "n1: this node leads, but could not append the write to its log");
 }
 
+// The only voter confirms a read at once, but applies just a thousand entries in a millisecond.
+TEST(TimeoutCauseAtABusyLeader, IsItsBacklogOnceTheReadIsConfirmed) {
+  Cluster::Setup setup{.node_ids = {"n1"}};
+  setup.options.request_timeout = Duration::Millis(1);
+  setup.options.applied_bytes_per_step = 1;
+  setup.options.bootstrap_after = Duration();
+  Cluster alone(setup);
+  alone.Advance(1'000);
+  ASSERT_TRUE(std::holds_alternative<protocol::WriteOk>(alone.Write("n1", "x", "1")));
+  std::vector<Input> writes;
+  for (int64_t id = 1'000; id < 2'200; ++id) {
+    writes.emplace_back(
+        protocol::ClientRequest{{"c1", id}, protocol::WriteRequest{protocol::Write{"x", "2"}}});
+  }
+  alone.DeliverTogether("n1", std::move(writes));
+  const protocol::ReplyBody reply =
+      alone.RywRead("n1", "x", alone.node("n1").raft().commit_index().value());
+  const std::string text = AsError(reply).text;
+  EXPECT_TRUE(text.starts_with("n1: this node is behind, and did not catch up")) << text;
+}
+
 class TimeoutCauseOfRelease08 : public TimeoutCause {
  protected:
   TimeoutCauseOfRelease08() : TimeoutCause({.raft = {.behavior = raft::Behavior::kRelease08}}) {}

@@ -95,6 +95,28 @@ TEST_F(PortAtItsLimit, RefusesAClientIfTheIdleConnectionHasBecomeActive) {
   EXPECT_EQ(port_->counts().connections, 1u);
 }
 
+// Spare slots are only for clients that the memory keeps out.
+TEST_F(PortAtItsLimit, GivesNoSpareSlotIfAClientLeavesDuringAFailedReplacement) {
+  Open({.max_connections = 2}, /*thread_count=*/2);
+  Client* const leaving = ExpectServed(Connect());
+  Client* const was_idle = ExpectServed(Connect());
+  PassSeconds(1);
+  ExpectServed(leaving);
+  PassSeconds(1);
+  ExpectServed(was_idle);
+  // The second thread is asked to replace its connection, but only gets to that after this task.
+  std::promise<void> has_left;
+  threads_[1].loop()->Post([left = has_left.get_future().share()] { left.wait(); });
+  Client* const late = Connect();
+  EXPECT_TRUE(Await([this] { return port_->counts().connections == 3; }));
+  leaving->CloseOutput();
+  EXPECT_TRUE(Await([this] { return port_->counts().sockets() == 2; }));
+  has_left.set_value();
+  for (int round = 0; round < 2; ++round) RunInEachThread([] {});
+  ASSERT_EQ(port_->counts().spare, 0u);
+  ExpectTurnedAway(late);
+}
+
 TEST_F(PortAtItsLimit, CountsALingeringSocket) {
   Open({.max_connections = 1});
   ExpectServed(Connect());
