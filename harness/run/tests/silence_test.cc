@@ -27,9 +27,10 @@ class SilenceTest : public ::testing::Test {
       ASSERT_TRUE(transport_.world().Start(name).ok());
     transport_.answer = [this](const Sent& sent) -> std::string {
       if (ignores_(sent)) return "";
-      if (IsRead(sent))
+      if (IsRead(sent)) {
         return Concat(R"("type": "ryw_read_ok", "value": )",
                       values_.try_emplace(KeyOf(sent), "null").first->second);
+      }
       values_[KeyOf(sent)] = sent.body.Find("value")->Spaced();
       for (const char* follower : {"n2", "n3"}) Tell("n1", follower, sent.body.Spaced());
       return R"("type": "write_ok", "commit_index": 1)";

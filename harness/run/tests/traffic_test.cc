@@ -31,9 +31,10 @@ TEST(Traffic, ARedirectNeedsAMessageToAndFromAnotherNodeOrAService) {
 }
 
 TEST(Traffic, OnlyMessagesThatArriveDuringTheReadCount) {
-  for (const Time arrived : {AtMs(99), AtMs(201), Time::Never()})
+  for (const Time arrived : {AtMs(99), AtMs(201), Time::Never()}) {
     EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", "n1"}, {"n1", "n2", AtMs(0), arrived}}),
               "ruled out");
+  }
   const PeerMessage lost = {"n1", "n2", AtMs(0), Time::Never()};
   EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", "n1"}, lost, lost, {"n1", "n2"}}), "shown");
 }

@@ -72,9 +72,10 @@ TEST_F(ProhibitionsTest, ShortNamesAreNotTakenForTypingErrors) {
 }
 
 TEST_F(ProhibitionsTest, AWildcardMustBeSpelledRight) {
-  for (const char* text : {"<*>", "<..>", "<ANY>"})
+  for (const char* text : {"<*>", "<..>", "<ANY>"}) {
     EXPECT_THAT(Warning(Open(Concat(R"("type": "busy", "value": ")", text, "\""))),
                 HasSubstr("is no pattern"));
+  }
 }
 
 TEST_F(ProhibitionsTest, TheBodyMayBeLeftOpenButMustNotBeAPlainValue) {
@@ -82,9 +83,10 @@ TEST_F(ProhibitionsTest, TheBodyMayBeLeftOpenButMustNotBeAPlainValue) {
   unanswered_ = {{"c1", "n1", 1}};
   EXPECT_EQ(Warning(R"({"src": "n1", "...": "<any>"})"), "");
   EXPECT_EQ(Warning(R"({"src": "n1", "dest": "c1", "body": "<any>"})"), "");
-  for (const char* body : {R"("error")", R"(["<any>"])"})
+  for (const char* body : {R"("error")", R"(["<any>"])"}) {
     EXPECT_THAT(Warning(Concat(R"({"src": "n1", "dest": "c1", "body": )", body, "}")),
                 HasSubstr("is an object"));
+  }
 }
 
 TEST_F(ProhibitionsTest, OneMessageOfTheRightFormIsEnough) {
