@@ -131,6 +131,19 @@ class PlainNodes(unittest.TestCase):
         self.assertEqual(self.session("mget x; keys; get x --meta", status=1).count("needs Tidemark's own nodes"), 3)
         self.assertNotIn("exited", self.errors)
 
+    def test_the_last_log_line_is_quoted_only_if_the_node_wrote_one_and_ended_by_itself(self):
+        for end in "sys.exit(1)", 'print("harmless", file=sys.stderr, flush=True); right.os.kill(right.os.getpid(), 9)':
+            shown = self.session("write x 1", f'if kind == "write": {end}', status=4) + self.errors
+            self.assertIn("after the request `write`", shown)
+            self.assertNotIn("last log line", shown)
+
+    def test_the_help_in_a_script_is_complete(self):
+        self.assertIn("members", self.session("help"))
+
+    def test_a_typed_index_is_not_blamed_for_an_error_with_another_reason(self):
+        quirk = 'if kind == "ryw_read" and body["key"]: return answer(type="error", code=12, text="bad key", need=9)'
+        self.assertNotIn("this session has seen", self.session("get x --index 9", quirk, status=1))
+
     def test_status_is_not_suggested(self):
         for reaction in "", 'answer(type="error", code=11, text="busy")':
             quirk = f'if kind == "ryw_read" and body["key"]: return {reaction}'

@@ -157,6 +157,32 @@ class Prompt(unittest.TestCase):
         os.write(self.terminal, b"write k M\xfc")
         self.writes("\x7fu", "Mu")
 
+    def test_pasted_text_may_have_line_ends_but_no_editing_keys(self) -> None:
+        self.start(NO_COLOR="1")
+        for key in "\x01", "\x7f", "\x1b[D":
+            self.assertIn("nothing was done", self.enter(f"\x1b[200~write k ab{key}\x1b[201~"), repr(key))
+        for end in b"\r", b"\n":
+            os.write(self.terminal, b"\x1b[200~write k 1" + end + b"\x1b[201~")
+            self.assertIn("ok at index", self.until(r"(?s)\n.*" + PROMPT))
+
+    def test_a_character_and_the_end_of_a_paste_may_arrive_in_parts(self) -> None:
+        self.start(NO_COLOR="1")
+        for first, rest in (b"write k caf\xc3", b"\xa9"), (b"\x1b[200~write k caf\x1b[20", b"1~\xc3\xa9"):
+            os.write(self.terminal, first)
+            self.until("caf")
+            os.write(self.terminal, rest)
+            self.writes("", "café")
+
+    def test_a_sequence_may_pause_after_its_first_byte(self) -> None:
+        self.start(NO_COLOR="1")
+        os.write(self.terminal, b"write k value\x1b")
+        self.until("value")
+        self.writes("[15~s", "values")
+
+    def test_ctrl_space_inserts_nothing(self) -> None:
+        self.start(NO_COLOR="1")
+        self.writes("write k a\0b", "ab")
+
     def test_the_history_recalls_what_was_typed(self) -> None:
         state = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "new", "folder")
         for value in "山田\u3000太郎", "a\u2003\u200d\\040\\^@é", "x" * 3000:
@@ -189,6 +215,26 @@ class Prompt(unittest.TestCase):
             self.assertRegex(shown, f"The history is not kept: .*{why}")
             self.assertRegex(self.enter("\x1b[A"), "^ok at index")
         self.assertIn("HOME is not set", self.start(HOME=""))
+
+    def test_a_history_that_cannot_be_opened_is_not_taken_for_an_empty_one(self) -> None:
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "tidemark_history")
+        file.symlink_to(file)
+        self.assertIn("not kept: cannot read", self.start(XDG_STATE_HOME=str(file.parent)))
+
+    def test_the_help_lists_the_commands_that_only_tidemarks_nodes_have(self) -> None:
+        self.start(TERM="dumb")
+        self.assertIn("members", self.enter("help"))
+
+    def test_the_help_in_json_is_not_shortened_for_the_screen(self) -> None:
+        self.assertNotIn("Tidemark", self.start("--json", TERM="dumb"))
+        self.assertIn("read replicas", self.enter("help"))
+
+    def test_the_greeting_says_if_no_node_has_answered_and_json_has_none(self) -> None:
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            connect = f"--connect=127.0.0.1:{closed.getsockname()[1]}"
+            self.assertIn("Tidemark: not connected", self.start(connect))
+            self.assertNotIn("Tidemark:", self.start(connect, "--json"))
 
     def test_the_greeting_and_the_help_fit_a_small_screen(self) -> None:
         greeting = self.start("--nodes=3", TERM="dumb")

@@ -5,7 +5,7 @@ import re
 import subprocess
 import unittest
 
-from loopback import TIMEOUT, wait_for
+from loopback import TIMEOUT, Node, Stack, members, wait_for
 from served import CLIENT, Served
 
 
@@ -67,6 +67,10 @@ class Local(unittest.TestCase):
         shown = self.script("members add leader --wait; use leader; transfer leader; members demote leader")
         self.assertIn("using leader\nleader leads now", shown)
 
+    def test_a_transfer_goes_to_the_node_that_is_named_follower(self):
+        shown = self.script("members add a --wait; members add follower --wait; transfer follower")
+        self.assertIn("follower leads now", shown)
+
     def test_a_role_that_no_node_has_is_an_error(self):
         self.assertIn("no follower was found", self.script("use follower", "--nodes=1", status=1))
         self.assertIn("no leader was found; n1 is not running", self.script("kill n1; use leader", "--nodes=1", status=1))
@@ -82,6 +86,10 @@ class Local(unittest.TestCase):
                                 ("keys a b", "a prefix with blanks"), ("cas x a b c", "a value with blanks"),
                                 ("hold n2 --until_read", "--until_read; usage"), ("lock a", "only as a single command")]:
             self.assertIn(advice, self.script(command, status=1))
+
+    def test_only_a_number_after_the_key_of_a_read_is_taken_for_an_index(self):
+        shown = self.script("read x 5; get x y; delete x 5", status=1)
+        self.assertEqual(re.findall("give an index|key with blanks", shown), ["give an index", *["key with blanks"] * 2])
 
     def test_a_trace_has_the_request_and_the_reply_of_its_command_alone(self):
         shown = self.script("write x 1; get a; get a; get x --last-write-index 2 --trace; get b", "--json")
@@ -125,9 +133,26 @@ class Connected(Served):
         self.nodes[2].kill()
         self.assertIn("using n3, which cannot", client.communicate("use n1\nping\nuse n3\n", TIMEOUT)[0])
 
+    def test_a_trace_works_while_the_client_probes_for_the_nearest_node(self):
+        self.connect = ",".join(node.client for node in self.nodes)
+        self.client("--route=nearest", "--trace", "-c", "get x")
+        self.assertIn('"ryw_read"', self.errors)
+
     def test_a_flag_for_a_local_cluster_gets_a_warning(self):
         self.client("--replayable", "--nodes=5", "ping")
         self.assertEqual(re.findall(r"(\S+) has no effect with --connect", self.errors), ["--nodes", "--replayable"])
+
+
+class NamedLikeARole(Served):
+    def test_a_member_wins_over_the_role_although_it_is_no_endpoint(self):
+        stack = self.enterContext(Stack())
+        nodes = [Node(stack, name) for name in ("n1", "n2", "follower")]
+        for node in nodes:
+            node.start("--cluster", members(nodes), "--bootstrap", "--in-memory", "--request-timeout-ms=60000")
+        self.connect = f"{nodes[0].client},{nodes[1].client}"  # at least one of them follows
+        use = self.command("-c", "use follower")
+        wait_for(lambda: subprocess.run(use, capture_output=True, check=False, timeout=TIMEOUT).stdout == b"using follower\n",
+                 "the member with that name")
 
 
 if __name__ == "__main__":

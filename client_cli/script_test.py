@@ -110,6 +110,13 @@ class Commands(Case):
             closed.bind(("127.0.0.1", 0))
             self.assertEqual(listed("--connect", f"127.0.0.1:{closed.getsockname()[1]}"), {"get"})
 
+    def test_only_a_list_of_commands_with_real_clocks_suggests_recording(self) -> None:
+        hint = self.local("--nodes=1", "-c", "help").splitlines()[-1]
+        self.assertIn("--replayable", hint)
+        self.assertIn(hint, self.local("--nodes=1", "-c", "help all"))
+        self.assertNotIn(hint, self.local("--nodes=1", "-c", "help get"))
+        self.assertNotIn(hint, self.local("--nodes=1", "--replayable", "-c", "help"))
+
     def test_a_guess_works_in_this_mode(self) -> None:
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
@@ -296,6 +303,10 @@ class ReadAhead(Case):
 
     def test_a_larger_index_of_another_term_proves_nothing(self) -> None:
         self.asks_again_after(lambda request: self.node.serve(request, 13, term=3))
+
+    def test_a_mistyped_line_among_reads_fails_alone(self) -> None:
+        shown = self.local("--nodes=1", "--raw", "-c", "write a 1; get a; get a; gte a; get a", status=1)
+        self.assertEqual(shown.splitlines()[1:], ["1"] * 3)
 
     def test_a_refusal_may_be_due_to_the_others(self) -> None:
         self.asks_again_after(lambda request: self.node.reply(request, {"type": "error", "code": 12, "text": "no"}))

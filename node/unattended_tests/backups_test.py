@@ -166,6 +166,23 @@ class Backups(Case):
         (self.dir / "metrics").mkdir()
         self.assert_files(self.back_up(1, status=6))
 
+    def after_the_comparison(self, command):
+        """Returns a flag that runs the command when the old backups have been listed, but not yet pruned."""
+        program = self.dir / "node.sh"
+        program.write_text(f'#!/bin/sh\nsaid=$("{NODE}" "$@")\ncase "$*" in *--compare=*) {command} ;; esac\necho "$said"\n')
+        program.chmod(0o755)
+        return f"--node={program}"
+
+    def test_an_old_backup_that_is_gone_already_does_not_stop_the_pruning(self):
+        oldest, _ = self.back_up(1), self.back_up(2)
+        self.assert_files(self.back_up(3, 1, self.after_the_comparison(f"rm '{oldest}'")))
+        self.assert_counted(good=1)
+
+    def test_an_old_backup_that_cannot_be_removed_is_a_failure_and_spares_the_newer_ones(self):
+        oldest, _ = self.back_up(1), self.back_up(2)
+        self.back_up(3, 1, self.after_the_comparison(f"rm '{oldest}' && mkdir '{oldest}'"), status=6)
+        self.assertEqual(len(os.listdir(self.backups)), 3)
+
     def test_a_deleted_prefix_comes_back_without_its_expiring_keys(self):
         self.client(self.node, "-c", 'write é/a [1,"x"]; write é/b 2; write é/login 3 --ttl 1h; write 7 7')
         backup = self.back_up(1)
