@@ -85,7 +85,7 @@ bundled_library(
     ("regression_test", "regression_test.py", "Regression", "slow"),
     ("traits_test", "run_test.py", "Traits", "slow"),
     ("slips_test", "absent_answers_test.py", "Slips", "slow"),
-    ("absent_answers_test", "absent_answers_test.py", "Silence Warnings Causes FixedLeader VirtualClock", "slow"),
+    ("absent_answers_test", "absent_answers_test.py", "Silence Warnings Crashes Causes FixedLeader VirtualClock", "slow"),
 ]]
 
 python_test(

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Checks what `harness run` makes of absent answers, untrue fields and nodes without elections."""
 import json
+import os
 import re
 import sys
 import unittest
@@ -98,6 +99,19 @@ class Silence(Case):
     def test_no_follower_is_kept_behind_unless_lag_is_among_the_faults(self):
         self.assertIn("Faults: none.", self.verdict(0, self.variant("    pass"), *CALM))
 
+    def test_a_node_for_lin_kv_gets_no_ryw_read(self):
+        node = self.variant("""
+    def handle(self, src, body):
+        assert body["type"] != "ryw_read" or src in self.names
+        super().handle(src, {**body, "type": "ryw_read"} if body["type"] == "read" else body)
+    wait = 0
+    def may_serve(self, _):
+        return self.name == self.leader
+    def serve(self, read, _):
+        value = self.values.get(json.dumps(read["key"]))
+        self.reply(read, type="error", code=20) if value is None else self.reply(read, type="read_ok", value=value)""")
+        self.verdict(0, node, "--workload=lin-kv", *LAG[1:])
+
     def test_a_follower_that_only_waits_gets_no_warning(self):
         said = self.verdict(0, self.variant("    wait = 1e9"), *LAG, "--fail-on-warning")
         self.assertNotIn("warning", said)
@@ -186,6 +200,15 @@ class Warnings(Transcribing):
             said = self.harness(status, *run_command(node, [*CALM, "--nodes=1", "--junit=reports/junit.xml", *flags], 60))
             self.assertTrue(said.endswith(words + "\n"), said)
 
+    def test_a_scenario_that_was_not_carried_out_gets_no_warning_about_what_it_missed(self):
+        node = self.variant("""
+    def serve(self, read, waited):
+        self.reply(read, type="error", code=11) if read["key"] == "x" else super().serve(read, waited)""")
+        path = self.transcript(write("x", "new"), request("c1", "n1", "ryw_read", key="x"), {"if_served": "c1", "else": "refused"})
+        said = self.verdict(0, node, *RYW, f"--scenario={path}", f"--only={path}")
+        self.assertIn("not carried out", said)
+        self.assertNotIn("warning: t.jsonl", said)
+
     def test_a_line_of_a_scenario_that_touches_nothing_is_named_by_its_place_in_the_file(self):
         path = self.transcript(write("x", "new"), request("c1", "n1", "ryw_read", key="x"), {"hold_entries": "n2"})
         file = self.folder / path
@@ -193,6 +216,45 @@ class Warnings(Transcribing):
         said = self.verdict(1, self.variant("    pass"), *RYW, f"--scenario={path}", f"--only={path}", "--latency=1",
                             "--fail-on-warning")
         self.assertRegex(said, "warning: t.jsonl:6: .*hold_entries")
+
+
+class Crashes(Case):
+    def exits_at_init(self, condition, *lines):
+        """Just before n8 exits, n7 prints a stray line, so the exit is not the first mismatch. A pipe orders the two."""
+        os.mkfifo(self.folder / "turn")
+        node = self.variant(f"""
+    def handle(self, src, body):
+        if body.get("node_id") == "n8":
+            if {condition}:
+                open("{self.folder}/turn").read()
+                sys.exit(1)
+            open("started", "w").close()
+        super().handle(src, body)
+        if body.get("node_id") == "n7":
+            with open("{self.folder}/turn", "w"):
+                print("stray", flush=True)""")
+        lines = {"start": ["n7", "n8"]}, {"check": "ryw"}, *lines, {"read_back": True}
+        path = self.file("t.jsonl", "".join(json.dumps(line) + "\n" for line in lines))
+        return self.verdict(3, node, *RYW, "--jobs=1", "--durable", f"--scenario={path}", f"--only={path}")
+
+    def test_a_node_that_exits_at_the_start_of_a_scenario_has_crashed(self):
+        self.assertIn("ryw: 1 scenario crashed.", self.exits_at_init("True"))
+
+    def test_a_node_that_exits_at_a_restart_has_crashed(self):
+        self.assertIn("ryw: 1 scenario crashed.", self.exits_at_init('os.path.exists("started")', {"restart": "n8"}))
+
+    def test_a_crash_without_output_shows_no_stderr_and_starts_no_search_for_a_test(self):
+        said = self.verdict(3, self.variant("    def write(self, _): sys.exit(1)"), *CALM, "--nodes=1")
+        self.assertNotRegex(said + self.progress, "n1's stderr|short transcript")
+
+    def test_a_crash_before_the_scenarios_is_the_headline(self):
+        node = self.variant("""
+    def serve(self, read, waited):
+        dict(self.log)[read["key"]]
+        super().serve(read, waited)""")
+        # The long latency makes the clients patient, so they wait for the crash.
+        said = self.verdict(3, node, *CALM, "--nodes=1", "--latency=5000", "--scenario", self.file("one.jsonl", ONE_NODE))
+        self.assertRegex(said, "^NOT TESTED  ryw: n1 exited")
 
 
 class Causes(Transcribing):
@@ -220,12 +282,35 @@ class Causes(Transcribing):
                     write("x", "new"), request("c1", "n1", "ryw_read", key="y"), request("c1", "n1", "ryw_read", key="x"))
 
 
-class FixedLeader(Case):
+class FixedLeader(Transcribing):
     def test_later_waits_are_short_and_the_verdict_says_why_scenarios_were_skipped(self):
         said = self.verdict(0, self.variant("    pass"), "--workload=ryw", "--hold=1.6", "--jobs=1", "--junit=results.xml",
                             "--only=leader_killed", "--only=old_leader")
         self.assertIn("2 scenarios need an election, but no follower ever began one.", said.splitlines()[0])
         self.assertEqual(re.findall(r"within (\S+) s", (self.folder / "results.xml").read_text()), ["4.00", "3.00"])
+
+    def test_followers_that_talk_to_each_other_may_have_begun_an_election(self):
+        node = self.variant("""
+    def handle(self, src, body):
+        if body["type"] == "append" and self.name == "n2":
+            self.send("n3", {"type": "hello"})
+        if body["type"] != "hello":
+            super().handle(src, body)""")
+        self.assertNotIn("ever began one", self.verdict(0, node, *RYW, "--only=leader_killed"))
+
+    def test_elections_are_not_mentioned_if_no_scenario_needs_one(self):
+        path = self.transcript({"roles": ["$L"]}, {"pause": "$L"}, {"advance_ms": 1500}, {"resume": "$L"}, write("x", "new"),
+                               request("c1", "n1", "ryw_read", key="x"))
+        self.assertNotIn("ever began one", self.verdict(0, self.variant("    pass"), *RYW, f"--scenario={path}", f"--only={path}"))
+
+    def test_elections_are_not_mentioned_beside_a_crash(self):
+        node = self.variant("""
+    def write(self, request):
+        assert request["key"] != "fatal"
+        super().write(request)""")
+        path = self.transcript(write("fatal", 1), {"read_back": True})
+        said = self.verdict(3, node, *RYW, "--keep-going", "--only=leader_killed", f"--scenario={path}", f"--only={path}")
+        self.assertNotIn("ever began one", said)
 
 
 class VirtualClock(Transcribing):

@@ -178,6 +178,11 @@ class Transcripts(unittest.TestCase):
             self.assertEqual(self.lines(), lines)
             self.assertEqual(list(self.file.parent.iterdir()), [self.file])
 
+    def test_a_hold_is_suspected_for_a_mismatch_but_not_for_what_the_checker_finds(self):
+        self.assertIn("hold_entries", self.replay(1, [*AWAITS_THE_READ, expect("$A", value="new")]))
+        self.assertNotIn("hold_entries", self.replay(1, [*AWAITS_THE_READ, expect("$A")], *example("ignores_index.py")))
+        self.assertNotIn("hold_entries", self.replay(1, [START, CHECK, ROLES, {"hold": "$L"}, {"pause": "$L"}, WRITE]))
+
     def test_expected_lines_and_never_still_count(self):
         lines = [START, CHECK, ROLES, WRITE, ask("$A", "ryw_read", key="x")]
         self.replay(0, [*lines, expect("$A", served_by="$A")])
@@ -189,6 +194,19 @@ class Transcripts(unittest.TestCase):
         self.assertIn("in_turn", self.replay(0, [START, *requests], "--update"))
         self.assertNotIn("in_turn", self.replay(0, [START, {"in_turn": True}, *requests], "--update"))
         self.assertEqual([line["body"]["type"] for line in self.lines()[2:]], ["write", "write_ok", "read", "read_ok"])
+
+    def test_update_mentions_only_the_first_race_and_no_request_that_cannot_race(self):
+        write, read = ask("n1", "write", msg_id=1, key="x", value=1), ask("n1", "read", msg_id=2, key="x")
+        self.assertRegex(self.replay(0, [START, write, read, ask("n1", "write", msg_id=3, key="x", value=2)], "--update"),
+                         "line 3 is sent before")
+        for lines in [write, {"advance_ms": 1000}, read], [ask("n1", "txn", msg_id=n, txn=[["w", n, n]]) for n in (1, 2)]:
+            self.assertNotIn("in_turn", self.replay(0, [START, *lines], "--update"))
+
+    def test_a_read_back_asks_a_silent_node_for_only_one_batch_of_keys(self):
+        writes = [{**ask("n1", "write", key=number, value=1), "src": f"c{number}"} for number in range(1, 41)]
+        said = self.replay(0, [START, CHECK, ROLES, {"hold": "n3"}, *writes, {"read_back": ["n1", "n3"]}], "--trace")
+        times = re.findall(r'(\d+) ms → .*"src": "c\d+", "dest": "n3".*"ryw_read"', said)
+        self.assertEqual(len(times), 32)
 
     def test_update_expects_a_reply_from_the_role_that_was_asked(self):
         self.replay(0, [START, ROLES, ask("$B", "echo", msg_id=1, echo=1)], "--update")

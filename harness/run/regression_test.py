@@ -95,6 +95,16 @@ class Regression(Case):
         self.assertIn("no short transcript", self.verdict(1, node, "--nodes=1"))
         self.assertFalse(old.exists())
 
+    def test_a_second_workload_that_fails_keeps_the_test_of_the_first(self) -> None:
+        node = self.variant(LOSES_ITS_VALUES + """
+    def handle(self, src, body):
+        if body["type"] != "read":
+            return super().handle(src, body)
+        self.send(src, {"type": "read_ok", "in_reply_to": body["msg_id"], "value": -1})""")
+        self.fails(node, "--nodes=1", "--jobs=2", "--workload=ryw", "--workload=lin-kv", "--keep-going",
+                   shows=LEFT_A_TEST + ".*FAILED  lin-kv")
+        self.assertIn('"check": "ryw"', (self.folder / "harness-run/failure.jsonl").read_text())
+
     def test_the_printed_command_fails_even_if_some_replays_miss_the_bug(self) -> None:
         node = self.variant(f"""
     def __init__(self):

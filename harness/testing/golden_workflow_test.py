@@ -31,9 +31,10 @@ class Workflow(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.file = pathlib.Path(folder.name) / "t.jsonl"
 
-    def harness(self, status, *words):
+    def harness(self, status, *words, **variables):
         done = subprocess.run([HARNESS, *words], cwd=self.file.parent, capture_output=True, text=True, check=False,
-                              env={**os.environ, "HARNESS_NODE": NODE})
+                              env={**os.environ, "HARNESS_NODE": NODE, **variables})
+        self.errors = done.stderr
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout
 
@@ -126,6 +127,34 @@ class Workflow(unittest.TestCase):
         self.harness(0, "new", "t/inner")
         self.assertIn("t/inner.jsonl", self.harness(0, "replay", "t"))
 
+    def test_a_name_without_extension_is_sought_in_the_current_folder_and_then_in_the_workspace(self):
+        self.new("one-node")
+        self.harness(0, "new", "top/t/inner")
+        self.harness(0, "new", "top/other")
+        bazel = {"BUILD_WORKING_DIRECTORY": str(self.file.parent), "BUILD_WORKSPACE_DIRECTORY": str(self.file.parent / "top")}
+        self.assertIn(" t.jsonl", self.harness(0, "replay", "t", **bazel))
+        self.assertIn("top/other.jsonl", self.harness(0, "replay", "other", **bazel))
+
+    def test_a_transcript_from_a_pipe_is_called_unwritable_and_not_edited(self):
+        given = f"{json.dumps(START)}\n{json.dumps(ask('echo', 1, echo=1))}\n"
+        done = subprocess.run([HARNESS, "replay", "--node", NODE, "--update", "/proc/self/fd/0"], cwd=self.file.parent, input=given,
+                              capture_output=True, text=True, check=False)
+        self.assertIn("cannot write", done.stdout)
+
+    def test_a_restart_sends_no_init_if_the_start_sent_none(self):
+        write = [ask("write", 1, key="x", value=1), reply(type="error", **OPEN)]
+        self.replay(0, [{**START, "init": False}, *write, {"restart": "n1"}, *write])
+
+    def test_an_option_or_a_surplus_argument_is_not_called_a_command(self):
+        for words in ["-x"], ["new", "t", "surplus"]:
+            self.harness(2, *words)
+            self.assertNotIn("there is no command", self.errors)
+
+    def test_a_picture_in_text_says_whether_its_numbers_are_times(self):
+        for stamp, words in ({}, "no timestamps"), ({"us": 5}, "in milliseconds"):
+            self.file.write_text(f"{json.dumps(START)}\n{json.dumps({**ask('echo', 1), **stamp})}\n")
+            self.assertIn(words, self.harness(0, "report", "--text", "t"))
+
     def test_a_mistyped_capture_passes_with_a_warning(self):
         for template in "one-node", "partition", "peers", "checked", "ryw":
             self.assertNotIn("warning", self.replay(0, self.new(template)))
@@ -146,6 +175,10 @@ class Workflow(unittest.TestCase):
                         ask("echo", 2, echo="$i"), reply(in_reply_to=2, **OPEN),
                         ask("read", 3, key="x"), reply(in_reply_to=3, value=2, **OPEN)])
         self.assertIn('"commit_index": "<any>"', self.harness(0, "shrink", "t"))
+
+    def test_a_shrunk_transcript_keeps_a_capture_that_is_used_twice(self):
+        self.replay(1, [START, ask("echo", 1, echo=[1, 1, 1]), reply(in_reply_to=1, echo=["$i", "$i", 2], **OPEN)])
+        self.assertIn('["$i", "$i", 2]', self.harness(0, "shrink", "t"))
 
     def test_an_update_is_not_advised_for_a_request_that_crashes_the_node(self):
         node = self.file.with_name("crashes.sh")

@@ -123,6 +123,14 @@ class Faults(InFolder):
             with self.subTest(fault):
                 self.assert_warns([*self.BEGIN, fault, *written(2)], fault, words)
 
+    def test_a_condition_after_a_fault_gives_it_nothing_to_act_on(self):
+        kill = {"kill": "n3"}
+        self.assert_warns([THREE, CHECK, write("new"), ask("ryw_read", key="x"), kill, {"if_served": "c1"}], kill, "no time passes")
+
+    def test_an_overtake_of_a_held_link_is_not_told_to_hold_it(self):
+        overtake = {"overtake": "n3"}
+        self.assert_warns([*self.BEGIN, {"hold": "n3"}, *written(2), overtake], overtake, "no time passes")
+
     def test_a_later_hold_of_entries_does_not_count_for_an_earlier_one(self):
         hold = {"hold_entries": "n3"}
         self.assert_warns([*self.BEGIN, hold, WAIT, HEAL, hold, *written(2)], hold, '"entries"')
@@ -275,6 +283,21 @@ class Reports(InFolder):
             self.replay(status, lines, "--junit=junit.xml", *flags)
             self.assertIn("t.jsonl:4: warning", ElementTree.parse(self.folder / "junit.xml").find(f".//{element}").text)
 
+    def test_the_first_of_several_failed_runs_is_shown(self):
+        lines = [ONE, ask("ryw_read", msg_id=1, key="x"), reply(value="new", **OPEN)]
+        said = self.replay(1, lines, "--repeat=2", "--jobs=1", *self.scripted("earlier", *["later"] * 20))
+        self.assertRegex(said, '(?s)2 of 2 runs.*"earlier"')
+
+    def test_a_failure_counts_after_a_run_that_passed(self):
+        lines = [ONE, ask("ryw_read", msg_id=1, key="x"), reply(value="new", **OPEN)]
+        self.assertIn("1 of 2 runs", self.replay(1, lines, "--repeat=2", "--jobs=1", *self.scripted("new", *["old"] * 20)))
+
+    def test_a_folder_reports_a_transcript_that_cannot_be_examined_and_opens_no_pipe(self):
+        self.save([ONE, *written(1)])
+        os.mkfifo(self.folder / "pipe.json")
+        (self.folder / "loop.jsonl").symlink_to("loop.jsonl")
+        self.assertIn("1 passed, 1 failed", self.harness(2, "replay", "."))
+
     def test_a_later_run_that_passes_with_a_warning_does_not_hide_a_failure(self):
         lines = [ONE, ask("ryw_read", msg_id=1, key="x"), reply(value="new", **OPEN), {"kill": "n1"}]
         said = self.replay(1, lines, "--repeat=2", "--jobs=1", *self.scripted("old", *["new"] * 20))
@@ -307,11 +330,11 @@ class Reports(InFolder):
         self.assertRegex(self.harness(0, "replay", "."), "(?s)link.jsonl: warning.*other.json: warning.*1 passed, 0 failed, 2 warnings")
         self.assertIn("1 passed, 2 failed", self.harness(1, "replay", "--fail-on-warning", "."))
 
-    def screen(self, rows):
+    def screen(self, rows, path="t.jsonl"):
         """Returns what a terminal with 80 columns shows after a replay, above the shell's prompt."""
         ours, theirs = pty.openpty()
         fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", rows, 80, 0, 0))
-        with subprocess.Popen([HARNESS, "replay", "--node", NODE, "t.jsonl"], cwd=self.folder, stdout=theirs), open(ours, "rb", 0) as shown:
+        with subprocess.Popen([HARNESS, "replay", "--node", NODE, path], cwd=self.folder, stdout=theirs), open(ours, "rb", 0) as shown:
             os.close(theirs)
             printed = b""
             try:
@@ -321,6 +344,11 @@ class Reports(InFolder):
                 pass
         lines = re.sub(r"\033\[[0-9;]*m", "", printed.decode()).splitlines()
         return "\n".join([line[at:at + 80] for line in lines for at in range(0, len(line) or 1, 80)][1 - rows:])
+
+    def test_a_small_terminal_recalls_the_first_transcript_that_failed(self):
+        for name, echo in ("a", 1), ("b", 2), ("c", 2), ("d", 2):
+            self.save([ONE, ask("echo", msg_id=1, echo=1), reply(echo=echo, **OPEN)], f"{name}.jsonl")
+        self.assertIn("b.jsonl", self.screen(24, "."))
 
     def test_a_small_terminal_keeps_the_difference_and_the_advice_in_sight(self):
         self.harness(0, "new", "t", "--template", "ryw")

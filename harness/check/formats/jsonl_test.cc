@@ -55,6 +55,25 @@ TEST(Jsonl, TheIndexZeroOfAReadIsNotAnAbsentIndex) {
   EXPECT_THAT(broken_by(line(R"("f": "write", "key": 1, "value": 1)", zero)), IsEmpty());
 }
 
+TEST(Jsonl, AReadAtIndexZeroComesBeforeEveryWrite) {
+  const auto broken_by = [](const std::string& read) {
+    const absl::StatusOr<History> history = ParseJsonl(
+        R"({"session": 1, "f": "write", "key": 1, "value": 1, "outcome": "ok", "index": 1, )"
+        R"("invoked": 0, "returned": 1})"
+        "\n"
+        R"({"session": 2, "outcome": "ok", "invoked": 10, "returned": 11, )" +
+        read + "}");
+    return history.ok() ? Names(CheckHistory(*history, {}))
+                        : std::vector{history.status().ToString()};
+  };
+  for (const auto& [read, guarantee] : std::vector<std::pair<std::string, std::string>>{
+           {R"("f": "ryw_read", "key": 2, "max_staleness": 5)", "bounded staleness"},
+           {R"("f": "batch_read", "items": [{"key": 1, "value": 1}])", "read-your-writes"}}) {
+    EXPECT_THAT(broken_by(read), IsEmpty()) << read;
+    EXPECT_THAT(broken_by(read + R"(, "index": 0)"), testing::ElementsAre(guarantee)) << read;
+  }
+}
+
 TEST(Jsonl, ALongTransactionReadsItsOwnWrites) {
   std::string steps;
   for (const char* kind : {"w", "r"}) {

@@ -165,6 +165,29 @@ TEST_F(SilenceTest, EachIgnoredKindOfRequestGetsAWarning) {
               ElementsAre(HasSubstr("a write unanswered"), HasSubstr("of a missing key")));
 }
 
+TEST_F(SilenceTest, AnIgnoredCasGetsAWarningBesideTheOneForReads) {
+  transport_.answer = [serve = transport_.answer](const Sent& sent) -> std::string {
+    return sent.body.Find("value") != nullptr ? serve(sent) : "";
+  };
+  Trial trial(Workload::kLinKv, &transport_);
+  ClientPool pool(&trial, options_, Dialect());
+  workload::Probes probes(&trial, pool.ModelWrite());
+  ASSERT_TRUE(pool.WriteSomewhere(0, options_.hold).ok);
+  EXPECT_THAT(SilenceCheck(options_, &trial, &pool, &probes).FindIgnoredRequests(),
+              ElementsAre(HasSubstr("a read unanswered"), HasSubstr("a cas unanswered")));
+}
+
+TEST_F(SilenceTest, ReadsCarryATokenIfAWriteWithoutOneGetsNoIndex) {
+  std::set<bool> has_token;
+  transport_.answer = [&, serve = transport_.answer](const Sent& sent) {
+    const std::string fields = serve(sent);
+    if (IsRead(sent)) has_token.insert(sent.body.Find("session") != nullptr);
+    return IsRead(sent) ? fields : R"("type": "write_ok")";
+  };
+  EXPECT_THAT(Check().FindIgnoredRequests(), IsEmpty());
+  EXPECT_THAT(has_token, ElementsAre(true));
+}
+
 TEST_F(SilenceTest, ARequestThatIsIgnoredOnceGetsNoWarning) {
   ignores_ = [](const Sent& sent) {
     return IsRead(sent) && (sent.at < AtMs(1000)) == (sent.node == "n2");
