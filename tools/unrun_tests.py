@@ -13,16 +13,16 @@ from collections.abc import Iterator
 from pathlib import Path
 from xml.etree.ElementTree import Element
 
-TEST_FILE = re.compile("|".join([
-    r"[-_./](tests?|spec)\.(cc?|cpp|go|py|sh|[cm]?[jt]sx?)$",
-    r"(^|/)test_\w+\.(py|sh)$",
-    r"^testdata/(?!released/).*\.jsonl$",
-]))
-EXEMPT = re.compile("|".join([
-    r"common/tls/chains_for_test\.sh",  # makes certificates for a test
-    r"examples/go/\w+_test\.go",  # `go test` finds these, in //examples/go:go_test
-    r"tools/unrun_tests\.py",
-]))
+TEST_FILE = re.compile(r"""
+    [-_./](tests?|spec)\.(cc?|cpp|go|py|sh|[cm]?[jt]sx?)$
+  | (^|/)test_\w+\.(py|sh)$
+  | ^testdata/(?!released/).*\.jsonl$
+""", re.VERBOSE)
+EXEMPT = re.compile(r"""
+    common/tls/chains_for_test\.sh  # makes certificates for a test
+  | examples/go/\w+_test\.go        # `go test` finds these, in //examples/go:go_test
+  | tools/unrun_tests\.py
+""", re.VERBOSE)
 # A folder with one of these files holds another repository, or installed packages.
 FOREIGN = ["WORKSPACE", ".git", "pyvenv.cfg", "conda-meta"]
 
