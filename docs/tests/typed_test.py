@@ -32,7 +32,7 @@ BAZEL = r"""#!/bin/bash
 program() { echo "$PROGRAMS/${1#//}/${1#//}"; }
 case $1 in
   --version | version) echo 'bazel 4.2.3' ;;
-  query) echo '<query><rule name="//x"/></query>' ;;
+  query) printf '<query><rule class="sh_test" name="//x"><string name="args" value="%s"/></rule></query>' "$(ls testdata/ryw/*)" ;;
   info) echo "$PROGRAMS" ;;
   build) for word; do [[ $word != //* ]] || [ -x "$(program "${word%:*}")" ] || exit 1; done ;;
   run) [ "$3" = -- ] && BUILD_WORKSPACE_DIRECTORY=$PWD BUILD_WORKING_DIRECTORY=$PWD exec "$(program "$2")" "${@:4}" ;;
