@@ -214,7 +214,8 @@ class Lock(LockCase):
                     renew()
                 if notices != "release":
                     renew()
-                    self.assertTrue(held.wait_lost(TIMEOUT))
+                    # A timeout of wait_lost itself would end when the clock jumps to the renewal.
+                    self.assertTrue(self.threads.submit(held.wait_lost).result(TIMEOUT))
             wait_for(lambda: all(thread.name != "tidemark-lock" for thread in threading.enumerate()))
             self.assertTrue(self.db.delete(self.key, if_version=entry.version))
 
