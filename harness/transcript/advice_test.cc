@@ -36,6 +36,17 @@ TEST_F(ReplayAdviceTest, AnExitThatLeavesNoRequestOpenCanBeAccepted) {
   EXPECT_FALSE(Printed("Fix the node"));
 }
 
+TEST_F(ReplayAdviceTest, AnotherStatusOfAnExpectedExitIsOneChangeThatCanBeAccepted) {
+  options_.keep_pending = true;
+  const std::string clean_exit = R"({"exit": {"node": "n1", "status": 0}})";
+  EXPECT_TRUE(FailsWith({kThree, kRemind, kExit, clean_exit}, "accept it with: UPDATE"));
+  EXPECT_TRUE(Printed("To accept or refuse it:")) << replayed_.text;
+  EXPECT_FALSE(Printed("Fix the node"));
+  options_.update = true;
+  EXPECT_TRUE(FailsWith({kThree, kRemind, kExit, clean_exit}, kRemindUnanswered));
+  EXPECT_EQ(Split(*ReadWholeFile(path_)), (Lines{kThree, kRemind, kExit, kExited}));
+}
+
 TEST_F(ReplayAdviceTest, AnUpdateThatCannotReachTheEndIsNeitherAdvisedNorWritten) {
   // The reply to the first request has no field for the capture that the second request needs.
   const Lines lines = {

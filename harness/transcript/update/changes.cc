@@ -57,7 +57,9 @@ class Finder {
     if (i == i_end && j == j_end) return;
     const std::vector<Json> olds = Parsed(before_, i, i_end), news = Parsed(after_, j, j_end);
     const auto replaces = [&](size_t one, size_t other) {
-      return olds[one].Find("src") != nullptr && SameExchange(olds[one], news[other]);
+      const Json& old = olds[one];
+      const bool is_message_or_exit = old.Find("src") != nullptr || old.Find("exit") != nullptr;
+      return is_message_or_exit && SameExchange(old, news[other]);
     };
     const Pairs replaced = LongCommon(olds.size(), news.size(), replaces,
                                       [&] { return FindExchangeCandidates(olds, news); });

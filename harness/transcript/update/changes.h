@@ -21,7 +21,7 @@ struct Change {
 };
 
 // Returns the changes in the order of the lines. A line counts as replaced by the answer to the
-// same request (SameExchange), and otherwise as removed.
+// same request or by another exit of the same node (SameExchange), and otherwise as removed.
 std::vector<Change> FindChanges(std::string_view before, std::string_view after);
 
 // Returns the positions of the changes that replace nothing but a msg_id, if there are several. A

@@ -36,6 +36,17 @@ TEST(Changes, AnAnswerReplacesTheAnswerToTheSameRequest) {
   EXPECT_TRUE(FindChanges(before, before).empty());
 }
 
+TEST(Changes, AnExitReplacesOnlyAnExitOfTheSameNode) {
+  using Texts = std::vector<std::string>;
+  const std::string clean = R"({"exit": {"node": "n1", "status": 0}})";
+  const std::string crash = R"({"exit": {"node": "n1", "signal": 6}})";
+  EXPECT_EQ(Listed(FindChanges(clean, crash)), Texts{"1 " + clean + "|" + crash});
+  for (const std::string other :
+       {R"({"exit": {"node": "n2", "status": 0}})", R"({"any_order": true})"}) {
+    EXPECT_EQ(Listed(FindChanges(clean, other)), (Texts{"1 " + clean + "|", "1 |" + other}));
+  }
+}
+
 TEST(Changes, AllOfThemMakeTheNewVersion) {
   const std::vector<std::string> texts = {
       "", AnswerTo(1, 1), AnswerTo(1, 2),
