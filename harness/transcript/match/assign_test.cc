@@ -41,6 +41,38 @@ TEST(Assign, LeavesOutWhatFitsNothing) {
   EXPECT_EQ(partners, (std::vector<size_t>{2, 0, kNoPartner}));
 }
 
+// The order decides which of several fitting values a capture gets in a saved transcript.
+TEST(Assign, ALaterLineOfAShortListTakesTheFirstMessageThatFits) {
+  EXPECT_EQ(Assigned({"xx", "xx"}), (std::vector<size_t>{1, 0}));
+}
+
+TEST(Assign, EndsIfTwoLinesFitOnlyTheSameMessage) {
+  constexpr int kEndless = 100;
+  int comparisons = 0;
+  const auto fits = [&](size_t, size_t message) {
+    return ++comparisons < kEndless && message == 1;
+  };
+  EXPECT_EQ(Assign(AllCandidates(2, 2), fits), (std::vector<size_t>{1, kNoPartner}));
+  EXPECT_LT(comparisons, kEndless);
+}
+
+TEST(AssignAll, GivesUpAtTheFirstLineThatFitsNothing) {
+  size_t last_compared = 0;
+  EXPECT_FALSE(AssignAll(AllCandidates(3, 3), [&](size_t line, size_t) {
+    last_compared = line;
+    return line != 0;
+  }));
+  EXPECT_EQ(last_compared, 0u);
+}
+
+TEST(FindCandidates, AStringNarrowsTheCandidatesButAPatternDoesNot) {
+  const std::vector<json::Json> lines = {json::Json::String("b"), json::Json::String("<any>")};
+  const std::vector<json::Json> messages = {json::Json::String("a"), json::Json::String("b")};
+  const Candidates candidates = FindCandidates(lines, messages);
+  EXPECT_EQ(candidates.lists[candidates.list_of[0]], std::vector<size_t>{1});
+  EXPECT_EQ(candidates.lists[candidates.list_of[1]], (std::vector<size_t>{0, 1}));
+}
+
 TEST(Assign, MovesLinesOfALongListToMakeRoom) {
   constexpr size_t kSize = 300;
   // The last line fits only the first message, and every other line its own and the next.
@@ -88,6 +120,12 @@ TEST(LongCommon, FindsWhatStaysOfLongSequencesWithFewComparisons) {
   ASSERT_EQ(pairs.size(), kSize / 2);
   for (size_t i = 0; i < pairs.size(); ++i) EXPECT_EQ(pairs[i], std::pair(2 * i, i + 1));
   EXPECT_LE(comparisons, 2 * kSize);
+}
+
+TEST(LongCommon, FindsTheLongestOfShortSequencesWithEqualElements) {
+  const std::string before = "aab", after = "bab";
+  const auto same = [&](size_t i, size_t j) { return before[i] == after[j]; };
+  EXPECT_EQ(LongCommon(3, 3, same, [] { return AllCandidates(3, 3); }).size(), 2u);
 }
 
 }  // namespace

@@ -45,6 +45,18 @@ TEST(Diff, AnyDiffersFromNothing) {
   EXPECT_EQ(diff.fields.size(), 1u);
 }
 
+TEST(Diff, FurtherMembersOfAnOpenObjectAreNotMarked) {
+  Difference diff = Diff(R"({"a": 1, "...": "<any>"})", R"({"a": 2, "b": 3})");
+  EXPECT_EQ(Parts(diff.expected), Strings{"1"});
+  EXPECT_EQ(Parts(diff.actual), Strings{"2"});
+}
+
+TEST(Diff, OnlyTheExpectedObjectCanBeOpen) {
+  Difference diff = Diff(R"({"a": 1})", R"({"...": "<any>"})");
+  EXPECT_EQ(Parts(diff.expected), Strings{R"("a": 1)"});
+  EXPECT_EQ(Parts(diff.actual), Strings{R"("...": "<any>")"});
+}
+
 TEST(Diff, AListInAnyOrderIsShownAsAWhole) {
   Difference diff = Diff(R"({"a": ["<any_order>", 1, 2]})", R"({"a": [2, 3]})");
   EXPECT_EQ(Parts(diff.actual), Strings{"[2, 3]"});
