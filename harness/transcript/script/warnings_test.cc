@@ -42,6 +42,15 @@ TEST_F(ScriptWarningsTest, OnlyTheMostSimilarCaptureIsSuggested) {
   EXPECT_THAT(Of({used, used, Reply(R"("$value")")}), ElementsAre(Not(HasSubstr("did you mean"))));
 }
 
+TEST_F(ScriptWarningsTest, AVeryLongCaptureGetsNoSuggestion) {
+  const auto of = [](size_t size) {
+    const std::string stem = "\"$" + std::string(size - 1, 'x');
+    return Of({Reply(stem + "a\""), Reply(stem + "a\""), Reply(stem + "b\"")});
+  };
+  EXPECT_THAT(of(32), ElementsAre(HasSubstr("did you mean")));
+  EXPECT_THAT(of(33), ElementsAre(Not(HasSubstr("did you mean"))));
+}
+
 TEST_F(ScriptWarningsTest, ARegularExpressionIsLooseOnlyIfItRefusesNoText) {
   EXPECT_THAT(Of({Reply(R"(["</.+/>", "</[a-z]*/>", "</(..+)?/>", "ab.*cd"])")}), IsEmpty());
   EXPECT_THAT(Of({Reply(R"(["</.*/>", "</.*/>"])")}), ElementsAre(HasSubstr("matches any value")));
@@ -59,6 +68,13 @@ TEST_F(ScriptWarningsTest, OnlyARedactionOfAllFieldsByAnyValueHidesTheWholeBody)
 
 TEST_F(ScriptWarningsTest, ARedactionMayBeWrittenBeforeTheFirstUpdate) {
   EXPECT_THAT(Of({R"({"redact": {"body.msg_id": "<any>"}})", Ask(R"("type": "echo")")}), IsEmpty());
+}
+
+TEST_F(ScriptWarningsTest, ACheckNeedsARequestThatReads) {
+  const auto of = [](const char* fields) { return Of({R"({"check": "lin-kv"})", Ask(fields)}); };
+  EXPECT_THAT(of(R"("type": "read", "key": 1)"), IsEmpty());
+  EXPECT_THAT(of(R"("type": "write", "key": 1, "value": 1)"),
+              ElementsAre(HasSubstr("nothing is read")));
 }
 
 TEST_F(ScriptWarningsTest, AValueMayBeWrittenAgainAfterTheKeyHasChanged) {
