@@ -141,6 +141,22 @@ class Faults(InFolder):
         for step in {"roles": ["$L"], "among": ["n1"]}, {"await_leader": "n1"}:
             self.assert_quiet([*begin, drop, step])
 
+    def test_a_cut_needs_no_message_if_the_transcript_causes_an_election(self):
+        drop = {"drop": ["n2", "n3"]}
+        begin = [THREE, CHECK, write("new"), ask("ryw_read", key="x"), drop, write("newer"), HEAL]
+        self.assert_warns([*begin, {"read_back": True}], drop, "no message used")
+        for step in {"elect": "n2"}, {"split_vote": ["n2", "n3"]}:
+            self.assert_quiet([*begin, step, {"read_back": True}], "--strict")
+
+    def test_a_fault_that_the_harness_injects_gets_no_warning(self):
+        """The wait for a step-down holds the links from n2 and n3, which send nothing any more."""
+        self.assert_quiet([THREE, CHECK, write("new"), ask("ryw_read", key="x"), {"await_leader": "n1"}, {"kill": "n2"}, {"kill": "n3"},
+                           WAIT, {"await_step_down": "n1"}], "--strict")
+
+    def test_a_check_after_a_fault_gives_the_fault_nothing_to_act_on(self):
+        pause = {"pause": "n3"}
+        self.assert_warns([THREE, pause, CHECK, {"resume": "n3"}, write("new"), ask("ryw_read", key="x")], pause, "no time passes")
+
     def test_silence_needs_time_unless_the_node_has_no_peer(self):
         silence = {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [2]}}
         self.assert_warns([*self.BEGIN, write(2, msg_id=2), silence], silence, "no time passes")
@@ -209,6 +225,7 @@ class Assertions(InFolder):
         check, read = {"check": "lin-kv"}, ask("read", client="c2", key="x")
         self.assert_quiet([ONE, check, write("new"), read])
         self.assert_warns([ONE, check, read, read], check, "could be stale")
+        self.assert_warns([ONE, check, read, write("old"), write("new")], check, "could be stale")
 
     def test_a_read_with_a_session_token_or_an_expected_line_is_judged(self):
         self.assert_quiet([ONE, CHECK, write("new"), ask("ryw_read", client="c2", key="x", session={})])
@@ -221,6 +238,11 @@ class Assertions(InFolder):
         begin = [THREE, CHECK, write("new"), {"kill": "n1"}, {"kill": "n3"}, {"pause": "n2"}]
         self.assert_quiet([*begin, {"read_back": ["n2"]}])
         self.assert_warns([*begin, ask("ryw_read", "n2", key="x"), {"if_served": "c1", "else": "paused"}], CHECK, "no read was served")
+
+    def test_a_read_back_that_finds_nothing_to_read_gets_a_warning(self):
+        """The scripted node returns no commit_index, so no client has an index to read with."""
+        self.assert_warns([ONE, CHECK, {**write("new"), "wait_ms": 60_000}, {"read_back": True}], CHECK, "no read was served",
+                          *self.scripted("new"))
 
     def test_a_condition_may_skip_writes_and_what_a_fault_was_for_but_no_expected_line(self):
         condition = {"if_served": "c1"}

@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/str_join.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
@@ -98,6 +99,10 @@ TEST_F(FaultEffectsTest, AKillHasAnEffectIfARestartOrAnExpectedSilenceFollows) {
   EXPECT_EQ(Warned({kRemind, kKill, kPause, kRemindUnanswered}), Lines{kPause});
 }
 
+TEST_F(FaultEffectsTest, APauseNeedsTimeButNoMessage) {
+  EXPECT_EQ(Warned({kPause, kAdvance50}), Lines{});
+}
+
 TEST_F(FaultEffectsTest, ADirectiveThatSendsNothingGivesAFaultNoEffect) {
   for (const char* line : {R"({"note": 1})", R"({"in_turn": true})", R"({"show": "raft"})",
                            R"({"any_order": false})", R"({"redact": {"body.x": "<any>"}})"}) {
@@ -121,6 +126,30 @@ TEST_F(FaultEffectsTest, AnImmediateSilenceChecksNothingIfTheNodeHasPeers) {
 TEST_F(FaultEffectsTest, ATranscriptThatFailsGetsNoSuchWarning) {
   const Played played = PlayAfter(kThree, {kOtherDrop, kRemind, kAsk, kRemindUnanswered});
   EXPECT_TRUE(played.mismatch);
+  EXPECT_EQ(played.warnings, Lines{});
+}
+
+TEST_F(FaultEffectsTest, ACancelledTranscriptGetsNoSuchWarning) {
+  options_.play.cancelled = [] { return true; };
+  const Played played = PlayAfter(kThree, {kDrop, R"({"in_turn": true})", kRemind, kEcho});
+  EXPECT_EQ(played.run.code(), absl::StatusCode::kCancelled);
+  EXPECT_EQ(played.warnings, Lines{});
+}
+
+TEST_F(FaultEffectsTest, AViolationThatOnlyTheLastCheckFindsGetsNoSuchWarning) {
+  // The write is refused after its value has been read.
+  const Lines lines = {
+      R"({"check": "lin-kv"})",
+      kDrop,
+      R"({"src": "c1", "dest": "n1", "wait_ms": 1, "body": {"type": "write", "msg_id": 1, "key": 1, "value": 1}})",
+      R"({"src": "c2", "dest": "n1", "wait_ms": 1, "body": {"type": "read", "msg_id": 1, "key": 1}})",
+      To("c2", R"("type": "read_ok", "in_reply_to": 1, "value": 1)"),
+      kAdvance50,
+      To("c1", R"("type": "error", "in_reply_to": 1, "code": 11)"),
+      kAdvance50};
+  const Played played = PlayAfter(kThree, lines);
+  EXPECT_EQ(played.stopped_at, 1 + lines.size());
+  EXPECT_TRUE(played.mismatch && played.mismatch->kind == Mismatch::Kind::kViolation);
   EXPECT_EQ(played.warnings, Lines{});
 }
 

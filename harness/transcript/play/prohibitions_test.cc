@@ -52,6 +52,8 @@ class ProhibitionsTest : public ::testing::Test {
 
 TEST_F(ProhibitionsTest, AClosedBodyNeedsTheFieldsThatAllRepliesHave) {
   EXPECT_THAT(Warning(Message(R"("in_reply_to": 1, "code": 11)")), HasSubstr(R"(field "type")"));
+  EXPECT_THAT(Warning(Message(R"("type": "error", "code": 11)")),
+              HasSubstr(R"(field "in_reply_to")"));
   EXPECT_THAT(Warning(Message(R"("type": "error", "in_reply_to": 1)")),
               HasSubstr(R"(field "code")"));
   const std::string error = Message(R"("type": "error", "in_reply_to": 1, "code": 11)");
@@ -69,6 +71,42 @@ TEST_F(ProhibitionsTest, AnotherFormOfReplyMayHaveOtherFields) {
 
 TEST_F(ProhibitionsTest, ShortNamesAreNotTakenForTypingErrors) {
   EXPECT_EQ(Warning(Open(R"("tape": 1)")), "");
+}
+
+TEST_F(ProhibitionsTest, VeryLongNamesAreNotSearchedForTypingErrors) {
+  const auto warning = [this](size_t size) {
+    const std::string stem(size - 1, 'x');
+    came_ = {Message(Concat("\"", stem, "a\": 1"))};
+    return Warning(Open(Concat("\"", stem, "b\": 1")));
+  };
+  EXPECT_THAT(warning(40), HasSubstr("have no field"));
+  EXPECT_EQ(warning(41), "");
+}
+
+TEST_F(ProhibitionsTest, AVeryLargeBodyIsNotSearchedForMistakes) {
+  std::string fields = R"("value": 1)";
+  for (int i = 1; i < 50; ++i) ConcatTo(&fields, ", \"f", i, "\": 1");
+  came_ = {Message(fields)};
+  EXPECT_THAT(Warning(Open(R"("values": 1)")), HasSubstr(R"(Write "value")"));
+  came_ = {Message(fields + R"(, "more": 1)")};
+  EXPECT_EQ(Warning(Open(R"("values": 1)")), "");
+}
+
+TEST_F(ProhibitionsTest, AMistypedTypeIsCorrectedEvenIfNoReplyCame) {
+  came_.clear();
+  EXPECT_THAT(Warning(Open(R"("type": "eror")")), HasSubstr(R"(Write "error")"));
+  EXPECT_THAT(Warning(Open(R"("type": "read")")), HasSubstr(R"(Write "read_ok")"));
+}
+
+TEST_F(ProhibitionsTest, APatternOrANumberIsNoTypingError) {
+  for (const char* fields :
+       {R"("type": "$error", "code": 11)", R"("type": 5)", R"("value": "<<any>")"})
+    EXPECT_EQ(Warning(Open(fields)), "") << fields;
+}
+
+TEST_F(ProhibitionsTest, DotsWithoutAWildcardDoNotOpenTheBody) {
+  EXPECT_THAT(Warning(Message(R"("type": "read_ok", "in_reply_to": 1, "...": "...")")),
+              HasSubstr(R"(Add "...": "<any>")"));
 }
 
 TEST_F(ProhibitionsTest, AWildcardMustBeSpelledRight) {
@@ -99,6 +137,23 @@ TEST_F(ProhibitionsTest, OneMessageOfTheRightFormIsEnough) {
   EXPECT_THAT(Warning(forbidden), HasSubstr(R"(field "more")"));
   came_ = {longer, fits, longer};
   EXPECT_EQ(Warning(forbidden), "");
+}
+
+TEST_F(ProhibitionsTest, AMessageOfAnotherSenderDoesNotHideALaterReply) {
+  came_.insert(came_.begin(), Message(R"("type": "read_ok")", "c1", "n2"));
+  EXPECT_EQ(Warning(Open(R"("value": 2)")), "");
+}
+
+TEST_F(ProhibitionsTest, AMalformedMessageCountsOnlyIfItHasTheFieldsOfTheExchange) {
+  const std::string error = Open(R"("type": "error")");
+  for (const std::string& message :
+       {Message(""), std::string(R"({"src": "n1", "dest": "c1", "body": 5})")}) {
+    came_ = {message};
+    EXPECT_EQ(Warning(error), "") << message;
+    EXPECT_THAT(Warning(Open(R"("in_reply_to": "<any>")")), HasSubstr("Check both names"));
+  }
+  came_ = {R"({"src": "n1", "dest": "c1"})"};
+  EXPECT_THAT(Warning(error), HasSubstr("Check both names"));
 }
 
 TEST_F(ProhibitionsTest, OnlyASilenceInTheSameExchangeCounts) {
@@ -157,6 +212,21 @@ TEST_F(ProhibitionsTest, OnlyALaterRawLineToTheSenderMayCauseAnyReply) {
 TEST_F(ProhibitionsTest, ATypeThatAnExpectedLineHasIsNoMistake) {
   above_ = Concat(below_, "\n", Open(R"("type": "errors")"));
   EXPECT_EQ(Warning(Open(R"("type": "errors")")), "");
+}
+
+TEST_F(ProhibitionsTest, ACheckedRequestIsARequestButAnExpectedLineIsNot) {
+  const std::string forbidden = Open(R"("type": "write_ok")");
+  came_ = {Message(R"("type": "error", "in_reply_to": 1, "code": 11)")};
+  above_ = Open(R"("type": "write")", "n3");
+  EXPECT_THAT(Warning(forbidden), HasSubstr(R"(no request has the type "write")"));
+  above_ = R"({"check": "lin-kv"})";
+  below_ = Message(R"("type": "cas", "key": 1, "from": 1, "to": 2)", "n1", "c1");
+  EXPECT_THAT(Warning(forbidden), HasSubstr(R"(no request has the type "write")"));
+}
+
+TEST_F(ProhibitionsTest, ARequestWithoutASenderGetsNoReply) {
+  above_ = Message(R"("type": "write", "msg_id": 1)", "n1", "");
+  EXPECT_THAT(Warning(Open(R"("type": "write_ok")")), HasSubstr("no request has"));
 }
 
 TEST_F(ProhibitionsTest, APatternForbidsEachValueThatFits) {
