@@ -191,14 +191,17 @@ std::optional<size_t> Prohibitions::Check(const std::string& message) {
   const std::vector<Json> parsed = ParseLines({message});
   std::vector<std::string> keys = IndexKeysOf(parsed[0], /*only_exchange=*/false);
   keys.emplace_back();
+  size_t first = in_force_.size();  // the keys are not in the order of the lines
   for (const std::string& key : keys) {
     if (!all_.contains(key)) continue;
     for (const size_t place : all_[key]) {
+      if (place > first) break;
       const Json& forbidden = ForbiddenAt(script_, in_force_[place].line);
       Captures captures = CapturesIn(forbidden, captures_);
-      if (SameJson(forbidden, parsed[0], &captures)) return in_force_[place].line;
+      if (SameJson(forbidden, parsed[0], &captures)) first = place;
     }
   }
+  if (first < in_force_.size()) return in_force_[first].line;
   for (const std::string& key : keys) {
     if (!doubtful_.contains(key)) continue;
     std::erase_if(doubtful_[key], [&](size_t place) {

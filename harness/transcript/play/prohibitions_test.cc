@@ -1,5 +1,6 @@
 #include "harness/transcript/play/prohibitions.h"
 
+#include <algorithm>
 #include <string>
 #include <variant>
 #include <vector>
@@ -238,6 +239,22 @@ TEST_F(ProhibitionsTest, APatternForbidsEachValueThatFits) {
   prohibitions.Add(1);
   EXPECT_EQ(prohibitions.Check(came_[0]), 1u);
   EXPECT_FALSE(prohibitions.Check(Message(R"("value": 0)")));
+}
+
+TEST_F(ProhibitionsTest, TheFirstOfSeveralDirectivesThatForbidAMessageIsReported) {
+  std::vector<std::string> forbidden = {R"({"src": "n1", "...": "<any>"})",
+                                        Open(R"("value": 1)", "<any>"),
+                                        Open(R"("value": "<any>")")};
+  std::ranges::sort(forbidden);
+  do {
+    std::string text = below_;
+    for (const std::string& one : forbidden) ConcatTo(&text, "\n", R"({"never": )", one, "}");
+    const Script script = ParseScript(text).value();
+    const Captures captures;
+    Prohibitions prohibitions(script, captures);
+    for (size_t line = 1; line < script.lines.size(); ++line) prohibitions.Add(line);
+    EXPECT_EQ(prohibitions.Check(came_[0]), 1u) << text;
+  } while (std::ranges::next_permutation(forbidden).found);
 }
 
 }  // namespace
