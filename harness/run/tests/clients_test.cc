@@ -121,6 +121,17 @@ TEST_F(WorkloadClientsTest, AStaleReadBelowTheIndexIsNotBlamedOnTheIndex) {
   EXPECT_THAT(workload::Explain(result).cause, HasSubstr("n2 had applied only index 4"));
 }
 
+TEST_F(WorkloadClientsTest, AStaleReadIsBlamedOnARedirectOnlyIfTheMessagesShowOne) {
+  Answer(Write());
+  Read(R"("served_by": "n1")");
+  Outcome outcome = {trial_.Finish()};
+  ASSERT_FALSE(outcome.result.violations.empty());
+  EXPECT_THAT(workload::Explain(outcome.result).cause, HasSubstr("n2 exchanged no messages"));
+  const Time now = transport_.Now();
+  outcome = WithMessage(WithMessage(outcome, {"n2", "n1", now, now}), {"n1", "n2", now, now});
+  EXPECT_THAT(workload::Explain(outcome.result).cause, HasSubstr("n2 redirected the read"));
+}
+
 TEST_F(WorkloadClientsTest, AStaleReadAfterAWriteWithoutAnIndexIsBlamedOnThatWrite) {
   Answer(Write(), R"("type": "write_ok")");
   Read(R"("follower_applied_index": 4)");

@@ -76,6 +76,41 @@ TEST_F(SilenceTest, AFollowerMayAnswerAfterALaterRead) {
   EXPECT_EQ(Check().FindDroppedRead(), "");
 }
 
+TEST_F(SilenceTest, AnAnswerLongAfterALaterReadIsTooLate) {
+  ignores_ = [this](const Sent& sent) {
+    if (NeedsWrite(sent)) Tell("n3", "n1", KeyOf(sent));
+    return NeedsWrite(sent) && AgeMs(sent) < 4500;
+  };
+  EXPECT_THAT(Check().FindDroppedRead(), HasSubstr("unanswered for 3.00 s"));
+}
+
+TEST_F(SilenceTest, AFollowerThatAnswersDuringTheHoldGetsNoOtherRead) {
+  std::set<bool> needs_write;
+  ignores_ = [&](const Sent& sent) {
+    if (IsRead(sent)) needs_write.insert(NeedsWrite(sent));
+    return false;
+  };
+  EXPECT_EQ(Check().FindDroppedRead(), "");
+  EXPECT_THAT(needs_write, ElementsAre(true));
+}
+
+TEST_F(SilenceTest, AnAnswerAfterTheHoldEndsTheWaitForALaterRead) {
+  ignores_ = [this](const Sent& sent) {
+    if (NeedsWrite(sent)) Tell("n3", "n1", KeyOf(sent));
+    return NeedsWrite(sent) ? IsHeld() : IsRead(sent);
+  };
+  EXPECT_EQ(Check().FindDroppedRead(), "");
+  EXPECT_LT(transport_.Now(), Time() + options_.hold);
+}
+
+TEST_F(SilenceTest, AMessageWithTheKeyAfterTheHoldDoesNotPassTheReadOn) {
+  ignores_ = [this](const Sent& sent) {
+    if (NeedsWrite(sent) && !IsHeld()) Tell("n3", "n1", KeyOf(sent));
+    return NeedsWrite(sent);
+  };
+  EXPECT_THAT(Check().FindDroppedRead(), HasSubstr("A follower that is behind must wait"));
+}
+
 TEST_F(SilenceTest, MessagesThatAreNoElectionDoNotExcuseADroppedRead) {
   ignores_ = [this](const Sent& sent) {
     if (!NeedsWrite(sent)) return false;
