@@ -150,12 +150,13 @@ class Faults(InFolder):
 
     def test_a_fault_that_the_harness_injects_gets_no_warning(self):
         """The wait for a step-down holds the links from n2 and n3, which send nothing any more."""
-        self.assert_quiet([THREE, CHECK, write("new"), ask("ryw_read", key="x"), {"await_leader": "n1"}, {"kill": "n2"}, {"kill": "n3"},
-                           WAIT, {"await_step_down": "n1"}], "--strict")
+        self.assert_quiet([THREE, CHECK, write("new"), ask("ryw_read", key="x"), {"await_leader": "n1"},
+                           {"kill": "n2"}, {"kill": "n3"}, WAIT, {"await_step_down": "n1"}], "--strict")
 
     def test_a_check_after_a_fault_gives_the_fault_nothing_to_act_on(self):
         pause = {"pause": "n3"}
-        self.assert_warns([THREE, pause, CHECK, {"resume": "n3"}, write("new"), ask("ryw_read", key="x")], pause, "no time passes")
+        lines = [THREE, pause, CHECK, {"resume": "n3"}, write("new"), ask("ryw_read", key="x")]
+        self.assert_warns(lines, pause, "no time passes")
 
     def test_silence_needs_time_unless_the_node_has_no_peer(self):
         silence = {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [2]}}
@@ -241,8 +242,8 @@ class Assertions(InFolder):
 
     def test_a_read_back_that_finds_nothing_to_read_gets_a_warning(self):
         """The scripted node returns no commit_index, so no client has an index to read with."""
-        self.assert_warns([ONE, CHECK, {**write("new"), "wait_ms": 60_000}, {"read_back": True}], CHECK, "no read was served",
-                          *self.scripted("new"))
+        lines = [ONE, CHECK, {**write("new"), "wait_ms": 60_000}, {"read_back": True}]
+        self.assert_warns(lines, CHECK, "no read was served", *self.scripted("new"))
 
     def test_a_condition_may_skip_writes_and_what_a_fault_was_for_but_no_expected_line(self):
         condition = {"if_served": "c1"}

@@ -36,6 +36,12 @@ TEST_F(ScriptWarningsTest, ANoteDoesNotUseACaptureAndARoleNeedNotBeUsed) {
   EXPECT_THAT(Of({R"({"roles": ["$L"]})"}), IsEmpty());
 }
 
+TEST_F(ScriptWarningsTest, ARequestThatEscapesTheDollarSignDoesNotUseACapture) {
+  EXPECT_THAT(Of({Reply(R"("$v")"), Ask(R"("echo": "$v")")}), IsEmpty());
+  EXPECT_THAT(Of({Reply(R"("$v")"), Ask("\"echo\": \"\\u0024v\"")}),
+              ElementsAre(HasSubstr("nowhere else")));
+}
+
 TEST_F(ScriptWarningsTest, OnlyTheMostSimilarCaptureIsSuggested) {
   const std::string used = Reply(R"(["$index", "$indexes"])");
   EXPECT_THAT(Of({used, used, Reply(R"("$indx")")}), ElementsAre(HasSubstr(R"(mean "$index"?)")));
