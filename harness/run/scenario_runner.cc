@@ -15,6 +15,7 @@
 
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
+#include "common/text/text_file.h"
 #include "harness/run/signals.h"
 #include "harness/run/testbed.h"
 #include "harness/transcript/report.h"
@@ -71,33 +72,28 @@ bool AwaitedElection(const std::string& step, const transcript::Script& script,
   return !had_no_fault || faults.Had(FaultKind::kKill);
 }
 
-// Returns the warnings of a user's scenario with the line numbers of its file. The `adapted` script
-// lacks the blank lines, and may have a line for the latency after its start.
-std::vector<std::string> WarningsAtOwnLines(const Scenario& scenario,
-                                            const transcript::Script& adapted,
-                                            const std::vector<std::string>& warnings) {
-  const std::vector<transcript::ScriptLine> own = transcript::ParseScript(scenario.text)->lines;
-  std::vector<std::string> renumbered;
-  for (const std::string& warning : warnings) {
-    const size_t from_end = adapted.lines.size() - std::stoul(warning);
-    if (from_end >= own.size()) continue;
-    const transcript::ScriptLine& line = own[own.size() - 1 - from_end];
-    if (line.step.index() != adapted.lines[adapted.lines.size() - 1 - from_end].step.index())
-      continue;
-    renumbered.push_back(
-        ScenarioWarning(scenario.name, Concat(line.number, warning.substr(warning.find(':')))));
+// Gives the `adapted` script the line numbers of the scenario's file. The script lacks the blank
+// lines, and may have a line for the latency after each start. Such a line gets the number 0.
+void NumberAsInFile(const Scenario& scenario, transcript::Script* adapted) {
+  const std::vector<TextLine> own = TextLines(scenario.text);
+  const bool has_latency = adapted->lines.size() > own.size();
+  auto line = adapted->lines.begin();
+  for (const TextLine& one : own) {
+    const bool starts = std::holds_alternative<transcript::Start>(line->step);
+    (line++)->number = static_cast<int>(one.number);
+    if (has_latency && starts) (line++)->number = 0;
   }
-  return renumbered;
 }
 
 // Returns nothing if it was cancelled.
 std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::string& text,
                                       const transcript::PlayOptions& play) {
-  const absl::StatusOr<transcript::Script> script = transcript::ParseScript(text);
+  absl::StatusOr<transcript::Script> script = transcript::ParseScript(text);
   if (!script.ok()) {
     return PlayedScenario{scenario,
                           {{}, OneLine(script.status().ToString()), play.dir, scenario.name}};
   }
+  NumberAsInFile(scenario, &*script);
   const auto began = std::chrono::steady_clock::now();
   transcript::Played played = transcript::Play(*script, play);
   if (!played.mismatch && played.run.ok()) {
@@ -109,8 +105,12 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
                      TroubleOf(played, *script, play), play.dir, scenario.name};
   outcome.took = {(std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1)};
   outcome.crashed = played.ended_at_init || !CrashIn(played).empty();
-  if (!scenario.built_in && played.not_carried_out.empty())
-    outcome.warnings = WarningsAtOwnLines(scenario, *script, played.warnings);
+  if (!scenario.built_in && played.not_carried_out.empty()) {
+    for (const std::string& warning : played.warnings) {
+      if (!warning.starts_with("0:"))
+        outcome.warnings.push_back(ScenarioWarning(scenario.name, warning));
+    }
+  }
   if (!played.not_carried_out.empty()) {
     const std::string& first = played.not_carried_out[0];
     outcome.not_carried_out = OneLine(first.substr(first.find(' ') + 1));

@@ -5,11 +5,19 @@
 #include <vector>
 
 #include "cluster/temp_dir.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "harness/run/tests/outcomes.h"
 
 namespace tidemark::run {
 namespace {
+
+using ::testing::AllOf;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::StartsWith;
 
 // Acknowledges a write of the value 1, ends at the value 0, and refuses all other requests.
 constexpr char kNodeWithoutElections[] = R"(
@@ -30,6 +38,8 @@ class ScenarioRunnerTest : public ::testing::Test {
  protected:
   static constexpr char kAwaitsCandidate[] = R"({"await": ["n2", "n1"]})";
   static constexpr char kIdleFault[] = R"({"partition": [["n1", "n2"]]})";
+  static constexpr char kRead[] =
+      R"({"src": "c1", "dest": "n1", "body": {"type": "ryw_read", "key": 1}})";
 
   ScenarioRunnerTest() { fixed_.Add(WithFault(ReadsAtFollower(""), cluster::Kill{"n1"}, 0)); }
 
@@ -101,6 +111,27 @@ TEST_F(ScenarioRunnerTest, OnlyAUsersScenarioThatWasCarriedOutGetsWarnings) {
   EXPECT_EQ(Play({scenario}).at(0).outcome.warnings.size(), 0u);
   scenario = With(Concat(kIdleFault, "\n", kAwaitsCandidate));
   EXPECT_EQ(Play({scenario}).at(0).outcome.warnings.size(), 0u);
+}
+
+TEST_F(ScenarioRunnerTest, BlankLinesAndLatencyDoNotMoveOrHideAWarning) {
+  const Scenario scenario = With(Concat("\n", kIdleFault, "\n\n", R"({"start": ["n3"]})", "\n\n"));
+  for (const int latency_ms : {0, 50}) {
+    options_.latency = Duration::Millis(latency_ms);
+    EXPECT_THAT(Play({scenario}).at(0).outcome.warnings,
+                ElementsAre(StartsWith(R"(name:5: this "partition")")));
+  }
+}
+
+TEST_F(ScenarioRunnerTest, ALatencyThatDelaysNoMessageGetsNoWarning) {
+  options_.latency = Duration::Millis(50);
+  EXPECT_THAT(Play({With("")}).at(0).outcome.warnings, IsEmpty());
+}
+
+TEST_F(ScenarioRunnerTest, AWarningNamesASkippedLineByItsPlaceInTheFile) {
+  options_.latency = Duration::Millis(50);
+  const Scenario scenario = With(Concat(Write(2), R"({"if_served": "c1"})", "\n\n\n", kRead));
+  EXPECT_THAT(Play({scenario}).at(0).outcome.warnings,
+              Contains(AllOf(StartsWith("name:5: "), HasSubstr("line 8 was skipped"))));
 }
 
 TEST_F(ScenarioRunnerTest, ANodeThatEndsDuringTheScenarioHasCrashed) {
