@@ -247,6 +247,16 @@ class Crashes(Case):
         said = self.verdict(3, self.variant("    def write(self, _): sys.exit(1)"), *CALM, "--nodes=1")
         self.assertNotRegex(said + self.progress, "n1's stderr|short transcript")
 
+    def test_a_stray_line_after_the_first_read_is_not_blamed_on_a_missing_key(self):
+        node = self.variant("""
+    def serve(self, read, waited):
+        body = {"type": "ryw_read_ok", "in_reply_to": read["msg_id"], "value": self.values[json.dumps(read["key"])]}
+        reply = json.dumps({"src": self.name, "dest": read["client"], "body": body})
+        os.write(1, f"{reply}\\nstray\\n".encode())""")
+        said = self.verdict(3, node, *CALM, "--nodes=1", "--latency=5000")
+        self.assertIn("not a message: stray", said)
+        self.assertNotIn("nobody has written", said)
+
     def test_a_crash_before_the_scenarios_is_the_headline(self):
         node = self.variant("""
     def serve(self, read, waited):

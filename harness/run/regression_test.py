@@ -2,15 +2,18 @@
 """Checks the regression test that `harness run` writes after a failure, and the command that replays that test."""
 import itertools
 import json
+import os
 import pathlib
 import re
 import shlex
+import signal
+import subprocess
 import sys
 import unittest
 
 sys.dont_write_bytecode = True
 import raft_mistakes
-from run_case import NODE, ON_DISK, Case
+from run_case import HANG, HARNESS, NODE, ON_DISK, Case, run_command
 
 LEFT_A_TEST = "failure.jsonl failed in"
 LOSES_ITS_VALUES = """
@@ -94,6 +97,33 @@ class Regression(Case):
         super().serve(read, waited)""")
         self.assertIn("no short transcript", self.verdict(1, node, "--nodes=1"))
         self.assertFalse(old.exists())
+
+    def test_ctrl_c_after_a_wrong_answer_starts_no_search_for_a_test(self) -> None:
+        fifo = self.folder / "reached"
+        os.mkfifo(fifo)
+        node = self.variant(f"""
+    def serve(self, read, waited):
+        if read["key"] == "lost":
+            self.values = {{}}
+        if read["key"] == "stuck":
+            open("{fifo}", "w").close()
+            time.sleep({HANG})
+        super().serve(read, waited)""")
+        flags = ["--workload=ryw", "--nodes=1", "--jobs=1", "--keep-going"]
+        for key in "lost", "stuck":
+            requests = ({"src": "c1", "dest": "n1", "body": {"key": key, **body}, "wait_ms": HANG * 1000}
+                        for body in ({"type": "write", "value": 1}, {"type": "ryw_read"}))
+            lines = {"start": ["n1"]}, {"check": "ryw"}, *requests
+            path = self.file(f"{key}.jsonl", "".join(json.dumps(line) + "\n" for line in lines))
+            flags += f"--scenario={path}", f"--only={path}"
+        with subprocess.Popen([HARNESS, *run_command(node, flags, 60)], cwd=self.folder, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as run:
+            fifo.read_text()
+            run.send_signal(signal.SIGINT)
+            said = run.communicate(timeout=HANG)[0]
+        self.assertEqual(run.returncode, 130, said)
+        self.assertIn("did not read its own write", said)
+        self.assertNotIn("short transcript", said)
 
     def test_a_second_workload_that_fails_keeps_the_test_of_the_first(self) -> None:
         node = self.variant(LOSES_ITS_VALUES + """
