@@ -285,7 +285,7 @@ class Run(Case):
             alive.readline()
             run.send_signal(signal.SIGINT)
             self.assertEqual(alive.read(), b"")  # returns when the last process has ended
-            self.assertIn(b"Interrupted", run.communicate()[0])
+            self.assertIn(b"ryw: Interrupted", run.communicate()[0])
             self.assertEqual(run.returncode, 130)
 
     def test_a_node_with_integer_keys_is_told_of_its_workload(self) -> None:

@@ -1,6 +1,8 @@
 #include "harness/run/scenario_runner.h"
 
 #include <filesystem>
+#include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -19,15 +21,18 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::StartsWith;
 
-// Acknowledges a write of the value 1, ends at the value 0, and refuses all other requests.
+// Acknowledges a write of the value 1, ends at the value 0, and refuses all other requests. After a
+// write of the key "lost", the node acknowledges every request and finds no value.
 constexpr char kNodeWithoutElections[] = R"(
 import json, sys
+serves_all = False
 for message in map(json.loads, sys.stdin):
     request = message["body"]
     body = {"type": "error", "code": 11}
     if request.get("value") == 0:
         sys.exit(1)
-    if request["type"] == "init" or request.get("value") == 1:
+    serves_all = serves_all or request.get("key") == "lost"
+    if serves_all or request["type"] == "init" or request.get("value") == 1:
         body = {"type": request["type"] + "_ok", "commit_index": 1}
     body["in_reply_to"] = request["msg_id"]
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
@@ -41,11 +46,14 @@ class ScenarioRunnerTest : public ::testing::Test {
   static constexpr char kRead[] =
       R"({"src": "c1", "dest": "n1", "body": {"type": "ryw_read", "key": 1}})";
 
-  ScenarioRunnerTest() { fixed_.Add(WithFault(ReadsAtFollower(""), cluster::Kill{"n1"}, 0)); }
+  ScenarioRunnerTest() { ShowFixedLeader(&fixed_); }
 
-  static std::string Write(int value) {
+  static void ShowFixedLeader(FixedLeader* fixed) {
+    fixed->Add(WithFault(ReadsAtFollower(""), cluster::Kill{"n1"}, 0));
+  }
+  static std::string Write(int value, const std::string& key = "1") {
     return Concat(R"({"src": "c1", "dest": "n1", "wait_ms": 600000, )",
-                  R"("body": {"type": "write", "key": 1, "value": )", value, "}}\n");
+                  R"("body": {"type": "write", "key": )", key, R"(, "value": )", value, "}}\n");
   }
   static Scenario With(const std::string& steps) {
     return {"name", Concat(R"({"start": ["n1", "n2"]})", "\n", R"({"check": "ryw"})", "\n",
@@ -56,14 +64,14 @@ class ScenarioRunnerTest : public ::testing::Test {
   }
   void ShowElection() { fixed_.Add(WithMessage(ReadsAtFollower(""), {"n2", "n3"})); }
   std::string NewFolder() {
-    if (++clusters_ == election_in_cluster_) ShowElection();
+    if (const std::function<void()>& change = before_cluster_[++clusters_]) change();
     std::string folder = Concat(dir_.path(), "/", clusters_);
     std::filesystem::create_directory(folder);
     return folder;
   }
 
   int clusters_ = 0;
-  int election_in_cluster_ = 0;
+  std::map<int, std::function<void()>> before_cluster_;
   const cluster::TempDir dir_ = *cluster::TempDir::Create();
   Options options_ = {.command = {"/usr/bin/env", "python3", "-S", "-c", kNodeWithoutElections},
                       .hold = Duration::Millis(8),
@@ -99,9 +107,52 @@ TEST_F(ScenarioRunnerTest, AShortWaitIsNotRepeatedWhileTheLeaderStaysFixed) {
 }
 
 TEST_F(ScenarioRunnerTest, ALaterElectionRepeatsOnlyTheScenariosWhoseShortWaitRanOut) {
-  election_in_cluster_ = 3;
+  before_cluster_[3] = [this] { ShowElection(); };
   EXPECT_EQ(Play({With(kAwaitsCandidate), With(""), With("")}).size(), 3u);
   EXPECT_EQ(clusters_, 4);
+}
+
+TEST_F(ScenarioRunnerTest, AShortWaitIsRepeatedIfAnElectionWasSeenDuringTheScenario) {
+  options_.jobs = 2;
+  const Duration short_hold = options_.hold;
+  before_cluster_[2] = [this] {
+    ShowElection();
+    options_.hold = Duration::Millis(600'000);  // so the first try counts as quick
+  };
+  before_cluster_[3] = [&] { options_.hold = short_hold; };
+  EXPECT_EQ(Play({With(kAwaitsCandidate), With("")}).size(), 2u);
+  EXPECT_EQ(clusters_, 3);
+}
+
+TEST_F(ScenarioRunnerTest, ALaterElectionDoesNotRepeatAFullWait) {
+  FixedLeader fixed(options_.ElectionLimit());
+  options_.jobs = 2;
+  before_cluster_[2] = [&] {
+    ShowFixedLeader(&fixed);
+    options_.jobs = 1;  // so the third scenario begins after the first has ended
+  };
+  before_cluster_[3] = [&] { fixed.Add(WithMessage(ReadsAtFollower(""), {"n2", "n3"})); };
+  ScenarioRunner runner(
+      options_, Workload::kRyw, dialect_, conditions_, &fixed, [this] { return NewFolder(); },
+      &status_);
+  runner.Play({With(kAwaitsCandidate), With(""), With("")}, ScenarioRunner::Until::kAllHaveEnded);
+  EXPECT_EQ(clusters_, 3);
+}
+
+TEST_F(ScenarioRunnerTest, AStepThatNeedsNoElectionIsRetriedAlthoughTheLeaderIsFixed) {
+  options_.hold = Duration::Millis(600'000);  // so each try counts as quick
+  Play({With(Write(2) + R"({"if_served": "c1", "else": "refused"})")});
+  EXPECT_EQ(clusters_, 4);
+}
+
+TEST_F(ScenarioRunnerTest, AWrongAnswerAfterAShortWaitEndsTheRun) {
+  const Scenario loses_a_write =
+      With(Concat(Write(1, R"("lost")"), kAwaitsCandidate, "\n", R"({"read_back": true})"));
+  const std::vector<PlayedScenario> played =
+      runner_.Play({loses_a_write, With("")}, ScenarioRunner::Until::kViolation);
+  ASSERT_EQ(played.size(), 1u);
+  EXPECT_TRUE(played[0].outcome.awaited_election);
+  EXPECT_FALSE(played[0].outcome.result.violations.empty());
 }
 
 TEST_F(ScenarioRunnerTest, OnlyAUsersScenarioThatWasCarriedOutGetsWarnings) {
