@@ -36,6 +36,12 @@ TEST_F(ReplayAdviceTest, AnExitThatLeavesNoRequestOpenCanBeAccepted) {
   EXPECT_FALSE(Printed("Fix the node"));
 }
 
+TEST_F(ReplayAdviceTest, OnlyAnExitAmongTheChangesWithholdsTheUpdateForAnOpenRequest) {
+  EXPECT_TRUE(FailsWith({kThree, kEcho, kIgnored}, "accept it with: UPDATE"));
+  EXPECT_FALSE(FailsWith({kThree, kEcho, kIgnored, kExit}, "UPDATE"));
+  EXPECT_TRUE(Printed("n1 exited with status 3. Fix the node")) << replayed_.text;
+}
+
 TEST_F(ReplayAdviceTest, AnotherStatusOfAnExpectedExitIsOneChangeThatCanBeAccepted) {
   options_.keep_pending = true;
   const std::string clean_exit = R"({"exit": {"node": "n1", "status": 0}})";
@@ -61,6 +67,9 @@ TEST_F(ReplayAdviceTest, AnUpdateThatCannotReachTheEndIsNeitherAdvisedNorWritten
 TEST_F(ReplayAdviceTest, MoreTimeIsAdvisedOnlyIfItBringsAnAnswer) {
   EXPECT_TRUE(FailsWith({kThree, kIgnored, kRemind}, "To let time pass"));
   EXPECT_FALSE(FailsWith({kThree, kIgnored}, "UPDATE"));
+  EXPECT_TRUE(FailsWith({kThree, kRemind}, "To let time pass"));
+  const std::string never = R"({"never": {"src": "n1", "dest": "c1", "body": "<any>"}})";
+  EXPECT_FALSE(FailsWith({kThree, never, kRemind}, "To let time pass")) << "a forbidden answer";
 }
 
 TEST_F(ReplayAdviceTest, OnlyTheExitOfTheAskedNodeExplainsASilence) {
@@ -89,6 +98,23 @@ TEST_F(ReplayAdviceTest, AWarningRefusesOnlyAnUpdateThatWouldChangeTheFile) {
   options_.fail_on_warning = options_.update = true;
   EXPECT_TRUE(FailsWith({kThree, kEcho, kKill}, "was not updated"));
   EXPECT_FALSE(FailsWith({kThree, kEcho, kEchoOk, kKill}, "was not updated"));
+}
+
+TEST_F(ReplayAdviceTest, AnUpdateIsRefusedOnlyWithBothAWarningAndTheFlag) {
+  options_.update = true;
+  EXPECT_EQ(Play({kThree, kEcho, kKill}), Verdict::kPassed);
+  EXPECT_EQ(replayed_.warnings, 1u);
+  EXPECT_EQ(Split(*ReadWholeFile(path_)), (Lines{kThree, kEcho, kEchoOk, kKill}));
+  options_.fail_on_warning = true;
+  EXPECT_EQ(Updated({kThree, kEcho}), (Lines{kThree, kEcho, kEchoOk}));
+}
+
+TEST_F(ReplayAdviceTest, AnUpdateThatAddsAnErrorAfterAHoldMentionsThePromptsHold) {
+  options_.update = true;
+  const std::string refused =
+      R"({"src": "c1", "dest": "n1", "body": {"type": "remind", "msg_id": 1, "as": "error"}})";
+  EXPECT_EQ(Play({kThree, R"({"hold": "n2"})", refused}), Verdict::kPassed);
+  EXPECT_TRUE(Printed("hold_entries")) << replayed_.text;
 }
 
 }  // namespace

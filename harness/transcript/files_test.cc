@@ -1,5 +1,6 @@
 #include "harness/transcript/files.h"
 
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -34,6 +35,17 @@ TEST_F(FilesTest, FindsTranscriptsAtAnyDepthInOrder) {
   EXPECT_EQ(*files, (std::vector<std::string>{Path("a.jsonl"), Path("b/a/y.jsonl"),
                                               Path("b/x.jsonl"), Path("z.json")}));
   EXPECT_TRUE(absl::IsNotFound(FindTranscripts({Path("none")}).status()));
+}
+
+// Permissions would not keep root from listing the folder.
+TEST_F(FilesTest, AFolderThatCannotBeListedIsAnError) {
+  rlimit usual = {};
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit none = {0, usual.rlim_max};
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &none), 0);
+  const absl::Status status = FindTranscripts({dir_.path()}).status();
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &usual), 0);
+  EXPECT_EQ(status, absl::NotFoundError("cannot list " + dir_.path() + ": Too many open files"));
 }
 
 TEST_F(FilesTest, WritingKeepsPermissionsAndLinksAndLeavesNothingBehind) {

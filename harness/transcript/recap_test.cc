@@ -17,5 +17,11 @@ TEST(Recap, RepeatsOnlyAHeadlineThatHasLeftTheScreen) {
             "The first failure again:\nt:2: wrong\n  expected  1\n  …\n\n");
 }
 
+TEST(Recap, PrefersTheFieldsThatDifferToTheWholeMessages) {
+  const std::string printed = "t:2: wrong\n  expected  1\n  actual    2\n  differs   x\nadvice\n";
+  EXPECT_EQ(Recap("t", printed, {80, 7}),
+            "The first failure again:\nt:2: wrong\n  differs   x\n\n");
+}
+
 }  // namespace
 }  // namespace tidemark::transcript

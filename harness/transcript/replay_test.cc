@@ -257,6 +257,14 @@ TEST_F(ReplayTest, AReportSaysHowANodeEnded) {
   EXPECT_FALSE(Printed("got nothing")) << replayed_.text;
 }
 
+TEST_F(ReplayTest, OutputThatOnlyResemblesAnExitIsNotReportedAsOne) {
+  const std::string say =
+      R"({"src": "c1", "dest": "n1", "body": {"type": "say", "line": "{\"exit\": {\"node\": 1}}"}})";
+  EXPECT_EQ(Play({kThree, say, kEchoOk}), Verdict::kMismatch);
+  EXPECT_TRUE(Printed(R"({"exit": {"node": 1}})")) << replayed_.text;
+  EXPECT_FALSE(Printed("exited")) << replayed_.text;
+}
+
 TEST_F(ReplayTest, AReportShowsALineWithoutAnEnd) {
   // awk writes init_ok and the unfinished line together, so the line is there when the wait begins.
   options_.play.command = {

@@ -80,5 +80,12 @@ TEST(Changes, OnlySeveralChangesOfNothingButTheMsgIdAreGrouped) {
   EXPECT_EQ(GroupChanges({id, both, spelling, id}), (Groups{{1}, {2}, {0, 3}}));
 }
 
+TEST(Changes, OnlyTheMsgIdOfTheBodyIsRenumbered) {
+  const Change other = {1, R"({"via": {"msg_id": 1}, "body": {}})",
+                        R"({"via": {"msg_id": 2}, "body": {}})"};
+  const Change open = {2, R"({"body": "<any>", "hops": 1})", R"({"body": "<any>", "hops": 2})"};
+  EXPECT_TRUE(Renumberings({other, other, open, open}).empty());
+}
+
 }  // namespace
 }  // namespace tidemark::transcript

@@ -27,6 +27,11 @@ TEST_F(ConcurrentEditTest, ARemovedTranscriptDoesNotComeBack) {
   EXPECT_FALSE(std::filesystem::exists(path_));
 }
 
+TEST_F(ConcurrentEditTest, AnEditIsNotOverwritten) {
+  EXPECT_EQ(UpdateDuring("echo edited >", {kStart, kEcho}), Verdict::kMismatch);
+  EXPECT_EQ(*ReadWholeFile(path_), "edited\n");
+}
+
 TEST_F(ConcurrentEditTest, TheSameUpdateByAnotherJobIsNoConflict) {
   const std::string edit = Concat("echo '", kStart, "\n", kEcho, "\n", kEchoOk, "' >");
   EXPECT_EQ(UpdateDuring(edit, {kStart, kEcho}), Verdict::kPassed) << replayed_.text;

@@ -68,10 +68,35 @@ TEST_F(DoubtsTest, TheUsersOwnPatternMustAllowBothValues) {
     EXPECT_TRUE(Varies(other, Found("1"), Found("2"))) << other;
 }
 
+TEST_F(DoubtsTest, MessagesThatAnswerNoClientDoNotHideAVaryingRead) {
+  const std::string question = R"({"src": "n1", "dest": "n2", "body": {"type": "get"}})";
+  const std::string of_peer = R"({"src": "n2", "dest": "n1", "body": {"in_reply_to": 1}})";
+  const std::string exit = R"({"exit": {"node": "n1", "status": 0}})";
+  const Script script = RequestAnd(Concat(question, "\n", of_peer, "\n", exit));
+  VaryingReads reads;
+  for (const char* value : {"1", "2"})
+    reads.Add(script, {.blocks = {{.actual = {{question}, {Found(value)}, {exit}}}}}, true);
+  EXPECT_EQ(reads.Warnings(script).size(), 1u);
+}
+
+TEST_F(DoubtsTest, AMessageWithoutInReplyToIsNotTheAnswerToARead) {
+  VaryingReads reads;
+  const Script script =
+      ParseScript(R"({"src": "c1", "dest": "n1", "body": {"msg_id": 0, "type": "ryw_read"}})")
+          .value();
+  for (const char* value : {"1", "2"}) {
+    const std::string pushed = Concat(
+        R"({"src": "n1", "dest": "c1", "body": {"type": "ryw_read_ok", "value": )", value, "}}");
+    reads.Add(script, {.blocks = {{.actual = {{pushed}}}}}, true);
+  }
+  EXPECT_TRUE(reads.Warnings(script).empty());
+}
+
 TEST_F(DoubtsTest, AFaultIsBlamedOnlyForANewErrorThatAFaultCanCause) {
   EXPECT_EQ(FaultsBlamed({{1, Found("1"), Error(11)}}), 1u);
   EXPECT_EQ(FaultsBlamed({{1, Error(13), Error(11)}}), 0u);
   EXPECT_EQ(FaultsBlamed({{1, std::nullopt, Found("1")}}), 0u);
+  EXPECT_EQ(FaultsBlamed({{1, Error(11), std::nullopt}}), 0u);
   EXPECT_EQ(FaultsBlamed({{1, std::nullopt, Error(11, 3)}}), 0u);
   for (const int code : {10, 12, 20, 22})
     EXPECT_EQ(FaultsBlamed({{1, std::nullopt, Error(code)}}), 0u) << code;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster/temp_dir.h"
+#include "common/base/concat.h"
 #include "common/text/whole_file.h"
 #include "gtest/gtest.h"
 #include "harness/transcript/files.h"
@@ -100,6 +101,16 @@ TEST_F(ReviewTest, ShowsTheRequestAndFitsIntoEightyColumns) {
     const size_t end = printed_.find('\n', begin);
     EXPECT_LE(end - begin, 80u) << printed_.substr(begin, end - begin);
     begin = end + 1;
+  }
+}
+
+TEST_F(ReviewTest, ALineWithoutASenderOrAReceiverHasNoRequest) {
+  for (const char* end : {"src", "dest"}) {
+    const std::string line = Concat("{\"", end, R"(": "c1", "body": {"in_reply_to": 1}})");
+    ASSERT_TRUE(KeepPending(one_, kFirstRequest, kFirstRequest + line).ok());
+    const std::string text = DescribePending(Named(All(), "one.jsonl").at(0), {false, 80});
+    EXPECT_NE(text.find(line), std::string::npos) << text;
+    EXPECT_EQ(text.find("  request "), std::string::npos) << text;
   }
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/testing/fake_node_path.h"
 #include "common/base/concat.h"
 #include "common/text/whole_file.h"
 #include "gtest/gtest.h"
@@ -93,6 +94,16 @@ TEST_F(ReplayTest, AnUpdateGoesOnUntilSoManyRunsAgree) {
   const Lines updated = Updated({R"({"start": ["n1"]})", kEcho});
   ASSERT_EQ(updated.size(), 3);
   EXPECT_EQ(updated[2], R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": 1, "n": "<any>"}})");
+}
+
+TEST_F(ReplayTest, AnUpdateThatNeverSettlesShowsTheLineThatChanged) {
+  options_.update = true;
+  options_.play.command = {"sh", "-c", R"(exec "$0" "$@" --pid=$$)", cluster::FakeNodePath()};
+  EXPECT_EQ(Play({R"({"start": ["n1"]})",
+                  R"({"src": "c1", "dest": "n1", "body": {"type": "start", "msg_id": 1}})"}),
+            Verdict::kMismatch);
+  EXPECT_TRUE(Printed(R"(different answers in each run, the last time {"src": "n1")"))
+      << replayed_.text;
 }
 
 TEST_F(ReplayTest, ARequestIsSentAgainUntilItsAnswerIsTheExpectedOne) {
