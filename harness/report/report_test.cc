@@ -429,6 +429,24 @@ TEST(Text, LabelsEachOfSeveralMessagesAtOneMomentWithItsOwnContent) {
     EXPECT_THAT(Text(*run), HasSubstr(label));
 }
 
+TEST(Text, EqualRequestsAtOneMomentEachShowTheIndexThatTheyNeed) {
+  const std::string text = Text(ReadTranscript(R"({"start": ["n1"]}
+{"src": "c1", "dest": "n1", "us": 5, "body": {"type": "ryw_read", "msg_id": 1, "key": "x", "last_write_index": 3}}
+{"src": "c1", "dest": "n1", "us": 5, "body": {"type": "ryw_read", "msg_id": 2, "key": "x", "last_write_index": 7}})")
+                                    .value());
+  EXPECT_THAT(text, HasSubstr("ryw_read x, needs ≥ 3\n"));
+  EXPECT_THAT(text, HasSubstr("ryw_read x, needs ≥ 7\n"));
+}
+
+TEST(Text, WordsAboutANodeNameTheNodeOnce) {
+  report::Run run = ReadTranscript(R"({"start": ["n1"]})").value();
+  run.events = {{.from = 0, .to = 0, .text = "n1 is killed"},
+                {.from = 0, .to = 0, .text = "disk full"},
+                {.text = "5 ms pass"}};
+  for (const char* label : {"  n1 is killed\n", "  n1: disk full\n", "  5 ms pass\n"})
+    EXPECT_THAT(Text(run), HasSubstr(label));
+}
+
 TEST(Svg, ShowsTheSame) {
   const std::string svg = Svg(StaleRead());
   for (const char* text : {"leads term 2", "cut off from n1, n2", "≥ 42", "token 42",

@@ -266,6 +266,27 @@ TEST(Staleness, AnAnswerIncludesWhatWasAcknowledgedBeforeItsBound) {
   }
 }
 
+TEST(Staleness, AnOldValueAtARecentIndexIsWrongAndNotStale) {
+  const std::string read =
+      At(50, R"("f": "ryw_read", "key": "a", "value": 1, "index": 7, "max_staleness": 24)");
+  ExpectBroken(read, "read-your-writes", "cannot have had this result");
+  EXPECT_THAT(Verdict(Writes() + read), testing::Not(HasSubstr("bounded staleness")));
+}
+
+TEST(Details, TheIndexOfAFailureThatShowsNothingIsNotJudged) {
+  for (const char* failed :
+       {R"("f": "read", "key": "a")", R"("f": "ryw_read", "key": "a", "max_staleness": 5)",
+        R"("f": "txn", "txn": [["w", "a", 5]])"}) {
+    ExpectKept(At(50, Concat(failed, R"(, "outcome": "failed", "index": 3)")));
+  }
+}
+
+TEST(Details, ARefusedTransactionNeedsNoIndex) {
+  ExpectKept(
+      At(50, R"("f": "txn", "txn": [["if_index", "a", 2], ["w", "a", 5]], "outcome": "failed",
+                       "observed": true)"));
+}
+
 // A transaction at `index`, which is 0 for one without an answer.
 std::string TxnAt(int64_t time, int index, std::string_view steps) {
   return At(time,

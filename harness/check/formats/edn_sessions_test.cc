@@ -73,6 +73,12 @@ TEST(EdnSessions, IndexesAreJudged) {
               ElementsAre(testing::EndsWith(":need must be a whole number from 0, not -1")));
 }
 
+TEST(EdnSessions, TheFirstOfSeveralBadIndexesIsNamed) {
+  EXPECT_THAT(
+      BrokenBy(Events(1, "ryw_read", "1", ":as-of -1") + Events(1, "ryw_read", "1", ":as-of -2")),
+      ElementsAre(testing::EndsWith("not -1")));
+}
+
 TEST(EdnSessions, AReadAtIndexZeroHasAnIndex) {
   for (const char* right : {":as-of 0", ":need 3", ":need 3, :as-of nil"}) {
     EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", right)), IsEmpty()) << right;
@@ -88,6 +94,7 @@ TEST(EdnSessions, AReadAtIndexZeroHasAnIndex) {
 
 TEST(EdnSessions, IndexesOfOtherWorkloadsAreIgnored) {
   EXPECT_THAT(BrokenBy(Events(1, "read", "2", ":need :coffee, :as-of 1")), IsEmpty());
+  EXPECT_FALSE(HasIndex(ParseEdn(Events(1, "read", "2", ":as-of 0")).value().operations().at(0)));
 }
 
 }  // namespace
