@@ -48,6 +48,9 @@ expect 1 '^empty\.jsonl: the transcript expects no message' replay --node "$node
 expect 3 '/no/such/node' replay --node /no/such/node all/b
 expect 0 'replay' --help
 expect 0 '^Everyday commands:$' --help
+expect 0 '^Commands for recordings:$' --help
+expect 0 '^Everyday options of replay:$' -h
+expect 0 '^Choosing transcripts:$' replay -h
 
 expect 0 '^updated all/wrong\.jsonl\. Check each changed line, because the test now expects it:$' replay --node "$node" --update all
 cmp all/wrong.jsonl "$conversation" || failures=$((failures + 1))
@@ -106,6 +109,11 @@ cp "$harness" "$conversation" alone
 
 # Its advice then names it as the user did.
 (cd alone && env -i ./harness new first | grep -qx '  ./harness replay first.jsonl') || failures=$((failures + 1))
+# An installed harness is in PATH, and Bazel has a command of its own.
+mv alone/harness alone/tidemark-harness
+(cd alone && env -i ./tidemark-harness new second | grep -qx '  tidemark-harness replay second.jsonl') ||
+  failures=$((failures + 1))
+expect 0 '^  bazel run //harness -- replay third\.jsonl$' new third
 
 # What a failing replay leaves is shown, refused and accepted.
 sed 's/"at_ms": 2}/"at_ms": 3}/' "$conversation" >all/wrong.jsonl

@@ -194,6 +194,13 @@ class Workflow(unittest.TestCase):
         self.assertIn("Before it answered, n1 ended", said)
         self.assertNotIn("--update", said)
 
+    def test_no_change_is_offered_if_a_violation_follows_the_mismatch(self):
+        said = self.replay(1, [START, {"check": "ryw"}, reply(type="never_sent"), ask("write", 1, key="x", value=1),
+                               {"restart": "n1", "wipe": True}, ask("write", 2, key="y", value=2),
+                               ask("ryw_read", 3, key="x")])
+        self.assertRegex(said, "(?s)no message came.*the checker has found a wrong reply")
+        self.assertEqual(list(self.file.parent.iterdir()), [self.file])
+
     def test_an_update_is_advised_if_time_brings_the_answer(self):
         lines = [{"start": ["n1", "n2", "n3"]}, ask("write", 1, key="x", value=1)]
         self.assertIn("To let time pass", self.replay(1, lines))
@@ -204,6 +211,19 @@ class Workflow(unittest.TestCase):
             self.replay(1, [START, ask("echo", 1, echo=1), reply(in_reply_to=1, echo=2, **OPEN)])
             self.harness(2, "review", flag)
             self.assertIn(result, self.harness(0, "review", "t", flag))
+
+    def test_a_warning_of_the_first_run_outlasts_a_later_run_without_warnings(self):
+        node = self.file.with_name("gossips_later.sh")
+        init_ok = json.dumps({**reply(type="init_ok", in_reply_to=1), "dest": "c0"}).replace("n1", "'$name'")
+        gossip = json.dumps({**reply(type="gossip"), "dest": "n2"})
+        node.write_text(f"""read -r line; name=$(echo "$line" | grep -o 'n[12]' | head -1); echo '{init_ok}'
+            read -r line || exit
+            mkdir first_run || echo '{gossip}'
+            echo '{json.dumps(reply(in_reply_to=1))}'; read -r line""")
+        lines = [{"start": ["n1", "n2"]}, {"drop": ["n1", "n2"]}, ask("echo", 1), reply(in_reply_to=1)]
+        flags = "--clock=real", "--timeout-ms=60000", f"--node=sh {node.name}", "--repeat=2", "--jobs=1"
+        self.assertIn("t.jsonl:2: warning", self.replay(0, lines, *flags))
+        self.assertNotIn("warning", self.replay(0, lines, *flags))
 
     def test_an_empty_shard_is_reported(self):
         self.assertIn("shard 2/5 is empty", self.replay(0, [START], "--shard=2/5"))
