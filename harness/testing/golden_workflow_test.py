@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -11,6 +12,19 @@ HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
 NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
 START = {"start": ["n1"]}
 OPEN = {"...": "<any>"}
+
+# In the run with the given number, its answer to the second write has no index.
+OMITS_AN_INDEX_ONCE = """
+import json, sys
+with open("runs", "a") as runs:
+    runs.write("x")
+    omits = runs.tell() == int(sys.argv[1])
+for message in map(json.loads, sys.stdin):
+    kind, number = message["body"]["type"], message["body"]["msg_id"]
+    index = {"commit_index": number} if kind == "write" and not (omits and number == 2) else {}
+    body = {"type": kind + "_ok", "in_reply_to": number, **index}
+    print(json.dumps({"src": "n1", "dest": message["src"], "body": body}), flush=True)
+"""
 
 
 def ask(kind, msg_id, **body):
@@ -224,6 +238,23 @@ class Workflow(unittest.TestCase):
         flags = "--clock=real", "--timeout-ms=60000", f"--node=sh {node.name}", "--repeat=2", "--jobs=1"
         self.assertIn("t.jsonl:2: warning", self.replay(0, lines, *flags))
         self.assertNotIn("warning", self.replay(0, lines, *flags))
+
+    def test_a_merged_transcript_captures_only_an_index_that_each_run_has_given(self):
+        recorded = [{**ask("init", 1, node_id="n1", node_ids=["n1"]), "src": "c0"}]
+        for n in 1, 2:
+            recorded += [ask("write", n, key="x", value=n), reply(type="write_ok", in_reply_to=n, commit_index=n)]
+        recorded += [ask("ryw_read", 3, key="x", last_write_index=2), reply(type="ryw_read_ok", in_reply_to=3)]
+        # The transcript leaves out a refused request, and so needs no capture for that request.
+        recorded += [ask("ryw_read", 4, key="x", last_write_index=1), reply(type="error", in_reply_to=4, code=11)]
+        self.file.write_text("".join(json.dumps({**line, "us": us}) + "\n" for us, line in enumerate(recorded, 1)))
+        self.file.with_name("node.py").write_text(OMITS_AN_INDEX_ONCE)
+        for run, source in (0, 2), (1, 1), (2, 1), (3, 1):
+            with self.subTest(run=run):
+                self.file.with_name("runs").write_text("")
+                merged = self.harness(0, "merge", "--golden", "--repeat=1", "--clock=real", "--timeout-ms=60000",
+                                      f"--node='{sys.executable}' -S node.py {run}", self.file.name)
+                self.assertIn(f'"last_write_index": "$commit_index_{source}"', merged)
+                self.assertEqual(merged.count('"$'), 2)
 
     def test_an_empty_shard_is_reported(self):
         self.assertIn("shard 2/5 is empty", self.replay(0, [START], "--shard=2/5"))

@@ -99,6 +99,7 @@ class Serializer {
       for (Learned& one : learned_) one = {.left_out = one.left_out};
       done = -1;
     }
+    ChooseCaptures();
     for (int passed = 0; passed < confirmations; ++passed) {
       Progress::Emit(Concat("run ", ++runs_, ", ", passed, " of ", confirmations, " have passed"));
       const absl::StatusOr<bool> passes = Confirm();
@@ -156,12 +157,6 @@ class Serializer {
   bool Ask(size_t index, Duration timeout, Stage* stage) {
     Progress::ReportPart(Concat("request ", index + 1, " of ", learned_.size()));
     const Asked& request = schedule_.requests[index];
-    for (const Copied& copied : request.copied) {
-      const std::optional<size_t> source = stage->SourceOf(index, copied);
-      std::string& name = learned_[index].brings[copied.field];
-      name = source ? Concat("$", copied.source_field, "_", *source + 1) : "";
-      if (source) learned_[*source].gives[copied.source_field] = name;
-    }
     const Time limit = stage->Now() + timeout;
     while (true) {
       stage->Send(index, request, stage->BodyOf(index));
@@ -188,14 +183,24 @@ class Serializer {
     }
   }
 
-  // A later run may have left out the request that used the capture, or given it another source.
-  bool IsUsed(const std::string& capture) const {
-    for (const Learned& request : learned_) {
-      for (const auto& [field, name] : request.brings) {
-        if (!request.left_out && name == capture) return true;
+  // Lets each request copy its fields from earlier answers. An expected line can capture only a
+  // field that its answer has had in every run, so each further run may change the choice.
+  void ChooseCaptures() {
+    std::set<size_t> earlier;
+    for (const Action& action : order_) {
+      if (action.kind == Action::Kind::kFault || learned_[action.request].left_out) continue;
+      const size_t index = action.request;
+      for (const Copied& copied : schedule_.requests[index].copied) {
+        const std::optional<size_t> source = SourceOf(schedule_, index, copied, [&](size_t one) {
+          const std::optional<Json>& answer = learned_[one].answer;
+          return earlier.contains(one) && answer ? &*answer : nullptr;
+        });
+        std::string& name = learned_[index].brings[copied.field];
+        name = source ? Concat("$", copied.source_field, "_", *source + 1) : "";
+        if (source) learned_[*source].gives[copied.source_field] = name;
       }
+      earlier.insert(index);
     }
-    return false;
   }
 
   Json Expected(size_t index) const {
@@ -208,7 +213,7 @@ class Serializer {
     // It may count gossip, or requests that were repeated.
     Replace(&body, "msg_id", Json::String("<any>"));
     for (const auto& [name, capture] : learned_[index].gives) {
-      Replace(&body, name, Json::String(IsUsed(capture) ? capture : "<any>"));
+      Replace(&body, name, Json::String(capture));
     }
     Replace(&message, "body", std::move(body));
     if (passes_on_) Replace(&message, "src", Json::String("<any>"));
@@ -282,6 +287,7 @@ class Serializer {
       return Unstable(Concat("the last time: ", transcript::Shortened(what, 300)));
     }
     Learn(index->second, *actual);
+    ChooseCaptures();
     return false;
   }
 

@@ -107,24 +107,12 @@ const Json* Stage::answer(size_t index) const {
   return index < answers_.size() && answers_[index] ? &*answers_[index] : nullptr;
 }
 
-std::optional<size_t> Stage::SourceOf(size_t index, const Copied& copied) const {
-  const auto has_it = [&](size_t one) {
-    return answer(one) != nullptr && answer(one)->Find("body")->Find(copied.source_field);
-  };
-  if (has_it(copied.source)) return copied.source;
-  for (size_t one = index; one-- > 0;) {
-    if (schedule_.requests[one].client == schedule_.requests[index].client && has_it(one)) {
-      return one;
-    }
-  }
-  return std::nullopt;
-}
-
 Json Stage::BodyOf(size_t index) const {
+  const auto answer_to = [this](size_t request) { return answer(request); };
   Json body = schedule_.requests[index].body;
   for (const Copied& copied : schedule_.requests[index].copied) {
     Json value = copied.field == "session" ? Json::Object() : Json::Number(int64_t{0});
-    if (const std::optional<size_t> source = SourceOf(index, copied)) {
+    if (const std::optional<size_t> source = SourceOf(schedule_, index, copied, answer_to)) {
       value = *answer(*source)->Find("body")->Find(copied.source_field);
     }
     Replace(&body, copied.field, std::move(value));
@@ -157,6 +145,20 @@ void Stage::Arrived(uint64_t /*number*/, const cluster::Network::Delivery& deliv
     leaders_.Arrived(delivery.from, envelope->type(), envelope->Integer("term").value_or(0),
                      now.us);
   }
+}
+
+std::optional<size_t> SourceOf(const Schedule& schedule, size_t index, const Copied& copied,
+                               const std::function<const Json*(size_t)>& answer) {
+  const auto has_it = [&](size_t one) {
+    return answer(one) != nullptr && answer(one)->Find("body")->Find(copied.source_field);
+  };
+  if (has_it(copied.source)) return copied.source;
+  for (size_t one = index; one-- > 0;) {
+    if (schedule.requests[one].client == schedule.requests[index].client && has_it(one)) {
+      return one;
+    }
+  }
+  return std::nullopt;
 }
 
 void Replace(Json* object, std::string_view name, Json value) {

@@ -3,6 +3,7 @@
 #define TIDEMARK_HARNESS_RECORDING_GOLDEN_STAGE_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,9 +37,6 @@ class Stage final : private cluster::Network::Observer {
   // Lets time pass until the request is answered, but at most for `span`. Returns whether it is.
   bool Await(size_t index, Duration span);
 
-  // Returns the answer from which this field is copied here: that to the same request as in the
-  // recorded run, or else the client's latest one that has such a field.
-  std::optional<size_t> SourceOf(size_t index, const Copied& copied) const;
   // Returns the body of a request, with what its client would have copied from the answers here.
   json::Json BodyOf(size_t index) const;
 
@@ -69,6 +67,11 @@ class Stage final : private cluster::Network::Observer {
   std::vector<json::Json> heard_;
 };
 
+// Returns the answer from which a request copies this field: that to the same request as in the
+// recorded run, or else the client's latest one that has such a field. `answer` returns the whole
+// message that has answered a request, or null.
+std::optional<size_t> SourceOf(const Schedule& schedule, size_t index, const Copied& copied,
+                               const std::function<const json::Json*(size_t)>& answer);
 // Gives another value to a member that the object has.
 void Replace(json::Json* object, std::string_view name, json::Json value);
 // Returns the directive that says that this request has no answer at the end.
