@@ -207,6 +207,7 @@ bundled_tests(
         "//common/tls",
         "//node/flags",
         "//node/net/http:connection",
+        "//node/net/testing:client_port_fixture",
         "//node/net/testing:next_release",
         "//node/net/testing:peer_node",
         "//node/raft:types",

@@ -1,107 +1,41 @@
-// Tests the port for clients. The test plays the core thread.
+// Tests the port for clients: replies, refusals and limits.
 #include "node/net/clients/client_port.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <future>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "common/net/doorbell.h"
-#include "common/net/endpoint.h"
 #include "common/testing/await.h"
 #include "common/testing/client.h"
 #include "common/testing/stopped_clock.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "node/net/testing/client_port_fixture.h"
 
 namespace tidemark::net {
 namespace {
 
 using ::testing::AllOf;
-using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::Optional;
 using ::testing::StartsWith;
-
-std::string Echo(int msg_id, const std::string& what) {
-  return Concat(R"({"body": {"type": "echo", "msg_id": )", msg_id, R"(, "echo": )", what, "}}\n");
-}
 
 std::string RefusedLines(int count) {
   std::string lines;
   for (int i = 0; i < count; ++i) lines += "[]\n";
   return lines;
 }
-
-class ClientPortTest : public ::testing::Test {
- protected:
-  ClientPortTest() : core_(size_t{32} << 20, [this] { bell_.Ring(); }), limits_(Limits()) {
-    options_.node = "n1";
-    options_.first_requests = 64;
-  }
-  ~ClientPortTest() override {
-    for (const auto& thread : threads_) thread->Stop();
-  }
-
-  void Listen() {
-    const absl::StatusOr<ListeningSocket> listening = net::Listen({"127.0.0.1", 0});
-    ASSERT_TRUE(listening.ok()) << listening.status();
-    at_ = listening->endpoint.port();
-    std::vector<IoThread*> threads;
-    for (int i = 0; i < 2; ++i) {
-      threads_.push_back(std::make_unique<IoThread>());
-      threads.push_back(threads_.back().get());
-    }
-    port_ = std::make_unique<ClientPort>(threads, listening->fd, options_, &limits_,
-                                         NewPlainTransport, &core_);
-  }
-
-  // Returns the next `count` requests that arrive at the core thread. Aborts if none comes within
-  // thirty seconds.
-  std::vector<protocol::ClientRequest> Asked(size_t count) {
-    while (asked_.size() < count) {
-      TM_ASSERT(bell_.Wait(30'000).rung);
-      MailboxContents mail = core_.TakeAll();
-      for (server::Input& input : mail.inputs) {
-        asked_.push_back(std::move(std::get<protocol::ClientRequest>(input)));
-      }
-      if (mail.was_full) port_->ResumeReading();
-    }
-    std::vector<protocol::ClientRequest> first(asked_.begin(), asked_.begin() + count);
-    asked_.erase(asked_.begin(), asked_.begin() + count);
-    return first;
-  }
-  // Whether no request has arrived that Asked has not returned.
-  bool NothingElseAsked() { return asked_.empty() && core_.TakeAll().inputs.empty(); }
-  void AnswerEcho(const protocol::ClientRequest& request) {
-    port_->Send(
-        {request.from, protocol::EchoOk{std::get<protocol::EchoRequest>(request.body).echo}});
-    port_->Flush();
-  }
-
-  ClientOptions options_;
-  uint16_t at_ = 0;
-  Doorbell bell_;
-  Mailbox core_;
-  SharedLimits limits_;
-  std::vector<std::unique_ptr<IoThread>> threads_;
-  std::unique_ptr<ClientPort> port_;
-  std::vector<protocol::ClientRequest> asked_;
-};
 
 TEST_F(ClientPortTest, RepliesGoToTheConnectionOfTheRequestInTheOrderOfCompletion) {
   Listen();
@@ -290,25 +224,13 @@ TEST_F(ClientPortTest, AConnectionBeyondTheLimitGetsAnError) {
   EXPECT_THAT(first.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
 }
 
-// Returns the node's end of a connection, which is in this process, too.
-int AcceptedAt(uint16_t port) {
-  for (int fd = 0; fd < 1'000; ++fd) {
-    sockaddr_in own = {};
-    socklen_t size = sizeof own;
-    const bool here = getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) == 0 &&
-                      own.sin_family == AF_INET && ntohs(own.sin_port) == port;
-    if (here && RemoteEndpoint(fd).size() > 0) return fd;
-  }
-  return -1;
-}
-
 // Otherwise the dead connections would in the end leave no room for others.
 TEST_F(ClientPortTest, AClientWhoseMachineIsGoneIsNoticedAfterHalfAMinute) {
   Listen();
   Client client(at_);
   client.Send(Echo(1, "1"));
   Asked(1);
-  const auto option = [fd = AcceptedAt(at_)](int name) {
+  const auto option = [fd = AcceptedSocket()](int name) {
     int value = 0;
     socklen_t size = sizeof value;
     EXPECT_EQ(getsockopt(fd, IPPROTO_TCP, name, &value, &size), 0);
@@ -506,109 +428,6 @@ TEST_F(ClientPortTest, FewRequestsAreOpenBeforeTheFirstAnswerAndIfAnswersAreLong
   for (int i = 0; i < 200; ++i) ASSERT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
   client.Send(lines);
   EXPECT_EQ(Asked(5).size(), 5u);
-  EXPECT_TRUE(NothingElseAsked());
-}
-
-TEST_F(ClientPortTest, AfterFinishNewRequestsAreRefusedAndOpenOnesAnswered) {
-  Listen();
-  Client client(at_);
-  Client idle(at_);
-  client.Send(Echo(1, "1"));
-  const protocol::ClientRequest asked = Asked(1)[0];
-  port_->StopListening();
-  port_->Finish();
-  EXPECT_EQ(idle.Line(), std::nullopt);
-  client.Send(Echo(2, "2"));
-  EXPECT_THAT(client.Line(),
-              Optional(AllOf(HasSubstr(R"("in_reply_to": 2)"), HasSubstr("is shutting down"))));
-  AnswerEcho(asked);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
-  EXPECT_EQ(client.Line(), std::nullopt);
-  EXPECT_TRUE(Await([this] {
-    const absl::StatusOr<ListeningSocket> next = net::Listen({"127.0.0.1", at_});
-    if (next.ok()) close(next->fd);
-    return next.ok();
-  })) << "the port is free again";
-}
-
-// More than the client's system takes unless it reads, and less than that of a node that stops.
-constexpr int kUnreadAnswers = 40;
-
-class UnreadAnswersTest : public ClientPortTest {
- protected:
-  void AskAndAnswer(Client* client) {
-    for (int i = 0; i < kUnreadAnswers; ++i) client->Send(Echo(i, "1"));
-    for (protocol::ClientRequest& one : Asked(kUnreadAnswers)) {
-      std::get<protocol::EchoRequest>(one.body).echo = Concat("\"", std::string(20'000, 'x'), "\"");
-      AnswerEcho(one);
-    }
-  }
-  // The client has not noticed the end, and sends another request before it reads.
-  void ExpectAllAnswers(Client* client) {
-    ASSERT_TRUE(Await([this] { return port_->counts().connections == 0; }));
-    EXPECT_EQ(port_->counts().sockets(), 1u) << "the process has to wait";
-    SendBeforeReadingAllAnswers(client);
-  }
-  void SendBeforeReadingAllAnswers(Client* client) {
-    client->Send(Echo(kUnreadAnswers, "1"));
-    for (int i = 0; i < kUnreadAnswers; ++i) {
-      ASSERT_THAT(client->Line(), Optional(EndsWith("x\"}}"))) << i;
-    }
-    EXPECT_TRUE(Await([this] { return port_->counts().sockets() == 0; }));
-  }
-};
-
-TEST_F(UnreadAnswersTest, ArriveWhenTheNodeIsToldToStop) {
-  Listen();
-  Client client(at_);
-  AskAndAnswer(&client);
-  port_->Finish();
-  ExpectAllAnswers(&client);
-  EXPECT_EQ(client.Line(), std::nullopt);
-  EXPECT_EQ(client.problem(), "");
-}
-
-TEST_F(UnreadAnswersTest, WaitInTheNodeAndNotInTheKernel) {
-  Listen();
-  Client client(at_);
-  AskAndAnswer(&client);
-  ASSERT_TRUE(Await([this] { return port_->counts().buffered_bytes > 200'000; }));
-  EXPECT_LT(UndeliveredBytes(AcceptedAt(at_)), 2 * kUnsentInKernel);
-}
-
-TEST_F(UnreadAnswersTest, ArriveWhenTheNodeFails) {
-  Listen();
-  Client client(at_);
-  client.Send(Echo(1, "1"));
-  Asked(1);  // is never answered
-  AskAndAnswer(&client);
-  port_->Abandon();
-  ExpectAllAnswers(&client);
-}
-
-TEST_F(UnreadAnswersTest, ArriveWhenTheClientIsDisconnected) {
-  options_.line_timeout = Duration::Millis(50);
-  Listen();
-  Client client(at_);
-  AskAndAnswer(&client);
-  client.Send("{");
-  ASSERT_TRUE(Await([this] { return port_->counts().disconnected == 1; }));
-  SendBeforeReadingAllAnswers(&client);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr("a line had no end after")));
-}
-
-TEST_F(ClientPortTest, OpenRequestsAreAnsweredBeforeAClientIsDisconnected) {
-  options_.line_timeout = Duration::Millis(50);
-  Listen();
-  Client client(at_);
-  client.Send(Echo(1, "1") + "{");
-  const protocol::ClientRequest request = Asked(1)[0];
-  ASSERT_TRUE(Await([this] { return port_->counts().disconnected == 1; }));
-  client.Send("\n" + Echo(2, "2"));
-  AnswerEcho(request);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
-  EXPECT_THAT(client.Line(), Optional(HasSubstr("a line had no end after")));
-  EXPECT_EQ(client.Line(), std::nullopt);
   EXPECT_TRUE(NothingElseAsked());
 }
 

@@ -3,6 +3,19 @@ load("@rules_cc//cc:cc_library.bzl", "cc_library")
 package(default_visibility = ["//:node_users"])
 
 cc_library(
+    name = "client_port_fixture",
+    testonly = True,
+    hdrs = ["client_port_fixture.h"],
+    deps = [
+        "//common/base",
+        "//common/net:connection",
+        "//common/net:doorbell",
+        "//node/net:connections",
+        "//third_party:gtest_main",
+    ],
+)
+
+cc_library(
     name = "next_release",
     testonly = True,
     srcs = ["next_release.cc"],
