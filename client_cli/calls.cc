@@ -55,8 +55,9 @@ bool Calls::Work() {
     core_.Handle(event, Now());
     CarryOut();
   }
-  const bool due = core_.NextTime() <= Now();
-  core_.OnTime(Now());
+  const Time now = Now();  // with a second reading, a call could end unreported
+  const bool due = core_.NextTime() <= now;
+  core_.OnTime(now);
   CarryOut();
   return due || !events.empty();
 }
