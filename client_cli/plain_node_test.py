@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """The prompt with nodes that have only `write` and `ryw_read`: variants of examples/ryw_nodes/right.py."""
 
+import contextlib
+import os
+import pty
 import re
 import subprocess
 import sys
@@ -30,18 +33,37 @@ CRASHES_ON_OTHERS = 'assert kind in (None, "write", "ryw_read")'
 
 
 class PlainNodes(unittest.TestCase):
-    def session(self, commands, quirk=CRASHES_ON_OTHERS, status=0, timeout_ms=60_000, interpreter=""):
-        """Returns the output. `self.writes` names the nodes that were sent a write, and `self.errors` is stderr."""
+    def folder_with_node(self, quirk):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "writes").touch()
         (folder / "node").write_text(NODE.format(python=sys.executable, folder=folder, quirk=quirk))
         (folder / "node").chmod(0o755)
+        return folder
+
+    def session(self, commands, quirk=CRASHES_ON_OTHERS, status=0, timeout_ms=60_000, interpreter=""):
+        """Returns the output. `self.writes` names the nodes that were sent a write, and `self.errors` is stderr."""
+        folder = self.folder_with_node(quirk)
         done = subprocess.run(["client_cli/client_cli", f"--node={interpreter}{folder}/node", f"--timeout-ms={timeout_ms}",
                                "-c", commands], capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, status, done)
         self.errors = done.stderr
         self.writes = (folder / "writes").read_text().split()
         return done.stdout
+
+    def on_screen(self, commands, quirk=CRASHES_ON_OTHERS):
+        """Returns what a terminal with colours shows."""
+        folder = self.folder_with_node(quirk)
+        terminal, other = pty.openpty()
+        self.addCleanup(os.close, terminal)
+        self.enterContext(subprocess.Popen(
+            ["client_cli/client_cli", f"--node={folder}/node", "--timeout-ms=60000", "-c", commands],
+            stdin=subprocess.DEVNULL, stdout=other, env={**os.environ, "TERM": "xterm", "NO_COLOR": ""}))
+        os.close(other)
+        shown = b""
+        with contextlib.suppress(OSError):  # when the client has ended
+            while part := os.read(terminal, 4096):
+                shown += part
+        return shown.decode()
 
     def test_a_read_carries_the_index_of_the_last_write(self):
         shown = self.session("hold n3; write x new; use n3; get x; get x --index 0")
@@ -139,6 +161,16 @@ class PlainNodes(unittest.TestCase):
 
     def test_the_help_in_a_script_is_complete(self):
         self.assertIn("members", self.session("help"))
+
+    def test_the_help_on_a_screen_lists_only_what_the_nodes_can_do_but_explains_any_command(self):
+        shown = self.on_screen("help; help members")
+        listed, explained = shown.split("\nmembers", 1)
+        self.assertIn("Commands for nodes that have", listed)
+        self.assertNotIn("Commands for nodes that have", explained)
+
+    def test_a_stale_answer_is_red(self):
+        quirk = 'if kind: return answer(type="ryw_read_ok", value=1, served_by="n1", follower_applied_index=6)'
+        self.assertRegex(self.on_screen("get x --index 7", quirk), r"\x1b\[31m1 .*STALE")
 
     def test_a_typed_index_is_not_blamed_for_an_error_with_another_reason(self):
         quirk = 'if kind == "ryw_read" and body["key"]: return answer(type="error", code=12, text="bad key", need=9)'

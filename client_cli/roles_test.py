@@ -36,6 +36,10 @@ class Local(unittest.TestCase):
                             "--timeout-ms=900", status=1)
         self.assertIn("nothing was written", shown + self.errors)
 
+    def test_a_cluster_without_a_majority_is_advised_to_restart_a_stopped_node(self):
+        shown = self.script("kill n2; kill n3; read x", "--timeout-ms=900", status=1)
+        self.assertIn("`restart n2` brings n2 back", shown)
+
     def test_a_restart_by_role_spares_the_running_nodes_while_one_is_stopped(self):
         shown = self.script("write x 1; restart follower; kill follower; restart follower --wipe", status=1)
         self.assertEqual(shown.count("restarted "), 1)

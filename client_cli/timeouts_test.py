@@ -61,6 +61,10 @@ class Timeouts(unittest.TestCase):
         self.start_at_silent_endpoint("read", "x")
         self.shows_after(12_000, "has not answered within")
 
+    def test_a_script_at_the_nearest_node_does_not_wait_for_the_name_of_a_silent_one(self):
+        self.start_at_silent_endpoint("--route=nearest", "-c", "session")
+        self.shows_after(0, "last_write_index 0")
+
     def test_a_backup_waits_for_a_piece_until_the_timeout(self):
         self.start_at_silent_endpoint("--timeout-ms=1500", "backup", self.stack.dir / "backup")
         self.shows_after(1500, "no backup was made")

@@ -287,6 +287,13 @@ TEST(Help, FitsATerminalOf80By24) {
   }
 }
 
+TEST(Help, InAScriptAllIsTheSameAsNoTopic) { EXPECT_EQ(HelpText("all"), HelpText("")); }
+
+TEST(Help, AWordThatFitsInNoLineStaysBesideItsLabel) {
+  const std::string word(80, 'x');
+  EXPECT_EQ(WrappedWords("to: ", word + " y"), "to: " + word + "\n    y\n");
+}
+
 TEST(Help, SummariesStandInOneColumn) {
   const std::string overview = HelpText("");
   for (const CommandHelp& command : AllCommands()) {

@@ -252,6 +252,16 @@ TEST_F(DeliveryTest, AnInterruptionLeavesItUnsettled) {
   EXPECT_EQ(delivery_.Describe(late[0]), "late answer to write x 1: ok at index 7 (n1, 60 ms)");
 }
 
+TEST_F(DeliveryTest, AnInterruptedQuestionForTheFateNamesTheAwaitedNode) {
+  OpenClientId();
+  for (const char* name : {"n1", "n2", "n3"}) nodes_.Play(name, {Replies{1, kTimedOut}});
+  nodes_.Play("n1", {Replies{1, kNoLeader}});
+  nodes_.CancelAt(50);
+  EXPECT_EQ(Write(), kUnknown);
+  EXPECT_TRUE(told_.back().starts_with("interrupted: ")) << told_.back();
+  EXPECT_NE(told_.back().find("stopped waiting for n2"), std::string::npos) << told_.back();
+}
+
 // n1 may have proposed the write before it ended. That n2 did nothing must not be told as the
 // write's outcome.
 TEST_F(DeliveryTest, ALateReplyAboutOneOfSeveralCopiesIsNotTold) {

@@ -2,6 +2,7 @@
 // time passes without waiting.
 #include "client_cli/commands/shell.h"
 
+#include <algorithm>
 #include <csignal>
 #include <functional>
 #include <map>
@@ -36,27 +37,38 @@ class ScriptedCluster final : public NodeLinks, public ClusterControl {
   std::vector<std::string> requests;  // "NODE TYPE"
   std::set<std::string> held;
   std::set<std::string> stopped;
+  std::set<std::string> cut_off;  // a connection to these is neither made nor refused
   std::string unanswered;
+  std::string lags;
+  bool remote = false;
   bool interrupts = false;  // the user types Ctrl-C after the next request
+  Time interrupts_at = Time::Never();
 
   bool Runs(const std::string& node) const override { return !stopped.contains(node); }
   bool IsHeld(const std::string& node) const override { return held.contains(node); }
   std::string UnansweredRequests() const override { return unanswered; }
+  std::string HoldsAndLags() const override { return lags; }
   absl::Status Hold(const std::string& node, bool /*until_read*/) override {
     held.insert(node);
     return absl::OkStatus();
   }
 
+  bool is_remote() const override { return remote; }
   Time Now() const override { return now_; }
   Time NextDue() const override { return now_; }
   void AddTo(std::vector<pollfd>* /*fds*/) const override {}
   void Disconnect(size_t /*endpoint*/) override {}
   void Connect(size_t endpoint) override {
+    if (cut_off.contains(nodes()[endpoint])) return;
     events_.push_back(Runs(nodes()[endpoint]) ? client::Event(client::Connected{endpoint})
                                               : client::Disconnected{endpoint});
   }
   std::vector<client::Event> TakeEvents() override {
     now_ = now_ + Duration::Millis(5);
+    if (now_ >= interrupts_at) {
+      interrupts_at = Time::Never();
+      std::raise(SIGINT);
+    }
     return std::exchange(events_, {});
   }
   void Send(std::vector<client::ClientCore::Message> messages) override {
@@ -113,6 +125,14 @@ class ShellTest : public ::testing::Test {
                   R"({"node": "n3", "role": ")", role_of_n3, "\"}]");
   }
 
+  // Only n1 tells its name, unless the test adds replies.
+  void BeRemote() {
+    options_.mode = Mode::kRemote;
+    options_.any_program = false;
+    cluster_.remote = true;
+    cluster_.replies["n1 status"] = R"("type": "status_ok", "node_id": "n1")";
+  }
+
   // These return stdout and then stderr. `cluster_.requests` has the requests of this step alone.
   std::string Do(const std::string& line) {
     return Output([&] { shell_->Execute(line, nullptr); });
@@ -122,6 +142,14 @@ class ShellTest : public ::testing::Test {
       shell_->AwaitLeader();
       shell_->SuggestFirstSteps();
     });
+  }
+  // Returns how many requests a read sends if the script's next line is known.
+  size_t SentWith(const char* line, const std::string& next) {
+    cluster_.replies["ryw_read"] = kReadWithToken;
+    if (!shell_) Do("get first");
+    const PlainInput input(std::vector{next});
+    Output([&] { shell_->Execute(line, &input); });
+    return cluster_.requests.size();
   }
   std::string Output(const std::function<void()>& step) {
     if (!shell_) shell_.emplace(options_, &session_, &cluster_, &caller_);
@@ -216,6 +244,51 @@ TEST_F(ShellTest, AStoppedNodeKeepsOnlyARoleFromBeingRestarted) {
   EXPECT_THAT(Do("restart n3"), Not(HasSubstr("name the node to restart")));
 }
 
+TEST_F(ShellTest, ALeaderWithoutAnEndpointIsReportedOnce) {
+  cluster_.replies["members"] = View("n4", /*first=*/"n4");
+  EXPECT_EQ(Do("use leader"), "line 1: there is no node n4; the nodes are n1, n2, n3\n");
+}
+
+// --- Names ---
+
+TEST_F(ShellTest, UsingALocalNodeSendsNothing) {
+  EXPECT_EQ(Do("use n2"), "using n2\n");
+  EXPECT_THAT(cluster_.requests, IsEmpty());
+}
+
+TEST_F(ShellTest, ARemoteNodeIsTriedOnlyIfItHasNoConnection) {
+  BeRemote();
+  cluster_.SetName(1, "leader");  // a name wins over the role without any question
+  EXPECT_EQ(Do("use leader"), "using leader\n");
+  EXPECT_THAT(cluster_.requests, ElementsAre("leader members"));
+  EXPECT_EQ(Do("use leader"), "using leader\n");
+  EXPECT_THAT(cluster_.requests, IsEmpty());
+}
+
+TEST_F(ShellTest, ANodeIsNotCalledUnreachableIfCtrlCEndsTheAttemptToConnect) {
+  BeRemote();
+  cluster_.cut_off = {"n2"};
+  EXPECT_EQ(Do("use n2"), "using n2, which cannot be reached now\n");
+  cluster_.interrupts_at = cluster_.Now() + Duration::Millis(100);
+  EXPECT_EQ(Do("use n2"), "using n2\n");
+}
+
+TEST_F(ShellTest, OnlyAMemberWithoutAnEndpointIsSoughtInASecondRound) {
+  BeRemote();
+  const auto rounds_of = [this](const std::string& line) {
+    Do(line);
+    return std::ranges::count(cluster_.requests, "n1 status");
+  };
+  cluster_.SetName(1, "db2");
+  cluster_.replies["db2 status"] = R"("type": "status_ok", "node_id": "n2")";
+  EXPECT_EQ(rounds_of("use n2"), 1);
+  EXPECT_EQ(rounds_of("use n9"), 1);
+  cluster_.replies["members"] = View("n4", /*first=*/"n4");
+  EXPECT_EQ(rounds_of("use n4"), 2);
+  cluster_.interrupts_at = cluster_.Now() + Duration::Millis(100);
+  EXPECT_EQ(rounds_of("use n4"), 1);
+}
+
 // --- Holds ---
 
 TEST_F(ShellTest, OnlyTheFirstWriteAtAHeldNodeLooksForTheLeader) {
@@ -263,6 +336,21 @@ TEST_F(ShellTest, AHoldCountsOnlyRunningVotersForTheMajority) {
   EXPECT_THAT(Do("hold n2"), Not(HasSubstr("no majority")));
 }
 
+TEST_F(ShellTest, AHoldSaysNothingAboutTheMajorityWithoutAListOfMembers) {
+  cluster_.interrupts = true;
+  cluster_.replies.clear();
+  EXPECT_EQ(Do("hold n2"), "n2 gets no entries until `heal`\n");
+  cluster_.replies["members"] =
+      R"("type": "members_ok", "changed_at": 0, "changing": false, "leader": "n1", "members": [])";
+  EXPECT_EQ(Do("hold n2"), "n2 gets no entries until `heal`\n");
+}
+
+TEST_F(ShellTest, APartitionThatCannotBeMadeIsAFailure) {
+  BeRemote();
+  EXPECT_THAT(Do("partition n1 | n2"), Not(HasSubstr("partition: ")));
+  EXPECT_EQ(shell_->status(), kFailed);
+}
+
 // --- Nodes of other programs ---
 
 TEST_F(ShellTest, PlainNodesAreNeverAskedForRolesOrAClientId) {
@@ -284,6 +372,10 @@ TEST_F(ShellTest, SilentNodesCountAsPlainUntilAReplyHasASessionToken) {
   cluster_.replies["ryw_read"] = kReadWithToken;
   Do("get x");
   EXPECT_EQ(Do("use leader"), "using n1\n");
+}
+
+TEST_F(ShellTest, IfAllNodesAreSilentTheLastOneIsNamed) {
+  EXPECT_THAT(Begin(), HasSubstr("no leader yet: n3 has not answered"));
 }
 
 TEST_F(ShellTest, TidemarksOwnNodesNeverCountAsPlain) {
@@ -353,16 +445,31 @@ TEST_F(ShellTest, ATraceEndsWithItsCommand) {
 }
 
 TEST_F(ShellTest, ATracedReadIsNotSentTogetherWithOthers) {
-  cluster_.replies["ryw_read"] = kReadWithToken;
-  const auto sent_with = [this](const char* line, const std::string& next) {
-    const PlainInput input(std::vector{next});
-    Output([&] { shell_->Execute(line, &input); });
-    return cluster_.requests.size();
-  };
-  Do("get a");
-  EXPECT_EQ(sent_with("get a", "get b --trace"), 1u);
-  EXPECT_EQ(sent_with("get b --trace", "get c"), 1u);
-  EXPECT_EQ(sent_with("get c", "get d"), 2u);
+  EXPECT_EQ(SentWith("get a", "get b --trace"), 1u);
+  EXPECT_EQ(SentWith("get b --trace", "get c"), 1u);
+  EXPECT_EQ(SentWith("get c", "get d"), 2u);
+}
+
+TEST_F(ShellTest, NoReadsAreSentTogetherDuringAFault) {
+  cluster_.lags = "n2 lags by 5 ms";
+  EXPECT_EQ(SentWith("get a", "get b"), 1u);
+}
+
+TEST_F(ShellTest, NoReadsAreSentTogetherInAReplayableSession) {
+  options_.mode = Mode::kReplayable;
+  EXPECT_EQ(SentWith("get a", "get b"), 1u);
+}
+
+TEST_F(ShellTest, ANodeWithoutAConnectionIsNotSaidToHang) {
+  cluster_.cut_off = {"n1"};
+  const std::string shown = Do(R"({"dest": "n1", "body": {"type": "ryw_read", "key": "x"}})");
+  EXPECT_THAT(shown, HasSubstr("has not answered for a second: n1 cannot be reached"));
+}
+
+TEST_F(ShellTest, ALockWithWrongArgumentsAsTheOnlyCommandShowsItsUsage) {
+  options_.one_command = true;
+  EXPECT_THAT(Do("lock a"), HasSubstr("usage: lock"));
+  EXPECT_EQ(shell_->status(), kUsage);
 }
 
 }  // namespace

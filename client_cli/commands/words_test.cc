@@ -1,6 +1,10 @@
 #include "client_cli/commands/words.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -106,6 +110,18 @@ TEST(ToJson, RefusesWhatIsNotUtf8) {
 TEST(SplitCommands, AHashBeginsACommentOnlyAsTheFirstWordOrAlone) {
   for (const char* two : {"get #a; b", "'get' #a; b", "a; #b; c", "a\n #b; c", "a; b # c; d"})
     EXPECT_EQ(SplitCommands(two).size(), 2u) << two;
+}
+
+TEST(SplitCommands, ReadsNothingBeyondTheText) {
+  const auto page = static_cast<size_t>(getpagesize());
+  void* const pages = mmap(nullptr, 2 * page, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  ASSERT_EQ(mprotect(pages, page, PROT_READ | PROT_WRITE), 0);
+  for (const std::string text : {"get a", "get a #"}) {
+    char* const copy = static_cast<char*>(pages) + page - text.size();
+    text.copy(copy, text.size());
+    EXPECT_EQ(SplitCommands(std::string_view(copy, text.size())), std::vector{text});
+  }
+  munmap(pages, 2 * page);
 }
 
 }  // namespace

@@ -157,5 +157,20 @@ TEST(Health, TwoEndpointsOfOneNodeGetOneCertificateWarning) {
   EXPECT_EQ(JudgeHealth(probes).certificate_warnings.size(), 1u);
 }
 
+TEST(Health, TheFirstVoterThatCannotStartAgainIsNamed) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes[1].status->certificates = probes[2].status->certificates = {{"peers", -1, 1'000, true}};
+  EXPECT_EQ(JudgeHealth(probes).unable_to_return, "n2");
+}
+
+TEST(Health, NothingIsSaidAboutTheCertificatesOfASilentNode) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes[1].status->certificates = {{"peers", -1, 1'000, true}, {"clients", -1, 1'000, true}};
+  probes[1].status.reset();
+  const Health health = JudgeHealth(probes);
+  EXPECT_THAT(health.certificate_warnings, ::testing::IsEmpty());
+  EXPECT_EQ(health.unable_to_return, "");
+}
+
 }  // namespace
 }  // namespace tidemark::cli
