@@ -18,6 +18,7 @@ from loopback import NODE, TIMEOUT, Stack
 from served import CLIENT
 
 UNSHARE = ["unshare", "-rn"]
+LOCALES = "/usr/lib/locale"
 
 
 class Newcomer(unittest.TestCase):
@@ -45,26 +46,65 @@ class Newcomer(unittest.TestCase):
         self.assertNotIn("--dev", self.client("delete", "none", status=1)[1])
         self.assertIn("set TIDEMARK_CONNECT", self.client("get", "x", status=2, TIDEMARK_URL="db1")[1])
 
-    def test_a_system_without_a_shell_is_not_told_to_install_anything(self):
+    def copy_of_client(self):
+        """Returns a folder with the client, which has no harness beside it."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for name in "libedit.so.0", "libedit.so.2":  # the loader finds these first, and gives up
-            (folder / name).touch()
-        copy = shutil.copy(CLIENT, folder)  # which has no harness beside it
+        shutil.copy(CLIENT, folder / "client")
+        return folder
+
+    def prompt(self, folder, *lines, hidden=None, **variables):
+        """Types each line at its prompt, while the folder `hidden` looks empty. Returns all that is shown."""
+        hide = ["unshare", "-m", "sh", "-c", 'mount -n -t tmpfs none "$0" && exec "$@"', hidden] if hidden else []
         terminal, other = pty.openpty()
         self.addCleanup(os.close, terminal)
         client = self.enterContext(subprocess.Popen(
-            ["unshare", "-m", "sh", "-c", 'mount -n -t tmpfs none /bin && exec "$@"', "sh", copy, "--node=node/node", "--nodes=1"],
+            [*hide, folder / "client", "--node=node/node", "--nodes=1", "--timeout-ms=60000"],
             stdin=other, stdout=other, stderr=other,
-            env={"PATH": os.environ["PATH"], "TMPDIR": str(folder), "LD_LIBRARY_PATH": str(folder)}))
+            env={"PATH": os.environ["PATH"], "TMPDIR": str(folder), "LD_LIBRARY_PATH": str(folder), "TERM": "dumb",
+                 **variables}))
         self.addCleanup(client.kill)
         os.close(other)
-        os.write(terminal, f"help\nrecord {folder}/saved\nexit\n".encode())
-        shown = b""
+        left, shown = [*lines, "exit"], b""
         with contextlib.suppress(OSError):  # when the client has ended
             while part := os.read(terminal, 4096):
                 shown += part
-        self.assertRegex(shown, b"(?s)no line editing.*which this system does not have")
-        self.assertNotRegex(shown, b"(?i)install|bazel|--replayable")
+                if left and re.search(rb"@\d+> \Z", shown):
+                    os.write(terminal, f"{left.pop(0)}\n".encode())
+        return shown.decode(errors="replace")
+
+    def test_a_system_without_a_shell_is_not_told_to_install_anything(self):
+        folder = self.copy_of_client()
+        for name in "libedit.so.0", "libedit.so.2":  # the loader finds these first, and gives up
+            (folder / name).touch()
+        shown = self.prompt(folder, "help", f"record {folder}/saved", hidden="/bin")
+        self.assertRegex(shown, "(?s)no line editing.*which this system does not have")
+        self.assertNotRegex(shown, "(?i)install|bazel|--replayable")
+
+    def test_recording_is_suggested_where_the_harness_exists_or_can_be_built(self):
+        folder = self.copy_of_client()
+        self.assertIn("--replayable", self.prompt(folder))
+        (folder / "tidemark-harness").touch(0o755)
+        self.assertIn("--replayable", self.prompt(folder, hidden="/bin"))
+
+    def refuses_all_but_ascii(self, folder, **variables):
+        shown = self.prompt(folder, "write k plain", "write k é", "write k\té", "get k", hidden=LOCALES, **variables)
+        self.assertEqual(shown.count("nothing was done, because the line has other characters than ASCII"), 2, shown)
+        self.assertIn('"plain"', shown)
+
+    @unittest.skipUnless(os.path.isdir(LOCALES), "this system has its locales elsewhere")
+    def test_without_a_utf8_locale_only_ascii_can_be_typed(self):
+        self.refuses_all_but_ascii(self.copy_of_client())
+
+    @unittest.skipUnless(os.path.isdir(LOCALES) and shutil.which("localedef"), "no locale can be compiled here")
+    def test_a_latin1_locale_is_no_substitute_for_utf8(self):
+        folder = self.copy_of_client()
+        characters = "".join(f"<U{code:04X}> \\x{code:02x}\n" for code in range(256))
+        (folder / "charmap").write_text(f"<code_set_name> ISO-8859-1\nCHARMAP\n{characters}END CHARMAP\n")
+        # The missing categories cause warnings and the status 1.
+        subprocess.run(["localedef", "-c", "-f", folder / "charmap", folder / "latin"],
+                       input=b"LC_CTYPE\nprint <U0020>..<U007E>\nEND LC_CTYPE\n", capture_output=True, check=False)
+        self.assertTrue((folder / "latin/LC_CTYPE").exists())
+        self.refuses_all_but_ascii(folder, LOCPATH=str(folder), LC_CTYPE="latin")
 
     def test_help_lists_the_commands_for_a_real_cluster(self):
         listed = set(re.findall(r"^  ([a-z][a-z-]*) ", self.client("--help")[0], re.MULTILINE))

@@ -121,6 +121,21 @@ class Prompt(unittest.TestCase):
             self.assertIn("error 20", self.enter(f"{begin}delete k\t{end}"))
         self.assertEqual(self.enter("get kept --raw"), "1\n")
 
+    def test_tabs_that_come_with_text_are_inserted_although_nothing_follows(self) -> None:
+        self.start(NO_COLOR="1", TERM="dumb")
+        self.enter("write kept 1")
+        for keys, shown in (b"delete\tke", r"ke\Z"), (b"delete\tke\t", r"ke(pt)? +\Z"):
+            os.write(self.terminal, keys)
+            self.until(shown)
+            self.assertIn("error 20", self.enter(""))
+
+    def test_a_tab_that_is_typed_in_quotes_is_inserted(self) -> None:
+        self.start(NO_COLOR="1", TERM="dumb")
+        os.write(self.terminal, b"write k 'a\t")
+        self.until(r"'a[ \a]")
+        self.enter("b'")
+        self.assertEqual(self.enter("get k").split()[0], r'"a\tb"')
+
     def test_the_terminal_marks_pasted_text_until_the_client_exits(self) -> None:
         self.assertNotIn("\x1b", self.start(TERM="dumb"))
         self.assertIn("\x1b[?2004h", self.start())

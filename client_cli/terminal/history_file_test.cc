@@ -1,17 +1,27 @@
 #include "client_cli/terminal/history_file.h"
 
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 
+#include <cerrno>
 #include <csignal>
+#include <cstddef>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <sstream>
 #include <string>
 #include <vector>
 
 #include "cluster/temp_dir.h"
+#include "common/base/status_text.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::cli {
@@ -25,6 +35,10 @@ class HistoryFileTest : public ::testing::Test {
     Lines lines;
     EXPECT_EQ(OpenHistory(path_, &lines), absl::OkStatus());
     return lines;
+  }
+  std::string WhyItIsNotKept() const {
+    Lines lines;
+    return MessageOf(OpenHistory(path_, &lines));
   }
   std::string Text() const {
     std::stringstream text;
@@ -91,6 +105,49 @@ TEST_F(HistoryFileTest, NoDescriptorStaysOpen) {
   EXPECT_EQ(descriptors(), before);
 }
 
+TEST_F(HistoryFileTest, AnEarlierErrorDoesNotHideTheFile) {
+  std::ofstream(path_) << "get\n";
+  errno = ENOENT;
+  EXPECT_EQ(Open(), Lines{"get"});
+}
+
+TEST_F(HistoryFileTest, OpeningSaysWhichStepHasFailedAndWhy) {
+  using ::testing::ContainsRegex;
+  std::filesystem::create_symlink(path_, path_);
+  EXPECT_THAT(WhyItIsNotKept(), ContainsRegex("cannot read .*symbolic links"));
+  path_ = dir_.path() + "/dangling";
+  std::filesystem::create_symlink("missing/file", path_);
+  EXPECT_THAT(WhyItIsNotKept(), ContainsRegex("cannot write .*No such file"));
+  path_ += "/history";
+  EXPECT_THAT(WhyItIsNotKept(), ContainsRegex("cannot make .*/dangling: "));
+}
+
+// Lasts until the process ends.
+void FailSystemCallWithEio(uint32_t number) {
+  sock_filter rules[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+                         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1),
+                         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EIO),
+                         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+  const sock_fprog program = {std::size(rules), rules};
+  ASSERT_EQ(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), 0);
+  ASSERT_EQ(prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program), 0);
+}
+
+using HistoryFileDeathTest = HistoryFileTest;
+
+TEST_F(HistoryFileDeathTest, AnErrorOfTheDiskIsReported) {
+  std::ofstream(path_) << "get\n";
+  using Numbers = std::vector<uint32_t>;
+  const auto open_without = [this](const Numbers& calls) {
+    for (const uint32_t call : calls) FailSystemCallWithEio(call);
+    std::fputs(WhyItIsNotKept().c_str(), stderr);
+    std::_Exit(0);
+  };
+  for (const Numbers& calls : {Numbers{SYS_fstat, SYS_newfstatat}, Numbers{SYS_pread64}}) {
+    EXPECT_EXIT(open_without(calls), ::testing::ExitedWithCode(0), "cannot read .*Input/output");
+  }
+}
+
 TEST(HistoryPathDeathTest, AnEmptyVariableCountsAsUnset) {
   const auto print_path = [] {
     setenv("XDG_STATE_HOME", "", 1);
@@ -99,6 +156,15 @@ TEST(HistoryPathDeathTest, AnEmptyVariableCountsAsUnset) {
     std::_Exit(0);
   };
   EXPECT_EXIT(print_path(), ::testing::ExitedWithCode(0), "/home/user/.tidemark_history");
+}
+
+TEST(HistoryPathDeathTest, WithoutAHomeThereIsNoPath) {
+  const auto exit_with_length = [] {
+    unsetenv("XDG_STATE_HOME");
+    unsetenv("HOME");
+    std::_Exit(static_cast<int>(HistoryPath().size()));
+  };
+  EXPECT_EXIT(exit_with_length(), ::testing::ExitedWithCode(0), "");
 }
 
 }  // namespace

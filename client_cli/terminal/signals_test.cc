@@ -4,6 +4,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <filesystem>
+#include <iterator>
 #include <optional>
 
 #include "common/process/interrupt.h"
@@ -22,6 +24,18 @@ TEST(Signals, WhatIsIgnoredStaysIgnored) {
   raise(SIGTERM);
   EXPECT_EQ(signals.Take(), SIGTERM);
   signal(SIGHUP, before);
+}
+
+TEST(SignalsDeathTest, NoDescriptorStaysOpen) {
+  const auto exit_with_leaked_count = [] {
+    const auto descriptors = [] {
+      return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+    };
+    const auto before = descriptors();
+    { const Signals signals; }
+    _exit(static_cast<int>(descriptors() - before));
+  };
+  EXPECT_EXIT(exit_with_leaked_count(), testing::ExitedWithCode(0), "");
 }
 
 TEST(SignalsDeathTest, ACtrlCThatNobodyHasTakenStillEndsTheClient) {
