@@ -13,6 +13,7 @@ class ReplayAdviceTest : public ReplayTest {
   static constexpr char kExit[] =
       R"({"src": "c1", "dest": "n1", "body": {"type": "exit", "status": 3}})";
   static constexpr char kExited[] = R"({"exit": {"node": "n1", "status": 3}})";
+  static constexpr char kExitedCleanly[] = R"({"exit": {"node": "n1", "status": 0}})";
   static constexpr char kIgnored[] =
       R"({"src": "c1", "dest": "n2", "body": {"type": "unknown", "msg_id": 9}})";
   static constexpr char kKill[] = R"({"kill": "n3"})";
@@ -44,13 +45,16 @@ TEST_F(ReplayAdviceTest, OnlyAnExitAmongTheChangesWithholdsTheUpdateForAnOpenReq
 
 TEST_F(ReplayAdviceTest, AnotherStatusOfAnExpectedExitIsOneChangeThatCanBeAccepted) {
   options_.keep_pending = true;
-  const std::string clean_exit = R"({"exit": {"node": "n1", "status": 0}})";
-  EXPECT_TRUE(FailsWith({kThree, kRemind, kExit, clean_exit}, "accept it with: UPDATE"));
+  EXPECT_TRUE(FailsWith({kThree, kExit, kExitedCleanly}, "accept it with: UPDATE"));
   EXPECT_TRUE(Printed("To accept or refuse it:")) << replayed_.text;
-  EXPECT_FALSE(Printed("Fix the node"));
-  options_.update = true;
-  EXPECT_TRUE(FailsWith({kThree, kRemind, kExit, clean_exit}, kRemindUnanswered));
-  EXPECT_EQ(Split(*ReadWholeFile(path_)), (Lines{kThree, kRemind, kExit, kExited}));
+}
+
+// An update would make the transcript expect the crash, and the transcript would still fail.
+TEST_F(ReplayAdviceTest, ACrashBeforeAnAnswerCannotBeAcceptedInPlaceOfAnExpectedExit) {
+  options_.keep_pending = true;
+  EXPECT_FALSE(FailsWith({kThree, kRemind, kExit, kExitedCleanly}, "UPDATE"));
+  EXPECT_TRUE(Printed("n1 exited with status 3. Fix the node")) << replayed_.text;
+  EXPECT_FALSE(PendingOf(path_));
 }
 
 TEST_F(ReplayAdviceTest, AnUpdateThatCannotReachTheEndIsNeitherAdvisedNorWritten) {

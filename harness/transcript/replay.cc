@@ -129,15 +129,12 @@ class Replay {
     return settled.finished && (!left || left->unanswered.size() < first.unanswered.size());
   }
 
-  // Returns how a node has ended where the transcript expects no exit, or an empty text.
+  // Returns how a node has ended where the transcript expects no such exit, or an empty text.
   static std::string UnexpectedExit(const std::vector<Change>& changes) {
-    const auto exit_in = [](const std::optional<std::string>& line) {
-      const absl::StatusOr<json::Json> json = json::ParseJson(line.value_or(""));
-      return json.ok() ? HowItEnded(*json) : "";
-    };
     for (const Change& change : changes) {
-      std::string exit = exit_in(change.after);
-      if (!exit.empty() && exit_in(change.before).empty()) return exit;
+      const absl::StatusOr<json::Json> json = json::ParseJson(change.after.value_or(""));
+      std::string exit = json.ok() ? HowItEnded(*json) : "";
+      if (!exit.empty()) return exit;
     }
     return "";
   }
