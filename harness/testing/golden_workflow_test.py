@@ -13,7 +13,7 @@ NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
 START = {"start": ["n1"]}
 OPEN = {"...": "<any>"}
 
-# In the run with the given number, its answer to the second write has no index.
+# In the run with the given number, this node answers the second write without an index.
 OMITS_AN_INDEX_ONCE = """
 import json, sys
 with open("runs", "a") as runs:
@@ -255,6 +255,7 @@ class Workflow(unittest.TestCase):
                                       f"--node='{sys.executable}' -S node.py {run}", self.file.name)
                 self.assertIn(f'"last_write_index": "$commit_index_{source}"', merged)
                 self.assertEqual(merged.count('"$'), 2)
+                self.assertEqual("Answers whose fields are not the same in each run: 1." in merged, run > 0)
 
     def test_an_empty_shard_is_reported(self):
         self.assertIn("shard 2/5 is empty", self.replay(0, [START], "--shard=2/5"))

@@ -310,6 +310,11 @@ class Serializer {
       golden.reproduced += recorded && Reproduces(body, *recorded) ? 1 : 0;
     }
     golden.remarks.emplace_back("It sends one request at a time, so that none of them race.");
+    if (const auto further = open.extract("...")) {
+      golden.remarks.push_back(
+          Concat("Answers whose fields are not the same in each run: ", further.mapped(),
+                 ". No request copies an index or a token that is sometimes missing."));
+    }
     for (const auto& [name, count] : open) {
       golden.remarks.push_back(Concat("Answers that leave ", JsonText(name),
                                       " open, because it differs from run to run: ", count, "."));

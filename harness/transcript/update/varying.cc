@@ -117,7 +117,8 @@ Json CommonMembers(const Json& before, const Json& after) {
     if (other != nullptr) members.emplace_back(key, CommonValue(*other, value));
   }
   const bool has_all = members.size() == std::max(before.members().size(), after.members().size());
-  if (!has_all && !IsOpen(before)) members.emplace_back("...", Any());
+  const bool is_open = IsOpen(before) && IsOpen(after);
+  if (!has_all && !is_open) members.emplace_back("...", Any());
   return Json::Object(std::move(members));
 }
 

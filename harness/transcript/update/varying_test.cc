@@ -40,6 +40,14 @@ TEST(Varying, MembersThatSomeRunsLackMayBeMissing) {
   EXPECT_EQ(Common(Answer("n1", 1, R"({"a": 1})"), Answer("n1", 1, R"({"b": 2, "a": 1})")), open);
 }
 
+TEST(Varying, AnObjectThatAllowsFurtherMembersKeepsAllowingThem) {
+  const json::Json open = *json::ParseJson(R"({"a": 1, "...": "<any>"})");
+  for (const char* later : {R"({"a": 1})", R"({"a": 1, "b": 2})"})
+    EXPECT_EQ(CommonValue(open, *json::ParseJson(later)).Spaced(), open.Spaced()) << later;
+  const json::Json wider = *json::ParseJson(R"({"a": 1, "b": 2, "...": "<any>"})");
+  EXPECT_EQ(CommonValue(open, wider).Spaced(), open.Spaced());
+}
+
 TEST(Varying, TheOrderOfItemsAndMessagesIsLeftOpen) {
   EXPECT_EQ(Common(Answer("n1", 1, "[1, 2]"), Answer("n1", 1, "[2, 1]")),
             Answer("n1", 1, R"(["<any_order>", 2, 1])"));
