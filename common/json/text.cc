@@ -72,6 +72,11 @@ size_t EndOfString(std::string_view text, size_t begin) {
   return i < text.size() ? i + 1 : text.size();
 }
 
+// Only arrays and objects contain separators.
+bool MayHaveSeparators(std::string_view canonical) {
+  return canonical.starts_with('[') || canonical.starts_with('{');
+}
+
 }  // namespace
 
 // Splits the number into halves, quarters and digits, each time all parts with one multiplication.
@@ -104,6 +109,10 @@ void AppendQuoted(std::string_view text, std::string* out) {
 }
 
 void AppendSpacedText(std::string_view canonical, std::string* out) {
+  if (!MayHaveSeparators(canonical)) {
+    out->append(canonical);
+    return;
+  }
   size_t copied = 0;
   for (size_t i = 0; i < canonical.size();) {
     char c = canonical[i];
@@ -134,9 +143,7 @@ std::string* TextEnd::Settle() {
 [[gnu::noinline]] void TextEnd::PutEscaped(std::string_view text) { AppendQuoted(text, Settle()); }
 
 void TextEnd::PutSpaced(std::string_view canonical) {
-  // Only arrays and objects contain separators.
-  const bool nested = canonical.starts_with('[') || canonical.starts_with('{');
-  nested ? AppendSpacedText(canonical, Settle()) : Put(canonical);
+  MayHaveSeparators(canonical) ? AppendSpacedText(canonical, Settle()) : Put(canonical);
 }
 
 }  // namespace tidemark::json
