@@ -225,10 +225,10 @@ class Scanner {
 // that hangs or is cut off. For one thread at a time.
 class Watcher {
  public:
-  // Waits for the next changes. There are none only if Changes::max_wait is over. After a Failure
-  // it goes on where it was, which helps if that is kUnavailable. If the reason is "compacted", the
-  // changes are no longer known: scan again. Before it says so, it waits for up to one timeout for
-  // endpoints that do not answer.
+  // Waits for the next changes. The result is empty only if Changes::max_wait has passed.
+  // A Failure does not move the watcher's position, so call Next again after kUnavailable.
+  // The reason "compacted" means that the nodes no longer have the changes, so scan again. Before
+  // Next reports that reason, it waits up to one timeout for endpoints that have not answered.
   ChangesResult Next();
   // The position after the last result, from which another watcher can go on.
   const std::string& since() const { return request_.since; }
