@@ -8,7 +8,6 @@ package(default_visibility = ["//:node_users"])
 bundled_library(
     name = "disk_workers",
     srcs = sources(),
-    compiled_in = "//node/host",
     deps = [
         "//common/base",
         "//node/kv",

@@ -5,16 +5,11 @@ package(default_visibility = ["//:node_users"])
 bundled_library(
     name = "host",
     srcs = sources(),
-    also_compiles = [
-        "//node/disk_workers",
-        "//node/stdio",
-        "//node/wire:gateway",
-    ],
     deps = [
         "//common/base",
         "//common/base:abort_report",
         "//node/backup",
-        "//node/disk_workers:disk_workers_headers",
+        "//node/disk_workers",
         "//node/kv",
         "//node/logging:notice",
         "//node/raft:types",

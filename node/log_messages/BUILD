@@ -7,7 +7,6 @@ package(default_visibility = ["//:node_users"])
 bundled_library(
     name = "log_messages",
     srcs = sources(),
-    compiled_in = "//node/logging",
     deps = [
         "//common/base",
         "//common/process",

@@ -14,10 +14,6 @@ cc_library(
 bundled_library(
     name = "logging",
     srcs = sources(exclude = ["notice.h"]),
-    also_compiles = [
-        "//node/log_messages",
-        "//node/net:hello",
-    ],
     deps = [
         ":notice",
         "//common/base",

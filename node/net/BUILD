@@ -98,7 +98,6 @@ bundled_library(
     name = "hello",
     srcs = ["peers/hello.cc"],
     hdrs = ["peers/hello.h"],
-    compiled_in = "//node/logging",
     deps = [
         "//common/base",
         "//common/net:address",

@@ -15,7 +15,6 @@ INTERFACE = sources([
 bundled_library(
     name = "interface",
     srcs = INTERFACE,
-    compiled_in = "//node/wire/peer",
     deps = [
         "//common/base",
         "//node/kv:command",

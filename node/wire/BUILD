@@ -9,7 +9,6 @@ package(default_visibility = ["//:node_users"])
 bundled_library(
     name = "gateway",
     srcs = sources(),
-    compiled_in = "//node/host",
     deps = [
         "//common/base",
         "//common/json",

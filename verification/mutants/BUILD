@@ -19,8 +19,11 @@ switched_sources(
     libraries = [
         ["//common/json"],
         [
+            "//node/disk_workers",
             "//node/host",
             "//node/recorder",
+            "//node/stdio",
+            "//node/wire:gateway",
         ],
         ["//node/kv"],
         ["//node/net/peers/links"],

@@ -8,14 +8,13 @@ package(default_visibility = ["//:node_users"])
 bundled_library(
     name = "disk",
     srcs = sources(),
-    compiled_in = "//node/wire/peer",
     deps = [
         "//common/base",
         "//common/json",
         "//node/kv:command",
         "//node/raft:types",
-        "//node/server:interface_headers",
-        "//node/wire/peer:peer_headers",
+        "//node/server:interface",
+        "//node/wire/peer",
         "//protocol:fields",
         "//third_party:absl",
     ],

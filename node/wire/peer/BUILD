@@ -8,16 +8,12 @@ package(default_visibility = ["//:node_users"])
 bundled_library(
     name = "peer",
     srcs = sources(),
-    also_compiles = [
-        "//node/wire/disk",
-        "//node/server:interface",
-    ],
     deps = [
         "//common/base",
         "//common/json",
         "//node/kv:command",
         "//node/raft:types",
-        "//node/server:interface_headers",
+        "//node/server:interface",
         "//protocol",
         "//protocol:codec",
         "//protocol:fields",
