@@ -69,10 +69,20 @@ void EntryHolds::NoteReaction(const std::string& node, Time now) {
   held->second.ends = std::min(held->second.ends, now + kAfterRead);
 }
 
+// A follower that writes to another node than its leader is taken to ask for votes.
+void EntryHolds::NoteElection(const Message& message) {
+  const auto found = held_.find(message.from);
+  if (found == held_.end() || message.to == message.from) return;
+  Held& held = found->second;
+  if (held.unheard_leader.empty() || message.to == held.unheard_leader) return;
+  if (!std::exchange(held.is_cut_off, true)) cut_off_.push_back(message.from);
+}
+
 bool EntryHolds::Admit(Message* message, Time now) {
   if (!Affects(message->from) && !Affects(message->to)) return true;
   const std::optional<Envelope> envelope = ParseEnvelope(message->line);
   if (!envelope) return true;
+  NoteElection(*message);
   const std::string_view type = envelope->type();
   if (type == "catch_up" || type == "forward_read" || type == "read_index_request") {
     NoteReaction(message->from, now);
@@ -97,10 +107,16 @@ bool EntryHolds::Admit(Message* message, Time now) {
   absl::StatusOr<json::Json> json = json::ParseJson(message->line, json::kNestedLimits);
   json::Json* const body = json.ok() ? MemberOf(&*json, "body") : nullptr;
   json::Json* const entries = MemberOf(body, "entries");
-  if (entries == nullptr || !entries->is_array() || entries->items().empty()) return true;
+  if (entries == nullptr || !entries->is_array() || entries->items().empty()) {
+    if (message->from == held.unheard_leader) held.unheard_leader.clear();
+    return true;
+  }
   ++kept_[message->to];
   const bool is_of_tidemark = type == "append_entries" && body->Find("incarnation") != nullptr;
   if (!is_of_tidemark) {
+    std::string text = entries->Spaced();
+    if (text == held.last_entries) held.unheard_leader = message->from;
+    held.last_entries = std::move(text);
     if (held.whole.size() < kMaxWholeMessages) held.whole.push_back(*message);
     return false;
   }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/time.h"
@@ -39,6 +40,9 @@ class EntryHolds {
 
   // How many messages with entries or a snapshot have been kept from this node, in all its holds.
   uint64_t Kept(const std::string& node) const { return kept_.contains(node) ? kept_.at(node) : 0; }
+  // Returns the nodes that have begun an election because their leader repeats the held entries in
+  // its heartbeats. A node is returned once for each hold.
+  std::vector<std::string> TakeCutOff() { return std::exchange(cut_off_, {}); }
 
   // A client has sent this node a line, which may be a read.
   void Asked(const std::string& node, std::string_view line, Time now, bool in_real_time);
@@ -63,12 +67,17 @@ class EntryHolds {
     std::map<int64_t, Message> entries;
     std::vector<Message> whole;    // of another program
     std::vector<Message> answers;  // of the leader, about the read
+    std::string last_entries;      // of the last message that was kept whole
+    std::string unheard_leader;    // has repeated its entries, and got no message through since
+    bool is_cut_off = false;
   };
 
   void Release(Held* held, Time entries_at, Time answers_at);
   void NoteReaction(const std::string& node, Time now);
+  void NoteElection(const Message& message);
 
   std::map<std::string, Held> held_;
+  std::vector<std::string> cut_off_;
   std::map<std::string, uint64_t> kept_;
   // Nodes that have just got their entries, and have not answered the read yet. On a busy machine,
   // an answer of the leader that arrived right behind the entries would be used first.

@@ -124,5 +124,21 @@ TEST_F(EntryHoldsTest, MessagesOfAnotherProgramAreKeptWhole) {
   EXPECT_EQ(Due(50), Lines{append.line});
 }
 
+TEST_F(EntryHoldsTest, ANodeIsCutOffOnceIfItAsksForVotesWhileItsLeaderOnlyRepeatsEntries) {
+  const auto cut_off_after = [this](const Lines& batches) {
+    for (const std::string& entries : batches)
+      Admitted(Between("n1", "n2", "append", R"(, "entries": )" + entries));
+    Admitted(Between("n2", "n1", "ryw_read"));
+    EXPECT_EQ(holds_.TakeCutOff(), Lines{});
+    Admitted(Between("n2", "n3", "request_vote"));
+    return holds_.TakeCutOff();
+  };
+  holds_.Begin("n2", /*until_read=*/false);
+  EXPECT_EQ(cut_off_after({"[4]", "[5]"}), Lines{});
+  EXPECT_EQ(cut_off_after({"[6]", "[6]", "[]"}), Lines{});
+  EXPECT_EQ(cut_off_after({"[7]", "[7]"}), Lines{"n2"});
+  EXPECT_EQ(cut_off_after({"[7]", "[7]"}), Lines{});
+}
+
 }  // namespace
 }  // namespace tidemark::cluster
