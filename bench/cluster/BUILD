@@ -1,4 +1,4 @@
-# Measurements of nodes that talk over TCP. Results: docs/internals/benchmarks.md.
+# Measurements of nodes that talk over TCP.
 
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_shell//shell:sh_binary.bzl", "sh_binary")

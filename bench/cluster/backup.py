@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What backups cost the writes of 64 clients, and the node's memory. Results: docs/internals/benchmarks.md.
+"""What backups cost the writes of 64 clients, and the node's memory.
 
 Each round measures without a backup, and then while one backup follows the other, which is the worst case.
 """

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What connections that count keys without pause cost the other clients of a node.
 
-Each round measures writes alone, and then beside the counts. Results: docs/internals/benchmarks.md.
+Each round measures writes alone, and then beside the counts.
 """
 import argparse
 import concurrent.futures

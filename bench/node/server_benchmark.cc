@@ -1,5 +1,4 @@
 // What one request costs a node: allocations, instructions, time.
-// Figures: docs/internals/benchmarks.md.
 //
 //   bazel run --config=opt //bench/node:server_benchmark
 //

@@ -1,5 +1,5 @@
 // What a state of a million keys takes in memory, and how long its copy stalls whoever applies.
-//   bazel run --config=opt //node/wire:state_benchmark
+//   bazel run --config=opt //bench/node:state_benchmark
 #include <unistd.h>
 
 #include <algorithm>

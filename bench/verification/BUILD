@@ -18,7 +18,7 @@ cc_binary(
     ],
 )
 
-# Measures the figures in the docs: bazel test --config=opt --config=full --test_output=all
+# Run it with: bazel test --config=opt --config=full --test_output=all
 cc_test(
     name = "explore_benchmark",
     size = "large",
