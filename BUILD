@@ -5,11 +5,11 @@ package_group(
     name = "node_users",
     packages = [
         "//bench/...",
-        "//docs/tests",
         "//harness",
         "//harness/recording",
         "//node/...",
         "//testdata/...",
+        "//tests/...",
         "//verification/...",
     ],
 )
@@ -20,6 +20,7 @@ package_group(
         "//bench/...",
         "//harness/...",
         "//testdata/...",
+        "//tests/...",
         "//verification/...",
     ],
 )
@@ -41,7 +42,7 @@ package_group(
     ],
 )
 
-# Their commands are tried (docs/tests/commands_test.py).
+# Their commands are tried (tests/docs/commands_test.py).
 exports_files(
     [
         ".dockerignore",
@@ -57,7 +58,7 @@ filegroup(
     name = "tool_files",
     srcs = glob(["tools/*"]),
     visibility = [
-        "//docs/tests:__pkg__",
         "//packaging:__pkg__",
+        "//tests:__subpackages__",
     ],
 )

@@ -2,9 +2,7 @@
 
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/python_test.bzl", "python_test")
 load(":programs.bzl", "programs")
 
 package(default_visibility = ["//visibility:private"])
@@ -23,7 +21,10 @@ cc_binary(
 cc_binary(
     name = "testing/client_cli",
     testonly = True,
-    visibility = ["//clients:__pkg__"],
+    visibility = [
+        "//clients:__pkg__",
+        "//tests:__subpackages__",
+    ],
     deps = [
         ":main",
         ":test_clock",
@@ -71,6 +72,7 @@ programs(
         ":client_cli",
         "//node:without_serve/node",
     ],
+    visibility = ["//tests:__subpackages__"],
 )
 
 cc_library(
@@ -203,105 +205,6 @@ bundled_library(
     ],
 )
 
-sh_test(
-    name = "client_test",
-    size = "medium",
-    srcs = ["client_test.sh"],
-    data = [
-        ":client_cli",
-        "//harness",
-        "//node",
-    ],
-)
-
-python_test(
-    name = "plain_node_test",
-    data = [
-        ":without_harness",
-        "//examples/ryw_nodes:nodes",
-    ],
-)
-
-python_test(
-    name = "interrupt_test",
-    size = "small",
-    data = [
-        ":without_harness",
-        "//harness",
-    ],
-)
-
-python_test(
-    name = "timeouts_test",
-    size = "small",
-    data = [
-        ":without_harness",
-        "//cluster:loopback.py",
-        "//common/testing:idle_clock",
-    ],
-    imports = [
-        "cluster",
-        "common/testing",
-    ],
-    tags = ["no-sanitizers"],
-)
-
-python_test(
-    name = "tools_run_test",
-    size = "small",
-    data = [
-        "//:tools/build.sh",
-        "//:tools/progress.py",
-        "//:tools/run",
-        "//:tools/toolchain.sh",
-    ],
-)
-
-python_test(
-    name = "first_session_test",
-    size = "small",
-    data = [
-        ":for_prompt",
-        "//:README.md",
-        "//:tools/build.sh",
-        "//:tools/run",
-        "//:tools/toolchain.sh",
-        "//common/testing:idle_clock",
-        "//docs:tutorial.md",
-    ],
-    imports = ["common/testing"],
-    tags = ["no-sanitizers"],
-)
-
-[python_test(
-    name = name,
-    data = [
-        "testing/patient_node.sh",
-        "testing/served.py",
-        "testing/steady_node.sh",
-        ":testing/client_cli",
-        ":without_harness",
-        "//clients:files" if name == "lock_test" else "//clients:testing/child_clock.py",
-        "//cluster:loopback.py",
-    ],
-    imports = [
-        "client_cli/testing",
-        "clients/python",
-        "clients/testing",
-        "cluster",
-    ],
-) for name in [
-    "distance_test",
-    "files_test",
-    "lock_test",
-    "newcomer_test",
-    "operations_test",
-    "prompt_test",
-    "roles_test",
-    "script_test",
-    "store_test",
-]]
-
 cc_library(
     name = "played_caller",
     testonly = True,
@@ -312,12 +215,17 @@ cc_library(
     ],
 )
 
+filegroup(
+    name = "node_wrappers",
+    srcs = glob(["testing/*_node.sh"]),
+    visibility = ["//tests:__subpackages__"],
+)
+
 bundled_tests(
     name = "tests",
     size = "medium",
     data = [
-        "testing/patient_node.sh",
-        "testing/steady_node.sh",
+        ":node_wrappers",
         ":testing/client_cli",
         ":without_harness",
     ],

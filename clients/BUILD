@@ -20,13 +20,12 @@ filegroup(
     ),
     visibility = [
         "//bench/compare:__pkg__",
-        "//client_cli:__pkg__",
         "//examples/go:__pkg__",
         "//examples/nextjs:__pkg__",
         "//examples/web:__pkg__",
-        "//node/net/replica/tests:__pkg__",
         "//packaging:__subpackages__",
         "//testdata/released:__pkg__",
+        "//tests:__subpackages__",
         "//verification/network:__pkg__",
     ],
 )
@@ -44,7 +43,7 @@ exports_files(
 
 exports_files(
     ["testing/child_clock.py"],
-    visibility = ["//client_cli:__pkg__"],
+    visibility = ["//tests:__subpackages__"],
 )
 
 DATA = [

@@ -1,6 +1,6 @@
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/moved.bzl", "merged")
+load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = [
     "//:harness_users",

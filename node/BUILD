@@ -22,7 +22,7 @@ cc_binary(
     malloc = "//third_party:jemalloc",
     visibility = [
         "//client_cli:__pkg__",
-        "//docs:__subpackages__",
+        "//tests:__subpackages__",
     ],
     deps = [":main"],
 )

@@ -4,18 +4,16 @@ load("//:tools/python_test.bzl", "python_test")
 
 # A link to the rules, which are in the chart because Helm reads no file outside it.
 exports_files(
-    ["alerts.yml"],
-    visibility = ["//node/monitoring:__pkg__"],
+    [
+        "alerts.yml",
+        "nginx.conf",
+    ],
+    visibility = ["//tests:__subpackages__"],
 )
 
 exports_files(
     ["compose.yaml"],
     visibility = ["//packaging/helm:__pkg__"],
-)
-
-exports_files(
-    ["nginx.conf"],
-    visibility = ["//node/net/http:__pkg__"],
 )
 
 filegroup(
@@ -50,7 +48,7 @@ FILES = glob(
 python_test(
     name = "package_test",
     timeout = "long",
-    data = FILES + ["//docs/tests:links_test.py"],
+    data = FILES + ["//tests/docs:links_test.py"],
     tags = [
         "extended",
         "no-sanitizers",  # tools/package refuses programs that need a sanitizer's library
@@ -59,7 +57,7 @@ python_test(
 
 python_test(
     name = "manual_test",
-    data = FILES + ["//node/monitoring:testing"],
+    data = FILES + ["//tests/rig"],
     tags = [
         "extended",
         "no-sanitizers",
@@ -94,9 +92,9 @@ python_test(
     data = FILES + [
         "//:.dockerignore",
         "//cluster:loopback.py",
-        "//docs/tests:typed_test.py",
         "//examples/ryw_nodes:nodes",
         "//testdata/ryw:transcripts_files",
+        "//tests/docs:typed_test.py",
     ],
     tags = [
         "external",

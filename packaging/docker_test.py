@@ -27,7 +27,7 @@ import unittest
 
 TOP = pathlib.Path(__file__).absolute().parents[1]
 sys.dont_write_bytecode = True
-sys.path += [str(TOP / "cluster"), str(TOP / "docs/tests")]
+sys.path += [str(TOP / "cluster"), str(TOP / "tests/docs")]
 from loopback import TIMEOUT, wait_for
 from typed_test import Terminal, matches, steps
 

@@ -14,12 +14,10 @@ import shutil
 import socket
 import string
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, "node/monitoring/testing")
-from watched import TIMEOUT, ask, own_address, wait_for
+from rig.watched import TIMEOUT, ask, own_address, wait_for
 
 TOP = pathlib.Path.cwd()
 PATH = "/usr/sbin:/usr/bin:/bin"

@@ -15,7 +15,7 @@ import unittest
 import zipfile
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, "docs/tests")
+sys.path.insert(0, "tests/docs")
 from links_test import broken
 
 TOP = pathlib.Path.cwd()

@@ -15,7 +15,7 @@ _UNIT_OF_TESTS = 20
 _OUR_PACKAGES = ["//:__subpackages__"]
 
 # Copies that editors, file managers and `git mergetool` leave beside a source.
-_STRAY = ["**/.*/**", "**/* *", "**/flycheck_*"] + ["**/*_%s_*" % side for side in ["BACKUP", "BASE", "LOCAL", "REMOTE"]]
+STRAY = ["**/.*/**", "**/* *", "**/flycheck_*"] + ["**/*_%s_*" % side for side in ["BACKUP", "BASE", "LOCAL", "REMOTE"]]
 
 def sources(include = None, exclude = []):
     """Like glob, but returns only C++ sources and headers, and no *_test.cc.
@@ -27,7 +27,7 @@ def sources(include = None, exclude = []):
     Returns:
       The files.
     """
-    code = native.glob(["**/*.cc", "**/*.h"], exclude = exclude + _STRAY + ["**/*_test.cc"], allow_empty = True)
+    code = native.glob(["**/*.cc", "**/*.h"], exclude = exclude + STRAY + ["**/*_test.cc"], allow_empty = True)
     included = native.glob(include, allow_empty = False) if include else native.glob(["**"], exclude = ["testing/**"])
     return [file for file in included if file in code]
 
@@ -115,7 +115,7 @@ def bundled_tests(name, deps, visibility = None, **kwargs):
       **kwargs: other arguments of cc_test
     """
     taken = [file.lstrip(":") for rule in native.existing_rules().values() for file in rule.get("srcs") or []]
-    srcs = [file for file in native.glob(["**/*_test.cc"], exclude = _STRAY) if file not in taken]
+    srcs = [file for file in native.glob(["**/*_test.cc"], exclude = STRAY) if file not in taken]
     if not srcs:
         fail("All tests of this folder are in targets above, so remove this target.")
     bundled_library(

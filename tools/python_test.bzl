@@ -2,6 +2,9 @@
 
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 
+# The folders of loopback.py, idle_clock.py and the package `rig`.
+_RIG_IMPORTS = ["cluster", "common/testing", "tests"]
+
 def python_test(name, src = None, args = [], data = [], imports = [], needs = None, tags = [], **kwargs):
     """Runs a Python file at the top of a tree that has its data.
 
@@ -10,7 +13,7 @@ def python_test(name, src = None, args = [], data = [], imports = [], needs = No
       src: the file, by default <name>.py
       args: its arguments
       data: the files and programs that it uses, including the modules that it imports
-      imports: the folders of those modules, from the top of the tree
+      imports: the folders of those modules, from the top of the tree. Those of //tests/rig need not be named
       needs: for a test of the client packages, the names of the other software without which it is skipped. With this list, even
         an empty one, clients/testing/run starts the test and sets its imports
       tags: of the test
@@ -22,7 +25,7 @@ def python_test(name, src = None, args = [], data = [], imports = [], needs = No
         srcs = ["//:tools/python.sh" if needs == None else "//clients:testing/run"],
         args = ["--with " + need for need in needs or []] + ["$(location %s)" % src] + args,
         data = data + ([] if src in data else [src]),
-        env = {"PYTHONPATH": ":".join(imports)} if imports else {},
+        env = {"PYTHONPATH": ":".join(imports + _RIG_IMPORTS)},
         # A result is not cached if it may be a skip.
         tags = tags + (["external"] if needs else []),
         **kwargs

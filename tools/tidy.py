@@ -21,7 +21,7 @@ import sys
 import tempfile
 
 FLAGS = ["-std=c++20", "-I.", "-Wthread-safety"]
-FOLDERS = ["bench", "client", "client_cli", "cluster", "common", "docs", "harness", "node", "protocol", "verification"]
+FOLDERS = ["bench", "client", "client_cli", "cluster", "common", "harness", "node", "protocol", "tests", "verification"]
 OURS = r"(^|/)(%s)/[^/].*\.(h|cc)$" % "|".join(FOLDERS)
 BUNDLE = 50  # files that are checked together
 INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)

@@ -36,7 +36,6 @@ cc_binary(
     name = "failover",
     srcs = ["failover.cc"],
     data = ["//node"],
-    visibility = ["//harness/network/benchmark:__pkg__"],
     deps = [
         "//client",
         "//cluster/testing:served_cluster",
@@ -56,13 +55,11 @@ sh_binary(
         "//:tools/certs",
         "//node",
     ],
-    visibility = ["//harness/network/benchmark:__pkg__"],
 )
 
 alias(
     name = "beside_etcd",
     actual = "//bench/compare",
-    visibility = ["//harness/network/benchmark:__pkg__"],
 )
 
 sh_binary(
@@ -83,7 +80,8 @@ sh_binary(
         ":load",
         ":nodes",
         "//docs:manual",
-        "//node/monitoring:testing",
+        "//node",
+        "//tests/rig",
     ],
 )
 
@@ -125,7 +123,6 @@ sh_binary(
         ":slow_sync.so",
         "//node",
     ],
-    visibility = ["//harness/network/benchmark:__pkg__"],
 )
 
 cc_binary(
@@ -133,7 +130,6 @@ cc_binary(
     testonly = True,
     srcs = ["snapshot_benchmark.cc"],
     data = ["//node"],
-    visibility = ["//harness/network:__pkg__"],
     deps = [
         "//cluster/testing:served_cluster",
         "//common/base",

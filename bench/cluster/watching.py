@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 
-sys.path += ["bench/cluster", "node/monitoring/testing"]
+sys.path += ["bench/cluster", "cluster", "tests"]
 nodes, watched = map(importlib.import_module, ["nodes", "watched"])
 
 ROUNDS = 7

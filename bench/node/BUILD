@@ -7,8 +7,6 @@ cc_binary(
     data = ["//node"],
     visibility = [
         "//bench/cluster:__pkg__",
-        "//node/bench:__pkg__",
-        "//node/benchmark:__pkg__",
     ],
     deps = [
         "//common/base",
@@ -21,7 +19,6 @@ cc_binary(
     name = "state_machine_benchmark",
     testonly = True,
     srcs = ["state_machine_benchmark.cc"],
-    visibility = ["//node/kv:__pkg__"],
     deps = [
         "//common/base",
         "//node/kv",
@@ -50,7 +47,6 @@ cc_binary(
     name = "server_benchmark",
     testonly = True,
     srcs = ["server_benchmark.cc"],
-    visibility = ["//node/server:__pkg__"],
     deps = [
         "//common/base",
         "//node/server",
@@ -66,7 +62,6 @@ cc_binary(
     name = "append_benchmark",
     testonly = True,
     srcs = ["append_benchmark.cc"],
-    visibility = ["//node/storage:__pkg__"],
     deps = [
         "//common/base",
         "//node/storage",
@@ -80,7 +75,6 @@ cc_binary(
     name = "snapshot_benchmark",
     testonly = True,
     srcs = ["snapshot_benchmark.cc"],
-    visibility = ["//node/storage:__pkg__"],
     deps = [
         "//common/base",
         "//node/kv",
@@ -98,7 +92,6 @@ cc_binary(
     name = "codec_benchmark",
     testonly = True,
     srcs = ["codec_benchmark.cc"],
-    visibility = ["//node/wire:__pkg__"],
     deps = [
         "//common/base",
         "//common/json",
@@ -115,10 +108,6 @@ cc_binary(
     name = "state_benchmark",
     testonly = True,
     srcs = ["state_benchmark.cc"],
-    visibility = [
-        "//node/wire:__pkg__",
-        "//node/wire/disk:__pkg__",
-    ],
     deps = [
         "//common/base",
         "//node/kv",

@@ -10,7 +10,6 @@ cc_binary(
     name = "check_benchmark",
     testonly = True,
     srcs = ["check_benchmark.cc"],
-    visibility = ["//harness/check:__pkg__"],
     deps = [
         "//harness/check:checkers",
         "//harness/check:testing",
@@ -27,7 +26,6 @@ cc_test(
         "exclusive",
         "full",
     ],
-    visibility = ["//harness/explore:__pkg__"],
     deps = [
         "//common/process",
         "//verification/explore:explorer",
@@ -38,7 +36,6 @@ cc_test(
 cc_binary(
     name = "speed",
     srcs = ["speed.cc"],
-    visibility = ["//harness/simulation:__pkg__"],
     deps = [
         "//verification/simulation",
         "//verification/simulation:campaign",
@@ -50,6 +47,5 @@ cc_binary(
     name = "waited",
     testonly = True,
     srcs = ["waited.cc"],
-    visibility = ["//harness/simulation:__pkg__"],
     deps = ["//verification/simulation:waits"],
 )

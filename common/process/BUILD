@@ -1,7 +1,7 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "sources")
-load("//:tools/moved.bzl", "merged")
+load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = ["//visibility:public"])
 

@@ -2,7 +2,7 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/moved.bzl", "merged")
+load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = ["//visibility:public"])
 

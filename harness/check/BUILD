@@ -1,5 +1,5 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/moved.bzl", "merged", "moved")
+load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = ["//:harness_users"])
 
@@ -29,10 +29,6 @@ bundled_library(
         "//common/base",
     ],
 )
-
-moved(programs = {
-    "check_benchmark": "//bench/verification:check_benchmark",
-})
 
 bundled_tests(
     name = "tests",

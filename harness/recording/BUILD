@@ -32,7 +32,7 @@ bundled_library(
     ],
 )
 
-# verification/programs:recording_test runs it.
+# tests/harness:recording_test runs it.
 cc_binary(
     name = "forged",
     testonly = True,

@@ -1,10 +1,14 @@
 # Draws runs for people who look for a bug: as a page for a browser, as SVG and as text.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:harness_users"])
+
+exports_files(
+    ["testdata/stale_read.jsonl"],
+    visibility = ["//tests:__subpackages__"],
+)
 
 # Modules for the type checker. A page has them as one script, in this order, so their names must differ.
 SCRIPTS = ["page/%s.js" % name for name in [
@@ -69,33 +73,6 @@ bundled_library(
         "//third_party:absl",
     ],
 )
-
-# Open pages in Chromium. They print "SKIPPED" and pass where that is not installed. The second runs
-# alone, and limits the time for drawing too.
-[sh_test(
-    name = name,
-    size = "medium",
-    srcs = ["page_test.sh"],
-    args = ["$(location page_test.py)"],
-    data = [
-        "page_test.py",
-        "testdata/stale_read.jsonl",
-        "//harness",
-        "//node",
-        "//testdata/histories",
-    ],
-    env = {"TIMED": "1"} if tags else {},
-    tags = tags,
-) for name, tags in [
-    ("page_test", []),
-    (
-        "page_benchmark",
-        [
-            "exclusive",
-            "full",
-        ],
-    ),
-]]
 
 bundled_tests(
     name = "tests",

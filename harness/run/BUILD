@@ -2,7 +2,6 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "sources")
-load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:harness_users"])
 
@@ -61,39 +60,5 @@ bundled_library(
         "//harness/transcript",
         "//harness/workload",
         "//third_party:absl",
-    ],
-)
-
-[python_test(
-    name = name,
-    size = "large",
-    src = src,
-    args = cases.split(" "),
-    data = [
-        "raft_mistakes.py",
-        "run_case.py",
-        "slips.py",
-        ":scenarios",
-        "//examples/ryw_nodes:nodes",
-        "//harness",
-        "//node",
-    ],
-    tags = [tag],
-) for name, src, cases, tag in [
-    ("run_test", "run_test.py", "Run", "extended"),
-    ("scenarios_test", "run_test.py", "Scenarios", "slow"),
-    ("regression_test", "regression_test.py", "Regression", "slow"),
-    ("traits_test", "run_test.py", "Traits", "slow"),
-    ("slips_test", "absent_answers_test.py", "Slips", "slow"),
-    ("absent_answers_test", "absent_answers_test.py", "Silence Warnings Crashes Causes FixedLeader VirtualClock", "slow"),
-]]
-
-python_test(
-    name = "checked_transcripts_test",
-    data = [
-        ":scenarios",
-        "//examples/ryw_nodes:nodes",
-        "//harness",
-        "//node",
     ],
 )

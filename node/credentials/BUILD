@@ -1,7 +1,6 @@
 # `node certs` and `node token`: what TLS and access need, on a machine without a checkout.
 
 load("//:tools/bundle.bzl", "bundled_library", "sources")
-load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -26,15 +25,5 @@ bundled_library(
         "//node/net:roles",
         "//third_party:absl",
         "//third_party:cli11",
-    ],
-)
-
-python_test(
-    name = "credentials_test",
-    size = "small",
-    data = [
-        "//:tools/certs",
-        "//:tools/token",
-        "//node",
     ],
 )

@@ -2,7 +2,6 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -73,16 +72,6 @@ bundled_library(
         "//protocol:environment",
         "//third_party:absl",
         "//third_party:cli11",
-    ],
-)
-
-python_test(
-    name = "typed_test",
-    data = [
-        "//:tools/token",
-        "//client_cli",
-        "//harness",
-        "//node",
     ],
 )
 

@@ -2,7 +2,6 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//:node_users"])
 
@@ -74,10 +73,6 @@ cc_library(
         "//protocol",
     ],
 )
-
-moved(programs = {
-    "state_machine_benchmark": "//bench/node:state_machine_benchmark",
-})
 
 bundled_tests(
     name = "tests",

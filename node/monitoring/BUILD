@@ -2,7 +2,6 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "sources")
-load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -59,38 +58,3 @@ bundled_library(
         "//third_party:absl",
     ],
 )
-
-filegroup(
-    name = "testing",
-    testonly = True,
-    srcs = ["testing/watched.py"],
-    data = [
-        "//cluster:loopback.py",
-        "//node",
-    ],
-    visibility = [
-        "//bench:__subpackages__",
-        "//packaging:__pkg__",
-    ],
-)
-
-python_test(
-    name = "replicas_test",
-    data = [
-        ":testing",
-        "//client_cli:without_harness",
-    ],
-)
-
-[python_test(
-    name = name,
-    data = [
-        ":testing",
-        "//docs:manual",
-        "//packaging:alerts.yml",
-    ],
-) for name in [
-    "alerts_test",
-    "page_test",
-    "monitor_test",
-]]

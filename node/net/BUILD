@@ -3,7 +3,7 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/moved.bzl", "merged")
+load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = ["//:node_users"])
 

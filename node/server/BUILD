@@ -1,6 +1,5 @@
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//:node_users"])
 
@@ -72,10 +71,6 @@ cc_test(
     size = "small",
     deps = [":feeds_tests_lib"],
 )
-
-moved(programs = {
-    "server_benchmark": "//bench/node:server_benchmark",
-})
 
 bundled_tests(
     name = "tests",

@@ -1,7 +1,6 @@
 # The log, term and vote on disk. README.md describes the files.
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//visibility:private"])
 
@@ -26,11 +25,6 @@ bundled_library(
         "//third_party:absl",
     ],
 )
-
-moved(programs = {
-    "append_benchmark": "//bench/node:append_benchmark",
-    "snapshot_benchmark": "//bench/node:snapshot_benchmark",
-})
 
 bundled_tests(
     name = "tests",

@@ -2,7 +2,6 @@
 
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//:node_users"])
 
@@ -31,12 +30,6 @@ cc_test(
         "//third_party:gtest_main",
     ],
 )
-
-moved(programs = {
-    "codec_benchmark": "//bench/node:codec_benchmark",
-    "codec_bench": "//bench/node:codec_benchmark",
-    "state_bench": "//bench/node:state_benchmark",
-})
 
 bundled_tests(
     name = "tests",

@@ -8,6 +8,6 @@ filegroup(
     ]),
     visibility = [
         "//harness:__subpackages__",
-        "//verification/programs:__pkg__",
+        "//tests:__subpackages__",
     ],
 )

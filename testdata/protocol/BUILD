@@ -2,7 +2,7 @@ load("//:tools/python_test.bzl", "python_test")
 load("//harness:golden.bzl", "golden_suite")
 
 # An example of each message and each reason. docs/protocol.md and docs/internals/messages.md show some:
-# //docs/tests:protocol_test keeps those equal.
+# //tests/docs:protocol_test keeps those equal.
 golden_suite(
     srcs = glob(["*.jsonl"]),
     fail_on_warning = True,

@@ -13,7 +13,7 @@ exports_files(
 
 exports_files(
     ["3293cd5b/cluster.tar.xz"],
-    visibility = ["//verification/programs:__pkg__"],
+    visibility = ["//tests:__subpackages__"],
 )
 
 cc_binary(

@@ -42,7 +42,6 @@ cc_test(
     size = "medium",
     args = ["--cycles=50"],
     data = ["//node"],
-    visibility = ["//harness/crash:__pkg__"],
     deps = [":kill"],
 )
 

@@ -4,7 +4,6 @@ load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(default_visibility = [
     "//:verification_users",
-    "//harness/explore:__pkg__",
 ])
 
 bundled_library(

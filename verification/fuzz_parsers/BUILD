@@ -4,7 +4,6 @@ load("//:tools/bundle.bzl", "bundled_tests")
 
 package(
     default_testonly = True,
-    default_visibility = ["//harness/fuzz_parsers:__pkg__"],
 )
 
 cc_library(
@@ -59,7 +58,6 @@ cc_binary(
     srcs = ["fuzzer.cc"],
     linkopts = ["-fsanitize=fuzzer"],
     tags = ["manual"],
-    visibility = ["//harness/fuzz_parsers:__pkg__"],
     deps = [
         ":parsers",
         "//common/base",

@@ -33,8 +33,7 @@ cc_binary(
     name = "fuzz_peers",
     srcs = ["main.cc"],
     visibility = [
-        "//docs/tests:__pkg__",
-        "//harness/fuzz_peers:__pkg__",
+        "//tests/docs:__pkg__",
     ],
     deps = [
         ":fuzzer",

@@ -1,8 +1,6 @@
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "sources")
 
-package(default_visibility = ["//harness/model:__pkg__"])
-
 # A model of rounds, reads and tokens that shares no code with the product: see docs/internals/exploration.md.
 bundled_library(
     name = "model",

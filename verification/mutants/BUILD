@@ -7,8 +7,6 @@ load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "sources")
 load(":mutants.bzl", "mutant_tests", "switched_sources")
 
-package(default_visibility = ["//harness/mutants:__pkg__"])
-
 TABLES = glob(["*.toml"])
 
 # The product's libraries that rows of the tables change. The libraries of an inner list are compiled together.
@@ -72,7 +70,6 @@ cc_library(
 cc_binary(
     name = "catch",
     testonly = True,
-    visibility = ["//harness/mutants:__pkg__"],
     deps = [":hunt"],
 )
 
@@ -151,5 +148,4 @@ sh_binary(
     testonly = True,
     srcs = [":catch"],
     args = ["--report"],
-    visibility = ["//harness/mutants:__pkg__"],
 )

@@ -76,7 +76,6 @@ sh_test(
         "external",  # it may have been skipped
         "slow",
     ],
-    visibility = ["//harness/network:__pkg__"],
 )
 
 python_test(
@@ -267,7 +266,6 @@ cc_binary(
     testonly = True,
     srcs = ["members_run.cc"],
     data = ["//node"],
-    visibility = ["//harness/network:__pkg__"],
     deps = [
         ":fill",
         ":recorded_clients",

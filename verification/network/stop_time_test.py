@@ -1,4 +1,4 @@
-"""Measures how long a node takes to exit after SIGTERM. //verification/programs:resources_test adds a disk that hangs."""
+"""Measures how long a node takes to exit after SIGTERM. //tests/harness:resources_test adds a disk that hangs."""
 
 import json
 import signal

@@ -5,7 +5,6 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = [
     "//:verification_users",
-    "//harness/simulation:__pkg__",
 ])
 
 # The mutation tests read the names of the simulator's checks from this file.
@@ -222,7 +221,6 @@ cc_test(
     tags = ["full"],
     visibility = [
         "//:verification_users",
-        "//harness/simulation:__pkg__",
     ],
     deps = [":leader_kills"],
 )

@@ -1,7 +1,6 @@
 # The parts of `serve --dev`: its directory, its ports and its processes.
 
 load("//:tools/bundle.bzl", "bundled_library", "sources")
-load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -22,15 +21,4 @@ bundled_library(
         "//node/storage/wal",
         "//third_party:absl",
     ],
-)
-
-python_test(
-    name = "dev_test",
-    data = [
-        "//client_cli",
-        "//cluster:loopback.py",
-        "//docs:tutorial.md",
-        "//node",
-    ],
-    imports = ["cluster"],
 )

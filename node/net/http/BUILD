@@ -2,7 +2,6 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -70,40 +69,6 @@ bundled_library(
         ":http",
         "//common/base",
         "//node/net:connections_headers",
-    ],
-)
-
-[python_test(
-    name = name,
-    data = [
-        "//:tools/certs",
-        "//cluster:loopback.py",
-        "//node",
-        "//node/net/http/testing:nodes.py",
-    ] + (["//client_cli"] if name == "rights_test" else []),
-    imports = [
-        "cluster",
-        "node/net/http/testing",
-    ],
-) for name in [
-    "connections_test",
-    "rights_test",
-    "routes_test",
-]]
-
-python_test(
-    name = "proxies_test",
-    data = [
-        "//:tools/certs",
-        "//cluster:loopback.py",
-        "//docs:manual",
-        "//node",
-        "//node/net/http/testing:nodes.py",
-        "//packaging:nginx.conf",
-    ],
-    imports = [
-        "cluster",
-        "node/net/http/testing",
     ],
 )
 

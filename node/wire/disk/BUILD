@@ -1,7 +1,6 @@
 # What a node keeps on its disk: records, and the state in snapshots.
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//:node_users"])
 
@@ -19,10 +18,6 @@ bundled_library(
         "//third_party:absl",
     ],
 )
-
-moved(programs = {
-    "state_benchmark": "//bench/node:state_benchmark",
-})
 
 bundled_tests(
     name = "tests",

@@ -45,8 +45,8 @@ cc_library(
     ],
     hdrs = ["vocabulary.h"],
     visibility = [
-        "//docs/tests:__pkg__",
         "//testdata:__pkg__",
+        "//tests/docs:__pkg__",
     ],
     deps = [
         "//common/base",

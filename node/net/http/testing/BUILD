@@ -8,5 +8,3 @@ cc_library(
     hdrs = ["fake_channel.h"],
     deps = ["//node/net/http"],
 )
-
-exports_files(["nodes.py"])

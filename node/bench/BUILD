@@ -1,5 +1,0 @@
-load("//:tools/moved.bzl", "moved")
-
-moved(programs = {
-    "throughput": "//bench/node:throughput",
-})

@@ -1,5 +1,0 @@
-load("//:tools/moved.bzl", "moved")
-
-moved(tests = {
-    "tests": "//common/json:tests",
-})

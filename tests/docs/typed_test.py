@@ -1,0 +1,230 @@
+#!/usr/bin/env python3
+"""Types README and the tutorial at a terminal, and compares what comes with what they show.
+
+A block `console` has commands behind their prompts, and their output. A block `sh` has commands that must succeed, and a
+block `json` has the output of the last of them.
+README's exchange is compared with a transcript, //packaging:server_test runs its Python, and
+//packaging:docker_test its commands for Docker.
+
+The scripts of tools/ and the programs are real. Bazel, Maelstrom and tools/setup have stand-ins, so that nothing is
+built or installed. Run it at the top of a tree that has tools/, the pages and the programs, as Bazel does.
+"""
+import json
+import os
+import pathlib
+import pty
+import random
+import re
+import select
+import shutil
+import socket
+import subprocess
+import tempfile
+import termios
+import unittest
+
+PROGRAMS = pathlib.Path.cwd()
+SHOWN_PROMPT = re.compile(r"(\$ |n\d @\d+> )(.*)")
+PROMPT = re.compile(r"(?:<status (\d+)>\$ |n\d @\d+> )\Z")
+DEMO_PORTS = "127.0.0.1:74"  # and two more digits
+
+BAZEL = r"""#!/bin/bash
+program() { echo "$PROGRAMS/${1#//}/${1#//}"; }
+case $1 in
+  --version | version) echo 'bazel 4.2.3' ;;
+  query) printf '<query><rule class="sh_test" name="//x"><string name="args" value="%s"/></rule></query>' "$(ls testdata/ryw/*)" ;;
+  info) echo "$PROGRAMS" ;;
+  build) for word; do [[ $word != //* ]] || [ -x "$(program "${word%:*}")" ] || exit 1; done ;;
+  run) [ "$3" = -- ] && BUILD_WORKSPACE_DIRECTORY=$PWD BUILD_WORKING_DIRECTORY=$PWD exec "$(program "$2")" "${@:4}" ;;
+  test) for word; do
+      [[ $word != --build_event_json_file=* ]] ||
+        echo '{"id": {"testSummary": {"label": "//x"}}, "testSummary": {"overallStatus": "PASSED"}}' >"${word#*=}"
+    done ;;
+  *) exit 2 ;;
+esac
+"""
+MAELSTROM = r"""#!/bin/bash
+[[ $* =~ ^test\ -w\ lin-kv\ --bin\ ([^ ]+)\ --node-count\ ([0-9]+)\ .*\ --\ (.*) ]] || exit 2
+# Every run must be correct. A longer one follows only if a busy machine has left no write to judge.
+for seconds in 1 2 4 8 16 32; do
+  tools/like_maelstrom --nodes "${BASH_REMATCH[2]}" --seconds $seconds --init-seconds 120 --store run \
+    -- "${BASH_REMATCH[1]}" ${BASH_REMATCH[3]} || exit
+  "$PROGRAMS/harness/harness" check run/run.history | tee checked
+  status=${PIPESTATUS[0]}
+  if [ $status = 1 ] || grep -q 'write: [1-9][0-9]* ok' checked; then exit $status; fi
+done
+exit 1
+"""
+
+
+def matches(shown, output):
+    """Times, terms and session tokens may differ. `…` stands for any text, and on a line of its own for any lines."""
+    def masked(text):
+        text = re.sub(r"\b[0-9a-f]{8}:(\d+):\d+:[0-9a-f]{8}\b", r"TOKEN:\1", text)
+        return re.sub(r"\b\d+ ms\b|\bterm \d+|(?<=cluster )[0-9a-f]{8}\b", "N", text)
+
+    lines = (r"(.*\n)*" if line == "…" else ".*".join(map(re.escape, masked(line).split("…"))) + "\n" for line in shown)
+    return re.fullmatch("".join(lines), masked(output)) is not None
+
+
+def steps(block):
+    """Returns the prompt, the command and the lines of output of each step."""
+    result = []
+    for line in block.splitlines():
+        if typed := SHOWN_PROMPT.fullmatch(line):
+            result.append((typed[1], typed[2], []))
+        else:
+            result[-1][2].append(line)
+    return result
+
+
+def free_ports():
+    """Returns a replacement for DEMO_PORTS, so that a demo that runs on this machine is left alone."""
+    for hundreds in random.sample(range(100, 320), 50):
+        try:
+            for port in 10, 11, 12, 20, 21, 22, 30, 31, 32:
+                with socket.socket() as probe:
+                    probe.bind(("127.0.0.1", hundreds * 100 + port))
+        except OSError:
+            continue
+        return f"127.0.0.1:{hundreds}"
+    raise RuntimeError("no free ports")
+
+
+class Terminal:
+    def __init__(self, folder, environment):
+        self.master, slave = pty.openpty()
+        termios.tcsetwinsize(slave, (50, 1000))
+        self.shell = subprocess.Popen(["setsid", "--ctty", "bash", "--norc", "--noediting", "-i"],
+                                      stdin=slave, stdout=slave, stderr=slave, cwd=folder, env=environment)
+        os.close(slave)
+        self.read()
+
+    def close(self):
+        os.close(self.master)  # hangs up
+        self.shell.wait()
+
+    def read(self):
+        """Reads up to the next prompt. Keeps that, and the last exit status if it is the shell's."""
+        data, text = b"", ""
+        while not (prompt := PROMPT.search(text)):
+            if not select.select([self.master], [], [], 120)[0]:
+                raise TimeoutError(f"no prompt after: {text}")
+            data += os.read(self.master, 65536)
+            text = re.sub(r"harness \w+: at work for [^\r]*", "", data.decode(errors="replace"))  # which it erases
+            text = re.sub(r"\r|\x1b\[[0-9;?]*[A-Za-z]", "", text)
+        self.prompt, self.status = ("$ ", int(prompt[1])) if prompt[1] else (prompt[0], 0)
+        return text[:prompt.start()]
+
+    def type(self, command):
+        """Returns the output, without the echo of the command."""
+        os.write(self.master, command.encode() + b"\n")
+        return self.read().split("\n", command.count("\n") + 1)[-1]
+
+
+class Pages(unittest.TestCase):
+    def open_terminal(self):
+        scratch = tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))
+        self.addCleanup(scratch.cleanup)
+        top = pathlib.Path(scratch.name)
+        self.ports = free_ports()
+        self.has_failed = False  # the shell's current command
+        shutil.copytree("tools", top / "tools")
+        shutil.copytree("examples/ryw_nodes", top / "examples/ryw_nodes")
+        shutil.copytree("testdata/ryw", top / "testdata/ryw")
+        (top / "bazel-bin").symlink_to(PROGRAMS)
+        (top / "bin").mkdir()
+        demo = (top / "tools/demo").read_text(encoding="utf-8")
+        self.assertEqual(demo.count("127.0.0.1:"), demo.count(DEMO_PORTS))
+        scripts = {"bin/bazel": BAZEL, "bin/maelstrom": MAELSTROM, "tools/setup": "#!/bin/sh\n",
+                   "tools/demo": demo.replace(DEMO_PORTS, self.ports)}
+        for name, text in scripts.items():
+            (top / name).unlink(missing_ok=True)
+            (top / name).write_text(text, encoding="utf-8")
+            (top / name).chmod(0o755)
+        environment = {"PATH": f"{top}/bin:{os.environ['PATH']}", "HOME": str(top), "TMPDIR": str(top), "TERM": "dumb",
+                       "LANG": "C.UTF-8", "PS1": "<status $?>$ ", "PS2": "", "PROGRAMS": str(PROGRAMS)}
+        self.addCleanup(subprocess.run, [top / "tools/demo", "stop"], env=environment, capture_output=True, check=True)
+        self.terminal = Terminal(top, environment)
+        self.addCleanup(self.terminal.close)
+
+    def type_commands(self, block):
+        for command in re.findall(r".*<<'END'\n(?s:.*?)\nEND|.+", block):
+            self.output = output = self.terminal.type(command)
+            if self.terminal.prompt != "$ ":
+                output += self.terminal.type("exit")
+            self.assertEqual(self.terminal.status, 0, f"{command}\n{output}")
+
+    def type_session(self, block):
+        for prompt, command, shown in steps(block.replace(DEMO_PORTS, self.ports)):
+            self.assertEqual(self.terminal.prompt, prompt, f"the prompt before: {command}")
+            output = self.terminal.type(command)
+            self.assertTrue(matches(shown, output), f"{command}\nThe page shows {shown}, but this came:\n{output}")
+            self.has_failed |= re.search("^(FAILED|error )", output, re.MULTILINE) is not None
+            if self.terminal.prompt == "$ ":
+                self.assertEqual(self.terminal.status, int(self.has_failed), command)
+                self.has_failed = False
+
+    def type_console(self, block):
+        """A page may begin at the prompt of tools/run without showing that command again.
+
+        In virtual time, a busy machine cannot change the replies. //tests/prompt:first_session_test types the
+        openings at a plain tools/run, which starts the node without `serve`.
+        """
+        starts_client = self.terminal.prompt == "$ " and block.startswith("n1 @0> ")
+        self.type_session(f"$ tools/run --replayable\n…\n{block}" if starts_client else block)
+
+    def type_page(self, name):
+        """Returns the blocks that were not typed."""
+        self.open_terminal()
+        blocks = re.findall(r"^```(\w*)\n(.*?)^```$", pathlib.Path(name).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
+        self.assertGreater(len(blocks), 3)
+        blocks = [("docker" if block.startswith("docker ") else kind, block) for kind, block in blocks]
+        typists = {"sh": self.type_commands, "console": self.type_console, "json": lambda shown: self.assertEqual(self.output, shown)}
+        for kind, block in blocks:
+            if kind in typists:
+                typists[kind](block)
+        return [block for kind, block in blocks if kind not in typists]
+
+    def test_the_exchange_in_readme_is_that_of_a_transcript(self):
+        def without_ids(body):
+            return {key: value for key, value in body.items() if key not in ("msg_id", "in_reply_to")}
+
+        shown = re.findall(r"^Re(?:quest|sponse): +(.*)", pathlib.Path("README.md").read_text(encoding="utf-8"), re.MULTILINE)
+        lines = pathlib.Path("testdata/ryw/protocol_exchanges.jsonl").read_text(encoding="utf-8").split("\n")
+        replayed = (without_ids(json.loads(line).get("body", {})) for line in lines if line)
+        self.assertEqual(len(shown), 6)
+        for body in shown:
+            self.assertTrue(without_ids(json.loads(body)) in replayed, body)  # each search goes on after the last one
+
+    def test_readme(self):
+        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", "docker ", "import "])
+
+    def test_a_new_cluster_refuses_the_indexes_in_readme(self):
+        shown = re.findall(r"^Request: +(.*)", pathlib.Path("README.md").read_text(encoding="utf-8"), re.MULTILINE)
+        bodies = [{"type": "init", "msg_id": 0, "node_id": "n1", "node_ids": ["n1"]}, *map(json.loads, shown)]
+        lines = "".join(json.dumps({"src": "c1", "dest": "n1", "body": body}) + "\n" for body in bodies)
+        node = subprocess.run(["node/node"], input=lines, capture_output=True, text=True, check=True)
+        replies = [json.loads(line)["body"] for line in node.stdout.splitlines()]
+        self.assertEqual([reply.get("reason", reply["type"]) for reply in replies],
+                         ["init_ok", "write_ok", "token_from_future", "token_from_future"])
+
+    def test_the_command_for_maelstrom(self):
+        self.open_terminal()
+        self.type_commands(re.search(r"```sh\n(.*?)```", pathlib.Path("docs/maelstrom.md").read_text(encoding="utf-8"), re.DOTALL)[1])
+
+    def test_tutorial(self):
+        # //tests/node:dev_test runs this block.
+        self.assertEqual([block[:27] for block in self.type_page("docs/tutorial.md")], ["$ tidemark-node serve --dev"])
+
+    def test_other_output_does_not_match(self):
+        shown = ["ok at index 4 (n1, 9 ms)", "…", "by …"]
+        self.assertTrue(matches(shown, "ok at index 4 (n1, 12 ms)\nby n2\n"))
+        self.assertTrue(matches(shown, "ok at index 4 (n1, 12 ms)\na\nb\nby n2\n"))
+        self.assertFalse(matches(shown, "ok at index 5 (n1, 12 ms)\nby n2\n"))
+        self.assertFalse(matches(shown, "ok at index 4 (n1, 12 ms)\nby n2\nerror\n"))
+        self.assertFalse(matches([], "error\n"))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,206 @@
+#!/usr/bin/env python3
+"""Opens the live page in headless Chromium. Its pictures are among the test's outputs; docs/images/live.png is live_light.png."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import threading
+import unittest
+
+from rig.watched import Cluster, wait_for
+
+try:
+    from selenium import webdriver
+    from selenium.webdriver.chrome.service import Service
+except ImportError:
+    webdriver = None
+
+# The colour of each text, and the one behind it.
+COLOURS = """
+  const behind = (element) => {
+    const colour = getComputedStyle(element).backgroundColor;
+    return colour === "rgba(0, 0, 0, 0)" ? behind(element.parentElement) : colour;
+  };
+  return [...document.body.querySelectorAll("*")].filter((element) => element.innerText && element.offsetParent)
+    .map((element) => [getComputedStyle(element).color, behind(element)]);
+"""
+
+
+def luminance(colour):
+    red, green, blue = (((int(part) / 255 + 0.055) / 1.055) ** 2.4 for part in re.findall(r"\d+", colour))
+    return 0.2126 * red + 0.7152 * green + 0.0722 * blue
+
+
+class Page(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        options = webdriver.ChromeOptions()
+        options.binary_location = shutil.which("chromium")
+        # It is to reach nothing but the nodes.
+        for flag in ("headless", "no-sandbox", "disable-gpu", "hide-scrollbars", "no-proxy-server",
+                     "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"):
+            options.add_argument("--" + flag)
+        options.set_capability("goog:loggingPrefs", {"browser": "WARNING"})
+        service = Service(shutil.which("chromedriver"), env=os.environ | {"HOME": os.environ.get("TEST_TMPDIR", "/tmp"), "TMPDIR": "/tmp"})
+        cls.browser = webdriver.Chrome(service=service, options=options)
+        cls.addClassCleanup(cls.browser.quit)
+
+    def open(self, node):
+        self.addCleanup(self.browser.get, "about:blank")
+        self.browser.get_log("browser")
+        self.browser.get(node.url)
+
+    def texts(self, selector):
+        return self.browser.execute_script(
+            "return [...document.querySelectorAll(arguments[0])].map((one) => one.offsetParent ? one.innerText : '')", selector)
+
+    def numbers(self, selector):
+        return [float(text.replace(",", "").replace("–", "nan") or "nan") for text in self.texts(selector)]
+
+    def keep_busy(self, cluster, replicas):
+        """Writes at the leader, and reads each write at all nodes and replicas."""
+        done = threading.Event()
+
+        def work():
+            while not done.is_set():
+                key = f"users/{os.urandom(1)[0]}"
+                session = cluster.nodes[0].put(key, os.urandom(8).hex())[2]["Tidemark-Session"]
+                for node in 2 * cluster.nodes[::-1] + 3 * replicas:
+                    node.get(f"/v1/keys/{key}", Tidemark_Session=session)
+
+        thread = threading.Thread(target=work)
+        thread.start()
+        cluster.callback(thread.join)
+        cluster.callback(done.set)
+
+    def test_a_follower_shows_the_whole_cluster_legibly(self):
+        cluster = self.enterContext(Cluster(flags=["--bootstrap", "--election-timeout-ms", "4000", "8000"]))  # n1 stays the leader
+        cluster.nodes[2].relay.delay = cluster.nodes[2].relay.delay_back = 0.02
+        region = cluster.replica(cluster.nodes[1], name="west")
+        self.keep_busy(cluster, [region, cluster.replica(region, "--prefix=users/", name="web-1")])
+        self.open(cluster.nodes[1])
+        wait_for(lambda: self.texts(".role") == ["leader", "follower", "follower"] and all(reads > 0 for reads in self.numbers(".reads")))
+        wait_for(lambda: self.numbers("#prevented")[0] > 30)
+        self.assertEqual([writes > 0 for writes in self.numbers(".writes")], [True, False, False])
+        self.assertEqual(self.numbers(".term"), [cluster.nodes[0].metrics()["term"]] * 3)
+        self.assertEqual(self.texts(".shares")[0], "100 % itself, as the leader")
+        self.assertRegex(self.texts(".wait")[2], r"^Wait: .* median, .* p99$")
+        self.assertGreater(min(self.numbers("#reads, #writes, #keys")), 0)
+        wait_for(lambda: [reads > 0 for reads in self.numbers("td:nth-child(7)")] == [True, True])
+        for line in self.browser.find_elements("css selector", "polyline"):
+            self.assertNotEqual(line.get_dom_attribute("points").split()[0], "0,20", "the curve begins at zero")
+        backgrounds = set()
+        for name, scheme, width in ("light", "light", 1000), ("dark", "dark", 1000), ("phone", "dark", 320):
+            self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
+            self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
+                "width": width, "height": 720 if width > 500 else 1500, "deviceScaleFactor": 1, "mobile": width < 500})
+            self.assertLessEqual(self.browser.execute_script("return document.documentElement.scrollWidth"), width)
+            for text, behind in self.browser.execute_script(COLOURS):
+                darker, lighter = sorted([luminance(text), luminance(behind)])
+                self.assertGreater((lighter + 0.05) / (darker + 0.05), 4.5, (text, behind))
+                backgrounds.add(luminance(behind) < 0.1)
+            if outputs := os.environ.get("TEST_UNDECLARED_OUTPUTS_DIR"):
+                self.browser.save_screenshot(str(pathlib.Path(outputs) / f"live_{name}.png"))
+        self.assertEqual(backgrounds, {False, True})
+        self.assertEqual(self.browser.get_log("browser"), [])
+        asked = self.browser.execute_script("return performance.getEntriesByType('resource').map(({name}) => name)")
+        self.assertEqual(set(asked), {f"{cluster.nodes[1].url}/{path}" for path in ("live.css", "live.js", "live.json", "v1/replicas")})
+
+    def test_it_says_who_does_not_answer_and_shows_names_as_text(self):
+        names = ["n1", "n2", '<img src"x">\\&amp;']
+        leader, own, other = self.enterContext(Cluster(names, one_voter=True)).nodes
+        self.open(own)
+        wait_for(lambda: self.texts(".role") == ["learner", "leader", "learner"])
+        self.assertEqual(self.texts(".name"), sorted(names))
+        self.assertEqual(self.texts("img"), [])
+        wait_for(lambda: self.texts("#verdict") == ["healthy: 1 of 1 voter is ready"])
+        other.relay.flows.clear()
+        before = json.loads(leader.put("x", 1)[1])["commit_index"]
+        wait_for(lambda: self.texts(".trouble")[0].startswith("No answer for") and self.numbers(".lag")[0] > 0)
+        wait_for(lambda: self.numbers(".applied")[1:] == [before, before])
+        wait_for(lambda: self.texts("#verdict") == [f"degraded: 1 of 1 voter is ready; not ready: {names[2]}"])
+        self.assertEqual(self.texts("img"), [])
+        own.process.kill()
+        wait_for(lambda: "This node does not answer" in self.texts("#problem")[0])
+        self.assertEqual(self.texts("#verdict"), [""])
+
+    def test_the_verdict_counts_the_voters_that_are_ready(self):
+        own, second, third = self.enterContext(Cluster()).nodes
+        self.open(own)
+        wait_for(lambda: self.texts("#verdict") == ["healthy: 3 of 3 voters are ready"])
+        third.process.kill()
+        for _ in "with the page open", "before the page opens":
+            wait_for(lambda: self.texts("#verdict") == ["degraded: 2 of 3 voters are ready; not ready: n3"])
+            self.browser.refresh()
+        second.process.kill()
+        wait_for(lambda: self.texts("#verdict") == ["unavailable: 0 of 3 voters are ready; not ready: n1, n2, n3"])
+
+    def test_downtime_counts_from_before_the_page_was_opened(self):
+        leader, own, other = self.enterContext(Cluster(one_voter=True)).nodes
+        other.process.kill()
+        killed_at = own.metrics()["uptime_seconds"]
+        wait_for(lambda: own.metrics()["uptime_seconds"] > killed_at + 6)
+        leader.process.kill()
+        self.open(own)
+        wait_for(lambda: "".join(self.texts(".trouble")[2:]))
+        self.assertGreaterEqual(int(re.search(r"(\d+) s", self.texts(".trouble")[2])[1]), 5)
+
+    def test_a_node_shows_its_subscribers_and_a_replica_shows_itself(self):
+        cluster = self.enterContext(Cluster(["n1"]))
+        (node,) = cluster.nodes
+        replica = cluster.replica(node, "--prefix=a")
+        self.open(node)
+        wait_for(lambda: self.texts(".subscribers") == ["Feeds 1 read replica"])
+        self.assertEqual(self.texts("#age, .loads"), ["", ""])
+        self.open(replica)
+        wait_for(lambda: self.texts("#verdict") == [f"ready: fed by {node.client}"])
+        self.assertEqual(self.texts("#prevented, .role, .term, .loads, .lag, .subscribers"), ["", "replica", "", "1", "0", ""])
+        self.assertRegex(self.texts("#age")[0], r"^[\d.]+ s$")
+        wait_for(lambda: replica.get("/v1/keys/b", Tidemark_Session="new") and self.texts(".shares") == ["100 % its upstream"])
+        self.assertEqual(self.texts(".wait"), [""])
+        if outputs := os.environ.get("TEST_UNDECLARED_OUTPUTS_DIR"):
+            self.browser.save_screenshot(str(pathlib.Path(outputs) / "live_replica.png"))
+        node.kill()
+        wait_for(lambda: self.texts("#verdict") == ["not ready: no upstream feeds this replica"])
+        self.assertIn(node.client, self.texts(".trouble")[0])
+
+    def test_the_reads_of_replicas_count_once_and_their_names_stay_text(self):
+        own, other = self.enterContext(Cluster(["n1", "n2"], one_voter=True)).nodes
+        name = "<img src=x>"
+        self.open(own)
+
+        def shows_the_reports():
+            other.report({"name": name, "number": 1, "prefix": name, "reads_per_second": 400, "forwarded_per_second": 100},
+                         {"name": "gone", "number": 2, "above": 1, "upstream": name, "reads_per_second": 7, "silent": True})
+            return self.texts("#verdict, #reads, tr:first-child td") == [
+                "healthy: 1 of 1 voter is ready; 1 read replica is silent", "300", name, "ok", "n2", f'"{name}"', "0", "5 ms", "400", "25 %"]
+
+        wait_for(shows_the_reports)
+        plain, verdict, warning = (self.browser.find_element("css selector", one).value_of_css_property("color")
+                                   for one in ("h1", "#verdict", "#verdict strong"))
+        self.assertEqual((verdict == plain, warning == plain), (True, False))
+        self.assertRegex(self.texts("td:nth-child(2)")[1], r"^silent for \d+ s$")
+        self.assertEqual(self.texts("img"), [])
+
+    def test_it_asks_for_an_access_token(self):
+        cluster = self.enterContext(Cluster(["n1"], tokens=True))
+        self.open(cluster.nodes[0])
+        field = self.browser.find_element("id", "token")
+        wait_for(field.is_displayed)
+        field.send_keys("test.wröng€\n")
+        wait_for(lambda: "does not accept" in self.texts("#problem")[0])
+        self.assertEqual(self.texts(".role"), [])
+        field.send_keys(f" {cluster.token}\n")
+        wait_for(lambda: self.texts(".role") == ["leader"])
+        self.assertEqual(self.browser.execute_script("return [location.search, localStorage.length, document.cookie]"), ["", 0, ""])
+        (cluster.dir / "tokens").unlink()
+        wait_for(lambda: "cannot reload" in self.texts(".trouble")[0])
+        self.assertEqual(self.texts("#verdict"), ["healthy: 1 of 1 voter is ready"])
+
+
+if __name__ == "__main__":
+    if webdriver is None or not shutil.which("chromium") or not shutil.which("chromedriver"):
+        print("SKIPPED: one of chromium, chromium-driver and python3-selenium is not installed")
+    else:
+        unittest.main()

@@ -1,0 +1,17 @@
+# The node's commands, and what an operator or an orchestrator does with them.
+
+load("//:tools/script_tests.bzl", "script_tests")
+
+script_tests(
+    data = [
+        "//client_cli:without_harness",
+        "//node",
+    ],
+    special = {
+        "credentials_test": {"data": [
+            "//:tools/certs",
+            "//:tools/token",
+        ]},
+        "dev_test": {"data": ["//docs:tutorial.md"]},
+    },
+)

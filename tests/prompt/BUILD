@@ -1,0 +1,38 @@
+# The client, at a terminal and in scripts.
+
+load("//:tools/script_tests.bzl", "script_tests")
+
+script_tests(
+    data = [
+        "//client_cli:node_wrappers",
+        "//client_cli:testing/client_cli",
+        "//client_cli:without_harness",
+        "//clients:testing/child_clock.py",
+    ],
+    imports = [
+        "clients/python",
+        "clients/testing",
+        "examples/ryw_nodes",
+    ],
+    special = {
+        "client_test": {"data": ["//harness"]},
+        "first_session_test": {
+            "data": [
+                "//:README.md",
+                "//:tool_files",
+                "//client_cli:for_prompt",
+                "//common/testing:idle_clock",
+                "//docs:tutorial.md",
+            ],
+            "tags": ["no-sanitizers"],
+        },
+        "interrupt_test": {"data": ["//harness"]},
+        "lock_test": {"data": ["//clients:files"]},
+        "plain_node_test": {"data": ["//examples/ryw_nodes:nodes"]},
+        "timeouts_test": {
+            "data": ["//common/testing:idle_clock"],
+            "tags": ["no-sanitizers"],
+        },
+        "tools_run_test": {"data": ["//:tool_files"]},
+    },
+)

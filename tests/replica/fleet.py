@@ -1,0 +1,115 @@
+"""Nodes and read replicas on the loopback interface, for the tests of `node replica`."""
+import contextlib
+import re
+import socketserver
+import subprocess
+import unittest
+
+import loopback
+from loopback import NODE, wait_for
+from rig import nodes
+
+CLIENT = "client_cli/client_cli"
+# With these, a busy machine does not cause an election, a time-out or a stale copy.
+PATIENT = "--request-timeout-ms=120000", "--http-max-staleness-ms=600000"
+NEW = {"Tidemark-Session": "new"}
+
+
+def as_text(session):
+    return "{cluster}:{index}:{term}:{stamp}".format(**session)
+
+
+class Process(loopback.Node):
+    """A node or a replica. `web` checks each response against openapi.json. Requests show `token`, if it is set."""
+
+    def __init__(self, stack, name):
+        super().__init__(stack, name)
+        self.web = nodes.Server(self.http_port)
+        self.token = None
+
+    def ask(self, **body):
+        return self.ask_in_turn([{"type": "auth", "token": self.token}, body] if self.token else [body])
+
+    def write(self, key, value, **more):
+        """Returns the session token."""
+        reply = self.ask(type="write", key=key, value=value, session={}, **more)
+        assert reply["type"] == "write_ok", reply
+        return reply["session"]
+
+    def read(self, key, session, **more):
+        """Waits for the copy, unless the read has to be forwarded. Returns the value and who has served it."""
+        reply = self.ask(type="ryw_read", key=key, session=session, accept_restored=True, **{"if_behind": "wait", **more})
+        assert "served_by" in reply, reply
+        return reply.get("value"), reply["served_by"]
+
+    def metrics(self):
+        text = self.web.get("/metrics", {"Authorization": f"Bearer {self.token}"} if self.token else {}).body.decode()
+        return {name: float(value) for name, value in re.findall(r"^tidemark_(.*) (\S+)$", text, re.MULTILINE)}
+
+    def is_ready(self):
+        return self.web.get("/readyz").status == 200
+
+    def why_not_ready(self):
+        return self.web.get("/readyz").json.get("detail", "")
+
+    def follows(self, address):
+        return f'replica_upstream{{upstream="{address}"}}' in self.metrics()
+
+
+class FleetTest(unittest.TestCase):
+    def setUp(self):
+        self.stack = self.enterContext(loopback.Stack())
+        self.dir = self.stack.dir
+        self.replicas = 0
+
+    def cluster(self, *flags, learners=0, folder=None):
+        """Returns one voter and the learners, when they are ready."""
+        members = [Process(self.stack, f"n{i + 1}") for i in range(1 + learners)]
+        flags = ["--cluster", loopback.members(members), "--data-dir", folder or self.dir / str(members[0].client_port),
+                 *PATIENT[:1], *flags]
+        if learners:
+            flags += ["--learners", ",".join(member.name for member in members[1:])]
+        for member in members:
+            member.flags = flags
+            member.start(*flags, "--bootstrap")
+            if any("--client-cert" in str(flag) for flag in flags):
+                return members  # the caller knows how to reach it
+        for member in members:
+            wait_for(member.is_ready)
+        return members
+
+    def replica(self, upstreams, *flags, patient=True, ready=True):
+        """`upstreams` are processes or addresses."""
+        self.replicas += 1
+        replica = Process(self.stack, f"r{self.replicas}")
+        replica.start_replica([getattr(one, "client", one) for one in upstreams], *PATIENT * patient, *flags)
+        if ready:
+            wait_for(replica.is_ready)
+            replica.web.load_description()
+        return replica
+
+    def link_to(self, upstream):
+        """Returns a relay to the port for clients, with its `client` address."""
+        relay = self.stack.enter_context(contextlib.closing(loopback.Relay(upstream.client_port)))
+        relay.client = f"127.0.0.1:{relay.port}"
+        return relay
+
+    def fake_upstream(self, serve):
+        """Returns the address of a server that calls `serve` with a StreamRequestHandler for each connection."""
+        class Handler(socketserver.StreamRequestHandler):
+            def handle(self):
+                with contextlib.suppress(OSError):
+                    serve(self)
+
+        server = self.enterContext(socketserver.ThreadingTCPServer((loopback.LOCALHOST, 0), Handler))
+        server.daemon_threads = True
+        loopback.in_background(server.serve_forever, 0.01)
+        self.addCleanup(server.shutdown)
+        return "{}:{}".format(*server.server_address)
+
+    def new_token(self, tokens, name, access):
+        """Adds it to the file `tokens`, and writes it to the file NAME.token."""
+        token = subprocess.check_output([NODE, "token", self.dir / tokens, name, access], text=True).strip()
+        (self.dir / "next").write_text(token + "\n")
+        (self.dir / "next").replace(self.dir / f"{name}.token")
+        return token

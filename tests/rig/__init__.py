@@ -1,0 +1,1 @@
+"""What the tests of the programs share. CONTRIBUTING.md lists the modules."""
