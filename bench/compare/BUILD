@@ -73,3 +73,12 @@ python_test(
     size = "small",
     data = [":modules"],
 )
+
+python_test(
+    name = "waitaof_test",
+    size = "small",
+    data = [
+        ":modules",
+        "//bench/compare/generator",
+    ],
+)

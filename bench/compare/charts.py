@@ -17,7 +17,7 @@ COLOURS = {"etcd": "#d9730d", "Redis": "#e5484d", "linearizable": "#1f9e77", "Ti
 PEERS = "etcd", "Redis"
 TOKEN, ETCD, SERIALIZABLE = "Tidemark, session token", "etcd, linearizable", "etcd, serializable"
 REPEATED = "etcd, repeated local read"
-LEADERS_COST = "leader's CPU per write, in µs"
+LEADERS_COST = "leader's CPU per write, relative to the voters alone"
 TOTAL_READS = "reads per second beside 1,000 writes per second, computed"
 MIXED_READS = "reads per second with 5 % writes, computed"
 WIDTH, LEFT, TOP, LONGEST_BAR, ROW = 720, 200, 46, 370, 21
@@ -115,8 +115,8 @@ def read_replicas(totals: Mapping[str, float], mixed: Mapping[str, float], costs
     loads = {"beside 1,000 writes per second": totals, "with 5 % writes": mixed}
     reads, y = panel({f"Token reads per second {load}, computed": [Bar(name, rate, TIDEMARK) for name, rate in rates.items()]
                       for load, rates in loads.items()}, TOP, winner="")
-    cost, y = panel({"The leader's CPU time for a write, measured": [
-        Bar(name, us, colour(name)) for name, us in costs.items()]}, y, " µs", winner="")
+    cost, y = panel({"The leader's CPU time for a write, relative to the voters alone, measured": [
+        Bar(name, ratio, colour(name)) for name, ratio in costs.items()]}, y, "×", winner="")
     return document(f"{most}: {short(totals[most])} reads/s, or {short(mixed[most])} with 5 % writes (computed)",
                     "Three voters. The reads are computed from CPU times, with one core for each process.", reads + cost, y)
 

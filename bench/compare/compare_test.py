@@ -50,7 +50,7 @@ class CompareTest(unittest.TestCase):
         # The table of pages needs Django or Express.
         self.assertEqual(done.stdout.count("\n|--") - done.stdout.count("| cost to a site |"), 23)
         table = json.loads((results / "table.json").read_text())["results"]
-        self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 1, 1, 2, 2, 1, 2])
+        self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 1, 2])
 
         for file in results.glob("*.json"):
             file.write_text(json.dumps(json.loads(file.read_text()), sort_keys=True))

@@ -115,11 +115,15 @@ def versus(results: list[Json], field: str = "rate") -> str:
     return " vs ".join(short(one[field]) for one in results)
 
 
+def ratios(above: list[Json], below: list[Json], field: str = "rate") -> list[float]:
+    return [a[field] / b[field] for a, b in zip(above, below)]
+
+
 def ratio(above: list[Json], below: list[Json], field: str = "rate") -> str:
     """The median of the ratios of neighbouring rounds, with their range if there are several."""
-    ratios = [a[field] / b[field] for a, b in zip(above, below)]
-    spread = f" ({short(min(ratios))} to {short(max(ratios))})" if len(ratios) > 1 else ""
-    return f"**{short(statistics.median_low(ratios))}**{spread}"
+    each = ratios(above, below, field)
+    spread = f" ({short(min(each))} to {short(max(each))})" if len(each) > 1 else ""
+    return f"**{short(statistics.median_low(each))}**{spread}"
 
 
 def rounded(number: float) -> float:

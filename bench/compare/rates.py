@@ -25,6 +25,7 @@ from stores import (
     Etcd,
     Redis,
     RedisWithTls,
+    ReplicatedRedis,
     Store,
     Tidemark,
     TidemarkWithHttp,
@@ -37,9 +38,10 @@ class Side:
     name: str
     start: Callable[[Settings], contextlib.AbstractContextManager[Contender]]
     needs: str = "node"
+    least_version: str = ""
 
 
-def side(name: str, kind: Callable[[Settings], Store], **flags: Any) -> Side:
+def side(name: str, kind: Callable[[Settings], Store], least_version: str = "", **flags: Any) -> Side:
     """One cluster for all rounds."""
     data = {flag: flags[flag] for flag in SESSIONS if flag in flags}
 
@@ -49,7 +51,8 @@ def side(name: str, kind: Callable[[Settings], Store], **flags: Any) -> Side:
             if flags["work"] == "read":
                 fill(store, settings.keys, **data)
             yield lambda: load(store, **flags)
-    return Side(name, start, "etcd" if kind is Etcd else "redis" if kind in (Redis, RedisWithTls) else "node")
+    needs = "etcd" if kind is Etcd else "redis" if kind in (Redis, RedisWithTls, ReplicatedRedis) else "node"
+    return Side(name, start, needs, least_version)
 
 
 def grown(keys: int) -> Side:
@@ -62,8 +65,8 @@ def grown(keys: int) -> Side:
 
 
 Rows = dict[str, tuple[str, Side, Side]]
-ROWS = ["writes", "lone", "reads", "http-reads", "sessions", "objects", "large", "growth", "tls", "redis-tls",
-        "increments"]
+ROWS = ["writes", "lone", "reads", "http-reads", "redis-writes", "sessions", "objects", "large", "growth", "tls",
+        "redis-tls", "increments"]
 TOKEN_READS: Json = {"work": "read", "reading": "token"}
 SESSION_READS = TOKEN_READS | SESSIONS
 
@@ -83,6 +86,8 @@ def main_rows(settings: Settings) -> Rows:
                   side("Redis GET", Redis, work="read", **SESSIONS)),
         "http-reads": ("token reads over HTTP", side("Tidemark", TidemarkWithHttp, http=True, **SESSION_READS),
                        side("Redis GET", Redis, work="read", **SESSIONS)),
+        "redis-writes": ("durable writes, beside three Redis servers", side("Tidemark", Tidemark, work="write"),
+                         side("Redis with WAITAOF", ReplicatedRedis, least_version="7.2", work="write")),
         "sessions": ("1 write per 19 reads", *sessions()),
         "objects": ("1 write per 19 reads, JSON objects of 1 kB", *sessions(items=10)),
         "large": ("writes of 1 MB",
@@ -107,7 +112,7 @@ def measure_rows(settings: Settings, rows: list[tuple[str, Side, Side]]) -> list
             their_settings = settings.with_node(settings.other_node)
         with contextlib.ExitStack() as stack:
             contenders = {ours.name: stack.enter_context(ours.start(settings))}
-            if settings.has(theirs.needs):
+            if settings.has(theirs.needs, theirs.least_version):
                 contenders[theirs.name] = stack.enter_context(theirs.start(their_settings))
             results.append({"title": title, "rounds": in_turn(settings, contenders)})
     return results

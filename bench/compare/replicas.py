@@ -22,6 +22,7 @@ from measure import (
     median,
     median_round,
     ratio,
+    ratios,
     short,
     versus,
 )
@@ -219,12 +220,11 @@ def report_read_replicas(results: Json) -> Report:
     points = [{field: median(rounds, field) for field in ("rate", *capacity.ROLES)} for _, rounds in results["roles"]]
     mix = {name: capacity.with_writes(points, median(rounds, "per_cpu_s"), int(name.split()[0]))
            for name, rounds in reads.items()}
-    costs = {name: median(rounds, "leader_us") for name, rounds in leader.items()}
+    costs = {name: statistics.median_low(ratios(rounds, leader[ALONE], "leader_us")) for name, rounds in leader.items()}
     totals = {name: int(name.split()[0]) * median(rounds, "per_cpu_s") for name, rounds in reads.items()}
     clusters = table_of_clusters({
-        charts.LEADERS_COST: {name: short(cost) for name, cost in costs.items()},
-        f"leader's CPU, relative to {ALONE}": {
-            name: ratio(rounds, leader[ALONE], "leader_us") for name, rounds in leader.items() if name != ALONE},
+        charts.LEADERS_COST: {
+            name: "1" if name == ALONE else ratio(rounds, leader[ALONE], "leader_us") for name, rounds in leader.items()},
         charts.TOTAL_READS: {name: short(total) for name, total in totals.items()},
         charts.MIXED_READS: {name: short(one.reads) for name, one in mix.items()},
         "bottleneck with 5 % writes": {name: one.busiest for name, one in mix.items()},

@@ -78,11 +78,22 @@ class Settings:
             return found
         raise Failed(f"{name} is missing: name it with --{name} or ${name.upper()}")
 
-    def has(self, peer: str) -> bool:
-        """Says so if it is missing."""
+    def version(self, name: str) -> str:
+        found = re.search(r"\d+\.\d+[\w.+-]*", run(self.program(name), "--version").stdout)
+        return found[0] if found else ""
+
+    def has(self, peer: str, least_version: str = "") -> bool:
+        """Says so if the peer is missing or too old."""
+        def numbers(version: str) -> list[int]:
+            return [int(part) for part in re.findall(r"\d+", version)]
+
         if not self.programs[peer]:
             say(f"  {peer} is left out: install {peer}-server, or name it with --{peer} or ${peer.upper()}")
-        return bool(self.programs[peer])
+            return False
+        if least_version and numbers(version := self.version(peer)) < numbers(least_version):
+            say(f"  {peer} {version} is left out: this row needs {least_version} or later")
+            return False
+        return True
 
     def with_node(self, node: str) -> "Settings":
         return dataclasses.replace(self, programs=self.programs | {"node": node})
@@ -93,11 +104,8 @@ class Settings:
             found = os.path.exists(file) and re.search(pattern, pathlib.Path(file).read_text(encoding="utf-8"))
             return found[1] if found else ""
 
-        versions = {}
-        for name, title in ("node", "Tidemark"), ("etcd", "etcd"), ("redis", "Redis"):
-            if program := self.programs[name]:
-                version = re.search(r"\d+\.\d+[\w.+-]*", run(program, "--version").stdout)
-                versions[title] = version[0] if version else ""
+        titles = {"node": "Tidemark", "etcd": "etcd", "redis": "Redis"}
+        versions = {title: self.version(name) for name, title in titles.items() if self.programs[name]}
         memory_gib = int(field("/proc/meminfo", r"MemTotal:\s*(\d+)")) / 2**20
         processor = field("/proc/cpuinfo", r"model name\s*: (.*)") or os.uname().machine
         machine = [f"{os.cpu_count()} cores of {processor}", f"{memory_gib:.0f} GiB",

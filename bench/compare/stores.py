@@ -213,8 +213,8 @@ class Redis(Store):
     protocol = "redis"
     filling: ClassVar[Json] = {"connections": 16, "depth": 64}
 
-    def __init__(self, settings: Settings) -> None:
-        super().__init__(settings, size=1)
+    def __init__(self, settings: Settings, size: int = 1) -> None:
+        super().__init__(settings, size)
 
     def command(self, node: int) -> list[object]:
         return [self.settings.program("redis"), "--bind", HOST, "--port", self.ports[node], "--dir", self.folder,
@@ -251,3 +251,29 @@ class DurableRedis(Redis):
 
     def command(self, node: int) -> list[object]:
         return [*super().command(node), "--appendonly", "yes", "--appendfsync", "always"]
+
+
+class ReplicatedRedis(DurableRedis):
+    """A primary with two replicas. The generator waits until the primary and one replica have synced each write."""
+
+    protocol = "redis-waitaof"
+
+    def __init__(self, settings: Settings) -> None:
+        super().__init__(settings, size=3)
+
+    def prepare(self) -> None:
+        for node in range(self.size):
+            (self.folder / f"n{node}").mkdir()
+
+    def command(self, node: int) -> list[object]:
+        # A rewrite of the log could run on into the other contender's round.
+        return [*super().command(node), "--dir", self.folder / f"n{node}", "--auto-aof-rewrite-percentage", 0,
+                "--repl-diskless-sync-delay", 0, *(["--replicaof", HOST, self.ports[0]] if node else [])]
+
+    def status(self, node: int) -> Status:
+        with self.connect(node) as link, link.makefile(encoding="utf-8") as replies:
+            link.sendall(b"INFO\r\nQUIT\r\n")
+            info = dict(re.findall(r"(?m)^(\w+):(.*)", replies.read()))
+        if info.get("master_link_status") == "down" or info["aof_rewrite_in_progress"] != "0":
+            raise ValueError("the replica is still copying the primary")
+        return Status(info["role"] == "master", 0, int(info["master_repl_offset"]))

@@ -59,6 +59,8 @@ std::unique_ptr<Dialect> TidemarkHttp(std::string& out);
 std::unique_ptr<Dialect> EtcdGrpc(std::string& out);
 std::unique_ptr<Dialect> EtcdGateway(std::string& out);
 std::unique_ptr<Dialect> RedisResp(std::string& out);
+// A write succeeds only when the primary and one replica have synced it.
+std::unique_ptr<Dialect> RedisWaitAof(std::string& out);
 
 // The number at the start of `text`, or -1.
 inline int64_t Integer(std::string_view text, int base = 10) {

@@ -90,7 +90,8 @@ void Main(int argc, char** argv) {
   int warm_ms = 0, ms = 2'000;
   ReadPlainFlags(
       "Puts load on a store on this machine, and checks every reply",
-      {{"--protocol", &protocol, "tidemark, tidemark-http, etcd, etcd-http or redis"},
+      {{"--protocol", &protocol,
+        "tidemark, tidemark-http, etcd, etcd-http, redis or redis-waitaof"},
        {"--work", &work,
         "write, read, session, fill, or thin, increment or expire (only for tidemark)"},
        {"--reading", &reading,
@@ -120,7 +121,8 @@ void Main(int argc, char** argv) {
                                                            {"tidemark-http", TidemarkHttp},
                                                            {"etcd", EtcdGrpc},
                                                            {"etcd-http", EtcdGateway},
-                                                           {"redis", RedisResp}});
+                                                           {"redis", RedisResp},
+                                                           {"redis-waitaof", RedisWaitAof}});
   plan.work = Choose<Work>(work, {{"write", Work::kWrite},
                                   {"read", Work::kRead},
                                   {"session", Work::kSession},
@@ -152,6 +154,8 @@ void Main(int argc, char** argv) {
   }
   if (plan.reading == Reading::kRepeated && protocol != "etcd") Fail("repeated is only for etcd");
   if (plan.items > 0 && protocol == "tidemark-http") Fail("--items is not for tidemark-http");
+  // WAITAOF blocks its connection.
+  if (plan.depth > 1 && protocol == "redis-waitaof") Fail("--depth is not for redis-waitaof");
   Measure(plan, warm_ms, ms, Numbers(pids));
 }
 

@@ -1,5 +1,7 @@
-// GET and SET of Redis.
+// GET, SET and WAITAOF of Redis.
+#include <algorithm>
 #include <deque>
+#include <utility>
 
 #include "bench/compare/generator/dialect.h"
 #include "bench/compare/generator/link.h"
@@ -52,8 +54,42 @@ class Resp : public Dialect {
   std::deque<Request*> open_;
 };
 
+// Has one open request at a time.
+class WaitAof : public Dialect {
+ public:
+  explicit WaitAof(std::string& out) : out_(out), resp_(out) {}
+
+  void Send(Request& request) override { resp_.Send(request); }
+
+  std::optional<Reply> Take(std::string_view& in) override {
+    if (syncing_ != nullptr) return TakeCounts(in);
+    std::optional<Reply> reply = resp_.Take(in);
+    if (!reply || !reply->ok || reply->request->verb != Verb::kWrite) return reply;
+    // A WAITAOF that is sent together with its SET can wait for a replica's periodic report.
+    out_ += "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n$5\r\n10000\r\n";
+    syncing_ = reply->request;
+    return std::nullopt;
+  }
+
+ private:
+  // The reply counts the primaries and the replicas that have synced, even after a timeout.
+  std::optional<Reply> TakeCounts(std::string_view& in) {
+    const int lines = in.starts_with('*') ? 3 : 1;
+    if (std::ranges::count(in, '\n') < lines) return std::nullopt;
+    const std::string_view text = std::exchange(in, {});
+    return Reply{.request = std::exchange(syncing_, nullptr),
+                 .ok = Integer(After(text, "*2\r\n:1\r\n:")) >= 1,
+                 .text = text};
+  }
+
+  std::string& out_;
+  Resp resp_;
+  Request* syncing_ = nullptr;
+};
+
 }  // namespace
 
 std::unique_ptr<Dialect> RedisResp(std::string& out) { return std::make_unique<Resp>(out); }
+std::unique_ptr<Dialect> RedisWaitAof(std::string& out) { return std::make_unique<WaitAof>(out); }
 
 }  // namespace tidemark::generator
