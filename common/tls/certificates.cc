@@ -17,9 +17,6 @@
 namespace tidemark::net {
 namespace {
 
-constexpr std::time_t kDay = 24 * 60 * 60;
-constexpr std::time_t kWarnsBefore = 30 * kDay;
-
 constexpr std::string_view kWhatACaFileHas = "It has to have the CA's certificate, in PEM";
 
 absl::Status Unusable(std::string_view what, std::string_view file, std::string_view why,
@@ -49,32 +46,6 @@ std::string PemOf(std::string_view bytes, std::string* skipped) {
 std::time_t SecondsOf(const ASN1_TIME* time) {
   std::tm parts = {};
   return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
-}
-
-std::string DateOf(std::time_t time) {
-  std::tm parts = {};
-  char text[32];
-  return {text, std::strftime(text, sizeof text, "%F %T UTC", gmtime_r(&time, &parts))};
-}
-
-std::time_t EndOf(const X509* certificate) { return SecondsOf(X509_get0_notAfter(certificate)); }
-
-Validity ValidityOf(const X509* certificate) {
-  return {EndOf(certificate), SecondsOf(X509_get0_notBefore(certificate))};
-}
-
-// The text changes once a day, also after the end, so that the warning is logged each day.
-void WarnOfEnd(std::string_view what, std::time_t end, std::time_t now,
-               std::vector<std::string>* warnings) {
-  if (end - now > kWarnsBefore) return;
-  const std::time_t days = (end - now + kDay - 1) / kDay;
-  const std::string when = end <= now  ? "has expired"
-                           : days == 1 ? "expires within a day"
-                                       : Concat("expires within ", days, " days");
-  const std::time_t past = (now - end) / kDay;
-  const std::string ago = past < 1 ? "" : Concat(" (", past, past == 1 ? " day" : " days", " ago)");
-  warnings->push_back(Concat(what, " ", when, ", at ", DateOf(end), ago,
-                             ": renew it. No new connection is accepted with an expired one"));
 }
 
 bool HasAlternativeNames(const X509* certificate) {
@@ -164,14 +135,17 @@ bool Trust::Verify(X509_STORE_CTX* verification) const {
   return false;
 }
 
-bool Trust::Accepts(X509* certificate, STACK_OF(X509) * chain, Dates dates) const {
+bool Trust::Accepts(X509* certificate, STACK_OF(X509) * chain,
+                    std::optional<std::time_t> now) const {
   const std::unique_ptr<X509_STORE_CTX, Freed<X509_STORE_CTX_free>> verification(
       X509_STORE_CTX_new());
   if (verification == nullptr ||
       X509_STORE_CTX_init(verification.get(), store(), certificate, chain) != 1) {
     throw std::bad_alloc();
   }
-  if (dates == Dates::kIgnored) {
+  if (now) {
+    X509_STORE_CTX_set_time(verification.get(), /*flags=*/0, *now);
+  } else {
     X509_STORE_CTX_set_flags(verification.get(), X509_V_FLAG_NO_CHECK_TIME);
   }
   const bool accepted = Verify(verification.get());
@@ -209,32 +183,10 @@ bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
   return false;
 }
 
-bool Trust::IsInUse(X509* ca, std::time_t now, const Identity* own) const {
-  const bool renewed = std::any_of(cas_.begin(), cas_.end(), [ca](const X509* other) {
-    return X509_NAME_cmp(X509_get_subject_name(ca), X509_get_subject_name(other)) == 0 &&
-           EndOf(other) > EndOf(ca);
-  });
-  const bool has_successor = std::any_of(
-      cas_.begin(), cas_.end(), [ca](const X509* other) { return EndOf(other) > EndOf(ca); });
-  const bool left_over = has_successor && EndOf(ca) < now - kWarnsBefore;
-  return !renewed && (!left_over || (own != nullptr && own->IsIssuedBy(ca)));
-}
-
-Validity Trust::FirstToExpire(std::time_t now, const Identity* own) const {
-  Validity first;
-  for (X509* const ca : cas_) {
-    if (IsInUse(ca, now, own)) first = std::min(first, ValidityOf(ca));
-  }
-  return first;
-}
-
 // While a list is replaced, the file has the old one too.
-void Trust::Warn(std::time_t now, const Identity* own, std::vector<std::string>* warnings) const {
+void Trust::Warn(std::time_t now, std::vector<std::string>* warnings) const {
   if (!skipped_.empty())
     warnings->push_back(Concat("a part of ", file_, " is not used: ", skipped_));
-  for (X509* const ca : cas_) {
-    if (IsInUse(ca, now, own)) WarnOfEnd(Concat("a CA in ", file_), EndOf(ca), now, warnings);
-  }
   const auto is_current = [now](const X509_CRL* list) {
     const ASN1_TIME* const next = X509_CRL_get0_nextUpdate(list);
     return next == nullptr || SecondsOf(next) > now;
@@ -276,16 +228,8 @@ STACK_OF(X509) * Identity::chain() const {
   return chain;
 }
 
-bool Identity::IsIssuedBy(X509* ca) const {
-  STACK_OF(X509)* const cas = chain();
-  for (int i = 0; i < sk_X509_num(cas); ++i) {
-    if (X509_check_issued(ca, sk_X509_value(cas, i)) == X509_V_OK) return true;
-  }
-  return X509_check_issued(ca, certificate()) == X509_V_OK;
-}
-
 std::string Identity::Flaw(Side side) const {
-  const std::time_t begin = SecondsOf(X509_get0_notBefore(certificate()));
+  const std::time_t begin = ValidityOf(certificate()).begin;
   if (begin > std::time(nullptr)) {
     return Concat("the certificate in ", file_, " is not valid before ", DateOf(begin),
                   ": compare the clocks of this machine and the CA's");
@@ -300,23 +244,16 @@ std::string Identity::Flaw(Side side) const {
                 no_server ? "serverAuth" : "clientAuth", " and digitalSignature");
 }
 
-void Identity::Warn(std::time_t now, std::vector<std::string>* warnings) const {
-  WarnOfEnd(Concat("the certificate in ", file_), EndOf(certificate()), now, warnings);
-  STACK_OF(X509)* const cas = chain();
-  for (int i = 0; i < sk_X509_num(cas); ++i) {
-    WarnOfEnd(Concat("the certificate of a CA in ", file_), EndOf(sk_X509_value(cas, i)), now,
-              warnings);
-  }
+bool Identity::HasExpired(std::time_t now) const { return ValidityOf(certificate()).end <= now; }
+
+Validity ValidityOf(const X509* certificate) {
+  return {SecondsOf(X509_get0_notAfter(certificate)), SecondsOf(X509_get0_notBefore(certificate))};
 }
 
-bool Identity::HasExpired(std::time_t now) const { return EndOf(certificate()) <= now; }
-
-Validity Identity::FirstToExpire() const {
-  Validity first = ValidityOf(certificate());
-  STACK_OF(X509)* const cas = chain();
-  for (int i = 0; i < sk_X509_num(cas); ++i)
-    first = std::min(first, ValidityOf(sk_X509_value(cas, i)));
-  return first;
+std::string DateOf(std::time_t time) {
+  std::tm parts = {};
+  char text[32];
+  return {text, std::strftime(text, sizeof text, "%F %T UTC", gmtime_r(&time, &parts))};
 }
 
 std::vector<std::string> UrisOf(const X509* certificate) {

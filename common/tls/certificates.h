@@ -4,6 +4,7 @@
 
 #include <ctime>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,8 +14,6 @@
 
 namespace tidemark::net {
 
-class Identity;
-
 // The CAs of the other side's certificates, and their revocation lists.
 class Trust {
  public:
@@ -23,16 +22,13 @@ class Trust {
   X509_STORE* store() const { return store_.get(); }
   // Verifies a certificate and its chain, as X509_verify_cert does, and checks the lists.
   bool Verify(X509_STORE_CTX* verification) const;
-  enum class Dates { kChecked, kIgnored };
-  bool Accepts(X509* certificate, STACK_OF(X509) * chain, Dates dates) const;
-  // Appends what has expired at `now`, or will soon. `own` may be null.
-  void Warn(std::time_t now, const Identity* own, std::vector<std::string>* warnings) const;
-  Validity FirstToExpire(std::time_t now, const Identity* own) const;
+  // Ignores the certificates' dates if there is no `now`.
+  bool Accepts(X509* certificate, STACK_OF(X509) * chain, std::optional<std::time_t> now) const;
+  const std::vector<X509*>& cas() const { return cas_; }  // at least one
+  // Appends the parts of the file that are unusable, and the lists that are outdated.
+  void Warn(std::time_t now, std::vector<std::string>* warnings) const;
 
  private:
-  // While a CA is replaced, the file has the old one too. The CA of `own` is not left over, however
-  // long ago that CA has expired.
-  bool IsInUse(X509* ca, std::time_t now, const Identity* own) const;
   bool IsRevoked(STACK_OF(X509) * chain) const;
   X509* IssuerOf(X509* certificate) const;
 
@@ -52,12 +48,9 @@ class Identity {
 
   X509* certificate() const { return SSL_CTX_get0_certificate(holder_.get()); }
   STACK_OF(X509) * chain() const;
-  bool IsIssuedBy(X509* ca) const;  // directly, or through the chain
   EVP_PKEY* key() const { return SSL_CTX_get0_privatekey(holder_.get()); }
   // Returns why the other side would refuse it, whichever CA that trusts; empty if it would not.
   std::string Flaw(Side side) const;
-  void Warn(std::time_t now, std::vector<std::string>* warnings) const;
-  Validity FirstToExpire() const;
   // Of the certificate itself, without its chain.
   bool HasExpired(std::time_t now) const;
 
@@ -65,6 +58,9 @@ class Identity {
   std::string file_;
   std::shared_ptr<SSL_CTX> holder_;
 };
+
+Validity ValidityOf(const X509* certificate);
+std::string DateOf(std::time_t time);  // "2030-01-31 12:00:00 UTC"
 
 // Returns the names in a certificate as URIs. A host's name is "dns:NAME" (RFC 4501).
 std::vector<std::string> UrisOf(const X509* certificate);

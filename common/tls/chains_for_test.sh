@@ -62,3 +62,30 @@ openssl crl -in list.pem -outform DER -out der-list.pem
   sed '2,$s/.*/  &\r/' list.pem
 } >pasted.pem
 signs root -gencrl "${outdated[@]}" -out outdated-list.pem
+
+# dated FILE NAME KEY CA BEGIN END [ARGUMENT...]: valid from day BEGIN to day END, counted from the time in the file
+# "today". A root is its own CA. A key other than "leaf" makes the certificate a CA.
+date +%s >today
+day() { date -ud "@$(($(<today) + $1 * 86400))" +%Y%m%d%H%M%SZ; }
+dated() {
+  local extension=basicConstraints=critical,CA:TRUE arguments=("${@:7}")
+  [ "$3" != leaf ] || extension=$host
+  [ "$1" != "$4" ] || arguments+=(-selfsign)
+  [ -f "$3.key" ] || openssl ecparam -name prime256v1 -genkey -noout -out "$3.key"
+  [ "$1" = "$3" ] || cp "$3.key" "$1.key"
+  openssl req -new -key "$1.key" -subj "/CN=$2" -addext "$extension" -out request
+  signs "$4" -in request -out "$1.pem" -startdate "$(day "$5")" -enddate "$(day "$6")" "${arguments[@]}"
+}
+dated old team old old -3640 10
+dated same-key team old same-key -1 3650
+dated after-a-gap team old after-a-gap 15 3650
+dated new team new new -1 3650
+dated other other other other -1 3000
+dated lapsed lapsed lapsed lapsed -3650 -3
+dated middle middle middle old -1 200
+dated brief-middle middle middle new -80 5
+for ca in old new middle lapsed; do dated "by-$ca" db.example leaf $ca -1 100; done
+echo authorityKeyIdentifier=none >no-key-id
+dated no-key-id db.example leaf old -1 100 -extfile no-key-id
+dated daily db.example leaf old 0 1
+for days in 1 7 90 365 3650; do dated "days-$days" db.example leaf new 0 $days; done

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <cstring>
 #include <iterator>
+#include <map>
 #include <new>
 #include <optional>
 #include <utility>
@@ -17,7 +18,9 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/mutex.h"
+#include "common/net/endpoint.h"
 #include "common/tls/certificates.h"
+#include "common/tls/expiry.h"
 #include "common/tls/openssl.h"
 #include "common/tls/problems.h"
 
@@ -112,9 +115,9 @@ std::shared_ptr<const Credentials> NewCredentials(std::shared_ptr<const Identity
 }
 
 // Returns why the own CA file does not accept `own`; empty if it does.
-std::string Distrust(const Identity& own, const Trust* trust, const TlsFiles& files) {
-  if (trust == nullptr || trust->Accepts(own.certificate(), own.chain(), Trust::Dates::kChecked))
-    return "";
+std::string Distrust(const Identity& own, const Trust* trust, const TlsFiles& files,
+                     std::time_t now = std::time(nullptr)) {
+  if (trust == nullptr || trust->Accepts(own.certificate(), own.chain(), now)) return "";
   return Concat("the certificate in ", files.certificate, " was not signed by the CA in ", files.ca,
                 ", or is revoked, or lacks the certificates of the CAs between them");
 }
@@ -151,7 +154,40 @@ struct Tls::Shared {
     std::shared_ptr<const Credentials> now = NewCredentials(own_, trust_, use.asks);
     const MutexLock lock(mutex_);
     credentials_.swap(now);
+    dates_ = nullptr;
     return reloaded;
+  }
+
+  // Remembers the certificate of a server's `chain` that the CA at the chain's end has signed.
+  void NoteVerified(const std::string& server, STACK_OF(X509) * chain) const {
+    X509* const certificate = sk_X509_value(chain, std::max(0, sk_X509_num(chain) - 2));
+    if (certificate == nullptr || X509_up_ref(certificate) != 1) return;
+    const MutexLock lock(mutex_);
+    verified_[server].reset(certificate);
+    dates_ = nullptr;
+  }
+
+  struct Dates {
+    std::time_t at = 0;
+    std::vector<Expiry> expiries;
+    bool blocks_start = false;
+  };
+
+  // Computes them once a second, because that verifies signatures, and each `status` asks.
+  std::shared_ptr<const Dates> DatesAt(std::time_t now) const {
+    const MutexLock lock(mutex_);
+    if (dates_ != nullptr && dates_->at == now) return dates_;
+    const Identity* const own = credentials_->own.get();
+    const Trust* const trust = credentials_->trust.get();
+    std::vector<X509*> verified;
+    for (const auto& [server, certificate] : verified_) verified.push_back(certificate.get());
+    Dates dates{now, ExpiriesOf(files, use.side, own, trust, std::move(verified), now)};
+    if (own != nullptr && dates.expiries.front().validity.end <= now) {
+      dates.blocks_start = own->HasExpired(now) ||
+                           (use.side == Side::kBoth && !Distrust(*own, trust, files, now).empty());
+    }
+    dates_ = std::make_shared<const Dates>(std::move(dates));
+    return dates_;
   }
 
  private:
@@ -193,6 +229,10 @@ struct Tls::Shared {
   std::shared_ptr<const Identity> own_ TM_GUARDED_BY(reload_mutex_);
   mutable Mutex mutex_;
   std::shared_ptr<const Credentials> credentials_ TM_GUARDED_BY(mutex_);
+  // Only a server's latest handshake counts, because the server may have changed its CA.
+  mutable std::map<std::string, std::unique_ptr<X509, Freed<X509_free>>> verified_
+      TM_GUARDED_BY(mutex_);
+  mutable std::shared_ptr<const Dates> dates_ TM_GUARDED_BY(mutex_);  // null after a change
 };
 
 class Tls::Connection final : public Transport {
@@ -235,9 +275,12 @@ class Tls::Connection final : public Transport {
     if (result.state == State::kEndOfInput) {
       problem_ = "the handshake was not finished when the connection was closed";
     }
-    if (result.state != State::kFailed) return result;
     const long verified = SSL_get_verify_result(ssl_.get());
-    if (verified != X509_V_OK) {
+    if (tls_->use.side == Side::kConnects &&
+        (result.state == State::kDone || verified == X509_V_ERR_CERT_HAS_EXPIRED)) {
+      tls_->NoteVerified(Concat(host_, ":", port_), SSL_get0_verified_chain(ssl_.get()));
+    }
+    if (result.state == State::kFailed && verified != X509_V_OK) {
       problem_ = DescribeCertificateError(verified, tls_->files.ca, host_);
     }
     return result;
@@ -298,7 +341,7 @@ class Tls::Connection final : public Transport {
     X509* const certificate = SSL_get0_peer_certificate(ssl_.get());
     const std::shared_ptr<const Trust> trust = tls_->Get()->trust;
     return certificate == nullptr || trust == nullptr ||
-           trust->Accepts(certificate, SSL_get_peer_cert_chain(ssl_.get()), Trust::Dates::kIgnored);
+           trust->Accepts(certificate, SSL_get_peer_cert_chain(ssl_.get()), /*now=*/std::nullopt);
   }
 
  private:
@@ -359,6 +402,7 @@ class Tls::Connection final : public Transport {
       return {State::kFailed};
     }
     first_byte_checked_ = true;
+    port_ = RemoteEndpoint(fd_).port();
     ReadFromSocket();
     return {State::kDone};
   }
@@ -395,6 +439,7 @@ class Tls::Connection final : public Transport {
   std::optional<IoResult> end_;  // of the input. It may come with data, and wakes nobody later
   bool first_byte_checked_ = false;
   bool needs_input_ = false;  // the last Read has returned everything that was complete
+  uint16_t port_ = 0;         // of the other side, if this side connects
   std::string host_;          // that the other side's certificate must name; empty if any will do
   std::string problem_;
 };
@@ -414,9 +459,13 @@ Reloaded Tls::Reload(bool always) { return shared_->Reload(always); }
 std::vector<std::string> Tls::Warnings(std::time_t now) const {
   const std::shared_ptr<const Credentials> used = shared_->Get();
   std::vector<std::string> warnings;
-  if (used->trust != nullptr) used->trust->Warn(now, used->own.get(), &warnings);
+  const std::shared_ptr<const Shared::Dates> dates = shared_->DatesAt(now);
+  for (const Expiry& expiry : dates->expiries) {
+    const auto [end, begin] = expiry.validity;
+    if (NeedsRenewal(end - now, end - begin)) warnings.push_back(WarningOf(expiry, now));
+  }
+  if (used->trust != nullptr) used->trust->Warn(now, &warnings);
   if (used->own == nullptr) return warnings;
-  used->own->Warn(now, &warnings);
   std::string flaw = used->own->Flaw(shared_->use.side);
   if (flaw.empty() && warnings.empty() && shared_->use.side == Side::kBoth) {
     flaw = Distrust(*used->own, used->trust.get(), shared_->files);
@@ -425,20 +474,14 @@ std::vector<std::string> Tls::Warnings(std::time_t now) const {
   return warnings;
 }
 
-Validity Tls::FirstToExpire(std::time_t now) const {
-  const std::shared_ptr<const Credentials> used = shared_->Get();
-  return std::min(
-      used->own != nullptr ? used->own->FirstToExpire() : Validity(),
-      used->trust != nullptr ? used->trust->FirstToExpire(now, used->own.get()) : Validity());
+std::vector<Validity> Tls::Validities(std::time_t now) const {
+  const std::shared_ptr<const Shared::Dates> dates = shared_->DatesAt(now);
+  std::vector<Validity> validities;
+  for (const Expiry& expiry : dates->expiries) validities.push_back(expiry.validity);
+  return validities;
 }
 
-bool Tls::ExpiryBlocksStart(std::time_t now) const {
-  const std::shared_ptr<const Credentials> used = shared_->Get();
-  if (used->own == nullptr || FirstToExpire(now).end > now) return false;
-  if (used->own->HasExpired(now)) return true;
-  return shared_->use.side == Side::kBoth &&
-         !Distrust(*used->own, used->trust.get(), shared_->files).empty();
-}
+bool Tls::ExpiryBlocksStart(std::time_t now) const { return shared_->DatesAt(now)->blocks_start; }
 
 std::unique_ptr<Transport> Tls::Accept(int fd, const std::string* refusal) const {
   return std::make_unique<Connection>(shared_, fd, /*accepts=*/true, refusal);

@@ -52,6 +52,9 @@ struct Validity {
   auto operator<=>(const Validity&) const = default;
 };
 
+// Whether a certificate has at most 30 days left, and at most a quarter of its lifetime.
+bool NeedsRenewal(std::time_t remaining, std::time_t lifetime);
+
 class Tls {
  public:
   // Reads the files. Returns InvalidArgument if one is unusable, and the errors of `use.check`; the
@@ -68,11 +71,12 @@ class Tls {
   // certificate is not taken if the other side would refuse it and accept the former one. A side
   // that only connects does this by itself before each connection.
   Reloaded Reload(bool always);
-  // Returns what the operator should mend at the time `now`, such as what expires within 30 days.
+  // Returns what the operator should mend at the time `now`, such as what needs renewal.
   std::vector<std::string> Warnings(std::time_t now) const;
-  // Of the certificates about which Warnings would warn, the one that expires first. REQUIRES:
-  // there is a certificate or a CA.
-  Validity FirstToExpire(std::time_t now) const;
+  // Of the certificates and CAs that this side depends on, in the order of their expiry.
+  std::vector<Validity> Validities(std::time_t now) const;
+  // REQUIRES: there is a certificate or a CA.
+  Validity FirstToExpire(std::time_t now) const { return Validities(now).front(); }
   // Whether Load would fail because the own certificate has expired, or peers would refuse that
   // certificate because its CA has expired.
   bool ExpiryBlocksStart(std::time_t now) const;

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <initializer_list>
+#include <vector>
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
@@ -244,6 +245,99 @@ TEST(Tls, AnExpiredCaBlocksOnlyTheStartOfAPeerThatIsNotTrusted) {
   EXPECT_FALSE(blocks(Side::kBoth, {"brief-root"}, 0));
   EXPECT_FALSE(blocks(Side::kBoth, {"brief-root", "stranger"}, 20));
   EXPECT_FALSE(blocks(Side::kAccepts, {"brief-root"}, 20));
+}
+
+// Days count from the moment at which chains_for_test.sh has made its dated certificates.
+using Days = std::vector<std::time_t>;
+std::time_t Day(std::time_t day) {
+  std::time_t today = 0;
+  std::ifstream(Made("today")) >> today;
+  return today + day * 86'400;
+}
+
+Days Ends(const Tls& tls, int day = 0) {
+  Days ends;
+  for (const Validity& one : tls.Validities(Day(day))) ends.push_back((one.end - Day(0)) / 86'400);
+  return ends;
+}
+
+TEST(Tls, APeerWatchesEachCertificateThatMatters) {
+  const struct {
+    const char* name;
+    Parts own, ca;
+    int day;
+    Days ends;
+    size_t warnings;
+    bool blocks_start;
+  } rows[] = {
+      {"one CA", {"by-old"}, {"old"}, 0, {10, 100}, 1, false},
+      {"one CA", {"by-old"}, {"old"}, 11, {10, 100}, 1, true},
+      {"renewed CA", {"by-old"}, {"old", "same-key"}, 11, {100, 3650}, 0, false},
+      {"gap", {"by-old"}, {"old", "after-a-gap"}, 11, {10, 100, 3650}, 1, true},
+      {"gap", {"by-old"}, {"old", "after-a-gap"}, 16, {100, 3650}, 0, false},
+      {"change begun", {"by-old"}, {"old", "new"}, 0, {10, 100, 3650}, 1, false},
+      {"change begun", {"by-old"}, {"new", "old"}, 50, {10, 100, 3650}, 1, true},
+      {"no key id", {"no-key-id"}, {"old", "new"}, 11, {10, 100, 3650}, 1, true},
+      {"change finished", {"by-new"}, {"old", "new"}, 11, {100, 3650}, 0, false},
+      {"chain", {"by-middle", "middle"}, {"old", "new"}, 11, {10, 100, 200, 3650}, 1, true},
+      {"renewed root",
+       {"by-middle", "middle"},
+       {"same-key", "old"},
+       11,
+       {100, 200, 3650},
+       0,
+       false},
+      {"intermediate", {"by-middle", "brief-middle"}, {"new"}, 6, {5, 100, 3650}, 1, true},
+      {"renewed intermediate", {"by-middle"}, {"brief-middle", "middle"}, 6, {100, 200}, 0, false},
+      {"CA of others", {"by-new"}, {"new", "lapsed"}, 0, {-3, 100, 3650}, 1, false},
+      {"CA of others", {"by-new"}, {"new", "lapsed"}, 28, {100, 3650}, 0, false},
+      {"daily certificate", {"daily"}, {"old"}, 0, {1, 10}, 1, false},
+  };
+  for (const auto& row : rows) {
+    SCOPED_TRACE(Concat(row.name, " on day ", row.day));
+    const auto peer = Loaded("peer", Side::kBoth, row.own, row.ca);
+    EXPECT_EQ(Ends(*peer, row.day), row.ends);
+    EXPECT_EQ(peer->FirstToExpire(Day(row.day)).end, Day(row.ends.front()));
+    EXPECT_THAT(peer->Warnings(Day(row.day)), ::testing::SizeIs(row.warnings));
+    EXPECT_EQ(peer->ExpiryBlocksStart(Day(row.day)), row.blocks_start);
+  }
+}
+
+TEST(Tls, WarnsOnlyInTheLastQuarterOfALifetime) {
+  const std::pair<int, int> rows[] = {{1, 6}, {7, 42}, {90, 540}, {365, 720}, {3650, 720}};
+  for (const auto& [days, hours_left] : rows) {
+    const auto server = Server({Concat("days-", days).c_str()}, {"lasting"});
+    const std::time_t first = Day(days) - hours_left * 3'600;
+    EXPECT_THAT(server->Warnings(first - 1), IsEmpty()) << days;
+    EXPECT_THAT(server->Warnings(first), ElementsAre(HasSubstr("server-own expires"))) << days;
+  }
+}
+
+TEST(Tls, ACallerWatchesOnlyTheCasOfItsServers) {
+  const auto caller = *Tls::Load({.ca = Joined("caller-ca", {"lapsed", "old", "new", "other"})});
+  const auto ends_after_handshake = [&](Parts chain, const std::string& host) {
+    const Pair pair(*Server(chain, {"root"}), *caller, host);
+    return Ends(*caller);
+  };
+  EXPECT_EQ(Ends(*caller), Days{3650});
+  EXPECT_EQ(ends_after_handshake({"by-middle", "middle"}, ""), Days{10});
+  EXPECT_EQ(ends_after_handshake({"by-new"}, "db.example"), (Days{10, 3650})) << "a second server";
+  EXPECT_EQ(ends_after_handshake({"by-new"}, ""), Days{3650}) << "the first has changed its CA";
+  EXPECT_EQ(ends_after_handshake({"by-lapsed"}, ""), (Days{-3, 3650}));
+}
+
+TEST(Tls, ACallerSeesBeforeAnyHandshakeThatItsOnlyCaHasExpired) {
+  const auto caller = *Tls::Load({.ca = Made("lapsed.pem")});
+  EXPECT_THAT(caller->Warnings(Day(100)), ElementsAre(HasSubstr("has expired")));
+}
+
+TEST(Tls, AReloadUpdatesTheDatesAtOnceAndRemembersTheServers) {
+  const auto caller = *Tls::Load({.ca = Joined("caller-ca", {"old", "lasting"})});
+  const Pair pair(*Server({"by-old"}, {"root"}), *caller);
+  EXPECT_EQ(Ends(*caller), Days{10});
+  Joined("caller-ca", {"old", "same-key", "lasting"});
+  EXPECT_TRUE(caller->Reload(/*always=*/true).taken);
+  EXPECT_EQ(Ends(*caller), Days{3650});
 }
 
 TEST(Tls, GarbageFromAClientThatHasLeftIsStillExplained) {

@@ -107,16 +107,27 @@ void ExposeTokenRequests(const net::Tokens* tokens, Exposition* out) {
 }
 
 void ExposeCertificates(const net::Security& security, Exposition* out) {
-  const std::vector<protocol::CertificateStatus> all = security.CertificatesAt(std::time(nullptr));
+  using Certificate = protocol::CertificateStatus;
+  std::vector<Certificate> all = security.CertificatesAt(std::time(nullptr));
+  const auto add_first_of_each_port = [&](int64_t Certificate::*seconds) {
+    std::string_view port;
+    for (const Certificate& one : all) {
+      if (one.port == port) continue;
+      port = one.port;
+      out->Add(Duration::Millis(one.*seconds * 1'000), {{"port", one.port}});
+    }
+  };
   out->Metric("tidemark_certificate_remaining_seconds",
               "The time until the first certificate or CA of a port expires.");
-  for (const protocol::CertificateStatus& one : all) {
-    out->Add(Duration::Millis(one.remaining_seconds * 1'000), {{"port", one.port}});
-  }
+  add_first_of_each_port(&Certificate::remaining_seconds);
   out->Metric("tidemark_certificate_lifetime_seconds", "The whole lifetime of that certificate.");
-  for (const protocol::CertificateStatus& one : all) {
-    out->Add(Duration::Millis(one.lifetime_seconds * 1'000), {{"port", one.port}});
-  }
+  add_first_of_each_port(&Certificate::lifetime_seconds);
+  std::erase_if(all, [](const Certificate& one) {
+    return !net::NeedsRenewal(one.remaining_seconds, one.lifetime_seconds);
+  });
+  out->Metric("tidemark_certificate_expiring_seconds",
+              "The time until the first certificate or CA of a port that needs renewal expires.");
+  add_first_of_each_port(&Certificate::remaining_seconds);
 }
 
 }  // namespace

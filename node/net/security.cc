@@ -122,8 +122,13 @@ std::vector<protocol::CertificateStatus> Security::CertificatesAt(std::time_t no
   std::vector<protocol::CertificateStatus> all;
   const auto add = [&](const char* port, const Tls* tls) {
     if (tls == nullptr) return;
-    const Validity first = tls->FirstToExpire(now);
-    all.push_back({port, first.end - now, first.end - first.begin, tls->ExpiryBlocksStart(now)});
+    // The first to expire may be renewed daily, and must not hide the end of its CA.
+    bool first = true;
+    for (const auto& [end, begin] : tls->Validities(now)) {
+      if (std::exchange(first, false) || NeedsRenewal(end - now, end - begin)) {
+        all.push_back({port, end - now, end - begin, tls->ExpiryBlocksStart(now)});
+      }
+    }
   };
   add("clients", clients_.get());
   add("peers", peers_.get());

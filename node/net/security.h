@@ -51,7 +51,7 @@ class Security {
 
   // Null without TLS.
   const Tls* tls_for_upstreams() const { return upstreams_.get(); }
-  // For any thread.
+  // For any thread. Each port has its first certificate to expire, then those that need renewal.
   std::vector<protocol::CertificateStatus> CertificatesAt(std::time_t now) const;
 
   struct Reloaded {
