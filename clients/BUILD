@@ -41,16 +41,11 @@ exports_files(
     ],
 )
 
-exports_files(
-    ["testing/child_clock.py"],
-    visibility = ["//tests:__subpackages__"],
-)
-
 DATA = [
     ":files",
+    "//tests/rig",
     "//:tools/certs",
     "//:tools/token",
-    "//cluster:loopback.py",
     "//docs:any-language.md",
     "//docs:python.md",
     "//docs:redis.md",

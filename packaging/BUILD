@@ -57,7 +57,7 @@ python_test(
 
 python_test(
     name = "manual_test",
-    data = FILES + ["//tests/rig"],
+    data = FILES,
     tags = [
         "extended",
         "no-sanitizers",
@@ -67,7 +67,7 @@ python_test(
 # It is never cached, because it may have been skipped.
 python_test(
     name = "server_test",
-    data = FILES + ["//cluster:loopback.py"],
+    data = FILES,
     tags = [
         "extended",
         "external",
@@ -78,7 +78,7 @@ python_test(
 # It is never cached, because it may have been skipped. Bazel's sandbox has only one user.
 python_test(
     name = "image_test",
-    data = FILES + ["//cluster:loopback.py"],
+    data = FILES,
     tags = [
         "external",
         "no-sandbox",
@@ -91,7 +91,6 @@ python_test(
     timeout = "eternal",
     data = FILES + [
         "//:.dockerignore",
-        "//cluster:loopback.py",
         "//examples/ryw_nodes:nodes",
         "//testdata/ryw:transcripts_files",
         "//tests/docs:typed_test.py",

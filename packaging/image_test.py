@@ -15,7 +15,6 @@ import sys
 import unittest
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, "cluster")
 from loopback import TIMEOUT, wait_for
 
 TOP = pathlib.Path.cwd()

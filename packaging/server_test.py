@@ -20,7 +20,6 @@ import unittest
 import zipfile
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, "cluster")
 from loopback import TIMEOUT, wait_for
 
 TOP = pathlib.Path.cwd()

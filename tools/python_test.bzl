@@ -12,8 +12,8 @@ def python_test(name, src = None, args = [], data = [], imports = [], needs = No
       name: of the test
       src: the file, by default <name>.py
       args: its arguments
-      data: the files and programs that it uses, including the modules that it imports
-      imports: the folders of those modules, from the top of the tree. Those of //tests/rig need not be named
+      data: the files and programs that it uses, including the modules that it imports. It always gets //tests/rig
+      imports: the folders of those modules, from the top of the tree
       needs: for a test of the client packages, the names of the other software without which it is skipped. With this list, even
         an empty one, clients/testing/run starts the test and sets its imports
       tags: of the test
@@ -24,7 +24,7 @@ def python_test(name, src = None, args = [], data = [], imports = [], needs = No
         name = name,
         srcs = ["//:tools/python.sh" if needs == None else "//clients:testing/run"],
         args = ["--with " + need for need in needs or []] + ["$(location %s)" % src] + args,
-        data = data + ([] if src in data else [src]),
+        data = depset(data + [src, "//tests/rig"]).to_list(),
         env = {"PYTHONPATH": ":".join(imports + _RIG_IMPORTS)},
         # A result is not cached if it may be a skip.
         tags = tags + (["external"] if needs else []),

@@ -13,7 +13,7 @@ import threading
 import time
 
 sys.path += ["bench/cluster", "cluster", "tests"]
-nodes, watched = map(importlib.import_module, ["nodes", "watched"])
+nodes, watched = map(importlib.import_module, ["nodes", "rig.watched"])
 
 ROUNDS = 7
 SECONDS = 2

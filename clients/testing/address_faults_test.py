@@ -26,9 +26,9 @@ import sys
 import time
 import unittest
 
-from child_clock import ChildClock
 from languages import runnable
 from loopback import TIMEOUT, Stack, in_background, start_cluster, wait_for
+from rig.child_clock import ChildClock
 
 UNSHARE = ["unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child"]
 NAME, IPV6, IPV4 = "kv.test", "::1", "127.0.0.1"

@@ -1,5 +1,5 @@
 "use strict";
-// Makes this process follow the clock of the test that has started it. See child_clock.py.
+// Makes this process follow the clock of the test that has started it. See tests/rig/child_clock.py.
 
 const { statSync } = require("node:fs");
 

@@ -7,8 +7,8 @@ import os
 import sys
 import threading
 
-import child_clock
 import tidemark
+from rig import child_clock
 
 child_clock.follow()
 kind, endpoints, name, options = *sys.argv[1:4], json.loads(sys.argv[4])

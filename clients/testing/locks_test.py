@@ -18,10 +18,10 @@ import threading
 import unittest
 
 import tidemark
-from child_clock import CLOCKED_CLIENT, ChildClock
 from languages import runnable
 from link import Link
 from loopback import TIMEOUT, Stack, start_cluster, wait_for
+from rig.child_clock import CLOCKED_CLIENT, ChildClock
 
 HERE = pathlib.Path(__file__).absolute().parent
 CLIENT = os.environ.get("CLIENT_PROGRAM", CLOCKED_CLIENT)

@@ -3,8 +3,8 @@
 import asyncio
 import sys
 
-import child_clock
 import tidemark
+from rig import child_clock
 
 child_clock.follow()
 kind, prefix, since, timeout_ms, *endpoints = sys.argv[1:]

@@ -8,7 +8,6 @@ python_test(
         "//:tools/certs",
         "//:tools/token",
         "//clients:files",
-        "//cluster:loopback.py",
         "//docs:any-language.md",
         "//examples/web:stack.py",
         "//node",

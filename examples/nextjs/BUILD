@@ -7,7 +7,6 @@ python_test(
     data = glob(["app/**"]) + [
         "package.json",
         "//clients:files",
-        "//cluster:loopback.py",
         "//node",
     ],
     needs = ["next"],

@@ -37,7 +37,6 @@ python_test(
         ":files",
         "//client_cli",
         "//clients:files",
-        "//cluster:loopback.py",
         "//node",
         "//packaging:compose.yaml",
     ],

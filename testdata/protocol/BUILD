@@ -13,7 +13,6 @@ python_test(
     name = "tcp_test",
     args = ["$(location //node)"],
     data = [
-        "//cluster:loopback.py",
         "//node",
         "//testdata/released:nodes.py",
     ],

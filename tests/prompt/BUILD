@@ -7,11 +7,9 @@ script_tests(
         "//client_cli:node_wrappers",
         "//client_cli:testing/client_cli",
         "//client_cli:without_harness",
-        "//clients:testing/child_clock.py",
     ],
     imports = [
         "clients/python",
-        "clients/testing",
         "examples/ryw_nodes",
     ],
     special = {

@@ -12,8 +12,8 @@ import subprocess
 import threading
 import unittest
 
-from child_clock import CLOCKED_CLIENT, ChildClock
 from loopback import TIMEOUT, Node, Relay, Stack, in_background, members, wait_for
+from rig.child_clock import CLOCKED_CLIENT, ChildClock
 from served import CLIENT, Served
 
 

@@ -10,8 +10,8 @@ import sys
 import unittest
 
 import tidemark
-from child_clock import CLOCKED_CLIENT, ChildClock
 from loopback import TIMEOUT, wait_for
+from rig.child_clock import CLOCKED_CLIENT, ChildClock
 from served import CLIENT, Served
 
 UNTIL_RENEWAL = 1200  # seconds, for a lifetime of an hour

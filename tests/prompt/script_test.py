@@ -9,7 +9,7 @@ import unittest
 from collections.abc import Callable
 from pathlib import Path
 
-from child_clock import CLOCKED_CLIENT, ChildClock
+from rig.child_clock import CLOCKED_CLIENT, ChildClock
 
 CLIENT = "client_cli/client_cli"
 TIMEOUT_S = 90

@@ -129,7 +129,6 @@ cc_binary(
     data = [
         ":failing_calls.so",
         "//client_cli",
-        "//cluster:loopback.py",
         "//node",
     ],
     tags = [
@@ -160,7 +159,6 @@ cc_binary(
     data = [
         ":held_load.so",
         "//client_cli",
-        "//cluster:loopback.py",
         "//node",
     ],
     tags = [
@@ -180,13 +178,8 @@ python_test(
     name = "full_disk_time_test",
     size = "small",
     data = [
-        "//cluster:loopback.py",
         "//common/testing:idle_clock",
         "//node",
-    ],
-    imports = [
-        "cluster",
-        "common/testing",
     ],
     tags = [
         "external",  # it may have been skipped

@@ -12,7 +12,6 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, "cluster")
 from loopback import NODE, TIMEOUT, EndedError, Node, Stack, members, wait_for
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")

@@ -16,7 +16,6 @@ import urllib.error
 import urllib.request
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, "cluster")
 from loopback import NODE, Node, Stack, members, wait_for
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")

@@ -4,7 +4,6 @@ import sys
 import unittest
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, "cluster")
 from loopback import Node, Stack, members, wait_for
 
 

@@ -13,7 +13,6 @@ import sys
 import unittest
 
 sys.dont_write_bytecode = True
-sys.path[:0] = "cluster", "verification/network"
 from loopback import Node, Stack, members, wait_for
 from resident import peak_mib
 

@@ -26,7 +26,6 @@ python_test(
     name = "manual_test",
     data = [
         "//client_cli:without_harness",
-        "//cluster:loopback.py",
         "//docs:backup.md",
     ],
 )

@@ -8,12 +8,10 @@ import pty
 import re
 import signal
 import subprocess
-import sys
 import unittest
 import urllib.error
 import urllib.request
 
-sys.path.insert(0, "cluster")
 import loopback
 from loopback import TIMEOUT, wait_for
 

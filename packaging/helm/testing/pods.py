@@ -11,8 +11,6 @@ import subprocess
 import sys
 
 from helm import skip
-
-sys.path.insert(0, "cluster")
 from loopback import NODE, TIMEOUT, Stack, wait_for
 
 PROGRAMS = {"tidemark-node": NODE, "tidemark": os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")}

@@ -1,7 +1,7 @@
 """Lets a test move the clock of a client in another process, so that a timeout expires only when the test wants.
 
 The size of a file is the number of milliseconds that were skipped. A client follows that file with `follow`, with
-child_clock.js, or with client_cli/testing/test_clock.cc.
+clients/testing/child_clock.js, or with client_cli/testing/test_clock.cc.
 """
 
 import os
