@@ -23,6 +23,8 @@ import tempfile
 import termios
 import unittest
 
+from rig.programs import write_program
+
 PROGRAMS = pathlib.Path.cwd()
 SHOWN_PROMPT = re.compile(r"(\$ |n\d @\d+> )(.*)")
 PROMPT = re.compile(r"(?:<status (\d+)>\$ |n\d @\d+> )\Z")
@@ -139,9 +141,7 @@ class Pages(unittest.TestCase):
         scripts = {"bin/bazel": BAZEL, "bin/maelstrom": MAELSTROM, "tools/setup": "#!/bin/sh\n",
                    "tools/demo": demo.replace(DEMO_PORTS, self.ports)}
         for name, text in scripts.items():
-            (top / name).unlink(missing_ok=True)
-            (top / name).write_text(text, encoding="utf-8")
-            (top / name).chmod(0o755)
+            write_program(top / name, text)
         environment = {"PATH": f"{top}/bin:{os.environ['PATH']}", "HOME": str(top), "TMPDIR": str(top), "TERM": "dumb",
                        "LANG": "C.UTF-8", "PS1": "<status $?>$ ", "PS2": "", "PROGRAMS": str(PROGRAMS)}
         self.addCleanup(subprocess.run, [top / "tools/demo", "stop"], env=environment, capture_output=True, check=True)

@@ -60,10 +60,6 @@ script_tests(
         page_test = {"data": STALE_READ},
         permissions_test = {"data": CLIENT},
         recorded_run_test = {
-            "args": [
-                "harness/harness",
-                "node/node",
-            ],
             "data": ["//testdata/released:3293cd5b/cluster.tar.xz"],
             "tags": ["extended"],
         },

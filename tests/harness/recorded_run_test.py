@@ -6,11 +6,11 @@ import shutil
 import subprocess
 import sys
 import tarfile
-import tempfile
 import unittest
 from typing import Any
 
-HARNESS, NODE = (os.path.abspath(path) for path in sys.argv[1:3])
+from rig.programs import HARNESS, NODE, run, temporary_folder
+
 GOSSIP = f"{sys.executable} {os.path.dirname(os.path.abspath(__file__))}/gossip_node.py"
 SERVED = os.path.abspath("testdata/released/3293cd5b/cluster.tar.xz")
 THREE = ["n1", "n2", "n3"]
@@ -51,15 +51,11 @@ class InFolder(unittest.TestCase):
     maxDiff = None
 
     def setUp(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        os.chdir(folder.name)
+        os.chdir(temporary_folder(self))
         self.errors = ""
 
     def harness(self, *arguments: str, status: int = 0) -> str:
-        done = subprocess.run([HARNESS, *arguments], capture_output=True, text=True, check=False,
-                              env={**os.environ, "HARNESS_NODE": NODE})
-        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        done = run(HARNESS, *arguments, status=status, env={"HARNESS_NODE": NODE}, timeout=None)
         self.errors = done.stderr
         return done.stdout
 
@@ -342,4 +338,4 @@ class Progress(InFolder):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+    unittest.main()

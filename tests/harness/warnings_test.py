@@ -3,19 +3,18 @@
 import fcntl
 import json
 import os
-import pathlib
 import pty
 import re
 import struct
 import subprocess
 import sys
-import tempfile
 import termios
 import unittest
 from xml.etree import ElementTree
 
-HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
-NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
+from harness_case import HarnessCase
+from rig.programs import HARNESS, NODE
+
 ONE = {"start": ["n1"]}
 THREE = {"start": ["n1", "n2", "n3"]}
 CHECK = {"check": "ryw"}
@@ -61,19 +60,7 @@ def written(number):
 READ = [ask("read", msg_id=9, key="x"), reply(type="read_ok", value=1, **OPEN)]
 
 
-class InFolder(unittest.TestCase):
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
-        self.file = self.folder / "t.jsonl"
-
-    def harness(self, status, *words):
-        done = subprocess.run([HARNESS, *words], cwd=self.folder, capture_output=True, text=True, check=False,
-                              env={**os.environ, "HARNESS_NODE": NODE})
-        self.assertEqual(done.returncode, status, (done.stdout + done.stderr)[:5000])
-        return done.stdout
-
+class InFolder(HarnessCase):
     def save(self, lines, name="t.jsonl"):
         (self.folder / name).write_text("".join(json.dumps(line) + "\n" for line in lines))
 

@@ -15,6 +15,7 @@ import time
 import types
 import unittest
 
+from rig.programs import new_token
 from rig.watched import (
     HAPROXY,
     NODE,
@@ -283,7 +284,7 @@ class Metrics(unittest.TestCase):
     def test_a_file_that_is_back_unchanged_ends_a_failed_reload(self):
         folder = self.enterContext(Cluster([])).dir
         (folder / "mounted").mkdir()
-        token = subprocess.check_output([NODE, "token", folder / "mounted/tokens", "test", "read"], text=True).strip()
+        token = new_token(folder / "mounted/tokens", "test", "read")
         (node,) = self.enterContext(Cluster(["n1"], ["--bootstrap", f"--tokens={folder}/mounted/tokens", "--insecure-network"])).nodes
         node.headers = {"Authorization": f"Bearer {token}"}
         (folder / "mounted").rename(folder / "away")
@@ -306,7 +307,7 @@ class Metrics(unittest.TestCase):
         def counts():
             return {name.split('"')[1]: value for name, value in node.metrics().items() if name.startswith("token_requests_total")}
 
-        token = subprocess.check_output([NODE, "token", file, "app", "read"], text=True).strip()
+        token = new_token(file, "app", "read")
         wait_for(lambda: counts().get("app") == 0)
         node.ask_in_turn([{"type": "auth", "token": token}, {"type": "read", "key": 1}, {"type": "delete", "key": "refused"}])
         for target in "/v1/keys/a", "/v1/changes", "/metrics":

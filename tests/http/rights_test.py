@@ -12,6 +12,7 @@ import urllib.parse
 
 from loopback import TIMEOUT, wait_for
 from rig.nodes import Cluster, Events
+from rig.programs import CLIENT
 
 SHOP = "write:shop/,read:flags/"
 # It is in the value of each key outside the rights, and in the names of those that no request names.
@@ -329,7 +330,7 @@ class AtAReplicaWhoseOwnTokenIsRestricted(Table, unittest.TestCase):
 class CommandLine(WithCluster, unittest.TestCase):
     def start(self, *words, **streams):
         folder = self.cluster.dir
-        command = [os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"), "--connect", self.node.started.client, "--timeout-ms", "60000",
+        command = [CLIENT, "--connect", self.node.started.client, "--timeout-ms", "60000",
                    "--ca", folder / "certs/client-ca.pem", "--token-file", folder / "shop.token", *words]
         return self.enterContext(subprocess.Popen(command, env={"HOME": str(folder), "TERM": "xterm", "NO_COLOR": "1"}, **streams))
 

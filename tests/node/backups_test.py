@@ -9,7 +9,8 @@ import subprocess
 import unittest
 
 import loopback
-from unattended import CLIENT, HOUR, NODE, Case, await_members, until
+from rig.programs import CLIENT, NODE, write_program
+from unattended import HOUR, Case, await_members, until
 
 
 class Backups(Case):
@@ -169,8 +170,7 @@ class Backups(Case):
     def after_the_comparison(self, command):
         """Returns a flag that runs the command when the old backups have been listed, but not yet pruned."""
         program = self.dir / "node.sh"
-        program.write_text(f'#!/bin/sh\nsaid=$("{NODE}" "$@")\ncase "$*" in *--compare=*) {command} ;; esac\necho "$said"\n')
-        program.chmod(0o755)
+        write_program(program, f'#!/bin/sh\nsaid=$("{NODE}" "$@")\ncase "$*" in *--compare=*) {command} ;; esac\necho "$said"\n')
         return f"--node={program}"
 
     def test_an_old_backup_that_is_gone_already_does_not_stop_the_pruning(self):

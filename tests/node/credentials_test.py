@@ -10,6 +10,8 @@ import subprocess
 import tempfile
 import unittest
 
+from rig.programs import run
+
 TOP = pathlib.Path.cwd()
 OLD = "a" * 64
 TOKEN_COMMANDS = [TOP / "node/node", "token"], [TOP / "tools/token"]
@@ -25,8 +27,7 @@ class Credentials(unittest.TestCase):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
 
     def run_here(self, *command, status=0):
-        done = subprocess.run(command, cwd=self.dir, capture_output=True, text=True, check=False)
-        self.assertEqual(done.returncode, status, done)
+        done = run(*command, cwd=self.dir, status=status)
         return done.stderr if status else done.stdout
 
     def node(self, *words, status=0):

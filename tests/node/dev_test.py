@@ -13,11 +13,9 @@ import urllib.request
 
 import loopback
 from loopback import TIMEOUT, Stack, wait_for
+from rig.programs import CLIENT, ENVIRONMENT, NODE
 
-NODE = os.path.abspath(loopback.NODE)
-CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
 FREE_PORTS = {f"TIDEMARK_{port}_LISTEN": "127.0.0.1:0" for port in ("CLIENT", "PEER", "HTTP")}
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("TIDEMARK_")}
 # Runs its arguments with a loopback interface of their own, on which the default ports are free.
 ISOLATED = ["unshare", "-rn", sys.executable, "-c", """import fcntl, os, socket, struct, sys
 fcntl.ioctl(socket.socket(), 0x8914, struct.pack("16sH22x", b"lo", 1))  # SIOCSIFFLAGS, IFF_UP

@@ -7,7 +7,8 @@ import subprocess
 import unittest
 
 from loopback import TIMEOUT, Node, wait_for
-from unattended import CLIENT, HOUR, NODE, Case, await_log, await_members, get, until
+from rig.programs import CLIENT, NODE
+from unattended import HOUR, Case, await_log, await_members, get, until
 
 
 class MemberProbe(Case):

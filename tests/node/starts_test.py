@@ -1,7 +1,8 @@
 """One command line serves every start, and never creates a second cluster."""
 import unittest
 
-from unattended import CLIENT, HOUR, NODE, Case, await_log, await_members, get, until
+from rig.programs import CLIENT, NODE
+from unattended import HOUR, Case, await_log, await_members, get, until
 
 IMPATIENT = "--request-timeout-ms=700"
 

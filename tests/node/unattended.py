@@ -1,17 +1,14 @@
 """What the tests of this folder share."""
 import datetime
 import http.client
-import os
 import shutil
 import subprocess
 import unittest
 
 import loopback
 from loopback import TIMEOUT, wait_for
+from rig.programs import CLIENT, run
 
-NODE = os.path.abspath(loopback.NODE)
-CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("TIDEMARK_")}
 HOUR = 3600
 
 
@@ -62,10 +59,7 @@ class Case(unittest.TestCase):
         shutil.rmtree(self.dir / node.name)
 
     def exits(self, status: int, *command: object, **variables: str) -> subprocess.CompletedProcess[str]:
-        done = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=TIMEOUT,
-                              env=ENVIRONMENT | variables, check=False)
-        self.assertEqual(done.returncode, status, done)
-        return done
+        return run(*command, status=status, env=variables)
 
     def client(self, node: loopback.Node, *words: object, status: int = 0) -> subprocess.CompletedProcess[str]:
         return self.exits(status, CLIENT, "--connect", node.client, *words)

@@ -14,7 +14,8 @@ import unittest
 
 from loopback import TIMEOUT, Node, Relay, Stack, in_background, members, wait_for
 from rig.child_clock import CLOCKED_CLIENT, ChildClock
-from served import CLIENT, Served
+from rig.programs import CLIENT
+from served import Served
 
 
 class DefaultTimeouts(unittest.TestCase):

@@ -7,14 +7,12 @@ import lzma
 import re
 import shutil
 import subprocess
-import tempfile
 import unittest
 import urllib.request
-from pathlib import Path
 
 from loopback import Stack, start_cluster
+from rig.programs import CLIENT, temporary_folder
 
-CLIENT = "client_cli/client_cli"
 TIMEOUT_S = 90
 ROWS = [{"key": "a", "value": {"}": ["]", 1]}}, {"key": "b", "value": None}]
 
@@ -177,7 +175,7 @@ class Streams(unittest.TestCase):
         self.node = Node(self)
         self.node.client("import", given="\n".join(map(json.dumps, ROWS)))
         self.export = self.node.client("export")
-        self.file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "file"
+        self.file = temporary_folder(self) / "file"
 
     def test_stdout_has_nothing_but_the_backup(self):
         for words in ["backup", "-"], ["--json", "backup", "/dev/stdout"], ["-c", "backup /dev/fd/1; get a"]:

@@ -15,6 +15,7 @@ import unittest
 from pathlib import Path
 
 from idle_clock import IdleClock
+from rig.programs import write_program
 
 PROMPT = r"n\d @\d+> "
 
@@ -53,8 +54,7 @@ class FirstSessionTest(unittest.TestCase):
         shutil.copytree("tools", top / "tools")
         for name, text in {"tools/setup": "", "tools/which_bazel": f"echo '{top}/bazel'",
                            "bazel": f"[ $1 != info ] || echo '{Path.cwd()}'"}.items():
-            (top / name).write_text(f"#!/bin/sh\n{text}\n")
-            (top / name).chmod(0o755)
+            write_program(top / name, f"#!/bin/sh\n{text}\n")
         self.clock = IdleClock(top, step_ms=1)
         self.client = subprocess.Popen(
             ["tools/run"], cwd=top, stdin=other_end, stdout=other_end, stderr=other_end,

@@ -2,20 +2,17 @@
 
 import itertools
 import os
-import pathlib
 import pty
 import signal
 import socket
-import tempfile
 import unittest
 
-CLIENT = os.path.abspath("client_cli/client_cli")
-HARNESS = os.path.abspath("harness/harness")
+from rig.programs import CLIENT, HARNESS, temporary_folder, write_program
 
 
 class Interrupt(unittest.TestCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = temporary_folder(self)
 
     def start(self, *command):
         self.pid, self.terminal = pty.fork()
@@ -44,8 +41,7 @@ class Interrupt(unittest.TestCase):
         (self.folder / "tmp").mkdir()
         os.mkfifo(self.folder / "started")
         node = self.folder / "node.sh"
-        node.write_text(f"#!/bin/sh\nexec sleep 1000 3>'{self.folder}/started'\n")
-        node.chmod(0o755)
+        write_program(node, f"#!/bin/sh\nexec sleep 1000 3>'{self.folder}/started'\n")
         (self.folder / "stuck.jsonl").write_text('{"start": ["n1"]}\n')
         commands = [("replay", f"--node={node}", "stuck.jsonl"), ("run", f"--bin={node}", "--nodes=1", "--init-seconds=200")]
         for words, is_typed in itertools.product(commands, [True, False]):

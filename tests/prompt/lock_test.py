@@ -12,7 +12,8 @@ import unittest
 import tidemark
 from loopback import TIMEOUT, wait_for
 from rig.child_clock import CLOCKED_CLIENT, ChildClock
-from served import CLIENT, Served
+from rig.programs import CLIENT
+from served import Served
 
 UNTIL_RENEWAL = 1200  # seconds, for a lifetime of an hour
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}

@@ -3,7 +3,6 @@
 import contextlib
 import fcntl
 import os
-import pathlib
 import pty
 import re
 import shutil
@@ -11,11 +10,10 @@ import socket
 import struct
 import subprocess
 import sys
-import tempfile
 import unittest
 
 from loopback import NODE, TIMEOUT, Stack
-from served import CLIENT
+from rig.programs import CLIENT, run, temporary_folder
 
 UNSHARE = ["unshare", "-rn"]
 LOCALES = "/usr/lib/locale"
@@ -23,9 +21,7 @@ LOCALES = "/usr/lib/locale"
 
 class Newcomer(unittest.TestCase):
     def client(self, *words, given="", status=0, **variables):
-        done = subprocess.run([CLIENT, *words], input=given, capture_output=True, text=True, check=False, timeout=TIMEOUT,
-                              env={**os.environ, **variables})
-        self.assertEqual(done.returncode, status, done)
+        done = run(CLIENT, *words, given=given, status=status, env=variables)
         return done.stdout, done.stderr
 
     def test_without_a_node(self):
@@ -48,7 +44,7 @@ class Newcomer(unittest.TestCase):
 
     def copy_of_client(self):
         """Returns a folder with the client, which has no harness beside it."""
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        folder = temporary_folder(self)
         shutil.copy(CLIENT, folder / "client")
         return folder
 

@@ -7,9 +7,9 @@ import pty
 import re
 import subprocess
 import sys
-import tempfile
 import unittest
-from pathlib import Path
+
+from rig.programs import CLIENT, run, temporary_folder, write_program
 
 NODE = """#!{python} -B
 import sys
@@ -33,18 +33,15 @@ CRASHES_ON_OTHERS = 'assert kind in (None, "write", "ryw_read")'
 
 class PlainNodes(unittest.TestCase):
     def folder_with_node(self, quirk):
-        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        folder = temporary_folder(self)
         (folder / "writes").touch()
-        (folder / "node").write_text(NODE.format(python=sys.executable, folder=folder, quirk=quirk))
-        (folder / "node").chmod(0o755)
+        write_program(folder / "node", NODE.format(python=sys.executable, folder=folder, quirk=quirk))
         return folder
 
     def session(self, commands, quirk=CRASHES_ON_OTHERS, status=0, timeout_ms=60_000, interpreter=""):
         """Returns the output. `self.writes` names the nodes that were sent a write, and `self.errors` is stderr."""
         folder = self.folder_with_node(quirk)
-        done = subprocess.run(["client_cli/client_cli", f"--node={interpreter}{folder}/node", f"--timeout-ms={timeout_ms}",
-                               "-c", commands], capture_output=True, text=True, check=False)
-        self.assertEqual(done.returncode, status, done)
+        done = run(CLIENT, f"--node={interpreter}{folder}/node", f"--timeout-ms={timeout_ms}", "-c", commands, status=status)
         self.errors = done.stderr
         self.writes = (folder / "writes").read_text().split()
         return done.stdout

@@ -11,6 +11,8 @@ import subprocess
 import tempfile
 import unittest
 
+from rig.programs import temporary_folder
+
 LOCAL = ["client_cli/client_cli", "--node=client_cli/testing/steady_node.sh", "--nodes=1", "--timeout-ms=60000"]
 TIMEOUT_S = 90
 PROMPT = r"(n1|127\.0\.0\.1:\d+) @\d+> \Z"
@@ -30,11 +32,10 @@ WITHOUT_EFFECT = [
 
 class Prompt(unittest.TestCase):
     def start(self, *flags: str, **variables: str) -> str:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
+        folder = temporary_folder(self)
         self.terminal, other = pty.openpty()
         self.addCleanup(os.close, self.terminal)
-        environment = {"HOME": folder.name, "TMPDIR": folder.name, "TERM": "xterm", **variables}
+        environment = {"HOME": folder, "TMPDIR": folder, "TERM": "xterm", **variables}
         command = [word for word in LOCAL if word != "--nodes=1" or "--nodes=3" not in flags]
         self.client = subprocess.Popen([*command, *flags], stdin=other, stdout=other, stderr=other, env=environment)
         os.close(other)
@@ -149,11 +150,10 @@ class Prompt(unittest.TestCase):
         self.writes("5Da", "avalue")
 
     def test_without_libedit_the_prompt_reads_plain_lines(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
+        folder = temporary_folder(self)
         for name in "libedit.so.0", "libedit.so.2":    # the loader finds these first, and gives up
-            pathlib.Path(folder.name, name).touch()
-        self.assertIn("Install libedit", self.start(NO_COLOR="1", LD_LIBRARY_PATH=folder.name))
+            (folder / name).touch()
+        self.assertIn("Install libedit", self.start(NO_COLOR="1", LD_LIBRARY_PATH=folder))
         self.writes("write k olx\x7fd", "old")
         self.assertIn("nothing was done", self.enter("write k " + "x" * 5000))
         self.client.send_signal(signal.SIGINT)

@@ -6,15 +6,14 @@ import subprocess
 import unittest
 
 from loopback import TIMEOUT, Node, Stack, members, wait_for
-from served import CLIENT, Served
+from rig.programs import CLIENT, run
+from served import Served
 
 
 class Local(unittest.TestCase):
     def script(self, commands, *flags, status=0):
         """Runs in virtual time, in which a busy machine causes no election."""
-        done = subprocess.run([CLIENT, "--node=node/node", "--replayable", *flags, "-c", commands],
-                              capture_output=True, text=True, check=False, timeout=TIMEOUT)
-        self.assertEqual(done.returncode, status, done)
+        done = run(CLIENT, "--node=node/node", "--replayable", *flags, "-c", commands, status=status)
         self.errors = done.stderr
         return done.stdout
 

@@ -4,22 +4,18 @@ import json
 import re
 import socket
 import subprocess
-import tempfile
 import unittest
 from collections.abc import Callable
-from pathlib import Path
 
 from rig.child_clock import CLOCKED_CLIENT, ChildClock
+from rig.programs import CLIENT, temporary_folder
 
-CLIENT = "client_cli/client_cli"
 TIMEOUT_S = 90
 
 
 class Case(unittest.TestCase):
     def setUp(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = Path(folder.name)
+        self.folder = temporary_folder(self)
 
     def local(self, *words: str, given: str = "", status: int = 0) -> str:
         node = "patient" if "--data-dir" in words else "steady"  # a cluster that starts again needs an election

@@ -4,9 +4,8 @@ import subprocess
 import unittest
 from typing import Any
 
-from loopback import TIMEOUT, Node, Stack, start_cluster
-
-CLIENT = "client_cli/client_cli"
+from loopback import Node, Stack, start_cluster
+from rig.programs import CLIENT, run
 
 
 class Served(unittest.TestCase):
@@ -22,10 +21,8 @@ class Served(unittest.TestCase):
 
     def client(self, *words: object, status: int = 0, given: str = "") -> str:
         """Returns stdout, and keeps stderr in `errors`."""
-        done = subprocess.run(self.command(*words), input=given, capture_output=True, text=True, check=False,
-                              timeout=TIMEOUT)
+        done = run(*self.command(*words), given=given, status=status)
         self.errors = done.stderr
-        self.assertEqual(done.returncode, status, (words[:10], done.stdout[:500], done.stderr))
         return done.stdout
 
     def spawn(self, *words: object, **options: Any) -> "subprocess.Popen[str]":

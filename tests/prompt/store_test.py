@@ -6,13 +6,11 @@ import pty
 import select
 import signal
 import subprocess
-import tempfile
 import unittest
-from pathlib import Path
 
 from loopback import Stack, start_cluster
+from rig.programs import CLIENT, run, temporary_folder
 
-CLIENT = "client_cli/client_cli"
 LONG_TIMEOUT = ["--timeout-ms", "60000"]
 LOCAL = [CLIENT, "--node=client_cli/testing/steady_node.sh", *LONG_TIMEOUT]
 TIMEOUT_S = 90
@@ -30,9 +28,7 @@ def read_until(descriptor: int, end: str) -> str:
 
 class Case(unittest.TestCase):
     def setUp(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = Path(folder.name)
+        self.folder = temporary_folder(self)
 
     def spawn(self, command: list[str], **options) -> subprocess.Popen:
         process = subprocess.Popen(command, **options)
@@ -103,9 +99,7 @@ class Served(Case):
         return [CLIENT, *connect, *([] if "--timeout-ms" in words else LONG_TIMEOUT), *words]
 
     def client(self, *words: str, status: int = 0, given: str = "") -> subprocess.CompletedProcess:
-        done = subprocess.run(self.command(*words), input=given, capture_output=True, text=True, check=False)
-        self.assertEqual(done.returncode, status, done)
-        return done
+        return run(*self.command(*words), given=given, status=status)
 
 
 class OneNodeTest(Served):

@@ -7,8 +7,8 @@ import unittest
 
 from idle_clock import IdleClock
 from loopback import Stack, start_cluster, wait_for
+from rig.programs import CLIENT
 
-CLIENT = "client_cli/client_cli"
 SLACK_MS = 400  # for the steps of the clock that messages take
 
 

@@ -1,22 +1,20 @@
 """Which arguments tools/run gives the client. Bazel and the programs have stand-ins."""
 
 import os
-import pathlib
 import shutil
 import subprocess
-import tempfile
 import unittest
+
+from rig.programs import temporary_folder, write_program
 
 
 class ToolsRun(unittest.TestCase):
     def test_the_small_node_is_added_only_if_the_client_starts_nodes(self):
-        top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        top = temporary_folder(self)
         shutil.copytree("tools", top / "tools")
         for name, text in {"tools/setup": "", "tools/which_bazel": f"echo {top}/bazel", "node/without_serve/node": "",
                            "bazel": f'[ "$1" != info ] || echo {top}', "client_cli/client_cli": 'echo "$@"'}.items():
-            (top / name).parent.mkdir(parents=True, exist_ok=True)
-            (top / name).write_text(f"#!/bin/sh\n{text}\n")
-            (top / name).chmod(0o755)
+            write_program(top / name, f"#!/bin/sh\n{text}\n")
         starting = ["", "--json", "--nodes 5 --trace", "--nodes=5", "-c ping", "--data-dir d get x", "--timeout-ms"]
         others = ["get x", "--json get x", "--timeout-ms 9 --raw get x", "--session=1 get x", "--json backup check f",
                   "--connect db1", "--node=mine"]

@@ -6,8 +6,9 @@ import socket
 import subprocess
 import unittest
 
-from fleet import CLIENT, NEW, FleetTest, as_text
+from fleet import NEW, FleetTest, as_text
 from loopback import NODE, in_background, wait_for
+from rig.programs import CLIENT
 
 LARGE = "v" * 500_000
 

@@ -2,14 +2,13 @@
 import contextlib
 import re
 import socketserver
-import subprocess
 import unittest
 
 import loopback
-from loopback import NODE, wait_for
+from loopback import wait_for
 from rig import nodes
+from rig.programs import new_token
 
-CLIENT = "client_cli/client_cli"
 # With these, a busy machine does not cause an election, a time-out or a stale copy.
 PATIENT = "--request-timeout-ms=120000", "--http-max-staleness-ms=600000"
 NEW = {"Tidemark-Session": "new"}
@@ -109,7 +108,7 @@ class FleetTest(unittest.TestCase):
 
     def new_token(self, tokens, name, access):
         """Adds it to the file `tokens`, and writes it to the file NAME.token."""
-        token = subprocess.check_output([NODE, "token", self.dir / tokens, name, access], text=True).strip()
+        token = new_token(self.dir / tokens, name, access)
         (self.dir / "next").write_text(token + "\n")
         (self.dir / "next").replace(self.dir / f"{name}.token")
         return token

@@ -4,7 +4,8 @@ import json
 import subprocess
 import unittest
 
-from rig.watched import NODE, Cluster, wait_for
+from rig.programs import new_token
+from rig.watched import Cluster, wait_for
 
 
 def fleet(node):
@@ -101,7 +102,7 @@ class Listing(unittest.TestCase):
     def test_a_token_for_a_prefix_sees_no_replicas(self):
         cluster = self.enterContext(Cluster(["n1"], tokens=True))
         (node,) = cluster.nodes
-        token = subprocess.check_output([NODE, "token", cluster.dir / "tokens", "shop", "read:shop/"], text=True).strip()
+        token = new_token(cluster.dir / "tokens", "shop", "read:shop/")
         (cluster.dir / "shop").write_text(token)
         (cluster.dir / "shop").chmod(0o600)
         wait_for(lambda: node.get("/v1/replicas", Authorization=f"Bearer {token}")[0] == 403)

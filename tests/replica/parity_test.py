@@ -5,8 +5,9 @@ import re
 import subprocess
 import unittest
 
-from fleet import CLIENT, FleetTest, as_text
+from fleet import FleetTest, as_text
 from loopback import wait_for
+from rig.programs import CLIENT
 
 # The intended differences. These fields say who has answered, and what that process has measured.
 OWN_VALUES = {"served_by", "text", "waited_ms", "round_trip_us", "entries_per_second", "expected_wait_us", "expected_redirect_us"}

@@ -10,8 +10,9 @@ import subprocess
 import unittest
 
 import tidemark
-from fleet import CLIENT, NEW, FleetTest, Process
+from fleet import NEW, FleetTest, Process
 from loopback import NODE, TIMEOUT, wait_for
+from rig.programs import CLIENT
 
 JAVASCRIPT = """
 const { Client, Session } = require("./clients/js");

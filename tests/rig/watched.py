@@ -15,6 +15,8 @@ from typing import Any
 import loopback
 from loopback import NODE, TIMEOUT, wait_for
 
+from rig.programs import new_token
+
 HAPROXY = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 # Nothing but its own process sees this disk.
@@ -99,7 +101,7 @@ class Cluster(loopback.Stack):
             if one_voter:
                 flags.append("--learners=" + ",".join(names[1:]))
             if tokens:
-                self.token = subprocess.check_output([NODE, "token", self.dir / "tokens", "test", "write"], text=True).strip()
+                self.token = new_token(self.dir / "tokens", "test", "write")
                 flags += [f"--tokens={self.dir}/tokens", "--insecure-network"]
             for node in self.nodes:
                 node.headers = {"Authorization": f"Bearer {self.token}"} if tokens else {}

@@ -3,23 +3,21 @@ import os
 import pathlib
 import re
 import subprocess
-import tempfile
 import unittest
 
 from progress import Progress
+from rig.programs import temporary_folder, write_program
 
 GIB = 1 << 30
 
 
 class InFolder(unittest.TestCase):
     def setUp(self):
-        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.dir = temporary_folder(self)
 
     def write(self, name, text):
         path = self.dir / name
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(f"{text}\n")
-        path.chmod(0o755)
+        write_program(path, f"{text}\n")
         return path
 
     def shell(self, command):

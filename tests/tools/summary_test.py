@@ -1,10 +1,10 @@
 """What tools/test installs, and what it makes of tests that have not run. Bazel and tools/setup are stand-ins."""
 import json
-import pathlib
 import shutil
 import subprocess
-import tempfile
 import unittest
+
+from rig.programs import temporary_folder, write_program
 
 STAND_INS = {
     "setup": 'echo "setup $*" >>calls',
@@ -17,13 +17,12 @@ SKIPPED_CASES = ["[  SKIPPED ] File.KeepsOwner (2 ms)", "OK (skipped=1)", "# ski
 
 class Summary(unittest.TestCase):
     def setUp(self):
-        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.dir = temporary_folder(self)
         (self.dir / "tools").mkdir()
         for name in "build.sh", "progress.py", "summary.py", "test", "toolchain.sh", "unrun_tests.py":
             shutil.copy(f"tools/{name}", self.dir / "tools")
         for name, text in STAND_INS.items():
-            (self.dir / "tools" / name).write_text(f"#!/bin/sh\n{text}\n")
-            (self.dir / "tools" / name).chmod(0o755)
+            write_program(self.dir / "tools" / name, f"#!/bin/sh\n{text}\n")
 
     def summary(self, log, *arguments, status=0, not_run=(), options=()):
         """Returns what tools/test prints if one test passes with this log. `not_run` has one tag of each other test."""

@@ -6,6 +6,7 @@ import tempfile
 import unittest
 from xml.etree import ElementTree
 
+from rig.programs import temporary_folder
 from unrun_tests import unrun_tests
 
 CLASSES = """
@@ -77,7 +78,7 @@ class UnrunTests(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("git"), "git is not installed")
     def test_a_file_that_git_ignores_is_not_reported(self):
-        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        root = temporary_folder(self)
         subprocess.run(["git", "init", "-q", root], check=True)
         for name in ".gitignore", "x_test.py", "y_test.py":
             (root / name).write_text("x_test.py")
