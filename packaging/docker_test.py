@@ -25,11 +25,13 @@ import tempfile
 import time
 import unittest
 
+from rig.terminal import Shell
+
 TOP = pathlib.Path(__file__).absolute().parents[1]
 sys.dont_write_bytecode = True
 sys.path += [str(TOP / "cluster"), str(TOP / "tests/docs")]
 from loopback import TIMEOUT, wait_for
-from typed_test import Terminal, matches, steps
+from typed_test import matches, steps
 
 BUILT = TOP if (TOP / "node/node").is_file() else TOP / "bazel-bin"
 PROGRAMS = {name: pathlib.Path(os.environ.get(variable, BUILT / name / name)).absolute()
@@ -155,8 +157,7 @@ def setUpModule():
 
 class AtTerminal(unittest.TestCase):
     def open_terminal(self, folder):
-        self.terminal = Terminal(folder, os.environ | {"HISTFILE": "", "TERM": "dumb", "PS1": "<status $?>$ ", "PS2": ""})
-        self.addCleanup(self.terminal.close)
+        self.terminal = self.enterContext(Shell(folder, os.environ))
 
     def type(self, command, status=0):
         output = self.terminal.type(command)

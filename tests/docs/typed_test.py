@@ -12,22 +12,19 @@ built or installed. Run it at the top of a tree that has tools/, the pages and t
 import json
 import os
 import pathlib
-import pty
 import random
 import re
-import select
 import shutil
 import socket
 import subprocess
 import tempfile
-import termios
 import unittest
 
 from rig.programs import write_program
+from rig.terminal import Shell
 
 PROGRAMS = pathlib.Path.cwd()
 SHOWN_PROMPT = re.compile(r"(\$ |n\d @\d+> )(.*)")
-PROMPT = re.compile(r"(?:<status (\d+)>\$ |n\d @\d+> )\Z")
 DEMO_PORTS = "127.0.0.1:74"  # and two more digits
 
 BAZEL = r"""#!/bin/bash
@@ -93,37 +90,6 @@ def free_ports():
     raise RuntimeError("no free ports")
 
 
-class Terminal:
-    def __init__(self, folder, environment):
-        self.master, slave = pty.openpty()
-        termios.tcsetwinsize(slave, (50, 1000))
-        self.shell = subprocess.Popen(["setsid", "--ctty", "bash", "--norc", "--noediting", "-i"],
-                                      stdin=slave, stdout=slave, stderr=slave, cwd=folder, env=environment)
-        os.close(slave)
-        self.read()
-
-    def close(self):
-        os.close(self.master)  # hangs up
-        self.shell.wait()
-
-    def read(self):
-        """Reads up to the next prompt. Keeps that, and the last exit status if it is the shell's."""
-        data, text = b"", ""
-        while not (prompt := PROMPT.search(text)):
-            if not select.select([self.master], [], [], 120)[0]:
-                raise TimeoutError(f"no prompt after: {text}")
-            data += os.read(self.master, 65536)
-            text = re.sub(r"harness \w+: at work for [^\r]*", "", data.decode(errors="replace"))  # which it erases
-            text = re.sub(r"\r|\x1b\[[0-9;?]*[A-Za-z]", "", text)
-        self.prompt, self.status = ("$ ", int(prompt[1])) if prompt[1] else (prompt[0], 0)
-        return text[:prompt.start()]
-
-    def type(self, command):
-        """Returns the output, without the echo of the command."""
-        os.write(self.master, command.encode() + b"\n")
-        return self.read().split("\n", command.count("\n") + 1)[-1]
-
-
 class Pages(unittest.TestCase):
     def open_terminal(self):
         scratch = tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))
@@ -142,11 +108,10 @@ class Pages(unittest.TestCase):
                    "tools/demo": demo.replace(DEMO_PORTS, self.ports)}
         for name, text in scripts.items():
             write_program(top / name, text)
-        environment = {"PATH": f"{top}/bin:{os.environ['PATH']}", "HOME": str(top), "TMPDIR": str(top), "TERM": "dumb",
-                       "LANG": "C.UTF-8", "PS1": "<status $?>$ ", "PS2": "", "PROGRAMS": str(PROGRAMS)}
+        environment = {"PATH": f"{top}/bin:{os.environ['PATH']}", "HOME": str(top), "TMPDIR": str(top),
+                       "LANG": "C.UTF-8", "PROGRAMS": str(PROGRAMS)}
         self.addCleanup(subprocess.run, [top / "tools/demo", "stop"], env=environment, capture_output=True, check=True)
-        self.terminal = Terminal(top, environment)
-        self.addCleanup(self.terminal.close)
+        self.terminal = self.enterContext(Shell(top, environment))
 
     def type_commands(self, block):
         for command in re.findall(r".*<<'END'\n(?s:.*?)\nEND|.+", block):

@@ -1,7 +1,6 @@
 """Records runs, merges them and makes transcripts of them: recorded_run_test.py HARNESS NODE"""
 import json
 import os
-import pty
 import shutil
 import subprocess
 import sys
@@ -10,6 +9,7 @@ import unittest
 from typing import Any
 
 from rig.programs import HARNESS, NODE, run, temporary_folder
+from rig.terminal import Terminal, read_until
 
 GOSSIP = f"{sys.executable} {os.path.dirname(os.path.abspath(__file__))}/gossip_node.py"
 SERVED = os.path.abspath("testdata/released/3293cd5b/cluster.tar.xz")
@@ -318,23 +318,15 @@ class OtherNodes(InFolder):
 class Progress(InFolder):
     def test_a_replay_that_waits_says_where_it_is(self) -> None:
         write("run.jsonl", [{"start": ["n1"]}, {"advance_ms": 600_000}])
-        for reader, writer in os.pipe(), pty.openpty():
-            terminal = os.isatty(writer)
-            with subprocess.Popen([HARNESS, "replay", "--clock", "real", "--node", NODE, "run.jsonl"],
-                                  stdout=subprocess.PIPE, stderr=writer, env={**os.environ, "TERM": "xterm"}) as child:
-                os.close(writer)
-                said = b""
-                try:
-                    while b"line 2 of 2" not in said:
-                        more = os.read(reader, 4096)
-                        self.assertTrue(more, said)
-                        said += more
-                finally:
-                    child.terminate()
+        for stderr in {"stderr": subprocess.PIPE}, {}:
+            with Terminal([HARNESS, "replay", "--clock", "real", "--node", NODE, "run.jsonl"], stdin=None,
+                          stdout=subprocess.PIPE, **stderr, env={**os.environ, "TERM": "xterm"}) as terminal:
+                child = terminal.process
+                said = read_until(child.stderr.fileno() if stderr else terminal.descriptor, "line 2 of 2")
+                child.terminate()
                 self.assertEqual(child.communicate()[0], b"")
-            os.close(reader)
-            self.assertIn(b"replay: at work for ", said)
-            self.assertEqual(b"\x1b[K" in said, terminal)
+            self.assertIn("replay: at work for ", said)
+            self.assertEqual("\x1b[K" in said, not stderr)
 
 
 if __name__ == "__main__":

@@ -1,19 +1,15 @@
 #!/usr/bin/env python3
 """Replays transcripts that check less than they seem to, each beside a transcript that does check."""
-import fcntl
 import json
 import os
-import pty
 import re
-import struct
-import subprocess
 import sys
-import termios
 import unittest
 from xml.etree import ElementTree
 
 from harness_case import HarnessCase
 from rig.programs import HARNESS, NODE
+from rig.terminal import Terminal
 
 ONE = {"start": ["n1"]}
 THREE = {"start": ["n1", "n2", "n3"]}
@@ -342,17 +338,8 @@ class Reports(InFolder):
 
     def screen(self, rows, path="t.jsonl"):
         """Returns what a terminal with 80 columns shows after a replay, above the shell's prompt."""
-        ours, theirs = pty.openpty()
-        fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", rows, 80, 0, 0))
-        with subprocess.Popen([HARNESS, "replay", "--node", NODE, path], cwd=self.folder, stdout=theirs), open(ours, "rb", 0) as shown:
-            os.close(theirs)
-            printed = b""
-            try:
-                while piece := shown.read(4096):
-                    printed += piece
-            except OSError:  # the harness has closed the terminal
-                pass
-        lines = re.sub(r"\033\[[0-9;]*m", "", printed.decode()).splitlines()
+        with Terminal([HARNESS, "replay", "--node", NODE, path], size=(rows, 80), cwd=self.folder, stdin=None, stderr=None) as terminal:
+            lines = re.sub(r"\033\[[0-9;]*m", "", terminal.until_closed()).splitlines()
         return "\n".join([line[at:at + 80] for line in lines for at in range(0, len(line) or 1, 80)][1 - rows:])
 
     def test_a_small_terminal_recalls_the_first_transcript_that_failed(self):

@@ -1,9 +1,6 @@
 """Rights per prefix: every request and route with a restricted access token, at a node and at read replicas."""
 import json
-import os
-import pty
 import re
-import select
 import signal
 import socket
 import subprocess
@@ -13,6 +10,7 @@ import urllib.parse
 from loopback import TIMEOUT, wait_for
 from rig.nodes import Cluster, Events
 from rig.programs import CLIENT
+from rig.terminal import Terminal
 
 SHOP = "write:shop/,read:flags/"
 # It is in the value of each key outside the rights, and in the names of those that no request names.
@@ -328,24 +326,18 @@ class AtAReplicaWhoseOwnTokenIsRestricted(Table, unittest.TestCase):
 
 
 class CommandLine(WithCluster, unittest.TestCase):
-    def start(self, *words, **streams):
+    def start(self, *words, launch=subprocess.Popen, **streams):
         folder = self.cluster.dir
         command = [CLIENT, "--connect", self.node.started.client, "--timeout-ms", "60000",
                    "--ca", folder / "certs/client-ca.pem", "--token-file", folder / "shop.token", *words]
-        return self.enterContext(subprocess.Popen(command, env={"HOME": str(folder), "TERM": "xterm", "NO_COLOR": "1"}, **streams))
+        return self.enterContext(launch(command, env={"HOME": str(folder), "TERM": "xterm", "NO_COLOR": "1"}, **streams))
 
     def test_tab_completes_the_keys_that_the_token_may_read(self):
-        terminal, other = pty.openpty()
-        self.addCleanup(os.close, terminal)
-        self.addCleanup(self.start(stdin=other, stdout=other, stderr=other).terminate)
-        os.close(other)
+        terminal = self.start(launch=Terminal)
         shown = ""
         for typed, expected in ("", r"@\d+> "), ("get s\t", "shop/a "), ("\x15get shop/\t", "a "), ("\x15get \t", r"flags/a\s+shop/a"):
-            os.write(terminal, typed.encode())
-            begin = len(shown)
-            while not re.search(expected, shown[begin:]):
-                self.assertTrue(select.select([terminal], [], [], TIMEOUT)[0], shown)
-                shown += os.read(terminal, 4096).decode()
+            terminal.press(typed)
+            shown += terminal.until(expected)
         self.assertNotIn(SECRET, shown)
 
     def test_watch_blames_a_foreign_position_and_not_the_rights(self):

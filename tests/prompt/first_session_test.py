@@ -6,16 +6,15 @@ causing an election, or from turning a wait into a redirect.
 
 import contextlib
 import os
-import pty
 import re
 import shutil
-import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
 from idle_clock import IdleClock
 from rig.programs import write_program
+from rig.terminal import Terminal, read_until
 
 PROMPT = r"n\d @\d+> "
 
@@ -48,31 +47,23 @@ def programs_started_by(parent):
 
 class FirstSessionTest(unittest.TestCase):
     def start_client(self):
-        self.terminal, other_end = pty.openpty()
-        self.addCleanup(os.close, self.terminal)
         top = Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
         shutil.copytree("tools", top / "tools")
         for name, text in {"tools/setup": "", "tools/which_bazel": f"echo '{top}/bazel'",
                            "bazel": f"[ $1 != info ] || echo '{Path.cwd()}'"}.items():
             write_program(top / name, f"#!/bin/sh\n{text}\n")
         self.clock = IdleClock(top, step_ms=1)
-        self.client = subprocess.Popen(
-            ["tools/run"], cwd=top, stdin=other_end, stdout=other_end, stderr=other_end,
-            env={"PATH": os.environ["PATH"], "HOME": top, "TMPDIR": top, "TERM": "dumb", **self.clock.env},
-        )
-        os.close(other_end)
+        env = {"PATH": os.environ["PATH"], "HOME": top, "TMPDIR": top, "TERM": "dumb", **self.clock.env}
+        self.terminal = self.enterContext(Terminal(["tools/run"], cwd=top, env=env))
+        self.client = self.terminal.process
         self.addCleanup(self.clock.run_until, lambda: self.client.poll() is not None)
         self.addCleanup(self.client.terminate)
 
     def until_prompt(self):
-        shown = ""
-        while not re.search(rf"\n{PROMPT}\Z", shown):
-            self.clock.run_until_readable(self.terminal)
-            shown += os.read(self.terminal, 4096).decode(errors="replace").replace("\r", "")
-        return shown
+        return read_until(self.terminal.descriptor, rf"\n\r*{PROMPT}\Z", self.clock.run_until_readable).replace("\r", "")
 
     def type(self, command):
-        os.write(self.terminal, f"{command}\n".encode())
+        self.terminal.press(f"{command}\n")
         return self.until_prompt()
 
     def type_session(self, session):

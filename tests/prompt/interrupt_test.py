@@ -2,12 +2,12 @@
 
 import itertools
 import os
-import pty
 import signal
 import socket
 import unittest
 
 from rig.programs import CLIENT, HARNESS, temporary_folder, write_program
+from rig.terminal import Terminal
 
 
 class Interrupt(unittest.TestCase):
@@ -15,19 +15,15 @@ class Interrupt(unittest.TestCase):
         self.folder = temporary_folder(self)
 
     def start(self, *command):
-        self.pid, self.terminal = pty.fork()
-        if self.pid == 0:
-            signal.signal(signal.SIGINT, signal.SIG_DFL)
-            os.chdir(self.folder)
-            os.execve(command[0], command, {**os.environ, "TMPDIR": str(self.folder / "tmp")})
-        self.addCleanup(os.close, self.terminal)
+        env = {**os.environ, "TMPDIR": self.folder / "tmp"}
+        self.terminal = self.enterContext(Terminal(command, controlling=True, cwd=self.folder, env=env))
 
     def interrupt(self, is_typed):
         if is_typed:
-            os.write(self.terminal, b"\x03")
+            self.terminal.press("\x03")
         else:
-            os.kill(self.pid, signal.SIGINT)
-        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(self.pid, 0)[1]), -signal.SIGINT if is_typed else 130)
+            self.terminal.process.send_signal(signal.SIGINT)
+        self.assertEqual(self.terminal.process.wait(), -signal.SIGINT if is_typed else 130)
 
     def test_the_client(self):
         for words, is_typed in itertools.product([("export", "saved"), ("backup", "saved"), ("-c", "get x")], [True, False]):

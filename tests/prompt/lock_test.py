@@ -2,8 +2,6 @@
 
 import json
 import os
-import pty
-import select
 import signal
 import subprocess
 import sys
@@ -13,6 +11,7 @@ import tidemark
 from loopback import TIMEOUT, wait_for
 from rig.child_clock import CLOCKED_CLIENT, ChildClock
 from rig.programs import CLIENT
+from rig.terminal import Terminal
 from served import Served
 
 UNTIL_RENEWAL = 1200  # seconds, for a lifetime of an hour
@@ -172,17 +171,13 @@ class Lock(Served):
 
     def in_terminal(self, command, dialogue, env=os.environ):
         """Waits for each text, and then types. Returns the exit status."""
-        pid, terminal = pty.fork()
-        if pid == 0:
-            os.execvpe(command[0], command, env)
-        self.addCleanup(os.close, terminal)
-        shown = b""
+        terminal = self.enterContext(Terminal(command, controlling=True, env=env))
+        shown = ""
         for expected, typed in dialogue:
-            while expected not in shown:
-                self.assertTrue(select.select([terminal], [], [], TIMEOUT)[0], shown)
-                shown += os.read(terminal, 4096)
-            os.write(terminal, typed)
-        return os.waitstatus_to_exitcode(wait_for(lambda: (ended := os.waitpid(pid, os.WNOHANG))[0] and ended)[1])
+            while expected.decode() not in shown:
+                shown += terminal.until(".")
+            terminal.press(typed)
+        return terminal.process.wait(TIMEOUT)
 
     def test_the_command_can_read_from_the_terminal(self):
         for inner in [], self.command("lock", "inner", "--"), ["timeout", "--foreground", "1000"]:

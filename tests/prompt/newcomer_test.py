@@ -1,9 +1,7 @@
 """The client without --connect. The test runs in a network namespace, where the default ports are its own."""
 
-import contextlib
 import fcntl
 import os
-import pty
 import re
 import shutil
 import socket
@@ -14,6 +12,7 @@ import unittest
 
 from loopback import NODE, TIMEOUT, Stack
 from rig.programs import CLIENT, run, temporary_folder
+from rig.terminal import Terminal
 
 UNSHARE = ["unshare", "-rn"]
 LOCALES = "/usr/lib/locale"
@@ -51,22 +50,15 @@ class Newcomer(unittest.TestCase):
     def prompt(self, folder, *lines, hidden=None, **variables):
         """Types each line at its prompt, while the folder `hidden` looks empty. Returns all that is shown."""
         hide = ["unshare", "-m", "sh", "-c", 'mount -n -t tmpfs none "$0" && exec "$@"', hidden] if hidden else []
-        terminal, other = pty.openpty()
-        self.addCleanup(os.close, terminal)
-        client = self.enterContext(subprocess.Popen(
+        terminal = self.enterContext(Terminal(
             [*hide, folder / "client", "--node=node/node", "--nodes=1", "--timeout-ms=60000"],
-            stdin=other, stdout=other, stderr=other,
             env={"PATH": os.environ["PATH"], "TMPDIR": str(folder), "LD_LIBRARY_PATH": str(folder), "TERM": "dumb",
                  **variables}))
-        self.addCleanup(client.kill)
-        os.close(other)
-        left, shown = [*lines, "exit"], b""
-        with contextlib.suppress(OSError):  # when the client has ended
-            while part := os.read(terminal, 4096):
-                shown += part
-                if left and re.search(rb"@\d+> \Z", shown):
-                    os.write(terminal, f"{left.pop(0)}\n".encode())
-        return shown.decode(errors="replace")
+        shown = ""
+        for line in *lines, "exit":
+            shown += terminal.until(r"@\d+> \Z")
+            terminal.press(f"{line}\n")
+        return shown + terminal.until_closed()
 
     def test_a_system_without_a_shell_is_not_told_to_install_anything(self):
         folder = self.copy_of_client()

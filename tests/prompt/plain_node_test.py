@@ -1,15 +1,14 @@
 #!/usr/bin/env python3
 """The prompt with nodes that have only `write` and `ryw_read`: variants of examples/ryw_nodes/right.py."""
 
-import contextlib
 import os
-import pty
 import re
 import subprocess
 import sys
 import unittest
 
 from rig.programs import CLIENT, run, temporary_folder, write_program
+from rig.terminal import Terminal
 
 NODE = """#!{python} -B
 import sys
@@ -49,17 +48,9 @@ class PlainNodes(unittest.TestCase):
     def on_screen(self, commands, quirk=CRASHES_ON_OTHERS):
         """Returns what a terminal with colours shows."""
         folder = self.folder_with_node(quirk)
-        terminal, other = pty.openpty()
-        self.addCleanup(os.close, terminal)
-        self.enterContext(subprocess.Popen(
-            ["client_cli/client_cli", f"--node={folder}/node", "--timeout-ms=60000", "-c", commands],
-            stdin=subprocess.DEVNULL, stdout=other, env={**os.environ, "TERM": "xterm", "NO_COLOR": ""}))
-        os.close(other)
-        shown = b""
-        with contextlib.suppress(OSError):  # when the client has ended
-            while part := os.read(terminal, 4096):
-                shown += part
-        return shown.decode()
+        with Terminal([CLIENT, f"--node={folder}/node", "--timeout-ms=60000", "-c", commands], stdin=subprocess.DEVNULL,
+                      stderr=None, env={**os.environ, "TERM": "xterm", "NO_COLOR": ""}) as terminal:
+            return terminal.until_closed()
 
     def test_a_read_carries_the_index_of_the_last_write(self):
         shown = self.session("hold n3; write x new; use n3; get x; get x --index 0")

@@ -2,19 +2,16 @@
 
 import os
 import pathlib
-import pty
 import re
-import select
 import signal
 import socket
-import subprocess
 import tempfile
 import unittest
 
 from rig.programs import temporary_folder
+from rig.terminal import Terminal
 
 LOCAL = ["client_cli/client_cli", "--node=client_cli/testing/steady_node.sh", "--nodes=1", "--timeout-ms=60000"]
-TIMEOUT_S = 90
 PROMPT = r"(n1|127\.0\.0\.1:\d+) @\d+> \Z"
 
 WORD_LEFT = ["\x1b[1;5D", "\x1b[1;3D", "\x1b[1;9D", "\x1b[5D", "\x1bO5D", "\x1bOd", "\x1b\x1b[D", "\x1b\x1bOD", "\x1bb"]
@@ -33,32 +30,20 @@ WITHOUT_EFFECT = [
 class Prompt(unittest.TestCase):
     def start(self, *flags: str, **variables: str) -> str:
         folder = temporary_folder(self)
-        self.terminal, other = pty.openpty()
-        self.addCleanup(os.close, self.terminal)
         environment = {"HOME": folder, "TMPDIR": folder, "TERM": "xterm", **variables}
         command = [word for word in LOCAL if word != "--nodes=1" or "--nodes=3" not in flags]
-        self.client = subprocess.Popen([*command, *flags], stdin=other, stdout=other, stderr=other, env=environment)
-        os.close(other)
-        self.addCleanup(self.client.wait)
-        self.addCleanup(self.client.terminate)
-        return self.until(PROMPT)
-
-    def until(self, pattern: str) -> str:
-        shown = ""
-        while not re.search(pattern, shown):
-            self.assertTrue(select.select([self.terminal], [], [], TIMEOUT_S)[0], shown)
-            shown += os.read(self.terminal, 4096).decode(errors="replace")
-        return shown
+        self.terminal = self.enterContext(Terminal([*command, *flags], env=environment))
+        return self.terminal.until(PROMPT)
 
     def enter(self, keys: str) -> str:
         """Returns what is shown between the line and the next prompt."""
-        os.write(self.terminal, keys.encode() + b"\r")
-        shown = self.until(r"(?s)\n.*" + PROMPT)
+        self.terminal.press(keys + "\r")
+        shown = self.terminal.until(r"(?s)\n.*" + PROMPT)
         return re.sub(PROMPT, "", shown[shown.index("\n") + 1:]).replace("\r", "")
 
     def complete(self, keys: str, completed: str) -> str:
-        os.write(self.terminal, keys.encode() + b"\t")
-        self.until(completed)
+        self.terminal.press(keys + "\t")
+        self.terminal.until(completed)
         return self.enter("")
 
     def writes(self, keys: str, value: str) -> None:
@@ -93,8 +78,8 @@ class Prompt(unittest.TestCase):
         self.start(NO_COLOR="1")
         for number, key in enumerate([WORD_LEFT[0], WORD_RIGHT[0], LEFT[0], HOME[0], END[0], "\x1bb", "\x1bOP"]):
             self.writes(f"write k v{number}", f"v{number}")
-            os.write(self.terminal, f"\x12k v{number}{key}\x05!".encode())
-            self.until(r"(?s)bck.*!")
+            self.terminal.press(f"\x12k v{number}{key}\x05!")
+            self.terminal.until(r"(?s)bck.*!")
             self.writes("", f"v{number}!")
 
     def test_hints(self) -> None:
@@ -126,27 +111,27 @@ class Prompt(unittest.TestCase):
         self.start(NO_COLOR="1", TERM="dumb")
         self.enter("write kept 1")
         for keys, shown in (b"delete\tke", r"ke\Z"), (b"delete\tke\t", r"ke(pt)? +\Z"):
-            os.write(self.terminal, keys)
-            self.until(shown)
+            self.terminal.press(keys)
+            self.terminal.until(shown)
             self.assertIn("error 20", self.enter(""))
 
     def test_a_tab_that_is_typed_in_quotes_is_inserted(self) -> None:
         self.start(NO_COLOR="1", TERM="dumb")
-        os.write(self.terminal, b"write k 'a\t")
-        self.until(r"'a[ \a]")
+        self.terminal.press(b"write k 'a\t")
+        self.terminal.until(r"'a[ \a]")
         self.enter("b'")
         self.assertEqual(self.enter("get k").split()[0], r'"a\tb"')
 
     def test_the_terminal_marks_pasted_text_until_the_client_exits(self) -> None:
         self.assertNotIn("\x1b", self.start(TERM="dumb"))
         self.assertIn("\x1b[?2004h", self.start())
-        os.write(self.terminal, b"exit\r")
-        self.until(r"\x1b\[\?2004l")
+        self.terminal.press(b"exit\r")
+        self.terminal.until(r"\x1b\[\?2004l")
 
     def test_a_sequence_may_arrive_in_parts(self) -> None:
         self.start(NO_COLOR="1")
-        os.write(self.terminal, b"write k value\x1b[1;")
-        self.until("value")
+        self.terminal.press(b"write k value\x1b[1;")
+        self.terminal.until("value")
         self.writes("5Da", "avalue")
 
     def test_without_libedit_the_prompt_reads_plain_lines(self) -> None:
@@ -156,20 +141,20 @@ class Prompt(unittest.TestCase):
         self.assertIn("Install libedit", self.start(NO_COLOR="1", LD_LIBRARY_PATH=folder))
         self.writes("write k olx\x7fd", "old")
         self.assertIn("nothing was done", self.enter("write k " + "x" * 5000))
-        self.client.send_signal(signal.SIGINT)
-        self.until(PROMPT)
+        self.terminal.process.send_signal(signal.SIGINT)
+        self.terminal.until(PROMPT)
         self.assertEqual(self.enter("get k --raw"), "old\n")
-        os.write(self.terminal, b"\x04")
-        self.assertEqual(self.client.wait(), 0)
+        self.terminal.press(b"\x04")
+        self.assertEqual(self.terminal.process.wait(), 0)
 
     def test_a_line_is_stored_as_it_was_typed_or_refused(self) -> None:
         self.start(NO_COLOR="1")
         self.writes("write k \ufffd", "\ufffd")
         for keys in "write k Müller".encode("latin-1"), b"write k a\xc2\x85b", b"\x1b[200~write k ab\x7f\x1b[Dc\x1b[201~":
-            os.write(self.terminal, keys + b"\r")
-            self.assertIn("nothing was done", self.until(r"(?s)\n.*" + PROMPT))
+            self.terminal.press(keys + b"\r")
+            self.assertIn("nothing was done", self.terminal.until(r"(?s)\n.*" + PROMPT))
         self.assertEqual(self.enter("get k --raw"), "\ufffd\n")
-        os.write(self.terminal, b"write k M\xfc")
+        self.terminal.press(b"write k M\xfc")
         self.writes("\x7fu", "Mu")
 
     def test_pasted_text_may_have_line_ends_but_no_editing_keys(self) -> None:
@@ -177,21 +162,21 @@ class Prompt(unittest.TestCase):
         for key in "\x01", "\x7f", "\x1b[D":
             self.assertIn("nothing was done", self.enter(f"\x1b[200~write k ab{key}\x1b[201~"), repr(key))
         for end in b"\r", b"\n":
-            os.write(self.terminal, b"\x1b[200~write k 1" + end + b"\x1b[201~")
-            self.assertIn("ok at index", self.until(r"(?s)\n.*" + PROMPT))
+            self.terminal.press(b"\x1b[200~write k 1" + end + b"\x1b[201~")
+            self.assertIn("ok at index", self.terminal.until(r"(?s)\n.*" + PROMPT))
 
     def test_a_character_and_the_end_of_a_paste_may_arrive_in_parts(self) -> None:
         self.start(NO_COLOR="1")
         for first, rest in (b"write k caf\xc3", b"\xa9"), (b"\x1b[200~write k caf\x1b[20", b"1~\xc3\xa9"):
-            os.write(self.terminal, first)
-            self.until("caf")
-            os.write(self.terminal, rest)
+            self.terminal.press(first)
+            self.terminal.until("caf")
+            self.terminal.press(rest)
             self.writes("", "café")
 
     def test_a_sequence_may_pause_after_its_first_byte(self) -> None:
         self.start(NO_COLOR="1")
-        os.write(self.terminal, b"write k value\x1b")
-        self.until("value")
+        self.terminal.press(b"write k value\x1b")
+        self.terminal.until("value")
         self.writes("[15~s", "values")
 
     def test_ctrl_space_inserts_nothing(self) -> None:
@@ -278,8 +263,8 @@ class Prompt(unittest.TestCase):
         self.assertIn("did you mean --leader?", self.enter("get k --laeder"))
         self.assertNotIn("did you mean", self.enter("frobnicate"))
         self.assertIn("error 20", self.enter("get k --raw"))
-        os.write(self.terminal, b"\\q\r")
-        self.assertEqual(self.client.wait(), 1)
+        self.terminal.press(b"\\q\r")
+        self.assertEqual(self.terminal.process.wait(), 1)
 
 
 if __name__ == "__main__":

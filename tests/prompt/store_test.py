@@ -1,29 +1,16 @@
 """Lists, watches, exports and checks keys and members with the client, on real nodes."""
 
 import json
-import os
-import pty
-import select
 import signal
 import subprocess
 import unittest
 
 from loopback import Stack, start_cluster
 from rig.programs import CLIENT, run, temporary_folder
+from rig.terminal import Terminal, read_until
 
 LONG_TIMEOUT = ["--timeout-ms", "60000"]
 LOCAL = [CLIENT, "--node=client_cli/testing/steady_node.sh", *LONG_TIMEOUT]
-TIMEOUT_S = 90
-
-
-def read_until(descriptor: int, end: str) -> str:
-    shown = b""
-    while end.encode() not in shown:
-        more = os.read(descriptor, 4096) if select.select([descriptor], [], [], TIMEOUT_S)[0] else b""
-        if not more:
-            raise AssertionError(f"no {end!r} in {shown!r}")
-        shown += more
-    return shown.decode(errors="replace")
 
 
 class Case(unittest.TestCase):
@@ -35,12 +22,6 @@ class Case(unittest.TestCase):
         self.addCleanup(process.communicate)
         self.addCleanup(process.kill)
         return process
-
-    def terminal(self) -> tuple[int, int]:
-        ends = pty.openpty()
-        for end in ends:
-            self.addCleanup(os.close, end)
-        return ends
 
 
 class LocalTest(Case):
@@ -66,25 +47,23 @@ class LocalTest(Case):
         self.assertEqual(done.returncode, 1)
 
     def test_tab_completes_keys_and_a_signal_ends_only_the_watch(self) -> None:
-        terminal, other = self.terminal()
         home = str(self.folder)
-        client = self.spawn([*LOCAL, "--nodes=1"], stdin=other, stdout=other, stderr=other,
-                            env={"HOME": home, "TMPDIR": home, "TERM": "dumb"})
-        read_until(terminal, "> ")
-        os.write(terminal, 'txn w user/ä 41 w "é b" 42\rget us\t'.encode())
-        read_until(terminal, "get user/")
-        os.write(terminal, b"\r")
-        read_until(terminal, "41   served by")
-        os.write(terminal, "get é\t".encode())
-        read_until(terminal, " b")
-        os.write(terminal, b"\r")
-        read_until(terminal, "42   served by")
-        os.write(terminal, b"watch\r")
-        read_until(terminal, "(Ctrl-C ends)")
-        client.send_signal(signal.SIGINT)
-        read_until(terminal, "to go on from here")
-        os.write(terminal, b"exit\r")
-        self.assertEqual(client.wait(), 0)
+        terminal = self.enterContext(Terminal([*LOCAL, "--nodes=1"], env={"HOME": home, "TMPDIR": home, "TERM": "dumb"}))
+        terminal.until("> ")
+        terminal.press('txn w user/ä 41 w "é b" 42\rget us\t')
+        terminal.until("get user/")
+        terminal.press("\r")
+        terminal.until("41   served by")
+        terminal.press("get é\t")
+        terminal.until(" b")
+        terminal.press("\r")
+        terminal.until("42   served by")
+        terminal.press("watch\r")
+        terminal.until(r"\(Ctrl-C ends\)")
+        terminal.process.send_signal(signal.SIGINT)
+        terminal.until("to go on from here")
+        terminal.press("exit\r")
+        self.assertEqual(terminal.process.wait(), 0)
 
 
 class Served(Case):
@@ -141,9 +120,9 @@ class OneNodeTest(Served):
         file = self.folder / "keys.jsonl"
         file.write_bytes(b'\xef\xbb\xbf{"key": 1, "value": "old"}\r\n\r\n{"value": null, "key": 1}\r\n'
                          b'{"key": "a", "value": 1.0, "ttl_ms": 3600000}')
-        terminal, other = self.terminal()
-        subprocess.run(self.command("import", str(file)), stdout=subprocess.DEVNULL, stderr=other, check=True)
-        self.assertIn("#] 100%", read_until(terminal, "imported 3 keys"))
+        terminal = self.enterContext(Terminal(self.command("import", str(file)), stdin=None, stdout=subprocess.DEVNULL))
+        self.assertEqual(terminal.process.wait(), 0)
+        self.assertIn("#] 100%", terminal.until("imported 3 keys"))
         self.client("export", str(file))
         self.assertRegex(file.read_text(encoding="utf-8"),
                          r'^\{"key": "a", "value": 1.0, "ttl_ms": 3\d{6}\}\n\{"key": 1, "value": null\}\n$')
