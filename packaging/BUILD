@@ -93,7 +93,6 @@ python_test(
         "//:.dockerignore",
         "//examples/ryw_nodes:nodes",
         "//testdata/ryw:transcripts_files",
-        "//tests/docs:typed_test.py",
     ],
     tags = [
         "external",

@@ -25,13 +25,12 @@ import tempfile
 import time
 import unittest
 
-from rig.terminal import Shell
-
 TOP = pathlib.Path(__file__).absolute().parents[1]
 sys.dont_write_bytecode = True
-sys.path += [str(TOP / "cluster"), str(TOP / "tests/docs")]
+sys.path += [str(TOP / "cluster"), str(TOP / "tests")]
 from loopback import TIMEOUT, wait_for
-from typed_test import matches, steps
+from rig.pages import matches, steps
+from rig.terminal import Shell
 
 BUILT = TOP if (TOP / "node/node").is_file() else TOP / "bazel-bin"
 PROGRAMS = {name: pathlib.Path(os.environ.get(variable, BUILT / name / name)).absolute()

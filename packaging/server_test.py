@@ -19,6 +19,8 @@ import tempfile
 import unittest
 import zipfile
 
+from rig.pages import examples
+
 sys.dont_write_bytecode = True
 from loopback import TIMEOUT, wait_for
 
@@ -49,10 +51,6 @@ def need(*command):
 def blocks(section):
     text = re.search(rf"^## {section}\n(.*?)^## ", (TOP / "docs/app-tests.md").read_text(), re.MULTILINE | re.DOTALL)[1]
     return re.findall(r"^```\w+\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
-
-
-def readme_blocks(language):
-    return re.findall(rf"^```{language}\n(.*?)^```", (TOP / "README.md").read_text(), re.MULTILINE | re.DOTALL)
 
 
 def built(pattern):
@@ -254,7 +252,7 @@ class Lost(unittest.TestCase):
         self.assertRegex(self.call("python3", "-m", "django", "test", "--settings=lost", "lost", status=1), MISSED)
 
     def test_the_examples_of_readme(self):
-        application = readme_blocks("python")[0]
+        application = examples("README.md", "python")[0]
         script = f"""import os, tidemark_server
 with tidemark_server.Cluster(nodes=1, lazy_replicas=1) as cluster:
     os.environ["TIDEMARK_URL"] = cluster.endpoints[0]

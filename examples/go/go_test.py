@@ -3,7 +3,6 @@
 import contextlib
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import unittest
@@ -16,6 +15,7 @@ import tidemark
 import tidemark.wsgi
 from checking import check_client
 from loopback import in_background, wait_for
+from rig.pages import examples
 from stack import Stack
 
 HERE = pathlib.Path(__file__).absolute().parent
@@ -34,7 +34,7 @@ def setUpModule():
     unittest.enterModuleContext(STACK)
     shutil.copytree(HERE, SOURCE)
     (SOURCE / "readme").mkdir()
-    example = re.search(r"```go\n(.*?)```", (HERE / "README.md").read_text(), re.DOTALL)[1]
+    example = examples("examples/go/README.md", "go")[0]
     example = example.replace("127.0.0.1:7410", nodes.single(STACK).endpoints[0]).replace("127.0.0.1:8080", README_SITE)
     (SOURCE / "readme/main.go").write_text(example)
     go("build", "-o", f"{STACK.dir}/", "./...")

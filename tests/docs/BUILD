@@ -5,10 +5,7 @@ load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/script_tests.bzl", "script_tests")
 
 exports_files(
-    [
-        "links_test.py",
-        "typed_test.py",
-    ],
+    ["links_test.py"],
     visibility = ["//packaging:__pkg__"],
 )
 

@@ -20,11 +20,11 @@ import subprocess
 import tempfile
 import unittest
 
+from rig.pages import blocks, examples, matches, steps
 from rig.programs import write_program
 from rig.terminal import Shell
 
 PROGRAMS = pathlib.Path.cwd()
-SHOWN_PROMPT = re.compile(r"(\$ |n\d @\d+> )(.*)")
 DEMO_PORTS = "127.0.0.1:74"  # and two more digits
 
 BAZEL = r"""#!/bin/bash
@@ -54,27 +54,6 @@ for seconds in 1 2 4 8 16 32; do
 done
 exit 1
 """
-
-
-def matches(shown, output):
-    """Times, terms and session tokens may differ. `…` stands for any text, and on a line of its own for any lines."""
-    def masked(text):
-        text = re.sub(r"\b[0-9a-f]{8}:(\d+):\d+:[0-9a-f]{8}\b", r"TOKEN:\1", text)
-        return re.sub(r"\b\d+ ms\b|\bterm \d+|(?<=cluster )[0-9a-f]{8}\b", "N", text)
-
-    lines = (r"(.*\n)*" if line == "…" else ".*".join(map(re.escape, masked(line).split("…"))) + "\n" for line in shown)
-    return re.fullmatch("".join(lines), masked(output)) is not None
-
-
-def steps(block):
-    """Returns the prompt, the command and the lines of output of each step."""
-    result = []
-    for line in block.splitlines():
-        if typed := SHOWN_PROMPT.fullmatch(line):
-            result.append((typed[1], typed[2], []))
-        else:
-            result[-1][2].append(line)
-    return result
 
 
 def free_ports():
@@ -142,14 +121,13 @@ class Pages(unittest.TestCase):
     def type_page(self, name):
         """Returns the blocks that were not typed."""
         self.open_terminal()
-        blocks = re.findall(r"^```(\w*)\n(.*?)^```$", pathlib.Path(name).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
-        self.assertGreater(len(blocks), 3)
-        blocks = [("docker" if block.startswith("docker ") else kind, block) for kind, block in blocks]
-        typists = {"sh": self.type_commands, "console": self.type_console, "json": lambda shown: self.assertEqual(self.output, shown)}
-        for kind, block in blocks:
+        shown = [("docker" if block.startswith("docker ") else kind, block) for kind, block in blocks(name)]
+        self.assertGreater(len(shown), 3)
+        typists = {"sh": self.type_commands, "console": self.type_console, "json": lambda block: self.assertEqual(self.output, block)}
+        for kind, block in shown:
             if kind in typists:
                 typists[kind](block)
-        return [block for kind, block in blocks if kind not in typists]
+        return [block for kind, block in shown if kind not in typists]
 
     def test_the_exchange_in_readme_is_that_of_a_transcript(self):
         def without_ids(body):
@@ -176,7 +154,7 @@ class Pages(unittest.TestCase):
 
     def test_the_command_for_maelstrom(self):
         self.open_terminal()
-        self.type_commands(re.search(r"```sh\n(.*?)```", pathlib.Path("docs/maelstrom.md").read_text(encoding="utf-8"), re.DOTALL)[1])
+        self.type_commands(examples("docs/maelstrom.md", "sh")[0])
 
     def test_tutorial(self):
         # //tests/node:dev_test runs this block.

@@ -15,6 +15,7 @@ import zlib
 
 from loopback import TIMEOUT, wait_for
 from rig.nodes import Cluster, Events, Server
+from rig.pages import examples
 
 NGINX, HAPROXY = (shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("nginx", "haproxy"))
 SHIPPED = pathlib.Path("packaging/nginx.conf").read_text()
@@ -136,7 +137,7 @@ class OtherNginx(WithProxy):
     def setUp(self):
         self.start()
         port = self.cluster.port()
-        (location,) = re.findall(r"```nginx\n(.*?)```", pathlib.Path("docs/proxies.md").read_text(), re.DOTALL)
+        (location,) = examples("docs/proxies.md", "nginx")
         self.proxy = self.nginx(port, f"""
             upstream tidemark {{ server 127.0.0.1:{self.node.port}; }}
             server {{

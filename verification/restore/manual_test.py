@@ -3,7 +3,6 @@
 import gzip
 import json
 import os
-import pathlib
 import pty
 import re
 import signal
@@ -14,10 +13,11 @@ import urllib.request
 
 import loopback
 from loopback import TIMEOUT, wait_for
+from rig.pages import examples
 
 CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
 NODE = os.path.abspath(loopback.NODE)
-TAKE, PIPED, OVER_HTTP, CHECK, BRING_BACK, RESTORE, SERVICE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
+TAKE, PIPED, OVER_HTTP, CHECK, BRING_BACK, RESTORE, SERVICE = examples("docs/backup.md", "sh")
 # A busy machine is not to change the leader, or to fail a request.
 CALM = ["--election-timeout-ms", "1000", "2000", "--request-timeout-ms", "60000"]
 
