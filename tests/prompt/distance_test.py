@@ -14,6 +14,7 @@ import unittest
 
 from loopback import TIMEOUT, Node, Relay, Stack, in_background, members, wait_for
 from rig.child_clock import CLOCKED_CLIENT, ChildClock
+from rig.links import fake_server
 from rig.programs import CLIENT
 from served import Served
 
@@ -95,11 +96,7 @@ class Intercepted(Served):
                         far.sendall(line)
                     far.shutdown(socket.SHUT_WR)
 
-        server = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Proxy))
-        server.daemon_threads = True
-        in_background(server.serve_forever, 0.01)
-        self.addCleanup(server.shutdown)
-        self.connect = f"127.0.0.1:{server.server_address[1]}"
+        self.connect = fake_server(self, Proxy)
 
     def hold_until_another_is_asked(self, request, number):
         """The client must send the request after this one without the answer."""

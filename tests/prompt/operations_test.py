@@ -3,11 +3,11 @@
 import json
 import socketserver
 import subprocess
-import threading
 import unittest
 from socket import create_connection
 
 from loopback import NODE, wait_for
+from rig.links import fake_server
 from served import Served
 
 
@@ -87,10 +87,7 @@ class Import(Served):
                         upstream.sendall(line)
                         self.wfile.write(replies.readline().replace(b'"knows_level": 4', b'"knows_level": 2'))
 
-        server = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler))
-        threading.Thread(target=server.serve_forever, args=[0.01]).start()
-        self.addCleanup(server.shutdown)
-        self.connect = f"127.0.0.1:{server.server_address[1]}"
+        self.connect = fake_server(self, Handler)
         return requests
 
     def import_file(self, rows, status=0):

@@ -7,6 +7,7 @@ import unittest
 import loopback
 from loopback import wait_for
 from rig import nodes
+from rig.links import fake_server
 from rig.programs import new_token
 
 # With these, a busy machine does not cause an election, a time-out or a stale copy.
@@ -100,11 +101,7 @@ class FleetTest(unittest.TestCase):
                 with contextlib.suppress(OSError):
                     serve(self)
 
-        server = self.enterContext(socketserver.ThreadingTCPServer((loopback.LOCALHOST, 0), Handler))
-        server.daemon_threads = True
-        loopback.in_background(server.serve_forever, 0.01)
-        self.addCleanup(server.shutdown)
-        return "{}:{}".format(*server.server_address)
+        return fake_server(self, Handler)
 
     def new_token(self, tokens, name, access):
         """Adds it to the file `tokens`, and writes it to the file NAME.token."""
