@@ -17,7 +17,9 @@ import subprocess
 import tempfile
 import unittest
 
-from rig.watched import TIMEOUT, ask, own_address, wait_for
+from loopback import TIMEOUT, wait_for
+from rig.watched import own_address
+from rig.web import ask
 
 TOP = pathlib.Path.cwd()
 PATH = "/usr/sbin:/usr/bin:/bin"

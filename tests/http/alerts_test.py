@@ -9,7 +9,9 @@ import subprocess
 import tempfile
 import unittest
 
-from rig.watched import ON_A_SMALL_DISK, Cluster, ask, own_address, wait_for
+from loopback import wait_for
+from rig.watched import ON_A_SMALL_DISK, Cluster, own_address
+from rig.web import ask
 
 RULES = pathlib.Path("packaging/alerts.yml").absolute()
 ALERTS = re.findall(r"alert: (\w+)", RULES.read_text())

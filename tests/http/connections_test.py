@@ -11,7 +11,8 @@ import time
 import unittest
 
 from loopback import NODE, TIMEOUT, Node, Stack, wait_for
-from rig.nodes import Cluster, Events
+from rig.nodes import Cluster
+from rig.web import Events
 
 HOST = b" HTTP/1.1\r\nHost: localhost\r\n"
 PUT = b"PUT /v1/keys/never" + HOST

@@ -15,17 +15,11 @@ import time
 import types
 import unittest
 
-from rig.programs import new_token
-from rig.watched import (
-    HAPROXY,
-    NODE,
-    TIMEOUT,
-    Cluster,
-    ask,
-    loopback,
-    own_address,
-    wait_for,
-)
+import loopback
+from loopback import TIMEOUT, wait_for
+from rig.programs import NODE, new_token
+from rig.watched import HAPROXY, Cluster, own_address
+from rig.web import ask
 
 MANUAL = pathlib.Path("docs/monitor.md").read_text()
 
@@ -73,7 +67,7 @@ class Health(unittest.TestCase):
         cluster = self.enterContext(Cluster(["n1", "n2"], one_voter=True))
         leader, follower = cluster.nodes
         strict = cluster.replica(follower)
-        name = leader.send({"type": "status"})["cluster"]
+        name = leader.ask(type="status")["cluster"]
 
         def says(node):
             status, _, headers = node.get("/readyz")
@@ -101,7 +95,7 @@ class Health(unittest.TestCase):
 
     def test_a_removed_node_says_so(self):
         leader, _, removed = self.enterContext(Cluster(one_voter=True)).nodes
-        self.assertEqual(leader.send({"type": "remove_member", "node": "n3"})["type"], "remove_member_ok")
+        self.assertEqual(leader.ask(type="remove_member", node="n3")["type"], "remove_member_ok")
         wait_for(lambda: removed.metrics()["removed"])
         self.assertEqual(why_not_ready(removed)["reason"], "removed")
         self.assertEqual(removed.metrics()["diverged"], 0)
@@ -110,7 +104,7 @@ class Health(unittest.TestCase):
         node, _ = self.enterContext(Cluster(["n1", "n2"], ["--request-timeout-ms=100"])).nodes
         self.assertIn("--bootstrap", why_not_ready(node)["detail"])
         self.assertNotIn("Tidemark-Cluster", node.get("/readyz")[2])
-        self.assertIn("--bootstrap", node.send({"type": "write", "key": "x", "value": 1})["text"])
+        self.assertIn("--bootstrap", node.ask(type="write", key="x", value=1)["text"])
         wait_for(lambda: "--bootstrap" in node.log())
 
     def test_a_node_that_is_to_join_does_not_advise_a_bootstrap(self):
@@ -180,10 +174,10 @@ class Metrics(unittest.TestCase):
         (node,) = self.enterContext(Cluster(["n1"])).nodes
         for key in "secret-a", "secret-b", "secret-c?ttl_ms=999999":
             node.put(key, "12345678")
-        node.send({"type": "cas", "key": "secret-a", "from": 1, "to": 2})
-        node.send({"type": "delete", "key": "secret-b"})
-        node.send({"type": "read", "key": "secret-b"})
-        node.send({"type": "no such type"})
+        node.ask_in_turn([{"type": "cas", "key": "secret-a", "from": 1, "to": 2}])
+        node.ask(type="delete", key="secret-b")
+        node.ask(type="read", key="secret-b")
+        node.ask(type="no such type")
         node.get("/v1/keys/secret-a", Tidemark_Session="new")
         node.get("/v1/keys?prefix=secret")
         metrics = node.metrics()
@@ -202,11 +196,11 @@ class Metrics(unittest.TestCase):
     def test_refusals_at_the_data_limit_are_counted_apart_from_other_conflicts(self):
         (node,) = self.enterContext(Cluster(["n1"])).nodes
         node.put("a", "12345678")
-        node.send({"type": "set_limit", "max_data_bytes": 1})
-        node.send({"type": "cas", "key": "a", "from": 1, "to": 2})
+        node.ask(type="set_limit", max_data_bytes=1)
+        node.ask_in_turn([{"type": "cas", "key": "a", "from": 1, "to": 2}])
         self.assertEqual(node.metrics()["data_full_total"], 0)
-        node.send({"type": "write", "key": "b", "value": 1})
-        node.send({"type": "txn", "txn": [["append", "c", 1]]})
+        node.ask(type="write", key="b", value=1)
+        node.ask(type="txn", txn=[["append", "c", 1]])
         metrics = node.metrics()
         self.assertEqual(metrics["data_full_total"], 2)
         self.assertEqual(metrics['requests_total{type="write",outcome="conflict"}'], 1)
@@ -286,7 +280,7 @@ class Metrics(unittest.TestCase):
         (folder / "mounted").mkdir()
         token = new_token(folder / "mounted/tokens", "test", "read")
         (node,) = self.enterContext(Cluster(["n1"], ["--bootstrap", f"--tokens={folder}/mounted/tokens", "--insecure-network"])).nodes
-        node.headers = {"Authorization": f"Bearer {token}"}
+        node.token = token
         (folder / "mounted").rename(folder / "away")
         wait_for(lambda: node.metrics()["reload_failed"])
         (folder / "away").rename(folder / "mounted")
@@ -322,7 +316,7 @@ class Metrics(unittest.TestCase):
         leader.relay.delay = 0.06
         began = time.monotonic()
         follower.put("x", 1)
-        follower.send({"type": "write", "key": "x", "value": 2})
+        follower.ask(type="write", key="x", value=2)
         took, metrics = time.monotonic() - began, follower.metrics()
         self.assertEqual([metrics[f'request_duration_seconds_bucket{{type="write",le="{le}"}}'] for le in ("0.05", "+Inf")], [0, 2])
         self.assertTrue(0.12 <= metrics['request_duration_seconds_sum{type="write"}'] <= took)
@@ -331,7 +325,7 @@ class Metrics(unittest.TestCase):
         cluster = self.enterContext(Cluster(["n1", "n2"], one_voter=True))
         leader, follower = cluster.nodes
         link = self.enterContext(contextlib.closing(loopback.Relay(leader.client_port, leader.host)))
-        replica = cluster.replica(types.SimpleNamespace(client=f"{leader.host}:{link.port}", headers={}))
+        replica = cluster.replica(types.SimpleNamespace(client=f"{leader.host}:{link.port}", token=None))
         for delay, backlog, words in (0.6, 1, "has a backlog"), (0, 0, "no longer has a backlog"):
             follower.relay.delay = link.delay_back = delay
             for one in follower, replica:

@@ -8,7 +8,8 @@ import shutil
 import threading
 import unittest
 
-from rig.watched import Cluster, wait_for
+from loopback import wait_for
+from rig.watched import Cluster
 
 try:
     from selenium import webdriver

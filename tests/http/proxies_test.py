@@ -14,8 +14,9 @@ import urllib.parse
 import zlib
 
 from loopback import TIMEOUT, wait_for
-from rig.nodes import Cluster, Events, Server
+from rig.nodes import Cluster
 from rig.pages import examples
+from rig.web import Events, Server
 
 NGINX, HAPROXY = (shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("nginx", "haproxy"))
 SHIPPED = pathlib.Path("packaging/nginx.conf").read_text()

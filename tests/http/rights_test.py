@@ -8,9 +8,10 @@ import unittest
 import urllib.parse
 
 from loopback import TIMEOUT, wait_for
-from rig.nodes import Cluster, Events
+from rig.nodes import Cluster
 from rig.programs import CLIENT
 from rig.terminal import Terminal
+from rig.web import Events
 
 SHOP = "write:shop/,read:flags/"
 # It is in the value of each key outside the rights, and in the names of those that no request names.

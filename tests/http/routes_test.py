@@ -5,7 +5,8 @@ import unittest
 import urllib.parse
 
 from loopback import wait_for
-from rig.nodes import Cluster, Events
+from rig.nodes import Cluster
+from rig.web import Events
 
 JSON = {"Content-Type": "application/json"}
 NEW = {"Tidemark-Session": "new"}

@@ -9,11 +9,11 @@ import socket
 import subprocess
 import sys
 import unittest
-import urllib.request
 
 import loopback
 from loopback import TIMEOUT, Stack, wait_for
 from rig.programs import CLIENT, ENVIRONMENT, NODE
+from rig.web import ask
 
 FREE_PORTS = {f"TIDEMARK_{port}_LISTEN": "127.0.0.1:0" for port in ("CLIENT", "PEER", "HTTP")}
 # Runs its arguments with a loopback interface of their own, on which the default ports are free.
@@ -23,9 +23,9 @@ os.execvp(sys.argv[1], sys.argv[1:])"""]
 
 
 def http(url, value=None, session=None):
-    request = urllib.request.Request(url, value, {"Tidemark-Session": session} if session else {}, method="PUT" if value else "GET")
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=TIMEOUT) as response:
-        return json.load(response), response.headers
+    status, body, headers = ask(url, "PUT" if value else "GET", value, {"Tidemark-Session": session} if session else {})
+    assert status == 200, (status, body)
+    return json.loads(body), headers
 
 
 def runs(pid):

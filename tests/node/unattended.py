@@ -1,13 +1,13 @@
 """What the tests of this folder share."""
 import datetime
-import http.client
 import shutil
 import subprocess
 import unittest
 
 import loopback
-from loopback import TIMEOUT, wait_for
+from loopback import wait_for
 from rig.programs import CLIENT, run
+from rig.web import ask
 
 HOUR = 3600
 
@@ -19,13 +19,7 @@ def until(seconds: float) -> str:
 
 
 def get(address: str, target: str, **headers: str) -> tuple[int, str]:
-    connection = http.client.HTTPConnection(address, timeout=TIMEOUT)
-    try:
-        connection.request("GET", target, headers=headers)
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-    finally:
-        connection.close()
+    return ask(f"http://{address}{target}", headers=headers)[:2]
 
 
 def await_members(*nodes: loopback.Node) -> None:

@@ -8,10 +8,10 @@ import re
 import shutil
 import subprocess
 import unittest
-import urllib.request
 
 from loopback import Stack, start_cluster
 from rig.programs import CLIENT, temporary_folder
+from rig.web import ask
 
 TIMEOUT_S = 90
 ROWS = [{"key": "a", "value": {"}": ["]", 1]}}, {"key": "b", "value": None}]
@@ -33,8 +33,8 @@ class Node:
         return done.stdout
 
     def send(self, method, path, body):
-        request = urllib.request.Request(f"http://{self.http}{path}", body.encode(), {"Content-Type": "application/json"}, method=method)
-        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=TIMEOUT_S).close()
+        status, text, _ = ask(f"http://{self.http}{path}", method, body.encode(), {"Content-Type": "application/json"})
+        self.case.assertEqual(status, 200, text)
 
     def rows(self):
         return [json.loads(line) for line in self.client("export").splitlines()]

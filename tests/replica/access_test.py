@@ -4,8 +4,9 @@ import ssl
 import subprocess
 import unittest
 
-from fleet import NEW, FleetTest, Process
+from fleet import NEW, FleetTest
 from loopback import NODE, wait_for
+from rig.nodes import Node
 
 
 class ReplicaTest(FleetTest):
@@ -182,13 +183,13 @@ class WrongUpstreams(ReplicaTest):
         self.assert_useless(self.replica(upstreams, ready=False), "name upstreams of one cluster")
 
     def test_itself(self):
-        replica = Process(self.stack, "r")
+        replica = Node(self.stack, "r")
         replica.start_replica([f"localhost:{replica.client_port}"])
         self.assert_useless(replica, "is this replica itself")
 
     def test_one_list_for_all_replicas_may_include_itself(self):
         (node,) = self.cluster()
-        replica = Process(self.stack, "r")
+        replica = Node(self.stack, "r")
         replica.start_replica([replica.client, node.client])
         wait_for(replica.is_ready)
         self.assertEqual(replica.read("x", replica.write("x", 1)), (1, "r"))

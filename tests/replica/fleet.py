@@ -1,13 +1,12 @@
 """Nodes and read replicas on the loopback interface, for the tests of `node replica`."""
 import contextlib
-import re
 import socketserver
 import unittest
 
 import loopback
 from loopback import wait_for
-from rig import nodes
 from rig.links import fake_server
+from rig.nodes import Node
 from rig.programs import new_token
 
 # With these, a busy machine does not cause an election, a time-out or a stale copy.
@@ -19,43 +18,6 @@ def as_text(session):
     return "{cluster}:{index}:{term}:{stamp}".format(**session)
 
 
-class Process(loopback.Node):
-    """A node or a replica. `web` checks each response against openapi.json. Requests show `token`, if it is set."""
-
-    def __init__(self, stack, name):
-        super().__init__(stack, name)
-        self.web = nodes.Server(self.http_port)
-        self.token = None
-
-    def ask(self, **body):
-        return self.ask_in_turn([{"type": "auth", "token": self.token}, body] if self.token else [body])
-
-    def write(self, key, value, **more):
-        """Returns the session token."""
-        reply = self.ask(type="write", key=key, value=value, session={}, **more)
-        assert reply["type"] == "write_ok", reply
-        return reply["session"]
-
-    def read(self, key, session, **more):
-        """Waits for the copy, unless the read has to be forwarded. Returns the value and who has served it."""
-        reply = self.ask(type="ryw_read", key=key, session=session, accept_restored=True, **{"if_behind": "wait", **more})
-        assert "served_by" in reply, reply
-        return reply.get("value"), reply["served_by"]
-
-    def metrics(self):
-        text = self.web.get("/metrics", {"Authorization": f"Bearer {self.token}"} if self.token else {}).body.decode()
-        return {name: float(value) for name, value in re.findall(r"^tidemark_(.*) (\S+)$", text, re.MULTILINE)}
-
-    def is_ready(self):
-        return self.web.get("/readyz").status == 200
-
-    def why_not_ready(self):
-        return self.web.get("/readyz").json.get("detail", "")
-
-    def follows(self, address):
-        return f'replica_upstream{{upstream="{address}"}}' in self.metrics()
-
-
 class FleetTest(unittest.TestCase):
     def setUp(self):
         self.stack = self.enterContext(loopback.Stack())
@@ -64,7 +26,7 @@ class FleetTest(unittest.TestCase):
 
     def cluster(self, *flags, learners=0, folder=None):
         """Returns one voter and the learners, when they are ready."""
-        members = [Process(self.stack, f"n{i + 1}") for i in range(1 + learners)]
+        members = [Node(self.stack, f"n{i + 1}") for i in range(1 + learners)]
         flags = ["--cluster", loopback.members(members), "--data-dir", folder or self.dir / str(members[0].client_port),
                  *PATIENT[:1], *flags]
         if learners:
@@ -81,7 +43,7 @@ class FleetTest(unittest.TestCase):
     def replica(self, upstreams, *flags, patient=True, ready=True):
         """`upstreams` are processes or addresses."""
         self.replicas += 1
-        replica = Process(self.stack, f"r{self.replicas}")
+        replica = Node(self.stack, f"r{self.replicas}")
         replica.start_replica([getattr(one, "client", one) for one in upstreams], *PATIENT * patient, *flags)
         if ready:
             wait_for(replica.is_ready)

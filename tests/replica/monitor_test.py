@@ -4,8 +4,9 @@ import json
 import subprocess
 import unittest
 
+from loopback import wait_for
 from rig.programs import new_token
-from rig.watched import Cluster, wait_for
+from rig.watched import Cluster
 
 
 def fleet(node):

@@ -10,8 +10,9 @@ import subprocess
 import unittest
 
 import tidemark
-from fleet import NEW, FleetTest, Process
+from fleet import NEW, FleetTest
 from loopback import NODE, TIMEOUT, wait_for
+from rig.nodes import Node
 from rig.programs import CLIENT
 
 JAVASCRIPT = """
@@ -40,7 +41,7 @@ class Options(FleetTest):
     def test_they_come_from_a_file_the_environment_and_flags(self):
         (node,) = self.cluster()
         session = node.write("b/x", 1)
-        replica = Process(self.stack, "unused")
+        replica = Node(self.stack, "unused")
         (self.dir / "replica.toml").write_text(f'from = ["{node.client}"]\nid = "file"\nprefix = "a/"\nhttp-listen = "{replica.http}"\n')
         command = [NODE, "replica", "--config", self.dir / "replica.toml", "--id=flag", "--client-listen", replica.client]
         variables = {"TIDEMARK_ID": "variable", "TIDEMARK_PREFIX": "b/"}
@@ -53,7 +54,7 @@ class Options(FleetTest):
     def test_wrong_ones_end_it_with_a_message(self):
         (self.dir / "two").write_text("a.b\nc.d\n")
         (self.dir / "node.toml").write_text('data-dir = "/var/lib/tidemark"\n')
-        own = Process(self.stack, "r")
+        own = Node(self.stack, "r")
         self.assertIn("--from is missing", run(NODE, "replica").stderr)
         for flag, message in [("--from=127.0.0.1:99999", "--from: "), ("--from=http://127.0.0.1", "--from: "),
                               ("--from=n1=127.0.0.1", "without a name"), ("--stale-if-error-ms=any", "needs --http-listen"),
@@ -82,7 +83,7 @@ class Options(FleetTest):
 class LittleMemory(FleetTest):
     def writes_held(self, *flags, clients, each, value):
         """Returns how many writes a replica with 256 MiB lets wait for an upstream that is down."""
-        replica = self.replica([Process(self.stack, "down")], "--memory-guard=256MiB", "--request-timeout-ms=1h", *flags,
+        replica = self.replica([Node(self.stack, "down")], "--memory-guard=256MiB", "--request-timeout-ms=1h", *flags,
                                patient=False, ready=False)
         write = json.dumps({"type": "write", "msg_id": 2, "key": "x", "value": value}).encode() + b"\n"
         for number in range(1, clients + 1):
@@ -135,7 +136,7 @@ class Signals(FleetTest):
     def test_sighup_reloads_the_certificates_for_upstreams_and_reports_a_missing_file(self):
         subprocess.run([NODE, "certs", self.dir / "certs", "n1"], check=True, capture_output=True)
         ca = self.dir / "certs/client-ca.pem"
-        replica = self.replica([Process(self.stack, "down")], f"--ca={ca}", ready=False)
+        replica = self.replica([Node(self.stack, "down")], f"--ca={ca}", ready=False)
         replica.process.send_signal(signal.SIGHUP)
         wait_for(lambda: "the certificates for upstreams were reloaded" in replica.log())
         ca.unlink()

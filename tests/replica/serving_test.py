@@ -6,7 +6,7 @@ import unittest
 
 from fleet import NEW, FleetTest, as_text
 from loopback import wait_for
-from rig.nodes import Events
+from rig.web import Events
 
 
 class Serving(FleetTest):

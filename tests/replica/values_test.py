@@ -6,7 +6,7 @@ import unittest
 
 from fleet import NEW, FleetTest, as_text
 from loopback import in_background
-from rig.nodes import Events
+from rig.web import Events
 
 STORED = '{"a":[1.5,null,{"value":[]}],"b":"ü, \\"x\\": y"}'.encode()
 VALUE = json.loads(STORED)

@@ -1,137 +1,74 @@
-"""Clusters of `node serve` with HTTP on the loopback interface, and a client that holds each response against openapi.json."""
-import dataclasses
-import email.utils
-import http.client
-import json
-import socket
+"""Nodes and read replicas on the loopback interface, with the requests that many tests send."""
+
+import re
 import ssl
 import subprocess
 from typing import Any
 
 import loopback
-from loopback import TIMEOUT, local_name, wait_for
+from loopback import wait_for
 
-TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool, "null": type(None)}
-OF_EVERY_RESPONSE = {"date", "cache-control", "x-content-type-options", "content-type", "content-length", "connection"}
-
-
-@dataclasses.dataclass
-class Response:
-    status: int
-    headers: http.client.HTTPMessage
-    body: bytes
-
-    @property
-    def json(self) -> Any:
-        return json.loads(self.body)
-
-    @property
-    def session(self) -> dict[str, str]:
-        """The header that goes on with its session."""
-        return {"Tidemark-Session": self.headers["Tidemark-Session"]}
+from rig.programs import new_token
+from rig.web import Server
 
 
-class Description:
-    """Is stricter than a client should be: a field or a header that is not described is an error."""
+class Node(loopback.Node):
+    """A node or a replica. Its methods show the access token `token`, if that is set. `web` sends any HTTP request."""
 
-    def __init__(self, document: dict):
-        self.document = document
+    def __init__(self, stack: loopback.Stack, name: str, **options: Any) -> None:
+        super().__init__(stack, name, **options)
+        self.web = HttpPort(self)
+        self.token: str | None = None
 
-    def resolved(self, part: dict) -> dict:
-        if "$ref" not in part:
-            return part
-        kind, name = part["$ref"].split("/")[-2:]
-        return self.document["components"][kind][name]
+    def authorization(self) -> dict[str, str]:
+        return {"Authorization": f"Bearer {self.token}"} if self.token else {}
 
-    def check_value(self, value: Any, schema: dict) -> None:
-        schema = self.resolved(schema)
-        if names := schema.get("type"):
-            assert type(value) in [TYPES[name] for name in ([names] if isinstance(names, str) else names)], (value, schema)
-        assert value in schema.get("enum", [value]), (value, schema)
-        if "properties" in schema:
-            assert set(schema["required"]) <= set(value) <= set(schema["properties"]), (value, schema)
-            for name, field in value.items():
-                self.check_value(field, schema["properties"][name])
-        for item in value if "items" in schema else []:
-            self.check_value(item, schema["items"])
+    def ask(self, **body: Any) -> dict[str, Any]:
+        return self.ask_in_turn([{"type": "auth", "token": self.token}, body] if self.token else [body])
 
-    def check(self, method: str, target: str, response: Response) -> None:
-        path = "/v1/keys/{key}" if target.startswith("/v1/keys/") else target.partition("?")[0]
-        operation = self.document["paths"].get(path, {}).get("get" if method == "HEAD" else method.lower())
-        responses = operation["responses"] if operation else {}
-        assert str(response.status) in responses or response.status >= 400, response
-        described = self.resolved(responses.get(str(response.status), {"$ref": "responses/Problem"}))
-        assert response.headers["Cache-Control"] == "no-store"
-        assert email.utils.parsedate_to_datetime(response.headers["Date"]).tzname() == "UTC"
-        if path.startswith("/v1/"):
-            known = OF_EVERY_RESPONSE | {name.lower() for name in described.get("headers", {})}
-            assert {name.lower() for name in response.headers} <= known, response.headers.items()
-        if response.body:
-            kind = response.headers.get_content_type()
-            schema = described["content"][kind].get("schema", {})
-            if kind.endswith("json"):
-                self.check_value(response.json, schema)
+    def write(self, key: Any, value: Any, **more: Any) -> dict[str, Any]:
+        """Returns the session token."""
+        reply = self.ask(type="write", key=key, value=value, session={}, **more)
+        assert reply["type"] == "write_ok", reply
+        return reply["session"]
 
+    def read(self, key: Any, session: dict[str, Any], **more: Any) -> tuple[Any, str]:
+        """Waits for the copy, unless the read has to be forwarded. Returns the value and who has served it."""
+        reply = self.ask(type="ryw_read", key=key, session=session, accept_restored=True, **{"if_behind": "wait", **more})
+        assert "served_by" in reply, reply
+        return reply.get("value"), reply["served_by"]
 
-class Server:
-    """A node, or a proxy in front of nodes."""
+    def metrics(self) -> dict[str, float]:
+        """By name and labels, without `tidemark_`."""
+        text = self.web.get("/metrics", self.authorization()).body.decode()
+        return {name: float(value) for name, value in re.findall(r"^tidemark_(.*) (\S+)$", text, re.MULTILINE)}
 
-    def __init__(self, port: int):
-        self.port = port
-        self.tls: ssl.SSLContext | None = None
-        self.description: Description | None = None
+    def is_ready(self) -> bool:
+        return self.web.get("/readyz").status == 200
 
-    def connect(self, tls: ssl.SSLContext | None = None) -> http.client.HTTPConnection:
-        if tls or self.tls:
-            return http.client.HTTPSConnection(local_name(), self.port, timeout=TIMEOUT, context=tls or self.tls)
-        return http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT)
+    def why_not_ready(self) -> str:
+        return self.web.get("/readyz").json.get("detail", "")
 
-    def socket(self) -> socket.socket:
-        return socket.create_connection(("127.0.0.1", self.port), timeout=TIMEOUT)
-
-    def ask(self, method: str, target: str, body: Any = None, headers: dict[str, str] | None = None,
-            over: http.client.HTTPConnection | None = None) -> Response:
-        """A body that is not bytes is sent as JSON."""
-        if body is not None and not isinstance(body, bytes):
-            body, headers = json.dumps(body).encode(), {"Content-Type": "application/json", **(headers or {})}
-        connection = over or self.connect()
-        try:
-            connection.request(method, target, body, headers or {})
-            got = connection.getresponse()
-            response = Response(got.status, got.headers, got.read())
-        finally:
-            if not over:
-                connection.close()
-        if self.description:
-            self.description.check(method, target, response)
-        return response
-
-    def load_description(self) -> bool:
-        response = self.get("/v1/openapi.json")
-        if response.status == 200:
-            self.description = Description(response.json)
-        return response.status == 200
-
-    def get(self, target: str, headers: dict[str, str] | None = None) -> Response:
-        return self.ask("GET", target, None, headers)
-
-    def put(self, key: str, value: Any, headers: dict[str, str] | None = None) -> Response:
-        return self.ask("PUT", "/v1/keys/" + key, value, headers)
+    def follows(self, address: str) -> bool:
+        return f'replica_upstream{{upstream="{address}"}}' in self.metrics()
 
 
-class Node(Server):
-    def __init__(self, started: loopback.Node):
-        super().__init__(started.http_port)
-        self.process = started.process
+class HttpPort(Server):
+    def __init__(self, started: Node):
+        super().__init__(started.http_port, started.host)
         self.started = started
+
+    @property
+    def process(self) -> subprocess.Popen[bytes]:
+        return self.started.process
 
 
 class Cluster(loopback.Stack):
-    """With `secure`, it has TLS, `tokens` by role, and certificates in `dir`/certs."""
+    """For tests of HTTP. With `secure`, it has TLS, `tokens` by role, and certificates in `dir`/certs."""
 
     def __init__(self, size: int, *flags: str, secure: bool = False):
         super().__init__()
-        self.nodes: list[Node] = []
+        self.nodes: list[HttpPort] = []
         self.tokens: dict[str, dict[str, str]] = {}
         try:
             self.serve([f"n{i + 1}" for i in range(size)], list(flags), secure)
@@ -141,14 +78,14 @@ class Cluster(loopback.Stack):
 
     def add_token(self, name: str, access: str) -> None:
         """Also writes the token to `dir`/NAME.token."""
-        token = subprocess.check_output([loopback.NODE, "token", self.dir / "tokens", name, access], text=True)
+        token = new_token(self.dir / "tokens", name, access)
         file = self.dir / f"{name}.token"
         file.touch(0o600)
-        file.write_text(token)
-        self.tokens[name] = {"Authorization": "Bearer " + token.strip()}
+        file.write_text(token + "\n")
+        self.tokens[name] = {"Authorization": "Bearer " + token}
 
     def serve(self, names: list[str], flags: list[str], secure: bool) -> None:
-        members = [loopback.Node(self, name) for name in names]
+        members = [Node(self, name) for name in names]
         if secure:
             subprocess.run(["tools/certs", self.dir / "certs", *names], check=True, capture_output=True)
             for role in "read", "write", "admin":
@@ -160,22 +97,21 @@ class Cluster(loopback.Stack):
             if secure:
                 command += self.security_flags(member.name)
             member.start(*command)
-            self.nodes.append(Node(member))
+            self.nodes.append(member.web)
         for node in self.nodes:
             node.tls = self.tls() if secure else None
             # The connection that has probed the port may still count against --max-connections.
             wait_for(node.load_description)
-        for node in self.nodes:
-            wait_for(lambda node=node: node.get("/v1/keys/none", self.tokens.get("read")).status == 404)
+        wait_for(lambda: all(node.get("/v1/keys/none", self.tokens.get("read")).status == 404 for node in self.nodes))
 
     def security_flags(self, name: str) -> list[str]:
         certs = f"{self.dir}/certs"
         return ["--client-cert", f"{certs}/{name}-client.pem", "--client-key", f"{certs}/{name}-client.key",
                 "--client-ca", f"{certs}/client-ca.pem", "--tokens", f"{self.dir}/tokens"]
 
-    def replica(self, *flags: object, token: str | None = None) -> Node:
+    def replica(self, *flags: object, token: str | None = None) -> HttpPort:
         """Starts a read replica, which may have no copy yet. That of a secure cluster needs the id of its `token`."""
-        started = loopback.Node(self, "replica")
+        started = Node(self, "replica")
         upstreams = ",".join(node.started.client for node in self.nodes)
         command = [loopback.NODE, "replica", "--from", upstreams, "--client-listen", started.client,
                    "--http-listen", started.http, *flags]
@@ -183,7 +119,7 @@ class Cluster(loopback.Stack):
             command += [*self.security_flags("n1"), "--ca", self.dir / "certs/client-ca.pem",
                         "--token-file", self.dir / f"{token}.token"]
         started.process = self.start(command, started.http_port)
-        replica = Node(started)
+        replica = started.web
         replica.tls = self.nodes[0].tls
         wait_for(replica.load_description)
         return replica
@@ -194,35 +130,5 @@ class Cluster(loopback.Stack):
             context.load_cert_chain(self.dir / f"certs/{role}.pem", self.dir / f"certs/{role}.key")
         return context
 
-    def with_role(self, role: str) -> list[Node]:
+    def with_role(self, role: str) -> list[HttpPort]:
         return [node for node in self.nodes if node.get("/v1/status", self.tokens.get("read")).json["role"] == role]
-
-
-class Events:
-    """A stream of server-sent events."""
-
-    def __init__(self, node: Server, query: str, headers: dict[str, str] | None = None):
-        self.connection = node.connect()
-        self.connection.request("GET", "/v1/changes?" + query, headers={"Accept": "text/event-stream", **(headers or {})})
-        self.response = self.connection.getresponse()
-        assert self.response.status == 200, self.response.read()
-        assert self.response.headers["Content-Type"] == "text/event-stream; charset=utf-8"
-
-    def next(self) -> dict | None:
-        """Returns None at the end of the stream."""
-        event = {"event": "message"}
-        while (line := self.response.readline().decode()) != "\n":
-            if not line:
-                return None
-            name, _, value = line.rstrip("\n").partition(": ")
-            event[name] = json.loads(value) if name == "data" else value
-        return event
-
-    def next_but_keep_alives(self) -> dict | None:
-        while (event := self.next()) and event["event"] == "keep-alive":
-            pass
-        return event
-
-    def close(self) -> None:
-        self.response.close()
-        self.connection.close()

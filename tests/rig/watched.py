@@ -1,24 +1,22 @@
 """Clusters of `node serve` on the loopback interface, whose nodes can be cut off and whose disks can be filled."""
 import contextlib
-import json
 import os
 import pathlib
 import re
 import shutil
 import subprocess
 import time
-import urllib.error
-import urllib.request
 from collections.abc import Sequence
 from typing import Any
 
 import loopback
-from loopback import NODE, TIMEOUT, wait_for
+from loopback import NODE, wait_for
 
+from rig import nodes
 from rig.programs import new_token
+from rig.web import ask
 
 HAPROXY = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
-DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 # Nothing but its own process sees this disk.
 ON_A_SMALL_DISK = ["unshare", "-Urm", "sh", "-c", 'mount -t tmpfs -o size=16m disk "$0" && exec "$@"']
 
@@ -28,25 +26,11 @@ def own_address() -> str:
     return "127." + ".".join(str(1 + byte % 250) for byte in os.urandom(3))
 
 
-def ask(url: str, method: str = "GET", value: Any = None, headers: dict[str, str] | None = None) -> tuple[int, str, Any]:
-    """Returns the status, the body and the headers. The status is 0 if nobody listens."""
-    body = None if value is None else json.dumps(value).encode()
-    try:
-        response = DIRECT.open(urllib.request.Request(url, body, headers or {}, method=method), timeout=TIMEOUT)
-    except urllib.error.HTTPError as error:
-        response = error
-    except OSError:
-        return 0, "", None
-    with response:
-        return response.status, response.read().decode(), response.headers
-
-
-class Node(loopback.Node):
+class Node(nodes.Node):
     def __init__(self, stack: loopback.Stack, name: str, folder: pathlib.Path):
         super().__init__(stack, name, host=own_address(), ports=(7410, 7411, 7412), relayed=True)
         self.folder = folder
         self.url = f"http://{self.http}"
-        self.headers: dict[str, str] = {}
         folder.mkdir()
 
     def start_on_a_small_disk(self, *flags: str, **options: Any) -> None:
@@ -57,13 +41,10 @@ class Node(loopback.Node):
 
     def get(self, target: str, **headers: str) -> tuple[int, str, Any]:
         assert self.process.poll() is None, self.log()
-        return ask(self.url + target, headers=self.headers | {name.replace("_", "-"): text for name, text in headers.items()})
+        return ask(self.url + target, headers=self.authorization() | {name.replace("_", "-"): text for name, text in headers.items()})
 
     def put(self, key: str, value: Any) -> tuple[int, str, Any]:
-        return ask(f"{self.url}/v1/keys/{key}", "PUT", value, self.headers)
-
-    def send(self, request: dict) -> dict:
-        return self.ask(**request)
+        return ask(f"{self.url}/v1/keys/{key}", "PUT", value, self.authorization())
 
     def report(self, *reports: dict) -> None:
         """Poses as a replica. Each report needs a `name`, a `number`, and may have the number of the replica `above` it."""
@@ -72,13 +53,6 @@ class Node(loopback.Node):
                  **({"upstream_incarnation": f"{one['above']:016x}"} if "above" in one else {}), **one} for one in reports]
         reply = self.ask_in_turn([{"type": "feed", "kind": "subscribe"}, {"type": "feed", "kind": "freshness", "reports": full}])
         assert reply["type"] == "freshness_ok", reply
-
-    def metrics(self) -> dict[str, float]:
-        """By name and labels, without `tidemark_`."""
-        return {name: float(value) for name, value in re.findall(r"^tidemark_(.*) (\S+)$", self.get("/metrics")[1], re.MULTILINE)}
-
-    def is_ready(self) -> bool:
-        return self.get("/readyz")[0] == 200
 
     def fill_disk(self) -> pathlib.Path:
         ballast = pathlib.Path(f"/proc/{self.process.pid}/root{self.folder}/disk/ballast")
@@ -104,19 +78,22 @@ class Cluster(loopback.Stack):
                 self.token = new_token(self.dir / "tokens", "test", "write")
                 flags += [f"--tokens={self.dir}/tokens", "--insecure-network"]
             for node in self.nodes:
-                node.headers = {"Authorization": f"Bearer {self.token}"} if tokens else {}
+                node.token = self.token if tokens else None
                 if small_disks:
                     node.start_on_a_small_disk(*flags, env=environment)
                 else:
                     node.start(*flags, f"--data-dir={node.folder}" if on_disk else "--in-memory", env=environment)
             for node in self.nodes:
-                wait_for(node.is_ready if "--bootstrap" in flags else lambda node=node: node.get("/livez")[0])
+                if "--bootstrap" in flags:
+                    wait_for(node.is_ready)
+                else:
+                    node.web.get("/livez")
             until_started.pop_all()
 
     def replica(self, upstream: Node, *flags: str, name: str = "replica") -> Node:
         """Starts a read replica, and returns it when it is ready."""
         replica = Node(self, name, self.dir / os.urandom(8).hex())
-        replica.headers = upstream.headers
+        replica.token = upstream.token
         replica.start_replica([upstream.client], *flags)
         wait_for(replica.is_ready)
         return replica
@@ -135,5 +112,6 @@ class Cluster(loopback.Stack):
         (configuration,) = re.findall(r"```haproxy\n(.*?)```", manual, re.DOTALL)
         configuration = re.sub(r"10\.0\.0\.(\d)", lambda found: addresses[found[1]], configuration)
         (self.dir / "haproxy.cfg").write_text(re.sub(r" check-ssl ca-file \S+", "", configuration))
+        assert HAPROXY, "haproxy is not installed"
         self.run(HAPROXY, "-db", "-f", "haproxy.cfg")
         return f"http://{addresses['9']}:7410"

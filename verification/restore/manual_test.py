@@ -14,6 +14,7 @@ import urllib.request
 import loopback
 from loopback import TIMEOUT, wait_for
 from rig.pages import examples
+from rig.web import Server
 
 CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
 NODE = os.path.abspath(loopback.NODE)
@@ -35,13 +36,8 @@ class Node(loopback.Node):
 
     def get(self, path, **headers):
         """Returns the status, the headers and the body."""
-        request = urllib.request.Request(f"http://{self.http}{path}", headers={k.replace("_", "-"): v for k, v in headers.items()})
-        try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=TIMEOUT) as response:
-                return response.status, response.headers, response.read()
-        except urllib.error.HTTPError as error:
-            with error:
-                return error.code, error.headers, error.read()
+        response = Server(self.http_port).get(path, {k.replace("_", "-"): v for k, v in headers.items()})
+        return response.status, response.headers, response.body
 
 
 class Manual(unittest.TestCase):
