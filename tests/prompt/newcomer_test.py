@@ -1,20 +1,16 @@
 """The client without --connect. The test runs in a network namespace, where the default ports are its own."""
 
-import fcntl
 import os
 import re
 import shutil
-import socket
-import struct
 import subprocess
-import sys
 import unittest
 
 from loopback import NODE, TIMEOUT, Stack
+from rig import namespaces
 from rig.programs import CLIENT, run, temporary_folder
 from rig.terminal import Terminal
 
-UNSHARE = ["unshare", "-rn"]
 LOCALES = "/usr/lib/locale"
 
 
@@ -107,11 +103,5 @@ class Newcomer(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if sys.argv[1:2] == ["--inside"]:
-        with socket.socket() as any_socket:
-            fcntl.ioctl(any_socket, 0x8914, struct.pack("16sH22x", b"lo", 1))    # SIOCSIFFLAGS, IFF_UP
-        unittest.main(argv=sys.argv[:1] + sys.argv[2:])
-    elif subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
-        print("SKIPPED: no network namespace")
-    else:
-        os.execvp(UNSHARE[0], [*UNSHARE, sys.executable, "-B", sys.argv[0], "--inside", *sys.argv[1:]])
+    namespaces.enter()
+    unittest.main()

@@ -6,19 +6,18 @@ where the system does not allow that.
 """
 import json
 import os
-import shutil
 import signal
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
+from rig import namespaces
+
 NODE, CLIENT, EXAMPLE, CERTS = map(os.path.abspath, ["node/node", "client_cli/client_cli", "client/example", "tools/certs"])
-UNSHARE = ["unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child"]
 HOSTS = {f"n{i}": f"127.0.2.{i}" for i in (1, 2, 3)}
 CLUSTER = ",".join(f"{name}={host}" for name, host in HOSTS.items())
 PUBLIC = "10.9.0.1"  # an address of this namespace that is no loopback address
@@ -209,13 +208,8 @@ class NamesTest(unittest.TestCase):
 
 
 def main():
-    os.environ["PATH"] += ":/usr/sbin:/sbin"
-    if "--inside" not in sys.argv:
-        if not shutil.which("ip") or subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
-            return print("SKIPPED: this needs iproute2, and namespaces for users, networks and mounts")
-        return os.execvp("unshare", [*UNSHARE, sys.executable, sys.argv[0], "--inside", *sys.argv[1:]])
-    for command in "link set lo up", f"address add {PUBLIC}/32 dev lo":
-        subprocess.run(["ip", *command.split()], check=True)
+    namespaces.enter("--mount", *namespaces.PROCESSES, programs=["ip"])
+    subprocess.run(["ip", "address", "add", f"{PUBLIC}/32", "dev", "lo"], check=True)
     with tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR")) as tempfile.tempdir:
         resolver = "nameserver 127.0.0.1\n" * 3 + "options timeout:30 attempts:5\n"
         for name, text in {"hosts": "", "host.conf": "multi on\n", "resolv.conf": resolver,
@@ -225,7 +219,7 @@ def main():
                 return print(f"SKIPPED: /etc/{name} cannot be replaced in a namespace")
         with socket.socket(type=socket.SOCK_DGRAM) as silent:
             silent.bind(("127.0.0.1", 53))
-            return unittest.main(argv=[sys.argv[0], "-v", *sys.argv[2:]])
+            return unittest.main(verbosity=2)
 
 
 if __name__ == "__main__":

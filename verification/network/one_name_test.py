@@ -5,7 +5,6 @@ not allow such namespaces.
 """
 import concurrent.futures
 import os
-import shutil
 import signal
 import subprocess
 import sys
@@ -15,9 +14,9 @@ from pathlib import Path
 
 from languages import runnable
 from loopback import NODE, Node, Stack, members, wait_for
+from rig import namespaces
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
-UNSHARE = ["unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child"]
 NAME = "kv.test"
 # The client programs use a timeout of 100 s, because a busy machine can delay any call.
 PYTHON = """
@@ -144,15 +143,6 @@ class OneName(unittest.TestCase):
             self.assertEqual(int(self.command(self.nodes[5], "read", application.key).stdout), application.count)
 
 
-def main():
-    os.environ["PATH"] += ":/usr/sbin:/sbin"
-    if "--inside" not in sys.argv:
-        if not shutil.which("ip") or subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
-            return print("SKIPPED: this needs iproute2, and namespaces for users, networks and mounts")
-        return os.execvp("unshare", [*UNSHARE, sys.executable, sys.argv[0], "--inside"])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    return unittest.main(argv=sys.argv[:1])
-
-
 if __name__ == "__main__":
-    main()
+    namespaces.enter("--mount", *namespaces.PROCESSES, programs=["ip"])
+    unittest.main()

@@ -9,20 +9,19 @@ import fcntl
 import json
 import os
 import queue
-import shutil
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 from pathlib import Path
 
+from rig import namespaces
+
 NEAR, FAR = "10.9.0.1", "10.9.0.2"
 NAMES = ("n1", "n2", "n3")
 ONE_WAY_S, BYTES_PER_S, LONGEST_QUEUE_S = 0.5, 625_000, 0.2
-UNSHARE = ["unshare", "--user", "--map-root-user", "--net", "--pid", "--fork", "--kill-child"]
 
 
 def make_link():
@@ -88,14 +87,11 @@ def run(directory):
 
 
 def main():
-    os.environ["PATH"] += ":/usr/sbin:/sbin"
-    if "--inside" in sys.argv:
-        with tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR")) as directory:
-            return run(directory)
-    has_tools = shutil.which("ip") and shutil.which("unshare") and os.access("/dev/net/tun", os.W_OK)
-    if not has_tools or subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
-        return print("SKIPPED: this needs iproute2, /dev/net/tun and network namespaces")
-    return os.execvp("unshare", [*UNSHARE, sys.executable, sys.argv[0], "--inside"])
+    if not os.access("/dev/net/tun", os.W_OK):
+        return print("SKIPPED: this needs /dev/net/tun")
+    namespaces.enter(*namespaces.PROCESSES, programs=["ip"])
+    with tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR")) as directory:
+        return run(directory)
 
 
 if __name__ == "__main__":
