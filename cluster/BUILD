@@ -60,6 +60,7 @@ cc_test(
 bundled_tests(
     name = "tests",
     size = "small",
+    exclude = ["node_program_test.cc"],
     deps = [
         ":cluster",
         "//cluster/testing:fake_node_path",

@@ -105,23 +105,20 @@ def bundled_library(name, srcs, hdrs = None, deps = [], also_compiles = [], comp
         **kwargs
     )
 
-def bundled_tests(name, deps, visibility = None, **kwargs):
-    """A cc_test of all *_test.cc in the package that no target above contains. It must be the last target.
+def bundled_tests(name, deps, exclude = [], visibility = None, **kwargs):
+    """A cc_test of all *_test.cc in the package.
 
     Args:
       name: of the test; the library <name>_lib contains its test cases
       deps: of all the tests
+      exclude: patterns of the files that other targets have
       visibility: of the library
       **kwargs: other arguments of cc_test
     """
-    taken = [file.lstrip(":") for rule in native.existing_rules().values() for file in rule.get("srcs") or []]
-    srcs = [file for file in native.glob(["**/*_test.cc"], exclude = STRAY) if file not in taken]
-    if not srcs:
-        fail("All tests of this folder are in targets above, so remove this target.")
     bundled_library(
         name = name + "_lib",
         testonly = True,
-        srcs = srcs,
+        srcs = native.glob(["**/*_test.cc"], exclude = exclude + STRAY, allow_empty = False),
         unit_size = _UNIT_OF_TESTS,
         visibility = visibility,
         deps = deps,

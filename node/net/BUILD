@@ -189,6 +189,7 @@ bundled_tests(
         "//:tools/certs",
         "//common/testing:certificates.sh",
     ],
+    exclude = ["page_purger_test.cc"],
     shard_count = 2,
     deps = [
         ":connections",

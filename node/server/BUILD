@@ -75,6 +75,10 @@ cc_test(
 bundled_tests(
     name = "tests",
     size = "small",
+    exclude = [
+        "encoding_test.cc",
+        "feeds/*_test.cc",
+    ],
     shard_count = 2,
     visibility = ["//verification/mutants:__pkg__"],
     deps = [

@@ -34,6 +34,7 @@ cc_test(
 bundled_tests(
     name = "tests",
     size = "small",
+    exclude = ["refusal_cost_test.cc"],
     visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":gateway",

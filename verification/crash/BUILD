@@ -192,6 +192,11 @@ bundled_tests(
     name = "tests",
     size = "medium",
     data = ["//node"],
+    exclude = [
+        "eio_test.cc",
+        "enospc_test.cc",
+        "kill_test.cc",
+    ],
     deps = [
         ":crash",
         "//cluster",

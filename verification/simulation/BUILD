@@ -228,6 +228,7 @@ cc_test(
 bundled_tests(
     name = "tests",
     size = "medium",
+    exclude = ["leader_kills_test.cc"],
     deps = [
         ":campaign",
         ":simulation",

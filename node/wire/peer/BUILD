@@ -41,6 +41,7 @@ cc_test(
 bundled_tests(
     name = "tests",
     size = "small",
+    exclude = ["recorded_frames_test.cc"],
     visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":peer",
