@@ -57,11 +57,6 @@ sh_binary(
     ],
 )
 
-alias(
-    name = "beside_etcd",
-    actual = "//bench/compare",
-)
-
 sh_binary(
     name = "promises",
     srcs = ["promises.py"],
