@@ -8,8 +8,8 @@ address has a round trip of a second. Each cell of the table has a port and a cl
 All times are multiplied by SLOWDOWN, which is 3 unless it is given, so that a busy machine has enough slack. The test
 runs in its own namespaces, with only a loopback interface, a private /etc/hosts and a private packet filter.
 
-C++ gets a slower clock, but Python and JavaScript get only a longer timeout. So their own tests of addresses check the
-three seconds with the default timeout, in virtual time.
+C++ gets a slower clock, but Python and JavaScript get only a longer timeout. address_timing_test.py checks their
+times on a virtual clock, and also varies the timeout and the number of endpoints.
 """
 
 import asyncio

@@ -62,7 +62,7 @@ class Tries {
       this.#attempts.nextAt = overdueAt;
       if (!dial.isConnecting) return undefined;
       if (!resolver.addresses.length) return void this.#checkDialSoon(slow, now);
-      const hasOther = this.open.filter((one) => !one.isFallback).length < resolver.addresses.length;
+      const hasOther = this.#hasOtherMachine(slow);
       if (this.#hasFreeAddress(slow, now) && !(hasOther && this.#backedUp === slow)) {
         this.#backedUp = slow;
         return { at, isFallback: true };
@@ -121,6 +121,9 @@ class Tries {
    * @param {Record<string, string>} headers @param {boolean} needsCheck
    */
   start(one, request, headers, needsCheck) {
+    // Both IP families share the endpoint's time, so that the next endpoint is asked no later.
+    const slow = one.isFallback && this.open.at(-1);
+    if (slow) one.attempt.overdueAt = this.#attempts.nextAt = slow.attempt.overdueAt;
     this.open.push(one);
     this.#timed = needsCheck ? undefined : one;
     one.onTimeout = () => {
@@ -133,7 +136,9 @@ class Tries {
     const overdueMs = Math.round(attempt.overdueAt - attempt.began);
     const exchange = needsCheck ? this.#checked(one, request, headers, overdueMs)
       : one.endpoint.exchange(request, headers, overdueMs, one);
-    if (one.dial.isConnecting && !resolver.isLiteral) this.#checkDialSoon(one, attempt.began);
+    if (one.dial.isConnecting && !resolver.isLiteral) {
+      this.#checkDialSoon(one, (slow && this.#hasOtherMachine(slow) ? slow : one).attempt.began);
+    }
     exchange.then((result) => {
       one.result = result;
       if (this.open.includes(one)) this.#wake?.();
@@ -220,6 +225,11 @@ class Tries {
   /** @param {Try} slow @param {number} now */
   #checkDialSoon(slow, now) {
     this.#attempts.nextAt = this.#dialCheckAt = Math.min(slow.attempt.overdueAt, now + DIAL_MS);
+  }
+
+  /** Whether the name has more endpoints than the call is waiting for. @param {Try} slow */
+  #hasOtherMachine({ endpoint }) {
+    return this.open.filter((one) => !one.isFallback).length < endpoint.resolver.addresses.length;
   }
 
   /** Whether the endpoint has an address at which the call is not waiting. @param {Try} slow @param {number} now */

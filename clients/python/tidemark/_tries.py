@@ -72,6 +72,8 @@ class Tries:
         return [one.dial.address for one in self.open if now < one.attempt.overdue_at]
 
     def add(self, one: Try) -> None:
+        if one.is_fallback:  # both IP families share the endpoint's time, so that the next endpoint is asked no later
+            one.attempt.overdue_at = self.attempts.next_at = self.open[-1].attempt.overdue_at
         self.open.append(one)
         resolver, now = one.endpoint.resolver, one.attempt.began
         self.attempts.keep_last_round(one.attempt, resolver.fallbacks.has_fallback(one.endpoint.address), now)
