@@ -37,12 +37,18 @@ export interface AllSessions {
   clear(done?: (error?: any) => void): void;
 }
 
+/**
+ * Any object but a function, because `util.promisify` would take such a parameter for the callback. Without the first
+ * member, the compiler would prefer express-session's own overload, which returns nothing.
+ */
+type SessionObject = { cookie: object } | (object & { [Symbol.hasInstance]?: never }) | Record<string, unknown>;
+
 /** These methods of a store return a promise if they get no callback. */
 export interface SessionPromises {
   /** Resolves to `null` if there is no such session. */
   get(id: string): Promise<any>;
-  set(id: string, session: object): Promise<void>;
-  touch(id: string, session: object): Promise<void>;
+  set(id: string, session: SessionObject): Promise<void>;
+  touch(id: string, session: SessionObject): Promise<void>;
   destroy(id: string): Promise<void>;
   clear(): Promise<void>;
 }
@@ -63,7 +69,8 @@ export function sessionStore<Store>(
   expressSession: { Store: abstract new (...all: any[]) => Store },
   client: Client,
   options?: ExpressStoreOptions,
-): SessionPromises & Store & AllSessions & SessionIds;
+  // `util.promisify` takes its result from the last overload, so those without a callback come before the store's own.
+): SessionPromises & { length(): Promise<number> } & Store & AllSessions & SessionIds;
 
 export interface RateLimitInfo {
   totalHits: number;

@@ -52,6 +52,7 @@ function examplesOf(page) {
 const entryPoints = Object.entries(PACKAGES).flatMap(entryPointsOf);
 const checked = [
   write("given.d.ts", GIVEN), write("session_data.d.ts", SESSION_DATA), ...entryPoints.map(({ types }) => types),
+  write("store_calls.mts", fs.readFileSync("clients/js/tests/store_calls.mts")),
   ...fs.readdirSync(path.join(root, "docs")).filter((page) => page.endsWith(".md")).flatMap(examplesOf),
 ];
 const program = ts.createProgram([...checked, ...entryPoints.map(({ code }) => code)], {
