@@ -153,6 +153,7 @@ SEPARATE = [
             "js/tests/middleware.test.js",
             "js/tests/store.test.js",
             "js/tests/visitors.test.js",
+            "js/tests/wrapped_store.test.js",
         ],
     ),
     (
@@ -246,6 +247,20 @@ python_test(
     ]
 ]
 
+python_test(
+    name = "wrapped_express_outages_test",
+    timeout = "long",
+    src = "testing/store_outages_test.py",
+    args = ["WrappedExpress"],
+    data = DATA,
+    needs = [
+        "express",
+        "redis",
+        "passport",
+    ],
+    tags = ["slow"],
+)
+
 # The JavaScript package's tests once more, on a current Node.js. There, a warning of Node.js fails a test.
 python_test(
     name = "current_node_test",
@@ -333,6 +348,17 @@ python_test(
     tags = [
         "external",  # a part may have been skipped
         "no-sanitizers",  # it has a hundred clients in C++, and their timeouts are real
+        "slow",
+    ],
+)
+
+python_test(
+    name = "address_timing_test",
+    src = "testing/address_timing_test.py",
+    data = DATA,
+    needs = [],
+    tags = [
+        "external",  # a part may have been skipped
         "slow",
     ],
 )

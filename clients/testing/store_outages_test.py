@@ -1,4 +1,4 @@
-"""What browsers see of their sessions while a store fails, and afterwards: store_outages_test.py Express|Django
+"""What browsers see of their sessions while a store fails, and afterwards: store_outages_test.py CLASS
 
 Each test is one fault. It crosses every operation with every deployment and with every place where a session can live.
 The fault begins either before the request, or after the request has loaded its session.
@@ -243,6 +243,10 @@ class Express(Table, unittest.TestCase):
                 self.assertIsNotNone(visit(self.sites[2, False], "logout_by_passport", cookies))
             self.assertNotEqual(jar["connect.sid"], earlier["connect.sid"])
         self.assertEqual(self.lasting_markers(), before)
+
+
+class WrappedExpress(Express):
+    PROGRAM = *Express.PROGRAM, "forwards later"
 
 
 class Django(Table, unittest.TestCase):

@@ -29,6 +29,8 @@ class Exchange {
   isBodyOpen = () => true;
   /** Gives the status 500 to a response that has begun, but is still held back. @type {(() => void) | undefined} */
   failHeldResponse;
+  /** Holds a response back while its `end` is on the way through other middleware. @type {(() => void) | undefined} */
+  holdUntilEnd;
   /** Whether a wrapper further out will set a cookie for the writes of this request. */
   outerSetsCookie = false;
   hasWritten = false;

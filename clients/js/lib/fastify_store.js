@@ -4,7 +4,7 @@
 const { openRequests } = require("./middleware.js");
 const { report } = require("./report.js");
 const { Session, chosen } = require("./session.js");
-const { areAlike, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
+const { areAlike, isOvertaken, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
 const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
@@ -23,6 +23,14 @@ function isNamedByCookie(session, sid, data) {
   const name = Buffer.from(JSON.stringify([sid, generationOf(sid, data)])).toString("base64url");
   return Boolean(openRequests.get(session)?.headers.cookie?.includes(name));
 }
+
+/**
+ * Returns the Tidemark session of the request, which the plugin's object has under a symbol. A handler of a WebSocket
+ * does not run in that session.
+ * @param {any} object
+ */
+const ownerOf = (object) =>
+  Object.getOwnPropertySymbols(object).map((name) => object[name]?.tidemark).find((one) => one instanceof Session);
 
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
 function sessionStore(db, options) {
@@ -62,27 +70,28 @@ function sessionStore(db, options) {
       if (!stored || generationOf(sid, stored.data) !== generation) {
         throw Object.assign(new Error("the session does not exist, or a login has replaced it"), { code: "ENOENT" });
       }
-      if (isRenewal && isFresh(stored, data.cookie)) return;
-      const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie: data.cookie }) : data;
+      const { cookie } = isOvertaken(data.cookie, loaded?.cookie?.expires, stored.data.cookie) ? stored.data : data;
+      if (isRenewal && isFresh(stored, cookie)) return;
+      const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie }) : data;
       // A renewal has a session of its own, so that a page view sets no token.
-      const write = isRenewal ? extend(sid, stored, data.cookie, new Session()) : update(sid, stored, merged, session);
+      const write = isRenewal ? extend(sid, stored, cookie, new Session()) : update(sid, stored, merged, session);
       saved = await write.catch(unlessConditionFailed);
     }
     bases.set(session, data);
   }
 
-  /** @param {(session: Session) => Promise<unknown>} write @param {Callback} done */
-  function save(write, done) {
-    const session = chosen();
+  /** @param {(session: Session) => Promise<unknown>} write @param {Callback} done @param {Data} [object] */
+  function save(write, done, object = {}) {
+    const session = chosen(ownerOf(object));
     report(session._track(write(session), { isSave: true }), done);
   }
 
   /** @type {import("../fastify.js").SessionStore} */
   const store = {
     get: (sid, done) => void report(load(sid, chosen()), done),
-    set: (sid, object, done) => save((session) => create(sid, object, session), done),
+    set: (sid, object, done) => save((session) => create(sid, object, session), done, object),
     compareAndSet: (sid, generation, object, done) =>
-      save((session) => replace(sid, generation, object, session), done),
+      save((session) => replace(sid, generation, object, session), done, object),
     destroy: (sid, done) => save(async (session) => db.delete(keyOf(sid), { session }), done),
   };
   return store;

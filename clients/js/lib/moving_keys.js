@@ -67,7 +67,13 @@ function movingKeys(db, keys, { from, step }) {
   const withExpiry = (data) => (hasFixedExpiry(data) ? data : renewed(data));
 
   /** The old store has no versions, so the session's JSON serves as one. @param {Data} data @returns {Stored} */
-  const inOldStore = (data) => ({ version: stringify(data), data: withExpiry(data), expires: 0, isInOldStore: true });
+  const inOldStore = (data) => ({
+    version: stringify(data), expires: 0, isInOldStore: true,
+    // A renewal does not change this version, so a WebSocket's late save needs the date to be computed again.
+    get data() {
+      return withExpiry(data);
+    },
+  });
 
   /** @param {string} sid @returns {Promise<Data | undefined>} */
   async function loadOld(sid) {

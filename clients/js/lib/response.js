@@ -103,12 +103,14 @@ function holdResponse(res, exchange, isHttps) {
   let hasBegun = false;
   let isWaiting = false;
   let isFinished = false;
+  let awaitsEnd = false;
   let hasCookie = false;
   /** getHeader does not know those of writeHead. @type {unknown} */
   let givenType;
   exchange.contentType = () => givenType ?? res.getHeader("Content-Type");
   exchange.isBodyOpen = () => !res.writableEnded;
   exchange.failHeldResponse = () => held.fail();
+  exchange.holdUntilEnd = () => watchEnd(res, () => (awaitsEnd = isFinished = true));
   /** @type {CookieCheck[]} */
   const checks = [];
   cookieChecks.set(session, checks);
@@ -169,13 +171,16 @@ function holdResponse(res, exchange, isHttps) {
       if (isRefused(res, name, all)) return originals[name].apply(res, all);
       // As Node.js would do, so that other middleware adds its headers in time.
       if (!res.headersSent && ["write", "flushHeaders"].includes(name)) res.writeHead(res.statusCode);
-      if (!hasBegun && !res.headersSent && (mustWait() || checks.length)) {
+      if (!hasBegun && !res.headersSent && (mustWait() || checks.length || awaitsEnd)) {
         if (name === "writeHead") all = withoutHeaders(res, all);
         held.begin();
+        if (awaitsEnd) held.keepConnection();
       }
       hasBegun = true;
       if (!held.isHeld) return (held.forgetListeners(), inner[name].apply(res, all));
       const result = held.add(name, all);
+      // The whole body is in memory already. A writer that waits for "drain" or for its callback would never end it.
+      if (awaitsEnd && name !== "end" && typeof all.at(-1) !== "function") return name === "write" || result;
       // In HTTP/2, writeHead sends the headers by itself.
       if (!isWaiting && name !== "flush" && (name !== "writeHead" || res.stream)) beginBody();
       return result;

@@ -10,7 +10,7 @@ const { withOldOptions } = require("./old_store.js");
 const { report } = require("./report.js");
 const { addCookieCheck } = require("./response.js");
 const { Session, chosen } = require("./session.js");
-const { areAlike, checkedId, hashOf, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
+const { areAlike, checkedId, hashOf, isOvertaken, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
 const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
@@ -22,6 +22,7 @@ const { areEqual, copyOf } = require("./stored_session.js");
  * @property {string} sid
  * @property {Stored} [stored]
  * @property {Data} [base] the data from which its own changes count
+ * @property {boolean} [wasLoaded]
  * @property {Promise<unknown>} [saving]
  * @property {boolean} [isDestroyed] by this request
  * @property {Set<string>} [reassigned] the properties that were assigned the value with which they were loaded
@@ -29,14 +30,14 @@ const { areEqual, copyOf } = require("./stored_session.js");
  */
 
 /**
- * What another request has made of the cookie stays. So does its renewal if this request has made none, because the
- * expiry date that a WebSocket has loaded may have passed.
+ * What another request has made of the cookie stays, unless this request has changed the cookie or renewed it later.
  * @param {Known} known @param {Stored} stored @param {Data} data
  */
 function cookieOf({ base }, stored, { cookie }) {
   if (!base || !areAlike(cookie, base.cookie)) return cookie;
   const theirs = stored.data.cookie;
-  return cookie?.expires === base.cookie?.expires || !areAlike(cookie, theirs) ? theirs : cookie;
+  const isOlder = cookie?.expires === base.cookie?.expires || isOvertaken(cookie, base.cookie?.expires, theirs);
+  return isOlder || !areAlike(cookie, theirs) ? theirs : cookie;
 }
 
 /**
@@ -45,7 +46,6 @@ function cookieOf({ base }, stored, { cookie }) {
  */
 function watchAssignments(object, assigned) {
   for (let [name, value] of Object.entries(object)) {
-    if (name === "cookie") continue;
     /** @param {unknown} next */
     const set = (next) => {
       // `cart = cart || []` says nothing about the cart.
@@ -77,11 +77,10 @@ function sessionStore(expressSession, db, given = {}) {
    */
   const knowledge = new WeakMap();
   /**
-   * During a move: the id that a request has made, and the id in its cookie if no store has had that session.
-   * @type {WeakMap<Session, {req: any, sid: string, missed?: string}>}
+   * The requests that have begun to load their sessions, with the id in their cookie and whether no store has had it.
+   * @type {WeakMap<object, {sid: string, isMissing?: boolean}>}
    */
-  const newIds = new WeakMap();
-  const loaders = new WeakSet(); // the requests that have begun to load their sessions
+  const loaders = new WeakMap();
   let pausedUntil = 0; // of what a page view can do without, so that not every one waits for a failure
 
   /** @param {Known} known @param {unknown[]} holders */
@@ -96,7 +95,7 @@ function sessionStore(expressSession, db, given = {}) {
   function loaderOf(sid, context) {
     const own = context._exchange?.request;
     const req = (own?.sessionID === sid ? [own] : requestsOf(sid)).find((one) => !one.session && !loaders.has(one));
-    if (req) loaders.add(req);
+    if (req) loaders.set(req, { sid });
     return req;
   }
 
@@ -120,6 +119,8 @@ function sessionStore(expressSession, db, given = {}) {
    */
   function watch(known, object) {
     watchAssignments(object, (name, value) => {
+      // express-session replaces the cookie of a loaded object, and builds the request's session around the new cookie.
+      if (name === "cookie") return remember(known, value);
       if (!isDeepStrictEqual(value, known.base?.[name])) return;
       (known.reassigned ??= new Set()).add(name);
       known.latest ??= fetchLatest(known.sid);
@@ -144,6 +145,32 @@ function sessionStore(expressSession, db, given = {}) {
     await null; // express-session may be about to save
     await known.saving;
     return known.isDestroyed || known.stored !== stored || (await fetchLatest(known.sid)) !== undefined;
+  }
+
+  /** Ties `req.session` to the load from which it was built. @param {Known | undefined} known @param {any} req */
+  function attach(known, req) {
+    if (!known || knowledge.has(req.session)) return;
+    remember(known, req.session, req.session.cookie, req, req.tidemark);
+    watch(known, req.session);
+    const value = `=${encodeURIComponent(`s:${known.sid}.`)}`;
+    addCookieCheck(req.tidemark, (line) => (line.includes(value) ? isCurrent(known) : undefined));
+  }
+
+  /** Whether the site has put a wrapper around this store, as for logs or metrics. @param {any} req */
+  const isWrapped = (req) =>
+    ["createSession", "set", "destroy"].some((name) => req.sessionStore?.[name] !== TidemarkStore.prototype[name]);
+
+  /** A wrapper need not call our `createSession`. @param {Known} loaded @param {any} req */
+  function attachBehindWrapper(loaded, req) {
+    let object = req.session;
+    /** @param {any} next */
+    const set = (next) => {
+      object = next;
+      const known = next?.id === loaded.sid ? recall(loaded.sid, next.cookie, req.tidemark, req) : undefined;
+      if (!known?.isDestroyed) attach(known, req);
+    };
+    remember(loaded, req);
+    Object.defineProperty(req, "session", { get: () => object, set, enumerable: true, configurable: true });
   }
 
   /** @param {Known} known @param {Data} data @param {Session} session */
@@ -223,8 +250,9 @@ function sessionStore(expressSession, db, given = {}) {
     // The request is a surer guide than the context, which is that of whoever ends the response.
     const session = chosen(object.req?.tidemark);
     const data = copyOf(object);
-    let known = recall(sid, object, object.cookie, object.req, session) ?? { sid: checkedId(sid) };
-    if (known.isDestroyed && object.req && !recall(sid, object)) {
+    let known = recall(sid, object, object.cookie, object.req, session, session._exchange?.request) ??
+      { sid: checkedId(sid) };
+    if (known.isDestroyed && recall(sid, object.req) && !recall(sid, object)) {
       // It was made after the logout, and `genid` has repeated the id. If the content is the same too, express-session
       // believes that it is saved, and only touches it.
       [known, action] = [{ sid }, save];
@@ -237,13 +265,20 @@ function sessionStore(expressSession, db, given = {}) {
     await (action === save || known.latest ? session._track(work, { isSave: true }) : work);
   }
 
+  /** Whether express-session has made this id for this request. @param {any} req @param {string} sid */
+  function hasNewId(req, sid) {
+    if (req?.sessionID !== sid || !req.sessionStore || (req.session && req.session.id !== sid)) return false;
+    const isInCookie = loaders.get(req)?.sid === sid || req.headers.cookie?.includes(encodeURIComponent(`s:${sid}.`));
+    return !isInCookie && !recall(sid, req, req.tidemark)?.wasLoaded;
+  }
+
   /** Returns the function that ends this session. @param {string} sid @param {Session} session */
   function removalOf(sid, session) {
-    const made = [session, ...requestsOf(sid).map((req) => req.tidemark)].map((one) => newIds.get(one))
-      .find((one) => one?.sid === sid);
-    const hasResponded = made?.req.res?.headersSent || made?.req.tidemark._exchange?.outlivesResponse;
-    const isUnsent = made && !(hasResponded && recall(sid, made.req));
-    return () => (moving && isUnsent ? moving.removeUnsent(sid, session, made.missed) : remove(sid, session));
+    const req = moving && [session._exchange?.request, ...requestsOf(sid)].find((one) => hasNewId(one, sid));
+    const hasResponded = req?.res?.headersSent || req?.tidemark?._exchange?.outlivesResponse;
+    if (!moving || !req || (hasResponded && recall(sid, req, req.tidemark))) return () => remove(sid, session);
+    const load = loaders.get(req);
+    return () => moving.removeUnsent(sid, session, load?.isMissing ? load.sid : undefined);
   }
 
   /** @param {string} sid */
@@ -271,25 +306,9 @@ function sessionStore(expressSession, db, given = {}) {
   /** The sessions of open requests have their real ids, so that `id !== req.sessionID` spares the present browser. */
   const list = () => all([...openRequests.values()].map((req) => req.sessionID).filter((id) => typeof id === "string"));
 
-  /** @type {((req: any) => void) | undefined} */
-  let generate;
-
   // No method is declared `async`, because express-openid-connect would then call that method in another way.
   class TidemarkStore extends expressSession.Store {
     [IS_STORE] = true;
-
-    /** express-session assigns this function, and calls it to give a request a new id. */
-    get generate() {
-      return generate;
-    }
-
-    set generate(assigned) {
-      generate = !moving ? assigned : (req) => {
-        const missed = req.session ? undefined : req.sessionID;
-        assigned?.call(this, req);
-        if (req.tidemark) newIds.set(req.tidemark, { req, sid: req.sessionID, missed });
-      };
-    }
 
     /** @param {string} sid @param {Callback} [done] */
     get(sid, done) {
@@ -299,11 +318,16 @@ function sessionStore(expressSession, db, given = {}) {
       const req = loaderOf(sid, context);
       // Nor does the token of a WebSocket's handshake, when a handler reloads the session.
       const session = isSuspect || (!req && context._exchange?.outlivesResponse) ? new Session() : context;
+      // A wrapper may pass a save or a logout on only after express-session has begun the response.
+      if (req && isWrapped(req)) req.tidemark._exchange.holdUntilEnd?.();
       return report(find(sid, session).then((stored) => {
+        if (req && !stored) loaders.set(req, { sid, isMissing: true });
         if (!stored) return null;
-        const [known, object] = [{ sid, stored, base: stored.data }, copyOf(stored.data)];
+        const [known, object] = [{ sid, stored, base: stored.data, wasLoaded: true }, copyOf(stored.data)];
         remember(known, object, object.cookie, session);
-        if (!req) watch(known, object); // a request gets another object, from `createSession`
+        if (req && !isWrapped(req)) return object; // `createSession` follows
+        watch(known, object);
+        if (req) attachBehindWrapper(known, req);
         return object;
       }, (error) => {
         // With `unset: "destroy"`, express-session takes a request that has an id but no session for a logout.
@@ -316,11 +340,7 @@ function sessionStore(expressSession, db, given = {}) {
     createSession(req, loaded) {
       const known = knowledge.get(loaded) ?? recall(req.sessionID, req.tidemark);
       const object = super.createSession(req, loaded);
-      if (!known) return object;
-      remember(known, object, object.cookie, req, req.tidemark);
-      watch(known, object);
-      const value = `=${encodeURIComponent(`s:${known.sid}.`)}`;
-      addCookieCheck(req.tidemark, (line) => (line.includes(value) ? isCurrent(known) : undefined));
+      attach(known, req);
       return object;
     }
 

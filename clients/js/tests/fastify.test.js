@@ -8,6 +8,7 @@ const sessionPlugin = require("@fastify/session");
 const Fastify = require("fastify");
 const { plugin, sessionStore } = require("../fastify.js");
 const { run, secret } = require("./manual.js");
+const { clock } = require("./site.js");
 const { Queue, fixture, indexOf, nodes, send } = require("./support.js");
 
 const withDefaults = (db) => Fastify().register(plugin, { secret }).register(cookiePlugin)
@@ -84,4 +85,22 @@ test("a page view writes only after a tenth of the lifetime, and sets no token",
 test("the wrong order of the plugins is refused", async () => {
   const app = Fastify().register(cookiePlugin).register(sessionPlugin, { secret }).register(plugin, { secret });
   await assert.rejects(app.ready(), /before @fastify\/session/);
+});
+
+test("a late save, as in a WebSocket, keeps the changes and renewals of pages, but can end the session", async (t) => {
+  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
+  let ofSocket;
+  await visit((session) => (session.user = "ada"));
+  await visit((session) => (ofSocket = session));
+  for (const seconds of [9000, 18_000]) {
+    moveTo(seconds);
+    await visit((session) => (session.page = seconds));
+  }
+  delete cookies.tidemark; // which cannot cover the late saves
+  await ofSocket.save();
+  await Object.assign(ofSocket, { room: "a" }).save();
+  assert.equal(await visit(({ user, page, room }) => [user, page, room]), "ada,18000,a");
+  ofSocket.cookie.expires = new Date(0);
+  await ofSocket.save();
+  assert.equal(await visit(({ user }) => user), "undefined");
 });

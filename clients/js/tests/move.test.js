@@ -11,6 +11,7 @@ const { middleware, sessionStore } = require("../express.js");
 const { run } = require("./manual.js");
 const { startRedis } = require("./redis.js");
 const { clock } = require("./site.js");
+const { WRAPPERS } = require("./store_wrappers.js");
 const { fixture, listen, problem, send, times } = require("./support.js");
 
 // The web servers are numbered: 0 uses only Redis, 1 and 2 run migration steps 1 and 2, and 3 uses only Tidemark.
@@ -19,7 +20,7 @@ const call = (store, method, ...all) =>
   new Promise((resolve, reject) => store[method](...all, (error, result) => (error ? reject(error) : resolve(result))));
 const redis = startRedis();
 
-async function fleet(t, { ofRedis = {}, ofSession = {} } = {}) {
+async function fleet(t, { ofRedis = {}, ofSession = {}, wrap = (store) => store } = {}) {
   const given = await fixture(t);
   const { through: db, prefix } = given;
   const plain = new RedisStore({ client: redis, prefix, ...ofRedis });
@@ -42,7 +43,8 @@ async function fleet(t, { ofRedis = {}, ofSession = {} } = {}) {
     const app = express();
     if (store !== plain) app.use(middleware({ secret: "secret" }));
     app.use(session({
-      secret: "secret", store, resave: false, saveUninitialized: false, cookie: { maxAge: DAY }, ...ofSession,
+      secret: "secret", store: wrap(store), resave: false, saveUninitialized: false, cookie: { maxAge: DAY },
+      ...ofSession,
     }));
     app.get("/login", (req, res, next) => req.session.regenerate((error) => {
       req.session.user = req.query.user;
@@ -319,4 +321,20 @@ test("the manual's migration example finds a session in Redis", async (t) => {
   for (const move of [null, {}, { from }, { from, step: "1" }, { from: redis, step: 1 }, { from, step: 1, ttl: 1 }]) {
     assert.throws(() => sessionStore(session, db, { move }), TypeError);
   }
+});
+
+test("at step 1, a save whose own cookie has expired keeps a session that pages have renewed in Redis", async (t) => {
+  const [{ stores: [plain, store] }, moveTo] = [await fleet(t), clock(t)];
+  await plain.set("id", { cookie: { originalMaxAge: DAY, expires: new Date(Date.now() + DAY) } });
+  const ofSocket = await store.get("id");
+  moveTo(2 * DAY / 1000);
+  await store.set("id", Object.assign(ofSocket, { room: "a" }));
+  assert.equal((await plain.get("id"))?.room, "a");
+});
+
+test("behind a wrapper, a new visitor's login at step 2 needs neither Redis nor a marker", async (t) => {
+  const { login, hooks, db, prefix } = await fleet(t, { wrap: WRAPPERS["forwards later"] });
+  hooks.around = () => assert.fail("Redis is down");
+  const { seenAt } = await login(2);
+  assert.deepEqual([await seenAt(2), await db.count(`${prefix}moved/`)], [{ user: "ada" }, 0]);
 });

@@ -9,8 +9,10 @@ const passport = require("passport");
 const { createClient } = require("redis");
 const { middleware, sessionStore } = require("../express.js");
 const { Client } = require("../index.js");
+const { WRAPPERS } = require("./store_wrappers.js");
 
-const { port, step, tidemark, redis, ignores, gate } = JSON.parse(process.argv[2]);
+const { port, step, tidemark, redis, ignores, gate } = JSON.parse(process.argv.at(-1));
+const wrap = WRAPPERS[process.argv[2]] ?? ((store) => store);
 // With its offline queue, the client would treat a Redis that is down like a silent one.
 const client = createClient({ url: `redis://${redis}`, disableOfflineQueue: true, socket: { reconnectStrategy: 50 } });
 const ignoring = Object.fromEntries(["get", "set", "del", "expire"].map((name) =>
@@ -18,7 +20,7 @@ const ignoring = Object.fromEntries(["get", "set", "del", "expire"].map((name) =
 const from = new RedisStore({ client: ignores ? ignoring : client });
 // The servers differ in their options. The one that first stores a session in Tidemark has the shorter encoding.
 const options = { compact: step === 2 && !ignores, ...(step < 3 && { move: { from, step } }) };
-const store = step ? sessionStore(session, new Client(tidemark), options) : from;
+const store = step ? wrap(sessionStore(session, new Client(tidemark), options)) : from;
 const call = (object, method) =>
   new Promise((resolve, reject) => object[method]((error) => (error ? reject(error) : resolve())));
 

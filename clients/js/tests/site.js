@@ -6,8 +6,8 @@ const session = require("express-session");
 const { middleware, sessionStore } = require("../express.js");
 const { Queue, all, fixture, listen, send } = require("./support.js");
 
-/** `before` and `after` are middleware on either side of Tidemark's. */
-async function site(t, { before = [], after = [], ...options } = {}, ofSession = {}) {
+/** `before` and `after` are middleware on either side of Tidemark's. `wrap` wraps the store. */
+async function site(t, { before = [], after = [], wrap = (store) => store, ...options } = {}, ofSession = {}) {
   const given = await fixture(t);
   const { through, prefix, key } = given;
   const [app, parked] = [express(), new Queue()];
@@ -15,7 +15,7 @@ async function site(t, { before = [], after = [], ...options } = {}, ofSession =
   app.get("/token", (req, res) => res.send(req.tidemark.token));
   app.get("/read", async (req, res) => res.json(await through.get(key)));
   app.use(session({
-    secret: "secret", store: sessionStore(session, through, { prefix }), resave: false, saveUninitialized: false,
+    secret: "secret", store: wrap(sessionStore(session, through, { prefix })), resave: false, saveUninitialized: false,
     cookie: { maxAge: 1_000_000 }, ...ofSession,
   }));
   app.get("/login", (req, res) => (Object.assign(req.session, { user: "ada", theme: "dark" }), res.redirect("/me")));

@@ -299,3 +299,34 @@ test("a save keeps another request's renewal, although its own cookie has expire
   await set("id", Object.assign(ofSocket, { room: 1 }));
   assert.equal((await get("id"))?.room, 1);
 });
+
+test("a save after the response keeps another request's later renewal", async (t) => {
+  const [{ visit, park }, moveTo] = [await site(t), clock(t)];
+  await visit("/login");
+  moveTo(10);
+  const { req, end } = await park();
+  await end(); // which renews the request's cookie, as the end of a Socket.IO handshake does
+  for (const seconds of [900, 1800]) {
+    moveTo(seconds);
+    await visit("/me");
+  }
+  await promisify(req.session.save).call(Object.assign(req.session, { user: "bob" }));
+  moveTo(2700);
+  assert.equal((await visit("/me")).body, "bob");
+});
+
+test("a site can shorten a session, also while another request renews it", async (t) => {
+  const moveTo = clock(t);
+  for (const method of ["get", "load"]) { // only the cookie of `load` adjusts its originalMaxAge
+    const { visit, park, stored } = await site(t);
+    moveTo(0);
+    await visit("/login");
+    const { req: { sessionID, sessionStore: store }, end } = await park();
+    const loaded = await promisify(store[method]).call(store, sessionID);
+    moveTo(200);
+    await end();
+    loaded.cookie.expires = new Date(Date.now() + 300_000);
+    await store.set(sessionID, Object.assign(loaded, { isLeaving: true }));
+    assert.equal((await stored())[0].value.expires, Date.now() + 300_000);
+  }
+});
