@@ -1,5 +1,6 @@
 # The packages for Python and JavaScript are not built. Their tests run against real nodes.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
 load("//:tools/python_test.bzl", "python_test")
 
@@ -258,7 +259,7 @@ python_test(
         "redis",
         "passport",
     ],
-    tags = ["slow"],
+    tags = ["full"],
 )
 
 # The JavaScript package's tests once more, on a current Node.js. There, a warning of Node.js fails a test.
@@ -332,6 +333,47 @@ python_test(
     data = DATA + [
         "//client/testing:watch_user",
         "//client_cli:testing/client_cli",
+    ],
+    needs = [],
+    tags = [
+        "external",  # a part may have been skipped
+        "slow",
+    ],
+)
+
+# Inserts the first C++ example under a heading of the manual for each line `EXAMPLE PAGE HEADING`.
+genrule(
+    name = "manual_loops_source",
+    srcs = [
+        "testing/manual_loops.cc.in",
+        "//docs:cpp.md",
+        "//docs:locks.md",
+    ],
+    outs = ["manual_loops.cc"],
+    cmd = """while read -r first page heading; do
+      if [ "$$first" = EXAMPLE ]; then
+        sed "1,/^## $$heading/d" "$$(dirname $(location //docs:cpp.md))/$$page" | sed '1,/^```cpp/d; /^```/,$$d'
+      else
+        printf '%s\\n' "$$first $$page $$heading"
+      fi
+    done <$(location testing/manual_loops.cc.in) >$@""",
+)
+
+cc_binary(
+    name = "manual_loops",
+    testonly = True,
+    srcs = ["manual_loops.cc"],
+    deps = ["//client"],
+)
+
+python_test(
+    name = "manual_loops_test",
+    src = "testing/manual_loops_test.py",
+    data = DATA + [
+        ":manual_loops",
+        "//client_cli:without_harness",
+        "//docs:locks.md",
+        "//docs:watching.md",
     ],
     needs = [],
     tags = [

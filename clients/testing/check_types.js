@@ -20,6 +20,9 @@ const GIVEN = `
   type Emitter<Given> = { on(name: string, listener: (given: Given) => void): void };
   declare const io: Emitter<Emitter<any> & { request: any }> & { engine: { use(layer: Function): void } };
   declare const queue: { add(name: string, data: object): any; process(name: string, work: (job: any) => any): void };
+  declare const day: string;
+  declare function lead(signal: AbortSignal): Promise<void>;
+  declare function makeReport(): Promise<void>;
   declare function sendReport(how: { fencingToken: number; signal: AbortSignal }): Promise<void>;`;
 const SESSION_DATA =
   'import "express-session"; declare module "express-session" { interface SessionData { user: string } }';
