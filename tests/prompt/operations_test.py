@@ -1,13 +1,11 @@
 """Batch reads, counters, imports in transactions, stale reads and read replicas at the command line."""
 
 import json
-import socketserver
 import subprocess
 import unittest
-from socket import create_connection
 
 from loopback import NODE, wait_for
-from rig.links import fake_server
+from rig.links import line_proxy
 from served import Served
 
 
@@ -77,17 +75,9 @@ class Commands(Served):
 class Import(Served):
     def pose_as_level_two(self):
         """Returns the list of the requests that the node gets."""
-        requests, node = [], self.nodes[0]
-
-        class Handler(socketserver.StreamRequestHandler):
-            def handle(self):
-                with create_connection((node.host, node.client_port)) as upstream, upstream.makefile("rb") as replies:
-                    for line in self.rfile:
-                        requests.append(line)
-                        upstream.sendall(line)
-                        self.wfile.write(replies.readline().replace(b'"knows_level": 4', b'"knows_level": 2'))
-
-        self.connect = fake_server(self, Handler)
+        requests = []
+        self.connect = line_proxy(self, self.nodes[0], on_request=requests.append,
+                                  on_reply=lambda reply: reply.replace(b'"knows_level": 4', b'"knows_level": 2'))
         return requests
 
     def import_file(self, rows, status=0):

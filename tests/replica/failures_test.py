@@ -1,13 +1,12 @@
 """Read replicas whose upstreams fail, whose cluster has no majority, or is restored."""
 import concurrent.futures
-import contextlib
 import signal
-import socket
 import subprocess
 import unittest
 
 from fleet import NEW, FleetTest, as_text
-from loopback import NODE, in_background, wait_for
+from loopback import NODE, wait_for
+from rig.links import line_proxy
 from rig.programs import CLIENT
 
 LARGE = "v" * 500_000
@@ -107,20 +106,7 @@ class Upstreams(FleetTest):
 
     def test_a_write_whose_connection_breaks_is_not_sent_again(self):
         (node,) = self.cluster()
-
-        def lose_the_reply(near):
-            def pass_requests():
-                with contextlib.suppress(OSError, ValueError):
-                    for request in near.rfile:
-                        far.sendall(request)
-
-            with socket.create_connection((node.host, node.client_port)) as far, far.makefile("rb") as replies:
-                in_background(pass_requests)
-                while (reply := replies.readline()) and b"txn_ok" not in reply:
-                    near.wfile.write(reply)
-                near.request.shutdown(socket.SHUT_RDWR)
-
-        replica = self.replica([self.fake_upstream(lose_the_reply)])
+        replica = self.replica([line_proxy(self, node, lambda reply: None if b"txn_ok" in reply else reply)])
         self.assertEqual(replica.ask(type="txn", txn=[["add", "count", 1]]).get("code"), 13)
         self.assertEqual(replica.read("count", replica.write("later", 0)), (1, "r1"))
 

@@ -5,7 +5,7 @@ import socket
 import unittest
 
 from fleet import NEW, FleetTest, as_text
-from loopback import in_background
+from rig.links import line_proxy
 from rig.web import Events
 
 STORED = '{"a":[1.5,null,{"value":[]}],"b":"ü, \\"x\\": y"}'.encode()
@@ -13,21 +13,6 @@ VALUE = json.loads(STORED)
 
 
 class Values(FleetTest):
-    def rewriting(self, node, rewrite):
-        """Returns the address of a relay that passes each reply through `rewrite`."""
-        def relay(near):
-            def pass_requests():
-                with contextlib.suppress(OSError, ValueError):
-                    for request in near.rfile:
-                        far.sendall(request)
-
-            with socket.create_connection((node.host, node.client_port)) as far, far.makefile("rb") as replies:
-                in_background(pass_requests)
-                for reply in replies:
-                    near.wfile.write(rewrite(reply))
-
-        return self.fake_upstream(relay)
-
     def test_http_replies_have_the_stored_text(self):
         (node,) = self.cluster()
         since = "since=" + as_text(node.write("earlier", 0))
@@ -57,7 +42,7 @@ class Values(FleetTest):
             def rewrite(line):
                 reply = json.loads(line, object_pairs_hook=lambda members: dict(order(members)))
                 return json.dumps(reply, **how).encode() + b"\n"
-            return self.rewriting(node, rewrite)
+            return line_proxy(self, node, rewrite)
 
         (node,) = self.cluster()
         node.write("loaded", [VALUE])
@@ -76,7 +61,7 @@ class Values(FleetTest):
         (node,) = self.cluster()
         node.write("x", VALUE)
         texts = [STORED, b'{"a":1,"a":1}', b'["\xff"]', b"[1,]"]
-        upstream = self.rewriting(node, lambda line: line.replace(STORED, texts.pop()) if texts and STORED in line else line)
+        upstream = line_proxy(self, node, lambda line: line.replace(STORED, texts.pop()) if texts and STORED in line else line)
         replica = self.replica([upstream])
         self.assertEqual((texts, replica.web.get("/v1/keys/x", NEW).body), ([], STORED + b"\n"))
 
@@ -92,7 +77,7 @@ class Values(FleetTest):
             received.append(len(reply))
             return reply
 
-        replica = self.replica([self.rewriting(node, note_size)])
+        replica = self.replica([line_proxy(self, node, note_size)])
         self.assertLess(sum(received), 200_000, "the values have 800 kB")
         page = replica.ask(type="scan", prefix="session/", limit=3_000, session=session, if_behind="wait")
         self.assertEqual((page["served_by"], {item["key"]: item["value"] for item in page["items"]}), ("r1", values))
