@@ -53,6 +53,14 @@ class Node(loopback.Node):
         return f'replica_upstream{{upstream="{address}"}}' in self.metrics()
 
 
+def decided(node: loopback.Node, /, **body: Any) -> dict[str, Any]:
+    """Repeats a request until it succeeds or fails with a permanent error."""
+    try:
+        return wait_for(lambda: (reply := node.ask(**body)).get("code") not in (11, 13) and reply, body["type"])
+    except OSError as error:
+        raise AssertionError(f"{node.name} does not serve: {node.log()[-1000:]}") from error
+
+
 class HttpPort(Server):
     def __init__(self, started: Node):
         super().__init__(started.http_port, started.host)

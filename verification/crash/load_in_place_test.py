@@ -15,10 +15,12 @@ import unittest
 import urllib.error
 import urllib.request
 
+from rig.nodes import decided
+from rig.programs import CLIENT
+
 sys.dont_write_bytecode = True
 from loopback import NODE, Node, Stack, members, wait_for
 
-CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 HELD_LOAD = pathlib.Path("verification/crash/held_load.so").resolve()
 DROPS_KEYS = "in place. It is not ready until then"
 NOISE = base64.b64encode(random.Random(1).randbytes(150_000)).decode()
@@ -34,14 +36,14 @@ class LoadInPlace(unittest.TestCase):
         self.acknowledged = {}
         while self.write(self.nodes[0], len(self.acknowledged), 0):
             pass
-        leader = self.ask(self.nodes[0], type="status")["leader"]
+        leader = decided(self.nodes[0], type="status")["leader"]
         self.leader, self.other, self.loader = sorted(self.nodes, key=lambda node: node.name != leader)
-        self.ask(self.loader, type="read", key=0)
+        decided(self.loader, type="read", key=0)
         self.loader.kill()
         segment = max(self.stack.dir.glob(f"{self.other.name}/log-*"))
         self.overwrite(1)
         # A leader that has begun to read its log for the follower keeps that log for 20 election timeouts.
-        transfer = self.ask(self.leader, type="transfer_leader", to=self.other.name)
+        transfer = decided(self.leader, type="transfer_leader", to=self.other.name)
         self.assertEqual(transfer["type"], "transfer_leader_ok")
         self.leader, self.other = self.other, self.leader
         self.backup(self.leader)
@@ -55,19 +57,9 @@ class LoadInPlace(unittest.TestCase):
                    "--election-timeout-ms", 2000, 4000, program=["prlimit", f"--data={320 << 20}", NODE],
                    env={"LD_PRELOAD": str(HELD_LOAD), "HOLD_LOCK": self.lock.name})
 
-    def ask(self, node, **body):
-        def decided():
-            try:
-                reply = node.ask(**body)
-            except OSError:
-                self.fail(f"{node.name} has ended: {node.log()[-1000:]}")
-            return reply.get("code") not in (11, 13) and reply
-
-        return wait_for(decided, body["type"])
-
     def write(self, node, key, version):
         """Returns false if the cluster is full."""
-        reply = self.ask(node, type="write", key=key, value=f"{version}{NOISE}")
+        reply = decided(node, type="write", key=key, value=f"{version}{NOISE}")
         if reply.get("reason") == "data_full":
             return False
         self.assertEqual(reply["type"], "write_ok")
@@ -91,14 +83,14 @@ class LoadInPlace(unittest.TestCase):
 
     def assert_loader_has_everything(self):
         self.release()
-        self.ask(self.loader, type="read", key=0)
+        decided(self.loader, type="read", key=0)
         for key, version in self.acknowledged.items():
-            reply = self.ask(self.loader, type="ryw_read", key=key, last_write_index=0, if_behind="fail")
+            reply = decided(self.loader, type="ryw_read", key=key, last_write_index=0, if_behind="fail")
             self.assertTrue(reply["value"] == f"{version}{NOISE}", key)
-        self.assertFalse(self.ask(self.loader, type="status").get("diverged"))
+        self.assertFalse(decided(self.loader, type="status").get("diverged"))
 
     def test_a_loading_node_forwards_reads_and_reports_not_ready(self):
-        self.assertEqual(self.ask(self.loader, type="ryw_read", key=0, last_write_index=0)["value"][0], "1")
+        self.assertEqual(decided(self.loader, type="ryw_read", key=0, last_write_index=0)["value"][0], "1")
         self.assertTrue(self.write(self.leader, 0, 2))
         with self.assertRaises(urllib.error.HTTPError) as refused:
             urllib.request.urlopen(f"http://{self.loader.http}/readyz")

@@ -6,19 +6,18 @@ They are judged by their peaks of resident memory, as in a container.
 """
 import concurrent.futures
 import itertools
-import os
 import signal
 import subprocess
 import sys
 import unittest
 
-sys.dont_write_bytecode = True
 from loopback import Node, Stack, members, wait_for
 from resident import peak_mib
+from rig.nodes import decided
+from rig.programs import CLIENT
 
 MIB = 1 << 20
 MEMORY = 512 * MIB
-CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 
 
 def batches(operations, length, keys=sys.maxsize):
@@ -59,23 +58,13 @@ class Memory(unittest.TestCase):
         node.start("--cluster", members(self.nodes), "--learners", "n2", "--bootstrap", "--io-threads", 2,
                    "--data-dir", self.stack.dir, "--memory-guard", MEMORY)
 
-    def ask(self, node, **body):
-        def decided():
-            try:
-                reply = node.ask(**body)
-            except OSError:
-                self.fail(f"{node.name} has ended: {node.log()[-1000:]}")
-            return reply.get("code") not in (11, 13) and reply
-
-        return wait_for(decided, body["type"])
-
     def write_filler(self):
-        self.assertEqual(self.ask(self.leader, type="write", key="filler", value="v" * 1_000_000)["type"], "write_ok")
+        self.assertEqual(decided(self.leader, type="write", key="filler", value="v" * 1_000_000)["type"], "write_ok")
 
     def fill(self, transactions):
         self.keys = 0
         for txn in transactions:
-            if (reply := self.ask(self.leader, type="txn", txn=txn))["type"] != "txn_ok":
+            if (reply := decided(self.leader, type="txn", txn=txn))["type"] != "txn_ok":
                 break
             self.keys = max(self.keys, int(txn[-1][1].removeprefix("k/")) + 1)
         self.assertEqual(reply.get("reason"), "data_full", reply)
@@ -85,11 +74,11 @@ class Memory(unittest.TestCase):
         each = max(1, self.keys // 500)  # a deletion returns the value
         for first in range(0, self.keys, each):
             txn = [["delete", f"k/{key}"] for key in range(first, first + each)]
-            self.assertEqual(self.ask(self.leader, type="txn", txn=txn)["type"], "txn_ok")
+            self.assertEqual(decided(self.leader, type="txn", txn=txn)["type"], "txn_ok")
 
     def settle(self):
         for node in self.nodes:
-            self.assertEqual(self.ask(node, type="read", key="missing")["code"], 20)
+            self.assertEqual(decided(node, type="read", key="missing")["code"], 20)
             self.peak = max(self.peak, peak_mib(node.process.pid))
         self.assertLess(self.peak * MIB, MEMORY)
 
@@ -104,10 +93,10 @@ class Memory(unittest.TestCase):
         backup.unlink()
         # The leader keeps its log for a while if the follower was catching up.
         wait_for(lambda: not segment.exists(), "the leader to drop the log that the follower needs")
-        snapshot = self.ask(self.leader, type="status")["snapshot_index"]
+        snapshot = decided(self.leader, type="status")["snapshot_index"]
         resume()
         self.settle()
-        status = self.ask(self.follower, type="status")
+        status = decided(self.follower, type="status")
         self.assertGreaterEqual(status["applied_index"], snapshot)
         self.assertEqual(status["snapshot_index"], snapshot)
 
@@ -116,14 +105,14 @@ class Memory(unittest.TestCase):
         command = [CLIENT, "--connect", self.leader.client, "backup", self.stack.dir / "busy"]
         again = list(writes(1_000, self.keys - 1_000))
         with subprocess.Popen(command) as backup, concurrent.futures.ThreadPoolExecutor(8) as pool:
-            replies = pool.map(lambda txn: self.ask(self.leader, type="txn", txn=txn), again)
+            replies = pool.map(lambda txn: decided(self.leader, type="txn", txn=txn), again)
             self.assertEqual({reply["type"] for reply in replies}, {"txn_ok"})
         self.assertEqual(backup.returncode, 0)
         self.settle()
 
     def survives(self, transactions, outcome_bytes=0, memory_per_byte=1.5):
         self.fill(transactions)
-        data = self.ask(self.leader, type="status")["data_bytes"]
+        data = decided(self.leader, type="status")["data_bytes"]
         # The manual's rule for sizing.
         self.assertGreater(memory_per_byte * data + 3 * outcome_bytes + 160 * MIB, MEMORY)
         self.catch_up_by_snapshot(lambda: self.follower.process.send_signal(signal.SIGSTOP),
@@ -132,7 +121,7 @@ class Memory(unittest.TestCase):
         self.leader.kill()
         self.start(self.leader)
         self.settle()
-        self.assertEqual([self.ask(node, type="status")["data_bytes"] for node in self.nodes], [data, data])
+        self.assertEqual([decided(node, type="status")["data_bytes"] for node in self.nodes], [data, data])
         print(f"{self.id()}: {data // MIB} MiB of data, at most {self.peak} MiB resident", flush=True)
 
     def test_small_keys(self):
@@ -159,10 +148,10 @@ class Memory(unittest.TestCase):
         self.survives(expiring_keys())
 
     def test_remembered_outcomes(self):
-        opened = self.ask(self.leader, type="open")
+        opened = decided(self.leader, type="open")
         for seq in range(1, 131):
             once = {"client": opened["client"], "key": opened["key"], "seq": seq}
-            reply = self.ask(self.leader, type="txn", txn=[["r", "filler", None], ["w", "seq", seq]], once=once)
+            reply = decided(self.leader, type="txn", txn=[["r", "filler", None], ["w", "seq", seq]], once=once)
             self.assertEqual(reply["type"], "txn_ok")
         self.survives(writes(1_000), outcome_bytes=130_000_000)
 

@@ -5,34 +5,23 @@ These inputs are the flags, the peers' hello messages, and the memory guard's li
 """
 import concurrent.futures
 import os
-import re
 import signal
 import sys
 import unittest
-import urllib.request
 
 sys.dont_write_bytecode = True
-sys.path[:0] = "cluster", "testdata/released"
-from loopback import NODE, Node, Stack, members, wait_for
+sys.path.insert(0, "testdata/released")
+from loopback import NODE, Stack, members, wait_for
 from nodes import Piped
+from rig.nodes import Node, decided
 
 # Long election timeouts, so that a busy machine causes no needless elections.
 PATIENT = "--election-timeout-ms", 3000, 4000
 VALUE = "v" * 500_000
 
 
-def decided(node, **body):
-    """Repeats a request until it succeeds or fails with a permanent error."""
-    return wait_for(lambda: (reply := node.ask(**body)).get("code") not in (11, 13) and reply, body["type"])
-
-
 def leads(node):
     return node.ask(type="status")["role"] == "leader"
-
-
-def capacity(node):
-    with urllib.request.urlopen(f"http://{node.http}/metrics") as metrics:
-        return float(re.search(rb"\ntidemark_data_capacity_bytes (\S+)", metrics.read())[1])
 
 
 class Case(unittest.TestCase):
@@ -176,7 +165,7 @@ class MemoryGuard(Case):
 
     def test_one_copy_may_fill_the_memory_if_all_members_load_in_place(self):
         leader, _ = self.start_with_learner("--data-dir", self.stack.dir)
-        self.assertGreater(capacity(leader), 108 << 20)
+        self.assertGreater(leader.metrics()["data_capacity_bytes"], 108 << 20)
 
     def test_a_node_sets_memory_aside_as_soon_as_it_learns_that_the_cluster_allows_long_messages(self):
         self.nodes = leader, learner = self.nodes[:2]
@@ -186,16 +175,16 @@ class MemoryGuard(Case):
         self.start([leader], "--max-line-bytes", "8MiB", *flags)
         decided(learner, type="read", key="large")
         learner.ask(type="status")  # causes a step, in which the guard runs again
-        self.assertLess(capacity(learner), 72 << 20)
+        self.assertLess(learner.metrics()["data_capacity_bytes"], 72 << 20)
 
     def test_a_member_without_a_guard_needs_room_for_two_copies(self):
         leader, _ = self.start_with_learner("--data-dir", self.stack.dir, "--memory-guard", "off")
-        self.assertLess(capacity(leader), 72 << 20)
+        self.assertLess(leader.metrics()["data_capacity_bytes"], 72 << 20)
 
     def test_a_member_without_a_disk_needs_room_for_two_copies_and_never_drops_its_keys(self):
         flags = "--in-memory", "--memory-guard", "16MiB"
         leader, learner = self.start_with_learner(*flags)
-        self.assertLess(capacity(leader), 72 << 20)
+        self.assertLess(leader.metrics()["data_capacity_bytes"], 72 << 20)
         learner.kill()
         for key in range(40):
             decided(leader, type="write", key=key, value=VALUE)
