@@ -98,6 +98,7 @@ class LocalNode final : private Ports {
   // Whether records are on their way to the disk.
   bool disk_busy() const { return workers_->busy(); }
   void set_spare_memory(uint64_t bytes) { workers_->set_spare_memory(bytes); }
+  uint64_t loading_bytes() const { return storage_.snapshots->loading_bytes(); }
   disk_workers::LogReadPace& log_read_pace() { return workers_->pace(); }
 
  private:

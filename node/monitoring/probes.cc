@@ -98,9 +98,10 @@ void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes) {
   const auto readiness = [probes](http::Exchange* exchange) {
     StartReadinessProbe(probes, exchange);
   };
-  constexpr http::RouteTraits kLiveness{.any_host = true, .for_monitoring = true};
-  // A node that accepts no further client is not ready for one.
-  constexpr http::RouteTraits kReadiness{.any_host = true};
+  constexpr auto kMonitoring = net::AdmissionClass::kMonitoring;
+  constexpr http::RouteTraits kLiveness{.any_host = true, .admission = kMonitoring};
+  constexpr http::RouteTraits kReadiness{.any_host = true,
+                                         .admission = net::AdmissionClass::kReadiness};
   routes->insert(routes->end(),
                  {{"GET", "/livez", Access::kNone, {}, liveness, kLiveness},
                   {"GET", "/readyz", Access::kNone, {"member"}, readiness, kReadiness},
@@ -109,7 +110,7 @@ void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes) {
                   {"OPTIONS", "/livez", Access::kNone, {}, liveness, kLiveness},
                   {"OPTIONS", "/readyz", Access::kNone, {"member"}, readiness, kReadiness},
                   {"OPTIONS", "/", Access::kNone, {}, readiness, kReadiness},
-                  {"GET", "/metrics", Access::kRead, {}, metrics, {.for_monitoring = true}},
+                  {"GET", "/metrics", Access::kRead, {}, metrics, {.admission = kMonitoring}},
                   {"GET", "/v1/replicas", Access::kRead, {}, replicas},
                   {"GET", "/live.json", Access::kRead, {}, probes.serve_page_data},
                   FileRoute("/", "text/html; charset=utf-8", kLiveHtml),

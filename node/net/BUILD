@@ -9,6 +9,7 @@ package(default_visibility = ["//:node_users"])
 
 ROLES = sources([
     "clients/access.*",
+    "clients/admission.h",
     "clients/authorize.*",
     "clients/rights.*",
     "clients/tokens.*",

@@ -37,8 +37,7 @@ std::optional<MemoryGuard::Usage> UsageOf(const server::Server& server,
                            .surplus_outcome_bytes = clients.surplus() * kv::kOutcomeBytes,
                            .extra_history_bytes = server.max_history_bytes() - least_history_bytes,
                            .takes_snapshot = state.copying(),
-                           .backlog_bytes = BacklogBytes(server),
-                           .receives_snapshot = raft.receives_snapshot()};
+                           .backlog_bytes = BacklogBytes(server)};
   if (raft.Allows(raft::Level(kv::LevelOf(protocol::Operation(protocol::LimitKeptReads{})))))
     usage.kept_read_floor = KeptReadFloor(state.limits());
   return usage;

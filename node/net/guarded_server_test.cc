@@ -104,14 +104,6 @@ TEST_F(GuardedServer, ReportsNothingWhileItLoadsInPlace) {
   EXPECT_FALSE(UsageOf(cluster_.node("n3"), kLeastHistory));
 }
 
-TEST_F(GuardedServer, ReportsASnapshotThatIsArriving) {
-  cluster_.Partition({{"n1", "n2"}, {"n3"}});
-  WriteEnoughForASnapshot();
-  EXPECT_FALSE(UsageAt("n3").receives_snapshot);
-  cluster_.Heal();
-  EXPECT_TRUE(cluster_.AdvanceUntil([&] { return UsageAt("n3").receives_snapshot; }));
-}
-
 TEST(GuardedServerOfAnOldCluster, HasNoFloorForKeptReadsBecauseItCannotLimitThem) {
   server::testing::Cluster cluster({.options = {.raft = {.newest_level = raft::kFirstLevel}}});
   cluster.Write("n1", "x", "0");

@@ -129,13 +129,17 @@ uint64_t MemoryGuard::SpareMemory(const Usage& usage) const {
   return 2 * best_ - std::min(2 * best_, taken);
 }
 
-// Clients give way to all other uses of the spare memory. A quarter stays free, because the data
-// can grow while their connections are being closed, and buffers take more than they hold. The
-// memory that an arriving snapshot will take is not known.
-uint64_t MemoryGuard::MemoryForClients(const Usage& usage) const {
-  if (usage.receives_snapshot) return 0;
-  const uint64_t taken = usage.memory.aside + kMemoryPerLogByte * usage.backlog_bytes;
-  return (std::max(SpareMemory(usage), taken) - taken) / 4 * 3;
+// A quarter of the spare memory stays free, because the data can grow while connections are being
+// closed, and buffers take more than they hold. Temporary needs use their own reserves and that
+// quarter first, so that the limit is as steady as the data. A loading snapshot counts twice, so
+// that connections are closed before the load needs their memory.
+uint64_t MemoryGuard::MemoryForClients(const Usage& usage, uint64_t loading_bytes) const {
+  const auto beyond = [](uint64_t bytes, uint64_t bound) { return bytes - std::min(bytes, bound); };
+  const uint64_t temporary = 2 * loading_bytes +
+                             beyond(usage.memory.aside, usage.memory.present / kBytesPerAside) +
+                             kMemoryPerLogByte * beyond(usage.backlog_bytes, kReservedBacklogBytes);
+  const uint64_t spare = SpareMemory(usage);
+  return std::min(spare / 4 * 3, beyond(spare, temporary));
 }
 
 // During a snapshot, the old values of overwritten and deleted keys stay in memory (`aside`).

@@ -53,7 +53,6 @@ class MemoryGuard {
     uint64_t extra_history_bytes = 0;
     bool takes_snapshot = false;
     uint64_t backlog_bytes = 0;  // of the entries that are committed, and not applied yet
-    bool receives_snapshot = false;
   };
 
   // `capacity` returns a DataCapacity. It is called again every ten seconds, because a container
@@ -79,8 +78,9 @@ class MemoryGuard {
   // Returns the memory available for loading a received snapshot while the current state is still
   // in memory. Call NeedsLimit first.
   uint64_t SpareMemory(const Usage& usage) const;
-  // Returns how much memory the clients' connections may use beyond the reserve.
-  uint64_t MemoryForClients(const Usage& usage) const;
+  // Returns how much memory the clients' connections may use beyond the reserve, while the state
+  // of an arriving snapshot takes `loading_bytes`.
+  uint64_t MemoryForClients(const Usage& usage, uint64_t loading_bytes = 0) const;
   // Whether writes must wait, because the backlog or the old values that are kept for a snapshot
   // have used up the memory. Both shrink without new entries. Call NeedsLimit first.
   bool NeedsBackpressure(const Usage& usage) const;

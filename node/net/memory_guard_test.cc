@@ -187,13 +187,22 @@ TEST_F(GuardedMemory, LooksUpTheMemoryOnlyEveryTenSecondsUnlessToldTo) {
 TEST_F(GuardedMemory, ClientsGetOnlyMemoryThatNothingElseNeeds) {
   NeedsLimit(0);
   EXPECT_EQ(guard_.MemoryForClients(usage_), 9'600u);
-  usage_.memory.aside = 400;
-  usage_.backlog_bytes = 100;
+  EXPECT_EQ(guard_.MemoryForClients(usage_, /*loading_bytes=*/2'000), 8'800u);
+  EXPECT_EQ(guard_.MemoryForClients(usage_, /*loading_bytes=*/7'000), 0u);
+  usage_.memory.aside = 3'400;
+  usage_.backlog_bytes = (8 << 20) + 100;
   EXPECT_EQ(guard_.MemoryForClients(usage_), 9'000u);
-  usage_.receives_snapshot = true;
-  EXPECT_EQ(guard_.MemoryForClients(usage_), 0u);
   NeedsLimit(12'800);
   EXPECT_EQ(guard_.MemoryForClients(usage_), 0u);
+}
+
+TEST_F(GuardedMemory, ClientsKeepTheirMemoryWhileTemporaryNeedsFitIntoTheReserves) {
+  NeedsLimit(6'400);
+  const uint64_t steady = guard_.MemoryForClients(usage_);
+  usage_.memory.aside = usage_.memory.present / 16;
+  usage_.backlog_bytes = 8 << 20;
+  EXPECT_EQ(guard_.MemoryForClients(usage_, guard_.SpareMemory(usage_) / 8), steady);
+  EXPECT_GT(steady, 0u);
 }
 
 class ChangeHistoryMemory : public GuardedMemory {

@@ -33,6 +33,8 @@ constexpr std::string_view kOutcomesClient = "old outcomes";
 constexpr uint64_t kOutcomesPerDrop = 16'384;
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
 constexpr Duration kLimitRetryInterval = Duration::Millis(10);
+// A snapshot loads in another thread, which can fill the memory between two heartbeats.
+constexpr Duration kLoadCheckInterval = Duration::Millis(10);
 
 std::string BootstrapAdvice(const NetworkOptions& options) {
   if (options.has_other_data) return "If this is to be a new cluster, name another --data-dir";
@@ -179,7 +181,9 @@ void NetworkDriver::Serve(const Ports& ports) {
 }
 
 Time NetworkDriver::CoreDeadline() const {
-  return std::min({node_->deadline(), peers_->deadline(), missing_report_at_});
+  const bool loads = limits_.free_memory() > 0 && node_->server().raft().receives_snapshot();
+  return std::min({node_->deadline(), peers_->deadline(), missing_report_at_,
+                   loads ? Now() + kLoadCheckInterval : Time::Never()});
 }
 
 bool NetworkDriver::MustHandOver() const {
@@ -268,7 +272,7 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
     return;
   }
   std::optional<MemoryGuard::Usage> known = UsageOf(server, options_.server.change_history_bytes);
-  SetMemoryForClients(known ? memory_guard_->MemoryForClients(*known) : 0);
+  SetMemoryForClients(known ? memory_guard_->MemoryForClients(*known, node_->loading_bytes()) : 0);
   if (!known) return;
   MemoryGuard::Usage& usage = *known;
   usage.all_load_in_place = peers_->links().AllLoadInPlace();

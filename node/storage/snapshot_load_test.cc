@@ -103,6 +103,20 @@ TEST_F(LargeSnapshot, LoadingPausesAtTheMemoryLimitAndResumesLater) {
   ExpectSame(loader.Finish(Sorting::kNow));
 }
 
+TEST_F(LargeSnapshot, TheGaugeShowsTheMemoryOfALoaderUntilTheLoaderEnds) {
+  const std::string value(1'000'000, '1');
+  for (auto part = parts_.end() - 20; part != parts_.end(); ++part)
+    std::get<kv::KeyPart>(*part).value = value;
+  Write();
+  std::atomic<uint64_t> gauge = 0;
+  {
+    SnapshotLoader loader(&files_, "file", &gauge);
+    ASSERT_TRUE(loader.FitsInto(UINT64_MAX));
+    EXPECT_GT(gauge, 10'000'000u);
+  }
+  EXPECT_EQ(gauge, 0u);
+}
+
 TEST_F(LargeSnapshot, TheMemoryCheckAccountsForHighlyCompressedDataAtTheEnd) {
   const std::string compressible(1'000'000, '1');
   for (auto part = parts_.end() - 60; part != parts_.end(); ++part) {

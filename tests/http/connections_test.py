@@ -261,7 +261,7 @@ class Limits(WithCluster):
                 return False
 
         stream = wait_for(admitted)
-        refused = rest(self.node.socket())
+        refused = rest(self.send(b"GET /v1/changes" + HOST + b"\r\n"))
         self.assertEqual(statuses(refused), [503])
         self.assertIn(b'"reason": "overloaded"', refused)
         stream.close()
@@ -280,6 +280,8 @@ class Limits(WithCluster):
             self.assertEqual((refused.status, refused.json["reason"]), (503, "overloaded"))
         self.assertEqual(self.events("").next()["data"]["reason"], "overloaded")
         self.assertEqual(statuses(self.say(b"GET /livez" + HOST + b"\r\n" + PUT + b"Content-Length: 1\r\n\r\n1")), [200])
+        for _ in range(16):  # these displace the last of the silent ones
+            self.send(b"")
         self.assertEqual([statuses(rest(connection)) for connection in silent], [[503]] * 100)
         self.assertEqual(kept(type="scan")["items"], [{"key": "x", "value": 1}])
 

@@ -133,6 +133,8 @@ python_test(
     ],
 ) for name, src, tag, args in [
     ("connection_memory_test", "connection_memory_test.py", "slow", ""),
+    ("crowds_test", "crowds_test.py", "slow", "Crowds.test_watchers_keep_out_only_other_watchers"),
+    ("crowds_full_test", "crowds_test.py", "full", ""),
     ("memory_test", "memory_test.py", "slow", "Memory.test_growing_values Memory.test_megabyte_values"),
     ("memory_full_test", "memory_test.py", "full", ""),
     ("full_nodes_test", "full_nodes_test.py", "slow", "--tls 53"),

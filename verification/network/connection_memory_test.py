@@ -18,7 +18,7 @@ from loopback import TIMEOUT, Node, Stack, members, wait_for
 from resident import container_mib, peak_mib, present_mib
 
 MEMORY_MIB = 256
-RESERVED, SPARE = 682, 32  # connections with TLS
+RESERVED, SPARE = 682, 64  # connections with TLS
 
 
 def line(**body):
@@ -100,7 +100,7 @@ class FullNode(Case):
     def test_all_tls_clients_that_the_node_accepts_fit_into_its_memory(self):
         self.start_with_tls()
         self.fill()
-        clients = [self.connect(self.node.client_port) for _ in range(self.metric("max_connections") + SPARE // 2)]
+        clients = [self.connect(self.node.client_port) for _ in range(self.metric("max_connections") + SPARE - 2)]
         self.assertGreater(len(clients), RESERVED)
         wait_for(lambda: "as many connections as it accepts" in self.node.log(), "the warning")
         request = line(type="echo", echo="v" * 40_000)
@@ -155,6 +155,44 @@ class FreeMemory(Case):
         wait_for(lambda: self.node.ask(type="read", key="last").get("value"), "the last request")
 
 
+class ArrivingSnapshot(Case):
+    def catch_up_with_watchers(self, count, write):
+        """A follower with that many watchers misses what `write` does. Returns how many clients it has closed."""
+        nodes = [Node(self.stack, name, relayed=name == "n3") for name in ("n1", "n2", "n3")]
+        follower, tls = nodes[2], self.use_tls()
+        for node in nodes:
+            node.start("--cluster", members(nodes), "--bootstrap", "--data-dir", self.stack.dir, "--learners", "n3",
+                       "--memory-guard", MEMORY_MIB << 20, "--io-threads", 4, *tls)
+        self.node = nodes[0]
+        self.first = self.connect(self.node.client_port)
+        self.replies = self.enterContext(self.first.makefile("rb"))
+        self.node = follower
+        self.await_applied()
+        for _ in range(count or self.metric("max_connections")):
+            self.connect(follower.client_port).sendall(line(type="changes", key="watched", max_wait_ms=60_000))
+        follower.relay.flows.clear()
+        write()
+        follower.relay.flows.set()
+        self.await_applied()
+        self.assertIn("n3 has everything up to the snapshot", nodes[0].log() + nodes[1].log())
+        return self.metric("disconnects_total")
+
+    def await_applied(self):
+        index = self.ask(type="txn", txn=[["delete", "none"]])["commit_index"]
+        wait_for(lambda: self.metric("applied_index") >= index, "the follower")
+
+    def test_a_small_snapshot_closes_no_connection(self):
+        def overwrite():
+            for _ in range(300):
+                self.ask(type="write", key=0, value="v" * 500_000)
+
+        self.assertEqual(self.catch_up_with_watchers(RESERVED + 50, overwrite), 0)
+
+    def test_connections_make_room_for_a_full_snapshot(self):
+        self.assertGreater(self.catch_up_with_watchers(None, self.fill), 1_000)
+        self.assert_within_memory()
+
+
 class RaisedSizeLimits(Case):
     def test_long_messages_get_memory_from_the_data_and_a_small_replica_says_how_much_memory_it_needs(self):
         def capacity_mib(server):
@@ -175,18 +213,21 @@ class RaisedSizeLimits(Case):
 
 
 class Replica(Case):
-    def mib_for_tls_clients(self, *flags_of_cluster):
+    def mib_for_tls_clients(self, *flags_of_cluster, own_flags=()):
         """Returns what a replica with 64 MiB gives its clients beyond the reserve, which leaves 36 MiB."""
         self.start(*flags_of_cluster)
         self.ask(type="write", key=0, value=0)
         upstream, self.node = self.node, Node(self.stack, "r1")
-        self.node.start_replica([upstream.client], "--memory-guard", "64MiB", *self.use_tls())
+        self.node.start_replica([upstream.client], "--memory-guard", "64MiB", *self.use_tls(), *own_flags)
         wait_for(lambda: self.metric("replica_has_copy"), "the copy")
         self.metric("max_connections")  # causes a step, in which the replica shares out its memory
         return (self.metric("max_connections") - RESERVED) / 16
 
     def test_clients_get_three_quarters_of_the_free_memory(self):
         self.assertEqual(self.mib_for_tls_clients(), 26)
+
+    def test_clients_get_the_free_memory_if_the_history_has_a_fixed_size_too(self):
+        self.assertEqual(self.mib_for_tls_clients(own_flags=["--change-history-bytes", "2MiB"]), 26)
 
     def test_clients_get_less_as_soon_as_the_copy_shows_that_the_cluster_allows_long_messages(self):
         self.assertEqual(self.mib_for_tls_clients("--max-line-bytes", "8MiB"), 13)

@@ -103,6 +103,16 @@ TEST_F(ClientBuffers, HoldAFewMegabytesOfAnswersBeforeTheirClientHasToWait) {
   EXPECT_EQ(TakeRequests(), 0u);
 }
 
+TEST_F(ClientBuffers, FetchAheadForAStreamOnlyWithFreeMemory) {
+  Connect(unfinished_line_);  // takes far less than the reserve
+  Connect(Concat("GET /v1/changes", kHost, "Accept: text/event-stream\r\n\r\n"), http_);
+  Answer({.body = ChangeOfSize(50'000)});
+  EXPECT_EQ(TakeRequests(), 0u);
+  limits_.set_free_memory(1'000'000);
+  PassSeconds(1);
+  EXPECT_EQ(TakeRequests(), 1u);
+}
+
 TEST_F(ClientBuffers, DoNotTakeAllThatAnHttpClientSendsBehindAnOpenRequest) {
   const int client = Connect(Concat("GET /v1/status", kHost, "\r\n"), http_);
   Send(client, std::string(150'000, 'x'));

@@ -37,16 +37,9 @@ std::string Seconds(Duration span) { return Concat(span.ToMillis() / 1'000, " s"
 }  // namespace
 
 Protocol LineProtocol() {
-  return {.serve =
-              [](NewConnection accepted) {
-                return std::make_shared<ClientConnection>(std::move(accepted));
-              },
-          .refusal =
-              [](const protocol::Error& error) {
-                std::string line;
-                protocol::AppendRefusal(/*msg_id=*/0, error, &line);
-                return line + "\n";
-              }};
+  return {.serve = [](NewConnection accepted) {
+    return std::make_shared<ClientConnection>(std::move(accepted));
+  }};
 }
 
 ClientConnection::ClientConnection(NewConnection accepted)
@@ -146,8 +139,13 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
   const auto* const feed = std::get_if<protocol::FeedRequest>(&request->body);
   const bool watches = changes != nullptr && changes->max_wait > Duration();
   const bool subscribes = feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kSubscribe;
-  if (is_spare() && (watches || subscribes) && !owner()->MakeRegular(this))
+  const auto admission = watches || subscribes ? AdmissionClass::kWatch : AdmissionClass::kOrdinary;
+  if (!owner()->Admit(this, admission)) {
+    // Only a reply tells the client that its write has had no effect.
+    Refuse({request->from, owner()->TooManyConnections(), ""});
     return Disconnect(owner()->TooManyConnections());
+  }
+  watches_ = watches || (watches_ && feed == nullptr && requests_.waiting() > 0);
   if (subscribes) compresses_keys_ = feed->zstd;
   const bool waits = watches || feed != nullptr;
   const size_t place =

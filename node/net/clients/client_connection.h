@@ -35,6 +35,10 @@ class ClientConnection final : public ServedConnection {
     return lines_.buffered_bytes() + waiting_lines_.size() + unsent_bytes();
   }
   bool has_open_request() const override { return requests_.unanswered() > 0; }
+  bool is_watcher() const override {
+    return watches_ && requests_.count() == requests_.waiting() &&
+           buffered_bytes() == unsent_bytes();
+  }
   // Handles no more lines. Once the open requests are answered, sends `error` and closes the
   // connection.
   void Disconnect(const protocol::Error& error);
@@ -78,6 +82,7 @@ class ClientConnection final : public ServedConnection {
   bool has_sent_ = false;    // the client has sent something
   bool bare_ = false;        // the last line that showed its form was a bare body
   bool input_ended_ = false;
+  bool watches_ = false;  // the latest request was a watch, or came during one
   // Whether the client's last subscribe request asked for compressed pages of keys.
   bool compresses_keys_ = false;
   Rights rights_;

@@ -126,13 +126,17 @@ void ClientConnections::CheckTimeouts() {
   const Time now = Now();
   ++second_;
   int64_t idle = 0;
+  size_t pollers = 0;
   for (const auto& connection : AllConnections()) {
     connection->CheckTimeouts(now);
     ShrinkIfNeeded(connection.get());
-    idle += connection->open() && GivesWay(connection.get()) ? 1 : 0;
+    if (!connection->open() || !IsIdleHttp(connection.get())) continue;
+    idle += connection->is_watcher() ? 0 : 1;
+    pollers += connection->is_watcher() ? 1 : 0;
   }
   idle_ = idle;
-  FitIntoMemory();
+  counts_->idle_pollers += pollers - std::exchange(idle_pollers_, pollers);  // may wrap around
+  FitBuffersIntoMemory();
   // Otherwise clients that have stopped reading would block the long reads of all others for good.
   if (!BuffersExceed(options_.buffered_bytes_for_refusals)) seconds_of_refusals_ = 0;
   if (seconds_of_refusals_ > 0 && ++seconds_of_refusals_ > kMaxSecondsOfRefusals) {
@@ -252,6 +256,10 @@ void ClientConnections::CountBufferedBytes(ServedConnection* connection, size_t 
   if (!BuffersExceed(options_.buffered_bytes_for_refusals)) seconds_of_refusals_ = 0;
 }
 
+void ClientConnections::FitBuffersIntoMemory() {
+  while (BuffersExceed(options_.max_buffered_bytes)) DisconnectTheLargest();
+}
+
 void ClientConnections::DisconnectTheLargest() {
   const auto largest =
       std::max_element(connections_.begin(), connections_.end(), [](const auto& a, const auto& b) {
@@ -269,10 +277,15 @@ void ClientConnections::DisconnectTheLargest() {
   connection->Drop(error);
 }
 
-void ClientConnections::Linger(int fd, bool still_writes) {
-  ++counts_->lingering;
+// A spare socket must not take a regular client's place, so its descriptor needs another bound.
+bool ClientConnections::Linger(int fd, bool is_spare, bool still_writes) {
+  if (is_spare && counts_->spare - spare_.size() >= options_.max_replaced_sockets() / 4)
+    return false;
+  std::atomic<size_t>* const count = is_spare ? &counts_->spare : &counts_->lingering;
+  ++*count;
   CloseWhenDelivered(
-      io_.loop, fd, [counts = counts_] { --counts->lingering; }, still_writes);
+      io_.loop, fd, [count] { --*count; }, still_writes);
+  return true;
 }
 
 void ClientConnections::Remove(ServedConnection* connection) {

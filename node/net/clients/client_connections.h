@@ -13,6 +13,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "common/base/random.h"
 #include "common/net/connection.h"
+#include "node/net/clients/admission.h"
 #include "node/net/clients/client_connection.h"
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/handshake_queue.h"
@@ -36,12 +37,16 @@ struct ClientCounts {
   bool all_closed() const { return spare == 0 && sockets() == 0; }
 
   std::atomic<size_t> connections = 0;      // open now
-  std::atomic<size_t> spare = 0;            // open beyond the limit
+  std::atomic<size_t> spare = 0;            // beyond the limit, open or lingering
   std::atomic<size_t> lingering = 0;        // closed, but their last answers are on their way
+  std::atomic<size_t> idle_pollers = 0;     // of HTTP, as of the last CheckTimeouts
   std::atomic<size_t> buffered_bytes = 0;   // see ServedConnection::buffered_bytes
   std::atomic<uint64_t> refused_lines = 0;  // malformed, misdirected
   std::atomic<uint64_t> disconnected = 0;   // clients that were too slow
 };
+
+// The order in which a falling limit closes connections.
+enum class EvictionRank { kIdleHttp, kWatcher, kIdle, kBetweenRequests, kOpenRequest };
 
 struct ThreadNumber {
   size_t index = 0;
@@ -57,17 +62,18 @@ class ClientConnections {
 
   // Takes ownership of `fd`, a new connection.
   void Add(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol = LineProtocol());
-  // The same for a connection beyond the limit, which is not counted. If the port has
-  // kSpareConnections in such slots already, one of those gives way. Returns false, and does not
-  // take `fd`, if none does.
-  [[nodiscard]] bool AddSpare(int fd, std::unique_ptr<Transport> transport,
-                              const Protocol& protocol, Slot slot);
+  // The same for a connection beyond the limit. If its port is full, a pending spare gives way. All
+  // spares must belong to the thread that accepts connections.
+  void AddSpare(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol);
   // Any thread may call this. Returns whether CloseIdlest will probably succeed once more.
   bool ClaimIdle() { return idle_.fetch_sub(1, std::memory_order_relaxed) > 0; }
-  // Closes the HTTP connection that has been idle longest. Returns false if none is idle.
+  // Closes the HTTP connection that has been idle longest, and is no watcher. Returns false if
+  // there is none.
   bool CloseIdlest();
-  // To be called when the free memory has shrunk. Closes the connections that no longer fit.
-  void FitIntoMemory();
+  // Closes connections up to the rank `last`, while the node has more than its memory allows.
+  void CloseSurplus(EvictionRank last);
+  // Disconnects the clients whose buffers no longer fit into the memory.
+  void FitBuffersIntoMemory();
   // Sends each reply to the connection that the request came from. If that is closed, the reply is
   // dropped.
   void SendReplies(std::vector<protocol::Reply> replies);
@@ -95,9 +101,11 @@ class ClientConnections {
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
   // Most of the free memory stays for the answers that clients have asked for already.
-  bool may_buffer_ahead() const { return !BuffersExceed(options_.buffered_bytes_for_turns, 30); }
-  // Gives a spare connection a regular slot. Returns false if none is free.
-  bool MakeRegular(ServedConnection* connection);
+  bool MayBufferAhead(bool uses_reserve) const {
+    return !BuffersExceed(uses_reserve ? options_.buffered_bytes_for_turns : 0, 30);
+  }
+  // Decides whether a request that has arrived is served, or gets TooManyConnections.
+  bool Admit(ServedConnection* connection, AdmissionClass request);
   void QueueHandshake(ServedConnection* connection) { handshakes_.Add(connection); }
   // How much `connection` may read at once. Zero means that it now waits for its turn.
   size_t BytesToRead(ServedConnection* connection);
@@ -124,7 +132,8 @@ class ClientConnections {
   // the latter, maybe this one.
   void UpdateBufferedBytes(ServedConnection* connection);
   // Takes ownership of `fd`, and closes it when the client has got what was written to it.
-  void Linger(int fd, bool still_writes);
+  // Returns false, and does not take `fd`, if too many spare sockets linger already.
+  [[nodiscard]] bool Linger(int fd, bool is_spare, bool still_writes);
   void Remove(ServedConnection* connection);
 
  private:
@@ -139,10 +148,13 @@ class ClientConnections {
   void ShrinkIfNeeded(ServedConnection* connection) const;
   size_t connection_limit() const { return options_.ConnectionLimit(limits_->free_memory()); }
   bool IsIdle(ServedConnection* connection) const;
-  // Whether the connection would be closed to admit a new one.
-  bool GivesWay(ServedConnection* connection) const;
+  bool IsIdleHttp(ServedConnection* connection) const;
+  EvictionRank RankOf(ServedConnection* connection) const;
   void CloseIdle(ServedConnection* connection);
-  void CloseSurplus();
+  std::vector<std::shared_ptr<ServedConnection>> Spares(ClientPortKind port, Slot slot) const;
+  // Each of these returns false if no such slot is to be had.
+  bool TakeRegularSlot(ServedConnection* connection);
+  bool TakeSpareSlot(ServedConnection* connection);
   void RefuseIfLongRead(protocol::Reply* reply);
   void DisconnectTheLargest();
 
@@ -162,7 +174,8 @@ class ClientConnections {
   HandshakeQueue handshakes_{io_.loop};
   int64_t second_ = 0;  // counts the calls of CheckTimeouts
   std::atomic<int64_t> idle_ =
-      0;  // how many connections gave way at the last call, less the claims
+      0;                     // how many connections gave way at the last call, less the claims
+  size_t idle_pollers_ = 0;  // this thread's part of ClientCounts::idle_pollers
   // For how many seconds long reads have been refused without a break. Zero if they are served.
   int seconds_of_refusals_ = 0;
   Random random_{1};

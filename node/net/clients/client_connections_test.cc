@@ -267,7 +267,7 @@ TEST_F(FullBuffers, FreeMemoryRaisesTheLimitsUntilTheMemoryIsNeeded) {
   EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("read_ok")));
   EXPECT_EQ(counts_.disconnected, 0u);
   limits_.set_free_memory(0);
-  Run([this] { connections_->FitIntoMemory(); });
+  Run([this] { connections_->FitBuffersIntoMemory(); });
   EXPECT_THAT(hanging->Line(), Optional(HasSubstr("this one the most")));
 }
 

@@ -15,8 +15,8 @@
 
 namespace tidemark::net {
 
-// How many connections each kind of port accepts beyond the limit. See Slot.
-inline constexpr size_t kSpareConnections = 32;
+// How many spare connections a port holds beyond those that it may admit. See Slot.
+inline constexpr size_t kPendingSpares = 16;
 // The kernel would take 4 MiB for each client that stops reading. A container counts that memory,
 // and the node could not take it back. So these bytes wait in the node's own buffers.
 inline constexpr size_t kUnsentInKernel = size_t{128} << 10;
@@ -38,6 +38,8 @@ struct ClientOptions {
     if (bytes_per_connection == 0) return max_connections;
     return std::min(max_connections, reserved_connections + free_memory / bytes_per_connection);
   }
+  // For each kind of port. The pools of our client libraries have 64 connections.
+  size_t max_admitted_spares() const { return std::min<size_t>(max_connections / 2, 64); }
   // How far the sockets may exceed max_connections while idle connections give way.
   size_t max_replaced_sockets() const { return std::clamp<size_t>(max_connections / 2, 8, 128); }
   // Limits for one connection. While it has so many unanswered requests, or requests of so many

@@ -1,8 +1,5 @@
 #include "node/net/clients/client_port.h"
 
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -37,6 +34,7 @@ ClientPort::ClientPort(std::vector<IoThread*> threads, int listening_fd,
     threads_[i]->RunEverySecond(
         [connections = connections_[i].get()] { connections->CheckTimeouts(); });
   }
+  threads_[0]->RunEverySecond([this] { CloseSurplus(EvictionRank::kIdleHttp); });
   ListenOn(listening_fd);
 }
 
@@ -81,11 +79,13 @@ bool ClientPort::ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acce
   for (size_t i = 0; i < threads_.size(); ++i) {
     const size_t index = next_thread_++ % threads_.size();
     if (!connections_[index]->ClaimIdle()) continue;
-    ++counts_.connections;
+    ++counts_.lingering;  // not as a connection yet, which CloseSurplus would make room for
     threads_[index]->loop()->Post([this, index, fd, acceptor] {
-      if (connections_[index]->CloseIdlest())
+      const bool has_room = connections_[index]->CloseIdlest();
+      counts_.connections += has_room ? 1 : 0;
+      --counts_.lingering;
+      if (has_room)
         return connections_[index]->Add(fd, acceptor->new_transport(fd), acceptor->protocol);
-      --counts_.connections;
       threads_[0]->loop()->Post([this, fd, acceptor] { AcceptBeyondLimit(fd, *acceptor); });
     });
     return true;
@@ -94,28 +94,11 @@ bool ClientPort::ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acce
 }
 
 void ClientPort::AcceptBeyondLimit(int fd, const Acceptor& acceptor) {
-  ClientConnections* const of_this_thread = connections_[0].get();
-  const protocol::Error error = of_this_thread->TooManyConnections();
-  const bool lacks_memory =
-      connection_limit() < options_.max_connections && counts_.sockets() < options_.max_connections;
-  const std::string client = RemoteEndpoint(fd).ToString();
-  const auto warn = [&](const char* unless) {
-    core_->Put(LogMessage{{logging::Level::kWarning,
-                           Concat("refused a connection of ", client, unless, ": ", error.text)},
-                          "too many connections"});
-  };
-  const auto add = [&](Slot slot) {
-    return of_this_thread->AddSpare(fd, acceptor.new_transport(fd), acceptor.protocol, slot);
-  };
-  if (lacks_memory && add(Slot::kSpare)) return warn(" if it watches keys");
-  if (acceptor.protocol.refusal == nullptr && add(Slot::kMonitoring))
-    return warn(", unless it asks for /livez or /metrics");
-  warn("");
-  // Clients that use TLS see a failed handshake. To tell them more would cost a handshake.
-  const std::string refusal = acceptor.protocol.refusal(error);
-  (void)send(fd, refusal.data(), refusal.size(), MSG_NOSIGNAL);
-  DiscardInput(fd);
-  close(fd);
+  std::string text = Concat("the client at ", RemoteEndpoint(fd).ToString(),
+                            " gets only a spare connection, which cannot watch: ",
+                            connections_[0]->TooManyConnections().text);
+  connections_[0]->Log(logging::Level::kWarning, std::move(text), "too many connections");
+  connections_[0]->AddSpare(fd, acceptor.new_transport(fd), acceptor.protocol);
 }
 
 void ClientPort::Send(protocol::Reply&& reply) {
@@ -182,11 +165,21 @@ void ClientPort::ResumeReading() {
 }
 
 void ClientPort::FitIntoMemory() {
-  if (counts_.connections <= connection_limit() &&
-      counts_.buffered_bytes <= options_.max_buffered_bytes) {
-    return;
-  }
-  RunInEachThread([](ClientConnections* connections) { connections->FitIntoMemory(); });
+  CloseSurplus(EvictionRank::kIdleHttp);
+  if (counts_.buffered_bytes <= options_.max_buffered_bytes) return;
+  RunInEachThread([](ClientConnections* connections) { connections->FitBuffersIntoMemory(); });
+}
+
+// All threads finish one rank before the next rank begins. Otherwise a thread would cut off
+// requests while another thread still has watchers.
+void ClientPort::CloseSurplus(EvictionRank rank) {
+  if (counts_.connections <= connection_limit()) return;
+  const auto unfinished = std::make_shared<std::atomic<size_t>>(threads_.size());
+  RunInEachThread([this, rank, unfinished](ClientConnections* connections) {
+    connections->CloseSurplus(rank);
+    if (--*unfinished == 0 && rank != EvictionRank::kOpenRequest)
+      CloseSurplus(static_cast<EvictionRank>(static_cast<int>(rank) + 1));
+  });
 }
 
 void ClientPort::RecheckAccess() {

@@ -218,6 +218,9 @@ TEST_F(ClientPortTest, AConnectionBeyondTheLimitGetsAnError) {
   first.Send(Echo(1, "1"));
   AnswerEcho(Asked(1)[0]);
   Client second(at_);
+  second.Send(Echo(2, "2"));
+  EXPECT_THAT(second.Line(),
+              Optional(AllOf(HasSubstr(R"("code": 11)"), HasSubstr(R"("in_reply_to": 2)"))));
   EXPECT_THAT(second.Line(),
               Optional(AllOf(HasSubstr(R"("code": 11)"), HasSubstr(R"("retry_after_ms": 1000)"))));
   EXPECT_EQ(second.Line(), std::nullopt);

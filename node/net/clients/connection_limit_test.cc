@@ -64,6 +64,10 @@ class PortAtItsLimit : public ::testing::Test {
   static void ExpectTurnedAway(Client* client) {
     EXPECT_THAT(client->Line(), Optional(HasSubstr("as many connections as it accepts")));
   }
+  void ExpectSpare(Client* client) {
+    ExpectServed(client);
+    EXPECT_EQ(port_->counts().spare, 1u);
+  }
 
   const StoppedClock clock_;
   SharedLimits limits_{Limits()};
@@ -86,35 +90,29 @@ TEST_F(PortAtItsLimit, ReplacesAnIdleConnectionOfAnyThread) {
   EXPECT_EQ(port_->counts().connections, 2u);
 }
 
-TEST_F(PortAtItsLimit, RefusesAClientIfTheIdleConnectionHasBecomeActive) {
+TEST_F(PortAtItsLimit, GivesASpareIfTheIdleConnectionHasBecomeActive) {
   Open({.max_connections = 1});
   Client* const first = ExpectServed(Connect());
   PassSeconds(2);
   ExpectServed(first);
-  ExpectTurnedAway(Connect());
+  ExpectSpare(Connect());
   EXPECT_EQ(port_->counts().connections, 1u);
 }
 
-// Spare slots are only for clients that the memory keeps out.
-TEST_F(PortAtItsLimit, GivesNoSpareSlotIfAClientLeavesDuringAFailedReplacement) {
-  Open({.max_connections = 2}, /*thread_count=*/2);
-  Client* const leaving = ExpectServed(Connect());
-  Client* const was_idle = ExpectServed(Connect());
-  PassSeconds(1);
-  ExpectServed(leaving);
-  PassSeconds(1);
-  ExpectServed(was_idle);
-  // The second thread is asked to replace its connection, but only gets to that after this task.
-  std::promise<void> has_left;
-  threads_[1].loop()->Post([left = has_left.get_future().share()] { left.wait(); });
-  Client* const late = Connect();
-  EXPECT_TRUE(Await([this] { return port_->counts().connections == 3; }));
-  leaving->CloseOutput();
-  EXPECT_TRUE(Await([this] { return port_->counts().sockets() == 2; }));
-  has_left.set_value();
-  for (int round = 0; round < 2; ++round) RunInEachThread([] {});
-  ASSERT_EQ(port_->counts().spare, 0u);
-  ExpectTurnedAway(late);
+TEST_F(PortAtItsLimit, ClosesTheWatchersOfAllThreadsBeforeAnyRequest) {
+  limits_.set_free_memory(4);
+  Open({.bytes_per_connection = 1}, /*thread_count=*/2);
+  // The first thread gets both requests, and the second thread both watchers.
+  for (int i = 0; i < 4; ++i) {
+    Connect()->Send(i % 2 == 0 ? R"({"type": "status", "msg_id": 1})"
+                               : R"({"type": "changes", "msg_id": 1, "max_wait_ms": 9000})");
+    clients_.back().Send("\n");
+    ExpectServed(&clients_.back());
+  }
+  limits_.set_free_memory(2);
+  port_->FitIntoMemory();
+  ASSERT_TRUE(Await([this] { return port_->counts().connections == 2; }));
+  for (const int client : {0, 2}) ExpectServed(&clients_[client]);
 }
 
 TEST_F(PortAtItsLimit, CountsALingeringSocket) {
@@ -123,7 +121,7 @@ TEST_F(PortAtItsLimit, CountsALingeringSocket) {
   PassSeconds(2);
   ExpectServed(Connect())->CloseOutput();
   ASSERT_TRUE(Await([this] { return port_->counts().connections == 0; }));
-  ExpectTurnedAway(Connect());
+  ExpectSpare(Connect());
 }
 
 TEST_F(PortAtItsLimit, ReplacesOnlyAFewConnectionsAtOnce) {
@@ -135,17 +133,17 @@ TEST_F(PortAtItsLimit, ReplacesOnlyAFewConnectionsAtOnce) {
   RunInEachThread([&] {
     for (size_t i = 0; i <= options.max_replaced_sockets(); ++i) Connect();
   });
-  ExpectTurnedAway(&clients_.back());
+  ExpectSpare(&clients_.back());
 }
 
-TEST_F(PortAtItsLimit, GivesASpareSlotToAClientForWhichOnlyMemoryIsLacking) {
+TEST_F(PortAtItsLimit, GivesASpareAtBothKindsOfLimit) {
   Open({.max_connections = 2, .reserved_connections = 1, .bytes_per_connection = 1});
   for (int i = 0; i < 2; ++i) ExpectServed(Connect());
   EXPECT_EQ(port_->counts().spare, 1u);
   limits_.set_free_memory(1);
   ExpectServed(Connect());
-  limits_.set_free_memory(0);
-  ExpectTurnedAway(Connect());
+  ExpectServed(Connect());
+  EXPECT_EQ(port_->counts().spare, 2u);
 }
 
 TEST_F(PortAtItsLimit, ClosesAConnectionAsSoonAsItsMemoryIsNeeded) {
@@ -154,7 +152,7 @@ TEST_F(PortAtItsLimit, ClosesAConnectionAsSoonAsItsMemoryIsNeeded) {
   ExpectServed(Connect());
   limits_.set_free_memory(0);
   port_->FitIntoMemory();
-  RunInEachThread([this] { EXPECT_EQ(port_->counts().connections, 0u); });
+  EXPECT_TRUE(Await([this] { return port_->counts().connections == 0; }));
 }
 
 TEST_F(PortAtItsLimit, FreesABufferAsSoonAsItsMemoryIsNeeded) {

@@ -1,4 +1,4 @@
-// Which of an I/O thread's connections give way when there are too many.
+// Who is served and who gives way when there are too many connections (docs/limits.md).
 #include <algorithm>
 #include <memory>
 #include <tuple>
@@ -28,9 +28,17 @@ bool ClientConnections::IsIdle(ServedConnection* connection) const {
 }
 
 // Clients of HTTP expect that a server closes idle connections. Those of the line protocol do not.
-bool ClientConnections::GivesWay(ServedConnection* connection) const {
+bool ClientConnections::IsIdleHttp(ServedConnection* connection) const {
   return connection->port() != ClientPortKind::kLines && !connection->is_spare() &&
          connection->handshake_done() && IsIdle(connection);
+}
+
+EvictionRank ClientConnections::RankOf(ServedConnection* connection) const {
+  if (connection->is_watcher()) return EvictionRank::kWatcher;
+  if (IsIdleHttp(connection)) return EvictionRank::kIdleHttp;
+  if (IsIdle(connection)) return EvictionRank::kIdle;
+  const bool is_busy = connection->has_open_request() || connection->buffered_bytes() > 0;
+  return is_busy ? EvictionRank::kOpenRequest : EvictionRank::kBetweenRequests;
 }
 
 // The socket waits for a late request only while there are descriptors for that.
@@ -43,77 +51,97 @@ void ClientConnections::CloseIdle(ServedConnection* connection) {
 bool ClientConnections::CloseIdlest() {
   std::shared_ptr<ServedConnection> idlest;
   for (const auto& [number, connection] : connections_) {
-    if (!GivesWay(connection.get())) continue;
+    if (RankOf(connection.get()) != EvictionRank::kIdleHttp) continue;
     if (idlest == nullptr || *connection->active_at() < *idlest->active_at()) idlest = connection;
   }
   if (idlest != nullptr) CloseIdle(idlest.get());
   return idlest != nullptr;
 }
 
-// The connection on which the least work is lost gives way, and the oldest among equals. So clients
-// that connect and send nothing cannot keep a probe out. A request that may be a write is never cut
-// off. An active client of the line protocol stays too, or it would come back and displace the
-// next.
-bool ClientConnections::AddSpare(int fd, std::unique_ptr<Transport> transport,
-                                 const Protocol& protocol, Slot slot) {
-  std::vector<std::shared_ptr<ServedConnection>> of_port;
+std::vector<std::shared_ptr<ServedConnection>> ClientConnections::Spares(ClientPortKind port,
+                                                                         Slot slot) const {
+  std::vector<std::shared_ptr<ServedConnection>> found;
   for (const auto& one : spare_) {
-    if (one->port() == protocol.port && one->slot() == slot) of_port.push_back(one);
+    if (one->port() == port && one->slot() == slot) found.push_back(one);
   }
-  if (of_port.size() >= kSpareConnections) {
-    const auto cheapest = std::ranges::min(of_port, {}, [this](const auto& one) {
-      return std::tuple(one->started(), one->handshake_done(), !IsIdle(one.get()),
-                        one->has_open_request());
-    });
-    const bool is_active = cheapest->handshake_done() && !IsIdle(cheapest.get());
-    const bool stays =
-        protocol.port == ClientPortKind::kLines ? is_active : cheapest->has_open_request();
-    if (slot == Slot::kSpare && stays) return false;
-    cheapest->Drop(TooManyConnections());
-  }
-  Start({.owner = this, .fd = fd, .transport = std::move(transport), .slot = slot}, protocol);
-  return true;
+  return found;
 }
 
-bool ClientConnections::MakeRegular(ServedConnection* connection) {
+// An idle spare gives way first, so that clients which send nothing keep nobody out. Next comes the
+// spare on which the least work is lost, and the oldest among equals.
+void ClientConnections::AddSpare(int fd, std::unique_ptr<Transport> transport,
+                                 const Protocol& protocol) {
+  const auto pending = Spares(protocol.port, Slot::kPendingSpare);
+  const size_t admitted = Spares(protocol.port, Slot::kAdmittedSpare).size();
+  if (pending.size() + admitted >= kPendingSpares + options_.max_admitted_spares()) {
+    const auto cheapest = std::ranges::min(pending, {}, [this](const auto& one) {
+      return std::tuple(!IsIdle(one.get()), one->started(), one->handshake_done(),
+                        one->has_open_request());
+    });
+    cheapest->Drop(TooManyConnections());
+  }
+  Start({.owner = this, .fd = fd, .transport = std::move(transport), .slot = Slot::kPendingSpare},
+        protocol);
+}
+
+bool ClientConnections::Admit(ServedConnection* connection, AdmissionClass request) {
+  if (!connection->is_spare() || TakeRegularSlot(connection)) return true;
+  switch (request) {
+    case AdmissionClass::kWatch:  // watchers would take all spares for good
+      return false;
+    case AdmissionClass::kMonitoring:  // a busy node must not be taken for dead
+      return true;
+    case AdmissionClass::kReadiness:
+      // A balancer should prefer another node. But memory runs short at all nodes together.
+      if (connection_limit() == options_.max_connections && counts_->idle_pollers == 0)
+        return false;
+      break;
+    case AdmissionClass::kOrdinary:
+      break;
+  }
+  return connection->slot() == Slot::kAdmittedSpare || TakeSpareSlot(connection);
+}
+
+bool ClientConnections::TakeRegularSlot(ServedConnection* connection) {
   if (counts_->connections >= connection_limit() || counts_->sockets() >= options_.max_connections)
     return false;
   ++counts_->connections;
   --counts_->spare;
-  connection->MakeRegular();
+  connection->set_slot(Slot::kRegular);
   std::erase_if(spare_, [connection](const auto& one) { return one.get() == connection; });
   return true;
 }
 
-void ClientConnections::FitIntoMemory() {
-  CloseSurplus();
-  while (BuffersExceed(options_.max_buffered_bytes)) DisconnectTheLargest();
+// An active client of the line protocol stays, or it would come back and displace the next one.
+bool ClientConnections::TakeSpareSlot(ServedConnection* connection) {
+  auto admitted = Spares(connection->port(), Slot::kAdmittedSpare);
+  if (admitted.size() >= options_.max_admitted_spares()) {
+    std::erase_if(admitted, [this](const auto& one) { return !IsIdle(one.get()); });
+    if (admitted.empty()) return false;
+    const auto active_at = [](const auto& one) { return *one->active_at(); };
+    std::ranges::min(admitted, {}, active_at)->Drop(TooManyConnections());
+  }
+  connection->set_slot(Slot::kAdmittedSpare);
+  return true;
 }
 
-// Idle connections go first, then watchers, which resume where they were. Among equals the newest
-// goes first: connections that came together share pages, which the allocator can then return.
-void ClientConnections::CloseSurplus() {
-  const size_t limit = connection_limit();
-  size_t own = connections_.size() - spare_.size();
-  const auto has_surplus = [&] {
-    return limit < options_.max_connections && counts_->connections > limit &&
-           own > limit / thread_.count;
-  };
-  if (!has_surplus()) return;
-  std::vector<std::tuple<bool, bool, uint64_t>> order;  // the last one goes first
+// Among equals the newest goes first: connections that came together share pages, which the
+// allocator can then return.
+void ClientConnections::CloseSurplus(EvictionRank last) {
+  std::vector<std::pair<EvictionRank, std::shared_ptr<ServedConnection>>> order;
   for (const auto& [number, connection] : connections_) {
-    if (connection->is_spare()) continue;
-    order.emplace_back(IsIdle(connection.get()), watching_.contains(number), number);
+    const EvictionRank rank = RankOf(connection.get());
+    if (!connection->is_spare() && rank <= last) order.emplace_back(rank, connection);
   }
-  std::ranges::make_heap(order);
-  for (; !order.empty() && has_surplus(); --own) {
-    std::ranges::pop_heap(order);
-    const auto [is_idle, watches, number] = order.back();
-    order.pop_back();
-    const auto found = connections_.find(number);
-    if (found == connections_.end()) continue;
-    const std::shared_ptr<ServedConnection> connection = found->second;
-    is_idle ? CloseIdle(connection.get()) : connection->Drop(TooManyConnections());
+  std::ranges::sort(order, {}, [](const auto& one) {
+    return std::pair(one.first, UINT64_MAX - one.second->number());
+  });
+  for (auto& [rank, connection] : order) {
+    const size_t limit = connection_limit();
+    if (limit == options_.max_connections || counts_->connections <= limit) return;
+    const bool may_send = rank != EvictionRank::kWatcher && rank != EvictionRank::kOpenRequest;
+    may_send ? CloseIdle(connection.get()) : connection->Drop(TooManyConnections());
+    connection.reset();
   }
 }
 

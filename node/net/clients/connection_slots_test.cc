@@ -60,7 +60,9 @@ class ConnectionSlots : public ::testing::Test {
   static constexpr std::string_view kPoll =
       "{\"type\": \"changes\", \"msg_id\": 1, \"max_wait_ms\": 0}\n";
   static constexpr std::string_view kHalfAHandshake = "?";
-  static constexpr int kSpares = kSpareConnections;
+  static constexpr Slot kSpare = Slot::kPendingSpare;
+  static constexpr int kAdmitted = 64;
+  static constexpr int kSpares = 80;
 
   explicit ConnectionSlots(ThreadNumber thread = {}, size_t max_connections = 10'000)
       : connections_({&loop_, absl::MakeSpan(buffer_)}, thread,
@@ -74,8 +76,8 @@ class ConnectionSlots : public ::testing::Test {
     for (const int fd : clients_) close(fd);
   }
 
-  // Clients are numbered from zero. All ports speak `protocol_`. Returns false after a refusal.
-  bool Connect(std::string_view first_bytes, ClientPortKind port = ClientPortKind::kLines,
+  // Clients are numbered from zero. All ports speak `protocol_`.
+  void Connect(std::string_view first_bytes, ClientPortKind port = ClientPortKind::kLines,
                Slot slot = Slot::kRegular) {
     int ends[2];
     TM_ASSERT(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
@@ -88,11 +90,20 @@ class ConnectionSlots : public ::testing::Test {
     if (slot == Slot::kRegular) {
       ++counts_.connections;
       connections_.Add(ends[0], std::move(transport), protocol);
-    } else if (!connections_.AddSpare(ends[0], std::move(transport), protocol, slot)) {
-      close(ends[0]);
-      return false;
+    } else {
+      connections_.AddSpare(ends[0], std::move(transport), protocol);
     }
-    return true;
+  }
+  // As if other threads had that many connections.
+  void FillLimit() { counts_.connections += 10'000; }
+  size_t TakeRequests() {
+    Settle();
+    return core_.TakeAll().inputs.size();
+  }
+  void AnswerAll(const protocol::ReplyBody& body) {
+    Settle();
+    for (const server::Input& input : core_.TakeAll().inputs)
+      connections_.SendReplies({{std::get<protocol::ClientRequest>(input).from, body}});
   }
   void Send(size_t client, std::string_view bytes) const {
     TM_ASSERT(write(clients_[client], bytes.data(), bytes.size()) == std::ssize(bytes));
@@ -117,7 +128,7 @@ class ConnectionSlots : public ::testing::Test {
   }
   void ShrinkTo(uint64_t free_connections) {
     limits_.set_free_memory(free_connections);
-    connections_.FitIntoMemory();
+    connections_.CloseSurplus(EvictionRank::kOpenRequest);
   }
   // How many closed sockets still accept input after their clients have read everything.
   size_t Lingering() {
@@ -128,7 +139,8 @@ class ConnectionSlots : public ::testing::Test {
   }
 
   const StoppedClock clock_;
-  const http::Site site_{.node = "n1"};
+  const protocol::Error error_{.code = protocol::ErrorCode::kUnavailable, .text = "later"};
+  http::Site site_{.node = "n1"};
   Protocol protocol_ = LineProtocol();
   std::array<char, 4'096> buffer_{};
   SharedLimits limits_{Limits()};
@@ -157,7 +169,7 @@ TEST_F(ConnectionSlots, TheHttpConnectionThatHasBeenIdleLongestGivesWay) {
 }
 
 TEST_F(ConnectionSlots, NoConnectionGivesWayThatIsSpareOrWithinAHandshakeOrALine) {
-  Connect(kPause, ClientPortKind::kHttp, Slot::kSpare);
+  Connect(kPause, ClientPortKind::kHttp, kSpare);
   Connect(kHalfAHandshake, ClientPortKind::kHttp);
   Connect("{", ClientPortKind::kHttp);
   PassSeconds(2);
@@ -208,37 +220,61 @@ TEST_F(ConnectionSlots, TheCoreLearnsOfAClosedConnectionOnlyIfItsClientHasWaited
   EXPECT_FALSE(std::get<server::ClientLeft>(inputs[0]).may_read);
 }
 
-TEST_F(ConnectionSlots, ShrinkingMemoryClosesIdleConnectionsThenWatchersButNoReservedOne) {
-  for (const auto bytes : {kPause, kWatch, kWatch, kRequest, kRequest, kRequest}) Connect(bytes);
+TEST_F(ConnectionSlots, ShrinkingMemoryClosesIdleHttpThenWatchersThenIdleLinesThenRequests) {
+  Connect(kPause, ClientPortKind::kHttp);
+  for (const auto bytes : {kWatch, kPause, kPause, kRequest, kRequest, kWatch}) Connect(bytes);
   PassSeconds(2);
-  ShrinkTo(4);
-  EXPECT_THAT(Closed(), IsEmpty());
-  ShrinkTo(2);
-  EXPECT_THAT(Closed(), ElementsAre(0, 2));
+  Send(3, kPause);
+  Send(6, kRequest);  // a watcher with another request
+  std::vector<int> closed;
+  ShrinkTo(5);
+  for (const int next : {0, 1, 2, 3, 6}) {
+    EXPECT_EQ(Closed(), closed);
+    closed.push_back(next);
+    ShrinkTo(5 - closed.size());
+  }
+  EXPECT_EQ(Closed(), closed);
+}
+
+TEST_F(ConnectionSlots, AClientThatHasStoppedWatchingIsNoWatcher) {
+  for (const auto bytes : {kWatch, kWatch, kPause}) Connect(bytes);
+  AnswerAll(error_);
+  Send(1, kRequest);
+  AnswerAll(error_);
   ShrinkTo(0);
-  EXPECT_THAT(Closed(), ElementsAre(0, 1, 2, 5));
+  EXPECT_THAT(Closed(), ElementsAre(0));
+  EXPECT_EQ(Lingering(), 0u) << "a watcher's socket waits for no late request";
+}
+
+TEST_F(ConnectionSlots, AReplicaOutlastsWatchers) {
+  for (const auto bytes : {kRequest, kWatch}) Connect(bytes);
+  Connect("{\"type\": \"feed\", \"msg_id\": 1, \"kind\": \"subscribe\"}\n");
+  Settle();
+  ShrinkTo(0);
+  EXPECT_THAT(Closed(), ElementsAre(1));
 }
 
 TEST_F(ConnectionSlots, ASpareConnectionMayWatchOnlyOnceARegularSlotIsFree) {
   ShrinkTo(0);
   for (int i = 0; i < 2; ++i) Connect(kPause);
-  Connect(kWatch, ClientPortKind::kLines, Slot::kSpare);
-  Connect(kRequest, ClientPortKind::kLines, Slot::kSpare);
+  Connect(kWatch, ClientPortKind::kLines, kSpare);
+  Connect(kRequest, ClientPortKind::kLines, kSpare);
   EXPECT_THAT(Closed(), ElementsAre(2));
   ShrinkTo(1);
   Send(3, kWatch);
   EXPECT_THAT(Closed(), ElementsAre(2));
   EXPECT_EQ(core_.TakeAll().inputs.size(), 2u);
+  Lingering();
   EXPECT_TRUE(counts_.connections == 3 && counts_.spare == 0);
 }
 
 TEST_F(ConnectionSlots, OnlyWatchesAndSubscriptionsNeedARegularSlot) {
   ShrinkTo(0);
   for (int i = 0; i < 2; ++i) Connect(kWatch);
-  Connect(kPoll, ClientPortKind::kLines, Slot::kSpare);
+  Connect(kPoll, ClientPortKind::kLines, kSpare);
   for (const std::string kind : {"freshness", "subscribe"}) {
     Connect(R"({"type": "feed", "msg_id": 1, "kind": ")" + kind + "\"}\n", ClientPortKind::kLines,
-            Slot::kSpare);
+            kSpare);
   }
   EXPECT_THAT(Closed(), ElementsAre(4));
   EXPECT_EQ(core_.TakeAll().inputs.size(), 4u);
@@ -246,12 +282,12 @@ TEST_F(ConnectionSlots, OnlyWatchesAndSubscriptionsNeedARegularSlot) {
 
 TEST_F(ConnectionSlots, LingeringSocketsKeepASpareConnectionFromARegularSlot) {
   counts_.lingering = 10'000;
-  Connect(kWatch, ClientPortKind::kLines, Slot::kSpare);
+  Connect(kWatch, ClientPortKind::kLines, kSpare);
   EXPECT_THAT(Closed(), ElementsAre(0));
 }
 
 TEST_F(ConnectionSlots, ASpareConnectionThatHasBecomeRegularIsClosedAsARegularOne) {
-  for (int i = 0; i < 3; ++i) Connect(kWatch, ClientPortKind::kLines, Slot::kSpare);
+  for (int i = 0; i < 3; ++i) Connect(kWatch, ClientPortKind::kLines, kSpare);
   Settle();
   ShrinkTo(0);
   EXPECT_THAT(Closed(), ElementsAre(2));
@@ -259,67 +295,80 @@ TEST_F(ConnectionSlots, ASpareConnectionThatHasBecomeRegularIsClosedAsARegularOn
 }
 
 TEST_F(ConnectionSlots, AClientThatLeavesFreesItsSpareSlot) {
-  for (int i = 0; i < kSpares; ++i) Connect(kPause, ClientPortKind::kLines, Slot::kSpare);
+  for (int i = 0; i < kSpares; ++i) Connect(kPause, ClientPortKind::kLines, kSpare);
   shutdown(clients_[7], SHUT_WR);
   Settle();
-  EXPECT_EQ(counts_.spare, kSpareConnections - 1);
-  EXPECT_TRUE(Connect("", ClientPortKind::kLines, Slot::kSpare));
+  Connect("", ClientPortKind::kLines, kSpare);
+  EXPECT_THAT(Closed(), ElementsAre(7));
 }
 
-TEST_F(ConnectionSlots, SpareConnectionsGiveWayInTheOrderOfTheWorkThatIsLost) {
-  for (const std::string_view bytes : {kRequest, kPause, kPause, kHalfAHandshake, {}})
-    Connect(bytes, ClientPortKind::kHttp, Slot::kSpare);
-  for (int i = 5; i < kSpares; ++i) Connect(kRequest, ClientPortKind::kHttp, Slot::kSpare);
+TEST_F(ConnectionSlots, PendingSparesGiveWayIfIdleAndThenInTheOrderOfTheWorkThatIsLost) {
+  for (int i = 0; i < 2; ++i) Connect(kPause, ClientPortKind::kHttp, kSpare);
   PassSeconds(2);
-  Send(1, kPause);
+  Send(0, kPause);
+  for (const std::string_view bytes : {kHalfAHandshake, {}})
+    Connect(bytes, ClientPortKind::kHttp, kSpare);
+  for (int i = 4; i < kSpares; ++i) Connect(kPause, ClientPortKind::kHttp, kSpare);
   Settle();
   std::vector<int> closed;
-  for (const int next : {4, 3, 2, 1}) {
-    EXPECT_TRUE(Connect(kRequest, ClientPortKind::kHttp, Slot::kSpare));
-    closed.insert(closed.begin(), next);
+  for (const int next : {1, 3, 2, 0}) {
+    Connect(kPause, ClientPortKind::kHttp, kSpare);
+    closed.insert(std::ranges::lower_bound(closed, next), next);
     EXPECT_EQ(Closed(), closed);
   }
 }
 
 TEST_F(ConnectionSlots, NewClientsThatSendNothingKeepNobodyFromTheLinePort) {
-  for (int i = 0; i <= kSpares; ++i) EXPECT_TRUE(Connect("", ClientPortKind::kLines, Slot::kSpare));
+  FillLimit();
+  for (int i = 0; i < kSpares; ++i) Connect("", ClientPortKind::kLines, kSpare);
+  Connect(kRequest, ClientPortKind::kLines, kSpare);
   EXPECT_THAT(Closed(), ElementsAre(0));
+  EXPECT_EQ(TakeRequests(), 1u);
 }
 
-TEST_F(ConnectionSlots, AMonitoringConnectionAlwaysGivesWayAndDoesNotLinger) {
-  for (int i = 0; i < kSpares; ++i) Connect(kRequest, ClientPortKind::kHttp, Slot::kMonitoring);
-  Settle();
-  EXPECT_TRUE(Connect("", ClientPortKind::kHttp, Slot::kMonitoring));
-  EXPECT_EQ(counts_.sockets(), 0u);
-  EXPECT_THAT(Closed(), ElementsAre(0));
+TEST_F(ConnectionSlots, FewSpareSocketsLingerAndNoneTakesARegularSlot) {
+  FillLimit();
+  for (int i = 0; i < kSpares; ++i) Connect(kWatch, ClientPortKind::kLines, kSpare);
+  Settle();  // the clients do not read their refusals
+  EXPECT_EQ(counts_.spare, 32u);
+  EXPECT_EQ(counts_.lingering, 0u);
 }
 
 TEST_F(ConnectionSlots, NeitherANewClientNorAStopCutsOffTheRequestOfASpareConnection) {
-  for (int i = 0; i < kSpares; ++i) Connect(kRequest, ClientPortKind::kHttp, Slot::kSpare);
-  Settle();
-  EXPECT_FALSE(Connect("", ClientPortKind::kHttp, Slot::kSpare));
-  EXPECT_TRUE(Connect("", ClientPortKind::kHttp, Slot::kMonitoring));
+  FillLimit();
+  for (int i = 0; i < kAdmitted; ++i) Connect(kRequest, ClientPortKind::kHttp, kSpare);
+  PassSeconds(2);
+  Connect(kRequest, ClientPortKind::kHttp, kSpare);
+  EXPECT_EQ(TakeRequests(), size_t{kAdmitted});
   connections_.Finish();
-  EXPECT_THAT(Closed(), ElementsAre(kSpares, kSpares + 1));
+  EXPECT_THAT(Closed(), ElementsAre(kAdmitted));
+  counts_.connections = 0;
   EXPECT_FALSE(counts_.all_closed());
 }
 
-TEST_F(ConnectionSlots, ACrowdDisplacesNeitherAnActiveClientNorThoseOfAnotherPort) {
-  Connect("", ClientPortKind::kMonitor, Slot::kSpare);
-  Connect(kRequest, ClientPortKind::kHttp, Slot::kSpare);
-  Settle();
-  for (int i = 0; i < kSpares + 1; ++i) Connect("", ClientPortKind::kHttp, Slot::kSpare);
+TEST_F(ConnectionSlots, ACrowdDisplacesNeitherAnAdmittedClientNorThoseOfAnotherPort) {
+  FillLimit();
+  Connect("", ClientPortKind::kMonitor, kSpare);
+  Connect(kRequest, ClientPortKind::kLines, kSpare);
+  AnswerAll(error_);
+  PassSeconds(2);
+  for (int i = 0; i < kSpares + 1; ++i) Connect("", ClientPortKind::kLines, kSpare);
   EXPECT_THAT(Closed(), ElementsAre(2, 3));
 }
 
-TEST_F(ConnectionSlots, ASpareConnectionOfTheLineProtocolGivesWayOnlyWhenItIsIdle) {
-  for (int i = 0; i < kSpares; ++i)
-    Connect(i == 7 ? kPause : kRequest, ClientPortKind::kLines, Slot::kSpare);
-  Settle();
-  EXPECT_FALSE(Connect("", ClientPortKind::kLines, Slot::kSpare));
+TEST_F(ConnectionSlots, AnAdmittedSpareOfTheLineProtocolGivesWayOnlyWhenItIsIdle) {
+  FillLimit();
+  for (int i = 0; i < kAdmitted; ++i) Connect(kRequest, ClientPortKind::kLines, kSpare);
+  AnswerAll(error_);
+  Connect(kRequest, ClientPortKind::kLines, kSpare);
+  EXPECT_EQ(TakeRequests(), 0u);
+  PassSeconds(1);
+  Send(0, kRequest);
+  AnswerAll(error_);
   PassSeconds(2);
-  EXPECT_TRUE(Connect("", ClientPortKind::kLines, Slot::kSpare));
-  EXPECT_THAT(Closed(), ElementsAre(7, kSpares));
+  Connect(kRequest, ClientPortKind::kLines, kSpare);
+  EXPECT_EQ(TakeRequests(), 1u);
+  EXPECT_THAT(Closed(), ElementsAre(1, kAdmitted));
 }
 
 TEST_F(ConnectionSlots, ACrowdGetsAFewHandshakesInEachTurnOfTheLoopAndIsServedInTheEnd) {
@@ -351,19 +400,25 @@ class SlotsOfTwoThreads : public ConnectionSlots {
 };
 
 TEST_F(SlotsOfTwoThreads, AThreadKeepsMoreThanItsShareUntilTheNodeIsOverItsLimit) {
-  Connect(kRequest, ClientPortKind::kLines, Slot::kSpare);
+  Connect(kRequest, ClientPortKind::kLines, kSpare);
   ShrinkTo(2);
   EXPECT_THAT(Closed(), IsEmpty());
-  counts_.connections += 4;
-  PassSeconds(1);
+  counts_.connections += 2;
+  ShrinkTo(2);
   EXPECT_THAT(Closed(), ElementsAre(2, 3));
 }
 
-// The count exceeds the limit for a moment while idle connections are replaced.
 TEST_F(SlotsOfTwoThreads, OnlyALackOfMemoryClosesActiveConnections) {
   counts_.connections += 4;
-  PassSeconds(1);
+  ShrinkTo(4);
   EXPECT_THAT(Closed(), IsEmpty());
+}
+
+TEST_F(SlotsOfTwoThreads, AtMostHalfAsManySparesAreAdmittedAsTheLimitAllows) {
+  FillLimit();
+  TakeRequests();
+  for (int i = 0; i < 4; ++i) Connect(kRequest, ClientPortKind::kLines, kSpare);
+  EXPECT_EQ(TakeRequests(), 3u);
 }
 
 TEST_F(SlotsOfTwoThreads, ARefusalNamesTheMemoryOnlyIfThatSetsTheLimit) {
@@ -376,6 +431,11 @@ class SlotsOfHttp : public ConnectionSlots {
  protected:
   SlotsOfHttp() { protocol_ = http::ProtocolOf(&site_); }
 
+  void ClassifyMembersAs(AdmissionClass admission) {
+    for (http::Route& route : site_.routes) {
+      if (route.path == "/v1/members") route.traits.admission = admission;
+    }
+  }
   void Get(const std::string& path, Slot slot = Slot::kRegular) {
     Connect("GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n", ClientPortKind::kHttp, slot);
   }
@@ -403,12 +463,62 @@ TEST_F(SlotsOfHttp, AConnectionThatHasTimedOutIsNotOfferedAsIdle) {
   EXPECT_FALSE(connections_.ClaimIdle());
 }
 
-TEST_F(SlotsOfHttp, ASpareSlotServesNoWatchAndAMonitoringSlotNoOrdinaryRequest) {
-  Get("/v1/status", Slot::kSpare);
-  Get("/v1/changes", Slot::kSpare);
-  Get("/v1/status", Slot::kMonitoring);
-  EXPECT_THAT(Closed(), ElementsAre(1, 2));
-  EXPECT_EQ(core_.TakeAll().inputs.size(), 1u);
+TEST_F(SlotsOfHttp, APollerKeepsItsPlaceUntilItSendsAnotherRequest) {
+  Get("/v1/changes");
+  AnswerAll(error_);
+  PassSeconds(2);
+  EXPECT_FALSE(connections_.ClaimIdle() || connections_.CloseIdlest());
+  Send(0, "GET /v1/status HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  AnswerAll(error_);
+  PassSeconds(2);
+  EXPECT_TRUE(connections_.CloseIdlest());
+}
+
+TEST_F(SlotsOfHttp, SparesServeNoWatchAndOnlyMonitoringOnceAllAreBusy) {
+  ClassifyMembersAs(AdmissionClass::kMonitoring);
+  FillLimit();
+  Get("/v1/changes", kSpare);
+  EXPECT_THAT(Closed(), ElementsAre(0));
+  for (int i = 0; i <= kAdmitted; ++i) Get("/v1/status", kSpare);
+  EXPECT_EQ(TakeRequests(), size_t{kAdmitted});
+  Get("/v1/members", kSpare);
+  EXPECT_EQ(TakeRequests(), 1u);
+}
+
+TEST_F(SlotsOfHttp, ReadinessFailsOnlyAtAFixedLimitWithoutAnIdlePoller) {
+  ClassifyMembersAs(AdmissionClass::kReadiness);
+  const auto is_ready = [this] {
+    Get("/v1/members", kSpare);
+    return TakeRequests() == 1;
+  };
+  Get("/v1/changes");
+  AnswerAll(error_);
+  FillLimit();
+  EXPECT_TRUE(is_ready()) << "the memory sets the limit";
+  limits_.set_free_memory(10'000);
+  EXPECT_FALSE(is_ready());
+  PassSeconds(2);
+  EXPECT_TRUE(is_ready());
+  shutdown(clients_[0], SHUT_WR);
+  PassSeconds(1);
+  EXPECT_FALSE(is_ready());
+}
+
+TEST_F(SlotsOfHttp, ASpareConnectionEndsAfterARequestThatHasWaitedForConsent) {
+  FillLimit();
+  Connect("PUT /v1/keys/x HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\n",
+          ClientPortKind::kHttp, kSpare);
+  Send(0, "Content-Length: 1\r\n\r\n1");
+  EXPECT_THAT(Closed(), IsEmpty());
+  AnswerAll(error_);
+  EXPECT_THAT(Closed(), ElementsAre(0));
+}
+
+TEST_F(SlotsOfHttp, ASpareConnectionThatFindsAFreeSlotOutlastsItsResponse) {
+  Get("/v1/status", kSpare);
+  AnswerAll(error_);
+  EXPECT_THAT(Closed(), IsEmpty());
+  EXPECT_EQ(counts_.connections, 1u);
 }
 
 TEST_F(SlotsOfHttp, TheSocketOfAClientThatIsRefusedWithinItsRequestTakesTheRest) {

@@ -142,6 +142,13 @@ TEST_F(ExtraTurn, IsOpenToANewConnectionAtTheAddressOfASlowOne) {
   EXPECT_TRUE(Take(0));
 }
 
+TEST_F(ExtraTurn, ASlowClientThatLeavesWhileWaitingLeavesTheQueue) {
+  ASSERT_FALSE(Take(0));
+  Leave(0);
+  End(1);
+  for (const size_t client : {2, 3}) EXPECT_TRUE(Take(client)) << "both turns are free";
+}
+
 TEST_F(ExtraTurn, EndsWhenTurnsStopExpiring) {
   End(1);
   PassSeconds(3);

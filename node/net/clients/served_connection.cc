@@ -65,10 +65,14 @@ bool ServedConnection::CloseIfItStaysSlow() {
 }
 
 // A client may send all its requests before it reads an answer, and a watcher may pause. That works
-// as far as with the kernel's own buffers, unless memory is short.
-bool ServedConnection::HasTooMuchToRead(size_t least) const {
-  return unsent_bytes() >= least && (unsent_bytes() >= kMaxUnsentToRead + kUnsentInPlaceOfKernel ||
-                                     !owner_->may_buffer_ahead());
+// as far as with the kernel's own buffers, unless memory is short. Streams fetch ahead only with
+// free memory, or a few stalled watchers would fill the reserve that the other clients need.
+bool ServedConnection::HasTooMuchToRead(bool is_stream) const {
+  constexpr size_t kUnsentAnswers = size_t{256} << 10;
+  constexpr size_t kUnsentEvents = size_t{16} << 10;
+  if (unsent_bytes() < (is_stream ? kUnsentEvents : kUnsentAnswers)) return false;
+  return unsent_bytes() >= kUnsentAnswers + kUnsentInPlaceOfKernel ||
+         !owner_->MayBufferAhead(/*uses_reserve=*/!is_stream);
 }
 
 void ServedConnection::DropIdle(const protocol::Error& error) {
@@ -121,10 +125,8 @@ void ServedConnection::TurnAway(const WrongProtocol& wrong) {
   if (open()) Close("");
 }
 
-// A socket that lingers would take the place of a client's.
 void ServedConnection::CloseSocket(int fd) {
-  if (slot_ == Slot::kMonitoring) return Connection::CloseSocket(fd);
-  owner_->Linger(fd, was_idle_ || StillWrites());
+  if (!owner_->Linger(fd, is_spare(), was_idle_ || StillWrites())) Connection::CloseSocket(fd);
 }
 
 void ServedConnection::OnClosed(const std::string& reason) {

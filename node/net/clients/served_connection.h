@@ -22,13 +22,11 @@ struct WrongProtocol;
 enum class ClientPortKind { kLines, kHttp, kMonitor };
 inline constexpr size_t kClientPortKinds = 3;
 
-// What a connection may do. Only regular ones count towards the limit.
+// Only regular connections count towards the limit. Those beyond the limit are spare ones.
 enum class Slot {
   kRegular,
-  // Beyond what the memory affords. Anything but to watch, because watchers that were closed come
-  // back and would take all of these slots from operators and probes.
-  kSpare,
-  kMonitoring,  // beyond --max-connections: one request for /livez or /metrics
+  kPendingSpare,  // until a request is admitted
+  kAdmittedSpare,
 };
 
 struct NewConnection {
@@ -47,7 +45,7 @@ class ServedConnection : public Connection {
   uint64_t number() const { return number_; }
   Slot slot() const { return slot_; }
   bool is_spare() const { return slot_ != Slot::kRegular; }
-  void MakeRegular() { slot_ = Slot::kRegular; }
+  void set_slot(Slot slot) { slot_ = slot; }
   ClientPortKind port() const { return port_; }
 
   // Adds the reply to what is to be sent. After one or more calls the caller must call Continue.
@@ -72,6 +70,8 @@ class ServedConnection : public Connection {
   // fewer are open, and replies that were not read.
   virtual size_t buffered_bytes() const = 0;
   virtual bool has_open_request() const = 0;
+  // Whether the client only waits for changes, or is between two polls for changes.
+  virtual bool is_watcher() const = 0;
   // Where the owner keeps the second of the last input or reply, by its own count.
   int64_t* active_at() { return &active_at_; }
   // Where the owner keeps how much of buffered_bytes() it has counted.
@@ -82,10 +82,8 @@ class ServedConnection : public Connection {
   bool awaits_turn() const { return awaits_turn_; }
 
  protected:
-  static constexpr size_t kMaxUnsentToRead = size_t{256} << 10;
-  // Whether the client has so much to read that nothing more is prepared for it. It may have
-  // `least` bytes however short memory is.
-  bool HasTooMuchToRead(size_t least = kMaxUnsentToRead) const;
+  // Whether the client has so much to read that nothing more is prepared for it.
+  bool HasTooMuchToRead(bool is_stream = false) const;
 
   ClientConnections* owner() const { return owner_; }
   Time opened_at() const { return opened_at_; }
@@ -133,12 +131,9 @@ class ServedConnection : public Connection {
   int64_t active_at_ = 0;
 };
 
-// What a port speaks. Both are called by several threads.
+// What a port speaks. `serve` is called by several threads.
 struct Protocol {
   std::function<std::shared_ptr<ServedConnection>(NewConnection)> serve;
-  // Returns what is sent to a connection beyond --max-connections. If this is null, such a
-  // connection gets Slot::kMonitoring.
-  std::function<std::string(const protocol::Error&)> refusal;
   ClientPortKind port = ClientPortKind::kLines;
 };
 

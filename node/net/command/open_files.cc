@@ -37,7 +37,7 @@ ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads, bool serves_ht
   constexpr size_t kForTheRest = 64;  // files, the standard streams
   constexpr size_t kMinPeers = 16;
   const size_t reserved = std::min(kToOthers, descriptors / 2) + kForTheRest +
-                          kPerThread * (io_threads + 1) + (serves_http ? kSpareConnections : 0);
+                          kPerThread * (io_threads + 1) + (serves_http ? 2 * kPendingSpares : 0);
   const size_t left = descriptors - std::min(descriptors, reserved);
   const size_t peers = std::clamp(left / 4, kMinPeers, PeerOptions().max_incoming);
   return {.clients = std::max<size_t>(left - std::min(left, peers), 1), .peers = peers};

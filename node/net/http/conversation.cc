@@ -141,16 +141,6 @@ void Conversation::Finish(Problem why) {
   exchange_.closes_ = true;
 }
 
-void Conversation::ServeOnlyMonitoring(Problem why) {
-  ServeAllButWatches(std::move(why));
-  only_monitoring_ = true;
-}
-
-void Conversation::ServeAllButWatches(Problem why) {
-  spare_refusal_ = std::move(why);
-  exchange_.closes_ = true;
-}
-
 void Conversation::Revoke(Problem why) {
   Finish(std::move(why));
   revoked_ = true;
@@ -227,7 +217,7 @@ void Conversation::HandleHead() {
   exchange_.closes_ = true;
   ended_within_request_ = Admit() == nullptr;
   if (ended_within_request_) return;
-  exchange_.closes_ = spare_refusal_.has_value();
+  exchange_.closes_ = false;
   exchange_.state_ = State::kIdle;
   channel_->Output()->append("HTTP/1.1 100 Continue\r\n\r\n");
 }
@@ -249,9 +239,8 @@ const Route* Conversation::Admit() {
   const Route* const route = FindRoute(path);
   const RouteTraits traits = route == nullptr ? RouteTraits() : route->traits;
   exchange_.wants_events_ = traits.has_events && WantsEvents(request);
-  const bool needs_regular_slot = only_monitoring_ ? !traits.for_monitoring : traits.has_events;
-  if (finish_ || (spare_refusal_ && needs_regular_slot)) {
-    exchange_.Fail(finish_ ? *finish_ : *spare_refusal_);
+  if (const auto refusal = finish_ ? finish_ : channel_->CheckAdmission(traits.admission)) {
+    exchange_.Fail(*refusal);
     return nullptr;
   }
   if (const std::optional<Problem> problem =

@@ -40,11 +40,8 @@ class Conversation {
   void Finish(Problem why);
   // The connection ends with the response to a later request, which says so. Nothing is refused.
   void Retire() { is_retired_ = true; }
-  // For a spare connection: it ends after one request, which gets `why` unless it is for
-  // monitoring.
-  void ServeOnlyMonitoring(Problem why);
-  // Likewise, but only a request for changes gets `why`.
-  void ServeAllButWatches(Problem why);
+  // The connection ends with the response to the present request.
+  void CloseAfterResponse() { exchange_.closes_ = true; }
   // The same as Finish, but the body of a response is not completed either.
   void Revoke(Problem why);
   // To be called once a second. `reads` is false if the node has not read from the client. Returns
@@ -97,8 +94,6 @@ class Conversation {
   bool in_body_ = false;
   bool input_ended_ = false;
   std::optional<Problem> finish_;
-  std::optional<Problem> spare_refusal_;
-  bool only_monitoring_ = false;
   bool is_retired_ = false;
   bool revoked_ = false;
   bool over_ = false;

@@ -133,23 +133,6 @@ TEST_F(ConversationTest, AStopLetsAnOpenWriteHaveItsAnswer) {
   EXPECT_TRUE(client_.conversation.over());
 }
 
-TEST_F(ConversationTest, ASpareConnectionEndsAfterARequestThatHasWaitedForConsent) {
-  client_.conversation.ServeAllButWatches(ProblemOf({ErrorCode::kUnavailable, "full"}));
-  Ask("PUT /v1/keys/x", "Expect: 100-continue\r\nContent-Length: 1\r\n");
-  ASSERT_THAT(client_.Take(), StartsWith("HTTP/1.1 100"));
-  client_.Send("1");
-  client_.Answer(protocol::WriteOk{Index(12)}, kToken);
-  EXPECT_THAT(client_.output, AllOf(StartsWith("HTTP/1.1 200"), HasSubstr("Connection: close")));
-  EXPECT_TRUE(client_.conversation.over());
-}
-
-TEST_F(ConversationTest, AMonitoringConnectionServesARouteForMonitoring) {
-  for (Route& route : site_.routes) route.traits.for_monitoring = route.path == "/v1/status";
-  client_.conversation.ServeOnlyMonitoring(ProblemOf({ErrorCode::kUnavailable, "full"}));
-  Ask("GET /v1/status");
-  EXPECT_EQ(client_.asked.size(), 1u);
-}
-
 TEST_F(ConversationTest, AnOpenOutcomeIsUnknown) {
   Put();
   client_.Answer(protocol::Error{ErrorCode::kIndefinite, "late", {}, Reason::kTimedOut});

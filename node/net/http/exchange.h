@@ -37,6 +37,8 @@ class Channel {
   virtual uint64_t MaxBodyBytes() const = 0;
   // The present time, as the header Date has it.
   virtual std::string_view Date() const = 0;
+  // Returns the refusal, if the node has too many connections for such a request.
+  virtual std::optional<Problem> CheckAdmission(net::AdmissionClass request) = 0;
   // Returns what a request with this Authorization may do; nullopt if that is not valid.
   virtual std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) = 0;
   // `bytes` is about what the request holds. The reply goes to Conversation::Answer.

@@ -26,12 +26,8 @@ bool SameSecret(std::string_view one, std::string_view other) {
   return difference == 0;
 }
 
-// A probe sends its request at once.
-constexpr Duration kSpareTimeout = Duration::Millis(2'000);
 // Less than this fits into the receiver's buffer, however slowly that is read.
 constexpr size_t kLongOutputBytes = size_t{32} << 10;
-// Watchers are many. So when memory is short, one that has stopped reading holds only one page.
-constexpr size_t kMaxUnsentEvents = size_t{16} << 10;
 
 std::string_view CurrentDate() {
   thread_local time_t formatted = 0;
@@ -67,12 +63,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   HttpConnection(net::NewConnection accepted, const Site* site)
       : ServedConnection(std::move(accepted)),
         conversation_(site, this),
-        retires_at_(RetirementTime(opened_at(), site->max_connection_age)) {
-    if (!is_spare()) return;
-    Problem why = ProblemOf(owner()->TooManyConnections());
-    slot() == net::Slot::kMonitoring ? conversation_.ServeOnlyMonitoring(std::move(why))
-                                     : conversation_.ServeAllButWatches(std::move(why));
-  }
+        retires_at_(RetirementTime(opened_at(), site->max_connection_age)) {}
 
   void AddReply(protocol::Reply&& reply) override {
     owner()->CountReply(asked_type_, reply.body, asked_at_);
@@ -94,10 +85,6 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   }
 
   void CheckTimeouts(Time now) override {
-    if (is_spare() && now >= opened_at() + kSpareTimeout && !owner()->core_is_busy() &&
-        !conversation_.is_answering() && !conversation_.over()) {
-      return Drop(owner()->TooManyConnections());
-    }
     if (AwaitsHandshake(now) || CloseIfItStaysSlow()) return;
     NoteSlowReading();
     if (conversation_.CheckTime(now, MayRead())) return Continue();
@@ -137,6 +124,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   bool has_open_request() const override {
     return conversation_.is_answering() || conversation_.is_receiving() || has_long_output_;
   }
+  bool is_watcher() const override { return watches_ && !conversation_.is_receiving(); }
 
  private:
   // The system calls a socket writable only when a third of its buffer is free, which takes a slow
@@ -183,11 +171,17 @@ class HttpConnection final : public net::ServedConnection, private Channel {
 
   // Channel
   std::string* Output() override { return out(); }
-  bool Congested() const override {
-    return HasTooMuchToRead(conversation_.watches() ? kMaxUnsentEvents : kMaxUnsentToRead);
-  }
+  bool Congested() const override { return HasTooMuchToRead(conversation_.watches()); }
   uint64_t MaxBodyBytes() const override { return owner()->limits().max_line_bytes(); }
   std::string_view Date() const override { return CurrentDate(); }
+
+  std::optional<Problem> CheckAdmission(net::AdmissionClass request) override {
+    watches_ = request == net::AdmissionClass::kWatch;
+    const bool is_admitted = owner()->Admit(this, request);
+    if (is_spare()) conversation_.CloseAfterResponse();
+    if (is_admitted) return std::nullopt;
+    return ProblemOf(owner()->TooManyConnections());
+  }
 
   std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) override {
     const net::Tokens* const tokens = owner()->options().tokens;
@@ -239,6 +233,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   std::string authorization_;
   size_t undelivered_bytes_ = 0;  // at the last NoteSlowReading
   bool has_long_output_ = false;  // that may not have arrived yet
+  bool watches_ = false;          // the latest request was for changes
   bool has_asked_ = false;
   bool has_sent_ = false;
   net::RequestType asked_type_ = net::RequestType::kEcho;
@@ -253,7 +248,6 @@ net::Protocol ProtocolOf(const Site* site, net::ClientPortKind port) {
               [site](net::NewConnection accepted) {
                 return std::make_shared<HttpConnection>(std::move(accepted), site);
               },
-          .refusal = nullptr,
           .port = port};
 }
 

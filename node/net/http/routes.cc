@@ -78,7 +78,7 @@ std::vector<Route> StoreRoutes() {
        {"key", "prefix", "since", "limit", "keys_only", "meta", "max_staleness_ms",
         "stale_if_error_ms", "if_behind", "max_wait_ms"},
        GetChanges,
-       {.has_events = true}},
+       {.admission = net::AdmissionClass::kWatch, .has_events = true}},
       {"POST",
        "/v1/batch-read",
        Access::kRead,

@@ -10,6 +10,7 @@
 
 #include "common/base/time.h"
 #include "node/net/clients/access.h"
+#include "node/net/clients/admission.h"
 #include "protocol/ids.h"
 
 namespace tidemark::http {
@@ -19,9 +20,7 @@ class Exchange;
 struct RouteTraits {
   // Health probes call a node by the name of a service, which the node cannot know.
   bool any_host = false;
-  // Is also served on a spare connection, so that a node at --max-connections is not taken for
-  // dead.
-  bool for_monitoring = false;
+  net::AdmissionClass admission = net::AdmissionClass::kOrdinary;
   bool has_events = false;
   bool has_links = false;  // to the same route
 };

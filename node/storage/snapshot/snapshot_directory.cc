@@ -228,9 +228,9 @@ absl::Status SnapshotDirectory::BeginReceiving(const raft::Snapshot& snapshot) {
     receiving_dropped_ = Dropped{snapshot, Drop(kReceivingName, draft.status())};
     return receiving_dropped_->why;
   }
-  receiving_.emplace(
-      Receiving{snapshot, *std::move(draft),
-                std::make_unique<SnapshotLoader>(file_system_, PathOf(kReceivingName))});
+  receiving_.emplace(Receiving{
+      snapshot, *std::move(draft),
+      std::make_unique<SnapshotLoader>(file_system_, PathOf(kReceivingName), &loading_bytes_)});
   return absl::OkStatus();
 }
 

@@ -49,6 +49,7 @@ class SnapshotDirectory final : public SnapshotStore {
 
   absl::Status Receive(const raft::SnapshotPiece& piece) override;
   void SetSpareMemory(uint64_t bytes) override { spare_memory_ = bytes; }
+  uint64_t loading_bytes() const override { return loading_bytes_; }
   absl::StatusOr<bool> Fits(const raft::Snapshot& snapshot) override;
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(
       const raft::Snapshot& snapshot) override;
@@ -112,6 +113,7 @@ class SnapshotDirectory final : public SnapshotStore {
   std::vector<Installed> kept_;
   std::optional<SnapshotWriter> taking_;
   absl::Status taking_dropped_;
+  std::atomic<uint64_t> loading_bytes_ = 0;  // must outlive the loader of `receiving_`
   std::optional<Receiving> receiving_;
   std::optional<Dropped> receiving_dropped_;
   uint64_t spare_memory_ = UINT64_MAX;

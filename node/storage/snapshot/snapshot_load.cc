@@ -21,10 +21,16 @@ constexpr uint64_t kAheadBytes = 2 * kSnapshotBlockBytes;
 
 }  // namespace
 
-SnapshotLoader::SnapshotLoader(FileSystem* file_system, std::string path)
+SnapshotLoader::SnapshotLoader(FileSystem* file_system, std::string path,
+                               std::atomic<uint64_t>* gauge)
     : file_system_(file_system),
       path_(std::move(path)),
+      gauge_(gauge),
       parts_([this](const kv::StatePart& part) { return Take(part); }) {}
+
+SnapshotLoader::~SnapshotLoader() {
+  if (gauge_ != nullptr) *gauge_ = 0;
+}
 
 void SnapshotLoader::Advance(uint64_t size, uint64_t max_memory) {
   if (reader_) reader_->Grow(size);
@@ -62,6 +68,7 @@ void SnapshotLoader::ReadBlock() {
   AwaitBuilding();
   if (end_) return;
   memory_ = builder_.PeakMemory();
+  if (gauge_ != nullptr) *gauge_ = memory_;
   std::swap(read_, built_);
   read_.size = 0;
   building_ = RunInBackground([this] { status_ = Build(built_); });

@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_LOAD_H_
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <future>
 #include <optional>
@@ -24,7 +25,9 @@ namespace tidemark::storage {
 // read before. Errors are those of LoadSnapshot.
 class SnapshotLoader {
  public:
-  SnapshotLoader(FileSystem* file_system, std::string path);
+  // `gauge` shows other threads how much memory the loader holds.
+  SnapshotLoader(FileSystem* file_system, std::string path, std::atomic<uint64_t>* gauge = nullptr);
+  ~SnapshotLoader();
   SnapshotLoader(const SnapshotLoader&) = delete;
   SnapshotLoader& operator=(const SnapshotLoader&) = delete;
 
@@ -56,6 +59,7 @@ class SnapshotLoader {
 
   FileSystem* const file_system_;
   const std::string path_;
+  std::atomic<uint64_t>* const gauge_;  // may be null
   std::optional<SnapshotReader> reader_;
   std::optional<absl::Status> end_;  // OK at the end of the file, or the error that came first
   Batch read_;

@@ -58,6 +58,8 @@ class SnapshotStore {
   // Limits the memory used to load a snapshot while it is still being received, that is, before
   // Install. There is no limit by default.
   virtual void SetSpareMemory(uint64_t bytes) = 0;
+  // The memory that this load takes now. Any thread may call this.
+  virtual uint64_t loading_bytes() const { return 0; }
   // Call this after receiving the snapshot's last piece. Returns whether the loaded snapshot fits
   // within the limit set by SetSpareMemory. If it does not fit, the file is also checked against
   // the sender's checksum and synced. Returns the same errors as Install.

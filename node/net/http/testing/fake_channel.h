@@ -39,6 +39,7 @@ class FakeChannel final : public Channel {
   bool Congested() const override { return output.size() >= max_unsent; }
   uint64_t MaxBodyBytes() const override { return max_body_bytes; }
   std::string_view Date() const override { return "Sun, 06 Nov 1994 08:49:37 GMT"; }
+  std::optional<Problem> CheckAdmission(net::AdmissionClass /*request*/) override { return {}; }
   // The name of a role is its access token.
   std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) override {
     const absl::StatusOr<net::Rights> rights = net::Rights::Parse(authorization.value_or("admin"));
