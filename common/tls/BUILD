@@ -5,6 +5,11 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//visibility:public"])
 
+exports_files(
+    ["chains_for_test.sh"],
+    visibility = ["//tests/http:__pkg__"],
+)
+
 bundled_library(
     name = "tls",
     srcs = sources(exclude = ["issuer.*"]),

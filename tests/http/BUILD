@@ -14,6 +14,10 @@ script_tests(
     ],
     special = {
         "alerts_test": MONITORING,
+        "expiry_test": {"data": [
+            "//client_cli:without_harness",
+            "//common/tls:chains_for_test.sh",
+        ]},
         "monitor_test": MONITORING,
         "page_test": MONITORING,
         "proxies_test": {"data": [

@@ -52,7 +52,8 @@ WELL = {
     'tidemark_backup_files,state="good"': "7x40",
     'tidemark_backup_files,state="foreign"': "0x40",
 }
-REMAINING, LIFETIME = (f'tidemark_certificate_{name}_seconds,port="peers"' for name in ("remaining", "lifetime"))
+REMAINING, LIFETIME, EXPIRING = (f'tidemark_certificate_{name}_seconds,port="peers"'
+                                 for name in ("remaining", "lifetime", "expiring"))
 CREATED, SUCCEEDED = (f'kube_cronjob_{name},cronjob="tidemark-backup"' for name in ("created", "status_last_successful_time"))
 
 
@@ -86,6 +87,9 @@ FAULTS = [
     (None, {REMAINING: "28000x40", LIFETIME: "86400x40"}),
     (None, {LIFETIME: "31536000x40"}),
     ("TidemarkCertificateExpires", {REMAINING: "20000x40", LIFETIME: "86400x40"}),
+    (None, {REMAINING: "80000x40", LIFETIME: "86400x40", EXPIRING: "2000000x40"}),
+    ("TidemarkCertificateExpires", {REMAINING: "80000x40", LIFETIME: "86400x40", EXPIRING: "1000000x40"}),
+    ("TidemarkCertificateExpires", {REMAINING: "20000x40", LIFETIME: "86400x40", EXPIRING: "20000x40"}),
     ("TidemarkReloadFailed", {"tidemark_reload_failed": "0x30 1x9"}),
     ("TidemarkReplicaIsStale", {"tidemark_replica_age_seconds": "0.3x25 15+15x14"}),
     ("TidemarkReplicaIsStale", {"tidemark_replica_has_copy": "1x25 0x14", "tidemark_replica_age_seconds": "0.3x25 stale"}),
