@@ -47,6 +47,8 @@ absl::Status Draw(const Result& result, const transcript::PlayOptions& options,
     if (mismatch.at_us == report::kNone) {
       mismatch.at_us = run->end_us();
       run->left_out = "The picture shows a second replay, in which no line differed.";
+    } else if (options.real_clock) {
+      run->left_out = "The picture shows a second replay, which may have had other replies.";
     }
     for (const size_t operation : mismatch.operations) run->operations[operation].wrong = true;
     // The page opens at the first problem.

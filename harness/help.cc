@@ -16,9 +16,9 @@ requests, faults and expected replies, and it tests nodes in any language.
 Usage: $0 COMMAND [OPTIONS]
 
 Examples:
-  $0 new first --template ryw    # write first.jsonl
-  $0 replay first.jsonl          # compare the nodes' replies with it
-  $0 run --bin ./my_node.py      # do its clients read their own writes?
+  $0 new first --template exchanges  # write first.jsonl
+  $0 replay first.jsonl              # compare the nodes' replies with it
+  $0 run --bin ./my_node.py          # do clients read their own writes?
 
 Everyday commands:
   new NAME         write a first transcript

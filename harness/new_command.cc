@@ -59,9 +59,9 @@ std::string NextSteps(transcript::Template::Replies replies, const std::string& 
       return Concat(run, update, kOwnNode,
                     "That node must know the requests in the file, such as echo.\n");
     case Replies::kOfTidemark:
-      return Concat(
-          run, update,
-          "These replies are Tidemark's. For a node of your own, begin with --template checked.\n");
+      return Concat(run, update,
+                    "These replies are Tidemark's. For a node of your own, begin with --template "
+                    "exchanges.\n");
     case Replies::kChecked:
       return Concat(run,
                     "You can add writes, ryw_reads and faults. The checker judges the replies.\n",

@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -15,6 +14,7 @@
 #include "common/process/names.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
+#include "harness/transcript/files.h"
 #include "harness/transcript/terminal.h"
 #include "harness/transcript/update/pending.h"
 #include "harness/transcript/update/review.h"
@@ -43,33 +43,24 @@ transcript::View TheView() {
   return {transcript::ShowsColours(), std::max<size_t>(transcript::TerminalColumns(), 40)};
 }
 
-std::vector<Pending> AllPending() {
-  std::vector<std::string> folders = {"."};
-  if (const char* workspace = std::getenv("BUILD_WORKSPACE_DIRECTORY")) folders = {workspace};
-  return transcript::FindPending(folders);
-}
-
-// Returns whether the user named a transcript as reports do, and not by a part of its path.
-bool IsTranscript(const std::string& name) {
-  std::error_code error;
-  return std::filesystem::is_regular_file(WorkspacePath(name), error);
-}
-
-std::vector<Pending> ChangesOf(const std::vector<Pending>& all, const std::string& name) {
-  if (!IsTranscript(name)) return transcript::Named(all, name);
-  std::optional<Pending> pending = transcript::PendingOf(WorkspacePath(name));
-  return pending ? std::vector<Pending>{*std::move(pending)} : std::vector<Pending>();
+std::vector<Pending> ChangesOf(const std::string& name) {
+  const char* const workspace = std::getenv("BUILD_WORKSPACE_DIRECTORY");
+  return transcript::PendingNamed(name, workspace != nullptr ? workspace : ".");
 }
 
 // Says which changes there are instead of those that the user named.
-int NothingNamed(const std::vector<Pending>& all, const std::string& name) {
+int NothingNamed(const std::string& name) {
+  const std::vector<Pending> all = ChangesOf("");
   if (all.empty()) {
     std::printf("no changes are pending\n");
     return name.empty() ? kDone : kWrongUse;
   }
-  std::string known = IsTranscript(name) ? Concat("no changes are pending in ", name)
-                                         : Concat("no pending changes are in a transcript with \"",
-                                                  name, "\" in its path");
+  std::error_code error;
+  const std::string path = transcript::PathNamed(name);
+  std::string known =
+      std::filesystem::exists(path, error)
+          ? Concat("no changes are pending in ", path)
+          : Concat("no pending changes are in a transcript with \"", name, "\" in its path");
   known += "; there are some in:";
   for (const Pending& pending : all) ConcatTo(&known, "\n  ", OneLine(pending.transcript));
   return FailReview(known);
@@ -82,9 +73,8 @@ int Report(const transcript::Reviewed& reviewed) {
 }
 
 int Diff(const ReviewArguments& arguments) {
-  const std::vector<Pending> all = AllPending();
-  const std::vector<Pending> named = ChangesOf(all, arguments.name);
-  if (named.empty()) return NothingNamed(all, arguments.name);
+  const std::vector<Pending> named = ChangesOf(arguments.name);
+  if (named.empty()) return NothingNamed(arguments.name);
   for (const Pending& pending : named)
     Print(transcript::DescribePending(pending, TheView()) + "\n");
   return kDone;
@@ -96,9 +86,8 @@ int Review(const ReviewArguments& arguments, bool accepts, bool refuses) {
     return FailReview(Concat(accepts ? "--accept" : "--refuse",
                              " needs the name of a transcript, or a part of its path"));
   }
-  const std::vector<Pending> all = AllPending();
-  const std::vector<Pending> named = ChangesOf(all, name);
-  if (named.empty()) return NothingNamed(all, name);
+  const std::vector<Pending> named = ChangesOf(name);
+  if (named.empty()) return NothingNamed(name);
   if (accepts || refuses) {
     const Decision decision = accepts ? Decision::kAccept : Decision::kRefuse;
     return Report(transcript::DecideAll(named, decision, Print));
@@ -123,23 +112,23 @@ void AddReviewCommands(CLI::App* app, int* exit_status) {
   auto arguments = std::make_shared<ReviewArguments>();
   CLI::App* diff =
       app->add_subcommand("diff", "Show what replays found different, without changing anything");
-  diff->add_option("name", arguments->name, "Part of the transcript's path [all transcripts]");
+  diff->add_option("name", arguments->name,
+                   "A transcript or a folder, or else a part of a path [all]");
   diff->callback([arguments, exit_status] { *exit_status = Diff(*arguments); });
 
   CLI::App* review = app->add_subcommand(
       "review", "Accept or refuse, one by one, the changes that replays have left");
-  review->add_option("name", arguments->name, "Part of the transcript's path [all transcripts]");
-  CLI::Option* accept =
-      review
-          ->add_option("--accept", arguments->decided,
-                       "Accept all changes of the transcripts with this in their path")
-          ->expected(0, 1);
-  CLI::Option* refuse =
-      review
-          ->add_option("--refuse", arguments->decided,
-                       "Refuse all changes of the transcripts with this in their path")
-          ->expected(0, 1)
-          ->excludes(accept);
+  review->add_option("name", arguments->name,
+                     "A transcript or a folder, or else a part of a path [all]");
+  CLI::Option* accept = review
+                            ->add_option("--accept", arguments->decided,
+                                         "Accept all changes of this transcript or folder")
+                            ->expected(0, 1);
+  CLI::Option* refuse = review
+                            ->add_option("--refuse", arguments->decided,
+                                         "Refuse all changes of this transcript or folder")
+                            ->expected(0, 1)
+                            ->excludes(accept);
   review->callback([arguments, exit_status, accept, refuse] {
     *exit_status = Review(*arguments, accept->count() > 0, refuse->count() > 0);
   });

@@ -26,7 +26,7 @@ class ReplayAdviceTest : public ReplayTest {
 
 TEST_F(ReplayAdviceTest, ACrashThatNoUpdateCanFixRemovesTheOlderPendingChanges) {
   options_.keep_pending = true;
-  EXPECT_TRUE(FailsWith({kThree, kEcho}, "To accept or refuse"));
+  EXPECT_TRUE(FailsWith({kThree, kEcho}, "accept it with"));
   EXPECT_TRUE(PendingOf(path_));
   EXPECT_TRUE(FailsWith({kThree, kRemind, kExit}, "Fix the node"));
   EXPECT_FALSE(PendingOf(path_));
@@ -46,7 +46,8 @@ TEST_F(ReplayAdviceTest, OnlyAnExitAmongTheChangesWithholdsTheUpdateForAnOpenReq
 TEST_F(ReplayAdviceTest, AnotherStatusOfAnExpectedExitIsOneChangeThatCanBeAccepted) {
   options_.keep_pending = true;
   EXPECT_TRUE(FailsWith({kThree, kExit, kExitedCleanly}, "accept it with: UPDATE"));
-  EXPECT_TRUE(Printed("To accept or refuse it:")) << replayed_.text;
+  const Pending pending = PendingOf(path_).value_or(Pending());
+  EXPECT_EQ(FindChanges(pending.before, pending.after).size(), 1u);
 }
 
 // An update would make the transcript expect the crash, and the transcript would still fail.

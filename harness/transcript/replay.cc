@@ -8,12 +8,9 @@
 #include <optional>
 #include <system_error>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cluster/envelope.h"
-#include "cluster/fault.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/json.h"
@@ -21,6 +18,7 @@
 #include "common/text/shell_word.h"
 #include "common/text/whole_file.h"
 #include "harness/transcript/files.h"
+#include "harness/transcript/hints.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/more_mismatches.h"
 #include "harness/transcript/report.h"
@@ -35,7 +33,7 @@
 namespace tidemark::transcript {
 namespace {
 
-constexpr int kStderrLines = 10;
+std::string Paragraph(const std::string& lines) { return lines.empty() ? "" : "\n" + lines; }
 
 int LineOfWarning(const std::string& warning) {
   return static_cast<int>(std::strtol(warning.c_str(), nullptr, 10));
@@ -62,11 +60,10 @@ std::vector<std::string> Renumbered(std::vector<std::string> warnings, std::stri
   return warnings;
 }
 
-// Returns the warnings about what an update of `before` would write, by the lines of
+// Returns the warnings about what an update would write, by the lines of
 // `settled.script`.
-std::vector<std::string> DoubtsAbout(const std::string& before, const Settled& settled) {
-  return Appended(settled.warnings, OvertakenRequests(settled.script, settled.played,
-                                                      FindChanges(before, settled.text)));
+std::vector<std::string> DoubtsAbout(const std::vector<Change>& changes, const Settled& settled) {
+  return Appended(settled.warnings, OvertakenRequests(settled.script, settled.played, changes));
 }
 
 // Plays one transcript, and, for an update, rewrites it until it matches.
@@ -82,6 +79,13 @@ class Replay {
   }
 
  private:
+  // What further runs show about a transcript that has failed.
+  struct Outlook {
+    std::string report;
+    std::string advice;
+    std::vector<std::string> warnings;
+  };
+
   Replayed PlayText(const std::string& text) {
     absl::StatusOr<Script> script = ParseScript(text);
     if (!script.ok()) return Unreadable(script.status());
@@ -89,28 +93,55 @@ class Replay {
     const Played played = Play(*script, options_.play);
     Replayed replayed = Judge(*script, played);
     std::vector<std::string> warnings = Appended(script->warnings, played.warnings);
-    if ((replayed.verdict == Verdict::kPassed || Violates(played)) && options_.keep_pending)
-      ForgetPending(path_);
+    if (played.run.ok() && options_.keep_pending) ForgetPending(path_);
+    std::string advice;
     const bool only_checked = script->check && !script->expects;
     if (!played.run.ok() || only_checked || (played.mismatch && !CanGoOn(*played.mismatch))) {
       replayed.text += NotCompared(*script, played.stopped_at);
     } else if (played.mismatch) {
-      // This report must be made first, because Settle overwrites the nodes' stderr.
-      Replayed with_advice = Judge(*script, played, /*advises_update=*/true);
-      absl::StatusOr<Settled> settled =
-          Settle(text, options_.play, options_.play.real_clock ? 0 : 1);
-      if (settled.ok() && AnswersMore(*settled, *played.mismatch))
-        replayed = std::move(with_advice);
-      if (settled.ok()) {
-        warnings = Appended(std::move(warnings),
-                            Renumbered(DoubtsAbout(text, *settled), settled->script.bytes, text));
-      }
-      replayed.text += Rest(*script, *played.mismatch, std::move(settled));
+      Outlook outlook = PlayOn(*script, played);
+      replayed.text += outlook.report;
+      warnings = Appended(std::move(warnings), outlook.warnings);
+      advice = std::move(outlook.advice);
     }
-    if (played.mismatch) replayed.text += HoldHint(*script, played);
+    replayed.text += Hint(*script, played, advice);
     AddWarnings(std::move(warnings), &replayed);
     replayed.text.insert(0, TraceText(played.trace));
     return replayed;
+  }
+
+  // Plays beyond the first mismatch, and keeps the changes for a review if they may be right. This
+  // overwrites the nodes' stderr.
+  Outlook PlayOn(const Script& script, const Played& played) const {
+    const Mismatch& first = *played.mismatch;
+    const bool real_clock = options_.play.real_clock;
+    absl::StatusOr<Settled> settled = Settle(script.bytes, options_.play, real_clock ? 0 : 1);
+    Outlook outlook;
+    if (!settled.ok()) {
+      outlook.advice = Concat(OneLine(MessageOf(settled.status())), "\n");
+      return outlook;
+    }
+    const std::vector<Change> changes = FindChanges(script.bytes, settled->text);
+    std::vector<std::string> doubts = DoubtsAbout(changes, *settled);
+    const std::vector<std::string> early_writes = EarlyWrites(changes, *settled);
+    outlook.advice = WhyNotAcceptable(script, first, *settled, changes);
+    if (!early_writes.empty() && IsError(first.actual)) {
+      doubts = Appended(std::move(doubts), early_writes);  // this warning has the remedy
+    } else if (outlook.advice.empty() && !changes.empty()) {
+      outlook.advice = HowToAccept(script, first, *settled, changes);
+      if (early_writes.empty()) outlook.report = Paragraph(Keep(script.bytes, *settled));
+    }
+    outlook.warnings = Renumbered(std::move(doubts), settled->script.bytes, script.bytes);
+    // In real time, each run may go differently, so the report shows no reply of a further run.
+    outlook.report.insert(0, real_clock ? Paragraph(NotCompared(script, played.stopped_at))
+                                        : Rest(script, first, changes, &*settled));
+    return outlook;
+  }
+
+  std::vector<std::string> EarlyWrites(const std::vector<Change>& changes,
+                                       const Settled& settled) const {
+    if (!options_.play.real_clock) return {};
+    return WritesBeforeElection(settled.script, settled.played, changes);
   }
 
   // Returns true if the lines after the mismatch can still be compared.
@@ -139,26 +170,15 @@ class Replay {
     return "";
   }
 
-  // Reports all mismatches but the first, and keeps the changes that would resolve them.
-  std::string Rest(const Script& script, const Mismatch& first,
-                   absl::StatusOr<Settled> settled) const {
-    if (!settled.ok()) return Concat("\n", OneLine(MessageOf(settled.status())), "\n");
-    const std::string& text = script.bytes;
-    const std::vector<Change> changes = FindChanges(text, settled->text);
+  // Reports all mismatches but the first.
+  std::string Rest(const Script& script, const Mismatch& first, const std::vector<Change>& changes,
+                   Settled* settled) const {
     std::string rest;
     // Without an answer to a request, everything up to the end was as expected.
-    const bool all_shown = first.kind == Mismatch::Kind::kUnanswered;
-    if (!all_shown)
+    if (first.kind != Mismatch::Kind::kUnanswered)
       rest += DescribeChanges(path_, script, *settled, OtherThan(first, changes), options_.colour);
-    if (!settled->finished) rest += WhereItEnded(text, first, &*settled);
-    if (changes.empty() || Violates(settled->played)) return rest;
-    if (const std::string exit = UnexpectedExit(changes);
-        !exit.empty() && settled->played.mismatch) {
-      if (options_.keep_pending) ForgetPending(path_);
-      return Concat(rest, "\n", OneLine(exit),
-                    ". Fix the node, or change what the transcript sends to it.\n");
-    }
-    return rest + HowToAccept(text, *settled, GroupChanges(changes).size());
+    if (!settled->finished) rest += WhereItEnded(script.bytes, first, settled);
+    return rest;
   }
 
   // Reports the line after which nothing could be compared, under its number in the file, unless
@@ -171,24 +191,56 @@ class Replay {
     for (ScriptLine& line : script.lines) line.number += moved;
     const bool reported = played.mismatch && played.mismatch->kind == first.kind &&
                           played.mismatch->actual == first.actual;
-    const std::string end =
-        Concat(reported ? "" : Judge(script, played).text, NotCompared(script, played.stopped_at));
-    return end.empty() ? "" : Concat("\n", end);
+    return Paragraph(
+        Concat(reported ? "" : Judge(script, played).text, NotCompared(script, played.stopped_at)));
   }
 
-  std::string HowToAccept(const std::string& before, const Settled& settled, size_t count) const {
-    std::string text = "\n";
-    // An update writes nothing unless it reaches the end of the transcript.
-    if (settled.finished) {
-      ConcatTo(&text, "If what came is right, accept it with: ", options_.update_command(path_),
-               "\n");
+  // Returns what to do instead of accepting the changes, or an empty text if they may be right.
+  std::string WhyNotAcceptable(const Script& script, const Mismatch& first, const Settled& settled,
+                               const std::vector<Change>& changes) const {
+    const std::string_view elsewhere = options_.play.real_clock ? " in another run" : "";
+    if (Violates(settled.played))
+      return Concat("The checker has found a wrong reply", elsewhere, ". Fix the node.\n");
+    if (const std::string exit = UnexpectedExit(changes);
+        !exit.empty() && settled.played.mismatch) {
+      const bool is_shown = exit == HowItEnded(ParseLines({first.actual})[0]);
+      return Concat(OneLine(exit), is_shown ? "" : elsewhere,
+                    ". Fix the node, or change what the transcript sends to it.\n");
     }
-    if (!options_.keep_pending) return text;
-    const absl::StatusOr<std::string> file = KeepPending(path_, before, settled.text);
-    if (!file.ok()) return Concat(text, OneLine(MessageOf(file.status())), "\n");
-    return Concat(text, "To accept or refuse ", count == 1 ? "it" : "each of them", ": ",
-                  options_.review_command, " ", ShellPath(path_), "\nThe changes are kept in ",
-                  OneLine(*file), "\n");
+    if (!script.check) return "";
+    const bool is_shown = WasNotServed(script, first);
+    const auto removes = [](const Change& change) { return change.before.has_value(); };
+    if (!is_shown && !(AddsError(changes) && std::ranges::any_of(changes, removes))) return "";
+    return Concat("A request was not served", is_shown ? "" : elsewhere,
+                  ". Fix the node, or delete the expected line if your design allows that.\n");
+  }
+
+  std::string HowToAccept(const Script& script, const Mismatch& first, const Settled& settled,
+                          const std::vector<Change>& changes) const {
+    const std::string update = options_.update_command(path_);
+    if (first.kind == Mismatch::Kind::kUnanswered) {
+      // A node whose peers do not run can only give up in the end.
+      const bool gives_up = AddsError(changes) && !PlayedPeers(script).empty();
+      if (gives_up || !AnswersMore(settled, first)) return "";
+      return Concat("To let time pass and add the answers: ", update, "\n");
+    }
+    if (settled.finished) return Concat("If what came is right, accept it with: ", update, "\n");
+    // An update writes nothing unless it reaches the end of the transcript.
+    if (!options_.keep_pending) return "";
+    return Concat("To accept or refuse the changes: ", options_.review_command, " ",
+                  ShellPath(path_), "\n");
+  }
+
+  // Keeps the changes for a review. Returns why that has failed, or an empty text.
+  std::string Keep(const std::string& before, const Settled& settled) const {
+    if (!options_.keep_pending) return "";
+    const absl::Status status = KeepPending(path_, before, settled.text).status();
+    return status.ok() ? "" : Concat(OneLine(MessageOf(status)), "\n");
+  }
+
+  std::string Hint(const Script& script, const Played& played,
+                   const std::string& otherwise = "") const {
+    return Paragraph(BestHint(script, played, options_.play, otherwise));
   }
 
   Replayed Update(const std::string& before) {
@@ -198,11 +250,14 @@ class Replay {
     }
     if (!settled.ok()) return Unreadable(settled.status());
     const Script& script = settled->script;
-    const std::vector<std::string> warnings = Appended(
-        Appended(script.warnings, settled->played.warnings), DoubtsAbout(before, *settled));
+    const std::vector<Change> changes = FindChanges(before, settled->text);
+    const std::vector<std::string> warnings =
+        Appended(Appended(script.warnings, settled->played.warnings),
+                 Appended(DoubtsAbout(changes, *settled), EarlyWrites(changes, *settled)));
     const bool refuses = options_.fail_on_warning && !warnings.empty() && settled->text != before;
     if (!settled->finished || refuses) {
       Replayed replayed = Judge(script, settled->played);
+      replayed.text += Hint(script, settled->played);
       AddWarnings(Renumbered(warnings, script.bytes, before), &replayed);
       ConcatTo(&replayed.text, OneLine(path_), " was not updated.\n");
       return replayed;
@@ -229,8 +284,10 @@ class Replay {
   Replayed Write(const std::string& before, const std::string& text, const Script& script,
                  const Played& played) const {
     Replayed replayed = Judge(script, played);
-    if (played.mismatch || AddsError(FindChanges(before, text)))
-      replayed.text += HoldHint(script, played);
+    std::string hint = Hint(script, played);
+    if (hint.empty() && AddsError(FindChanges(before, text)))
+      hint = Paragraph(HoldHint(script, script.lines.size()));
+    replayed.text += hint.empty() && text != before ? RaceHint(played) : hint;
     if (options_.keep_pending) ForgetPending(path_);
     if (text == before) return replayed;
     if (absl::Status status = WriteFileAtomically(path_, text); !status.ok()) {
@@ -238,7 +295,7 @@ class Replay {
     }
     replayed.text = Concat("updated ", OneLine(path_),
                            ". Check each changed line, because the test now expects it:\n",
-                           ChangedLines(before, text), RaceHint(played), replayed.text);
+                           ChangedLines(before, text), replayed.text);
     return replayed;
   }
 
@@ -249,37 +306,6 @@ class Replay {
     if (renumbered.empty()) return DiffLines(before, after, options_.colour);
     return Concat(DiffLines(ApplyChanges(before, renumbered), after, options_.colour), "  ",
                   renumbered.size(), " lines have only a new msg_id, and are not shown.\n");
-  }
-
-  static bool AddsError(const std::vector<Change>& changes) {
-    return std::ranges::any_of(changes, [](const Change& change) {
-      const std::optional<cluster::Envelope> message =
-          change.after ? cluster::ParseEnvelope(*change.after) : std::nullopt;
-      return message && message->type() == "error";
-    });
-  }
-
-  // The prompt's `hold` is a transcript's `hold_entries`, so the two are easily mixed up.
-  static std::string HoldHint(const Script& script, const Played& played) {
-    if (Violates(played) || (script.check && !script.expects)) return "";
-    const size_t end = played.mismatch ? played.mismatch->line : script.lines.size();
-    for (size_t i = std::min(end, script.lines.size()); i-- > 0;) {
-      const auto* const fault = std::get_if<cluster::Fault>(&script.lines[i].step);
-      const auto* const hold = std::get_if<cluster::Hold>(fault);
-      if (hold == nullptr || hold->link.size() != 1) continue;
-      return Concat("\nThe \"hold\" in line ", script.lines[i].number, " cuts ",
-                    OneLine(hold->link[0]), " off from the other nodes, until a \"release\".\n",
-                    "To delay only its log entries, as `hold` does at the prompt, write ",
-                    OneLine(cluster::FaultLine(cluster::HoldEntries{hold->link[0]})), "\n");
-    }
-    return "";
-  }
-
-  static std::string RaceHint(const Played& played) {
-    if (played.raced_line == 0) return "";
-    return Concat("The request in line ", played.raced_line,
-                  " is sent before its client's previous one is answered. ",
-                  R"(To make it wait, write {"in_turn": true} above it.)", "\n");
   }
 
   void AddWarnings(std::vector<std::string> warnings, Replayed* replayed) const {
@@ -301,19 +327,15 @@ class Replay {
     }
   }
 
-  Replayed Judge(const Script& script, const Played& played, bool advises_update = false) const {
+  Replayed Judge(const Script& script, const Played& played) const {
     if (!played.run.ok()) {
-      return {Verdict::kCannotRun,
-              Concat(About(":", played.run), Stderrs(script), OtherClock(played))};
+      return {Verdict::kCannotRun, Concat(About(":", played.run), Stderrs(script))};
     }
     if (!played.mismatch) return played.checked ? Passed(played) : AssertsSomething(script);
     const Mismatch& mismatch = *played.mismatch;
-    const std::string tail = mismatch.node.empty() ? "" : StderrOf(mismatch.node);
-    return {
-        Verdict::kMismatch,
-        Concat(Report(script, mismatch, tail,
-                      {path_, options_.update_command(path_), options_.colour, !advises_update}),
-               Explained(played), OtherClock(played))};
+    const std::string log = ReadWholeFile(StderrFile(options_.play, mismatch.node)).value_or("");
+    return {Verdict::kMismatch,
+            Concat(Report(script, mismatch, log, {path_, options_.colour}), Explained(played))};
   }
 
   static std::string Explained(const Played& played) {
@@ -345,17 +367,6 @@ class Replay {
                    "` adds their answers.\n")};
   }
 
-  // A node of another kind does not know the virtual clock, and may fail in any way because of
-  // that.
-  std::string OtherClock(const Played& played) const {
-    const bool ran = !absl::IsNotFound(played.run);
-    if (options_.play.real_clock || played.follows_clock || !ran) return "";
-    return "\n"
-           "No node has followed the virtual clock (--clock=virtual, --seed=S, and messages of "
-           "type advance). For a node\n"
-           "without a virtual clock, use --clock real.\n";
-  }
-
   Replayed Unreadable(const absl::Status& status) const {
     return {Verdict::kUnreadable, About(":", status)};
   }
@@ -364,14 +375,10 @@ class Replay {
     return OneLine(Concat(path_, colon, MessageOf(status))) + "\n";
   }
 
-  std::string StderrOf(const std::string& node) const {
-    return TailOf(StderrFile(options_.play, node), kStderrLines);
-  }
-
   std::string Stderrs(const Script& script) const {
     std::string all;
     for (const std::string& node : script.run) {
-      std::string tail = StderrOf(node);
+      std::string tail = TailOf(StderrFile(options_.play, node), kStderrLines);
       if (!tail.empty())
         ConcatTo(&all, "The end of ", OneLine(node), "'s stderr:\n", ManyLines(tail), "\n");
     }

@@ -106,8 +106,7 @@ TEST_F(ReplayTest, ARequestWithoutAnAnswerFails) {
   EXPECT_TRUE(Printed(":4: this request is not answered by the end of the transcript (at 0 ms)"))
       << replayed_.text;
   EXPECT_TRUE(Printed(std::string("  line 4  ") + kRemind)) << replayed_.text;
-  EXPECT_TRUE(Printed(std::string("  ") + kRemindUnanswered))
-      << "what to write: " << replayed_.text;
+  EXPECT_TRUE(Printed("To let time pass and add the answers: UPDATE")) << replayed_.text;
   EXPECT_EQ(Play({kThree, kRemind, kAsk, R"({"kill": "n1"})"}), Verdict::kMismatch)
       << "a kill is no word on what was under way";
   EXPECT_TRUE(Printed(":2: 2 requests are not answered") &&

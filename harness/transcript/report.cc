@@ -1,7 +1,7 @@
 #include "harness/transcript/report.h"
 
+#include <algorithm>
 #include <csignal>
-#include <map>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -11,7 +11,6 @@
 #include "cluster/bad_line.h"
 #include "cluster/envelope.h"
 #include "cluster/process.h"
-#include "cluster/service.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
@@ -26,21 +25,10 @@ namespace {
 
 using json::Json;
 
-// Returns the lines that declare these requests unanswered, one for each client and node.
-std::vector<std::string> UnansweredLines(const std::vector<Request>& requests) {
-  std::map<std::pair<std::string, std::string>, std::vector<Json>> numbers;
-  for (const Request& request : requests) {
-    numbers[{request.name.src, request.name.dest}].push_back(Json::Number(request.name.msg_id));
-  }
-  std::vector<std::string> lines;
-  for (auto& [ends, msg_ids] : numbers) {
-    lines.push_back(
-        Json::Object({{"unanswered", Json::Object({{"src", Json::String(ends.first)},
-                                                   {"dest", Json::String(ends.second)},
-                                                   {"msg_ids", Json::Array(std::move(msg_ids))}})}})
-            .Spaced());
-  }
-  return lines;
+// Returns whether this is a line of Tidemark's log at the level `info`. A time may come first.
+bool IsRoutine(std::string_view line) {
+  constexpr std::string_view kInfo = "tidemark info:";
+  return line.starts_with(kInfo) || line.substr(line.find(' ') + 1).starts_with(kInfo);
 }
 
 std::string_view SignOf(Exchange::Kind kind) {
@@ -60,18 +48,25 @@ class Reporter {
   Reporter(const Script& script, const Mismatch& mismatch, const ReportOptions& options)
       : script_(script), mismatch_(mismatch), options_(options) {}
 
-  std::string Write(std::string_view stderr_tail) {
+  std::string Write(std::string_view log) {
     Headline();
     What();
     Before();
-    if (!stderr_tail.empty()) Stderr(stderr_tail);
-    WhatToDo();
+    Stderr(SplitLines(log));
     return std::move(out_);
   }
 
  private:
   bool AtEnd() const { return mismatch_.line >= script_.lines.size(); }
   const ScriptLine& TheLine() const { return script_.lines[mismatch_.line]; }
+
+  // Returns whether the mismatch is about a message, and not about a silence or a crash.
+  bool HasAnswered() const {
+    return mismatch_.kind != Mismatch::Kind::kNothing &&
+           mismatch_.kind != Mismatch::Kind::kUnanswered &&
+           mismatch_.kind != Mismatch::Kind::kCannot &&
+           HowItEnded(ParseLines({mismatch_.actual})[0]).empty();
+  }
 
   void Headline() {
     const int number =
@@ -103,72 +98,6 @@ class Reporter {
                             " requests are not answered by the end of the transcript");
     }
     return "";
-  }
-
-  void WhatToDo() {
-    switch (mismatch_.kind) {
-      case Mismatch::Kind::kCannot:
-      case Mismatch::Kind::kForbidden:
-      case Mismatch::Kind::kDiffers:
-      case Mismatch::Kind::kNothing:
-      case Mismatch::Kind::kUnexpected:
-      case Mismatch::Kind::kViolation:
-        return;
-      case Mismatch::Kind::kUnanswered:
-        Line("");
-        if (const std::string exit = ExpectedExit(); !exit.empty()) {
-          Line(OneLine(Concat("Before it answered, ", exit, ".")));
-        } else {
-          PlayedPeers();
-          AskedService();
-        }
-        if (!options_.updated) {
-          Line(Concat("To let time pass and add the answers: ", options_.update_command));
-        }
-        Line("If there should be no answer, add this line:");
-        for (const std::string& line : UnansweredLines(mismatch_.unanswered))
-          Line("  " + OneLineOfJson(line));
-        return;
-    }
-  }
-
-  // Returns how the node has ended after the unanswered request, or an empty text.
-  std::string ExpectedExit() const {
-    for (size_t i = mismatch_.line; i < script_.lines.size(); ++i) {
-      const auto* const expected = std::get_if<Expected>(&script_.lines[i].step);
-      const Json* const exit = expected == nullptr ? nullptr : expected->json.Find("exit");
-      const Json* const node = exit == nullptr ? nullptr : exit->Find("node");
-      if (node != nullptr && *node == Json::String(mismatch_.node))
-        return Concat(mismatch_.node, " ended, as line ", script_.lines[i].number, " expects");
-    }
-    return "";
-  }
-
-  // An update cannot know what a peer says that the transcript plays.
-  void PlayedPeers() {
-    for (const ScriptLine& line : script_.lines) {
-      const auto* start = std::get_if<Start>(&line.step);
-      if (start == nullptr) continue;
-      for (const std::string& node : start->nodes) {
-        if (!script_.run.contains(node)) return PlayedPeer(node);
-      }
-    }
-  }
-
-  void PlayedPeer(const std::string& node) {
-    Line(OneLine(Concat("This transcript plays ", node,
-                        ". If the answer needs a message from it, write ", "that: {\"src\": \"",
-                        node, "\", \"dest\": \"", mismatch_.node, "\", \"body\": …}")));
-  }
-
-  void AskedService() {
-    for (const Exchange& exchange : mismatch_.before) {
-      const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(exchange.text);
-      const bool asks = exchange.kind == Exchange::Kind::kFromNode && message;
-      if (!asks || !cluster::IsServiceName(message->dest)) continue;
-      return Line(Concat("To let the harness answer as ", message->dest,
-                         ", add this to the `start`: \"services\": [\"", message->dest, "\"]"));
-    }
   }
 
   void What() {
@@ -238,17 +167,36 @@ class Reporter {
     return difference;
   }
 
-  void Before() {
-    if (mismatch_.before.empty()) return;
-    Line("");
-    Line("Before that:");
-    out_ += TraceText(mismatch_.before);
+  // Returns whether the message belongs to one of the writes with which `roles` finds the leader.
+  bool IsProbe(const Exchange& exchange) const {
+    const auto is_roles = [](const ScriptLine& line) {
+      return std::holds_alternative<Roles>(line.step);
+    };
+    const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(exchange.text);
+    if (!message || std::ranges::none_of(script_.lines, is_roles)) return false;
+    const std::string& client =
+        exchange.kind == Exchange::Kind::kToNode ? message->src : message->dest;
+    return script_.bytes.find(Json::String(client).Spaced()) == std::string::npos;
   }
 
-  void Stderr(std::string_view tail) {
+  void Before() {
+    std::vector<Exchange> before = mismatch_.before;
+    // Probes may explain a crash or a missing leader, but not the reply to another client.
+    if (HasAnswered()) std::erase_if(before, [this](const Exchange& one) { return IsProbe(one); });
+    if (before.empty()) return;
+    Line("");
+    Line("Before that:");
+    out_ += TraceText(before);
+  }
+
+  void Stderr(Lines lines) {
+    // After a crash or a silence, the log is the only evidence.
+    if (HasAnswered()) std::erase_if(lines, IsRoutine);
+    if (lines.empty()) return;
+    if (std::ssize(lines) > kStderrLines) lines.erase(lines.begin(), lines.end() - kStderrLines);
     Line("");
     Line(Concat("The end of ", OneLine(mismatch_.node), "'s stderr:"));
-    for (const std::string_view line : SplitLines(tail)) Line(Concat("  | ", Shortened(line)));
+    for (const std::string_view line : lines) Line(Concat("  | ", Shortened(line)));
   }
 
   void Line(std::string_view text) { ConcatTo(&out_, text, "\n"); }
@@ -261,9 +209,9 @@ class Reporter {
 
 }  // namespace
 
-std::string Report(const Script& script, const Mismatch& mismatch, std::string_view stderr_tail,
+std::string Report(const Script& script, const Mismatch& mismatch, std::string_view log,
                    const ReportOptions& options) {
-  return Reporter(script, mismatch, options).Write(stderr_tail);
+  return Reporter(script, mismatch, options).Write(log);
 }
 
 std::string HowItEnded(const Json& actual) {

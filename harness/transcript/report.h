@@ -11,16 +11,16 @@
 
 namespace tidemark::transcript {
 
+inline constexpr int kStderrLines = 10;  // how many a report shows
+
 struct ReportOptions {
-  std::string path;            // the transcript's path as the user gave it
-  std::string update_command;  // the command that rewrites the transcript
+  std::string path;  // the transcript's path as the user gave it
   bool colour = false;
-  bool updated = false;  // this was an update
 };
 
-// Returns several lines, each with its newline. `stderr_tail`: the last lines of stderr of the node
-// that the mismatch concerns.
-std::string Report(const Script& script, const Mismatch& mismatch, std::string_view stderr_tail,
+// Returns several lines, each with its newline. `log` is the stderr of the node that the mismatch
+// concerns.
+std::string Report(const Script& script, const Mismatch& mismatch, std::string_view log,
                    const ReportOptions& options);
 
 // Returns, for example, "n1 exited with status 3" if `actual` is an `exit` line, and otherwise "".

@@ -6,11 +6,11 @@ import pathlib
 import re
 import subprocess
 import sys
-import tempfile
 import unittest
 
-HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
-NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
+from harness_case import HarnessCase
+from rig.programs import HARNESS, NODE
+
 SCENARIOS = pathlib.Path("harness/run/scenarios").absolute()
 EXAMPLES = pathlib.Path("examples/ryw_nodes").absolute()
 
@@ -54,18 +54,7 @@ for message in map(json.loads, sys.stdin):
 """
 
 
-class Transcripts(unittest.TestCase):
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.file = pathlib.Path(folder.name) / "t.jsonl"
-
-    def harness(self, status, *words):
-        done = subprocess.run([HARNESS, *words], cwd=self.file.parent, capture_output=True, text=True, check=False,
-                              env={**os.environ, "HARNESS_NODE": NODE})
-        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
-        return done.stdout
-
+class Transcripts(HarnessCase):
     def replay(self, status, lines, *flags):
         self.file.write_text("".join(json.dumps(line) + "\n" for line in lines))
         return self.harness(status, "replay", *flags, self.file.name)

@@ -57,11 +57,11 @@ cmp all/wrong.jsonl "$conversation" || failures=$((failures + 1))
 
 # Whatever a file is called, its name is shown as text, and the suggested commands work.
 for name in "-it's \$(touch ran).jsonl" $'\e[2J\xff\n.jsonl'; do
-  for suggestion in 'accept it with: ' 'To accept or refuse it: '; do
+  for accept in 'replay --update' 'review --accept'; do
     sed 's/"at_ms": 2}/"at_ms": 3}/' "$conversation" >"./$name"
-    HARNESS_COMMAND=$harness expect 1 "$suggestion" replay --node "$node" -- "$name"
+    HARNESS_COMMAND=$harness expect 1 'accept it with: ' replay --node "$node" -- "$name"
     [[ $output != *$'\e'* ]] || failures=$((failures + 1))
-    output=$(HARNESS_NODE=$node sh -c "$(sed -n "s/.*$suggestion//p" <<<"${output/ review / review --accept }")")
+    output=$(HARNESS_NODE=$node sh -c "$(sed -n 's/.*accept it with: //p' <<<"${output/replay --update/$accept}")")
     cmp "./$name" "$conversation" && [[ ! -e ran && $output != *$'\e'* ]] || failures=$((failures + 1))
   done
   rm "./$name"
@@ -118,7 +118,8 @@ expect 0 '^  bazel run //harness -- replay third\.jsonl$' new third
 # What a failing replay leaves is shown, refused and accepted.
 sed 's/"at_ms": 2}/"at_ms": 3}/' "$conversation" >all/wrong.jsonl
 expect 0 '^no changes are pending$' review
-expect 1 'The changes are kept in all/wrong\.jsonl\.pending$' replay --node "$node" all
+expect 1 '^1 passed, 1 failed$' replay --node "$node" all
+[[ -f all/wrong.jsonl.pending ]] || failures=$((failures + 1))
 expect 0 'wrong\.jsonl:4: a different message came' diff
 expect 2 'in a transcript with "good"' diff good
 expect 2 'not a terminal' review
@@ -131,7 +132,7 @@ cmp all/wrong.jsonl "$conversation" || failures=$((failures + 1))
 mkdir -p deep
 for name in ./all/wrong.jsonl "$PWD/all/wrong.jsonl" deep/../all/wrong.jsonl; do
   sed 's/"at_ms": 2}/"at_ms": 3}/' "$conversation" >all/wrong.jsonl
-  expect 1 "or refuse it: .* review $name\$" replay --node "$node" "$name"
+  expect 1 "accept it with: .* $name\$" replay --node "$node" "$name"
   (cd deep && expect 0 'different message' diff "../all/wrong.jsonl" && exit $failures) || failures=$((failures + 1))
   expect 0 '^1 accepted, 0 refused, 0 still pending$' review --accept "$name"
   expect 0 '^no changes are pending$' review
@@ -156,7 +157,7 @@ cat >flaky.jsonl <<'FLAKY'
 FLAKY
 expect 1 '^FAILED +flaky\.jsonl +1 of 2 runs' \
   replay --node ./flaky_node.sh --clock real --repeat 2 --jobs 1 --timeout-ms 60000 flaky.jsonl
-if grep 'changes are kept' <<<"$output"; then failures=$((failures + 1)); fi
+[[ ! -e flaky.jsonl.pending ]] || failures=$((failures + 1))
 # A program in this folder needs no "./". By now the node has started often enough.
 expect 0 '^ok +flaky\.jsonl' replay --node flaky_node.sh --clock real --timeout-ms 60000 flaky.jsonl
 expect 0 '^ok +flaky\.jsonl' replay --node 'sh  flaky_node.sh' --clock real --timeout-ms 60000 flaky.jsonl

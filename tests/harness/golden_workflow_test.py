@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
 """Follows a new user from `harness new` through `replay --update` to `review`, with the real node."""
 import json
-import os
-import pathlib
 import subprocess
 import sys
-import tempfile
 import unittest
 
-HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
-NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
+from harness_case import HarnessCase
+from rig.programs import HARNESS, NODE
+
 START = {"start": ["n1"]}
 OPEN = {"...": "<any>"}
 
@@ -39,19 +37,7 @@ def replies(lines):
     return [line["body"] for line in lines if line.get("dest", "").startswith("c")]
 
 
-class Workflow(unittest.TestCase):
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.file = pathlib.Path(folder.name) / "t.jsonl"
-
-    def harness(self, status, *words, **variables):
-        done = subprocess.run([HARNESS, *words], cwd=self.file.parent, capture_output=True, text=True, check=False,
-                              env={**os.environ, "HARNESS_NODE": NODE, **variables})
-        self.errors = done.stderr
-        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
-        return done.stdout
-
+class Workflow(HarnessCase):
     def lines(self):
         return [json.loads(line) for line in self.file.read_text().splitlines() if line]
 
@@ -72,7 +58,7 @@ class Workflow(unittest.TestCase):
         return [hold if "hold_entries" in line else line for line in self.new("ryw")]
 
     def test_every_template_passes_and_an_update_leaves_it_unchanged(self):
-        for template in "one-node", "ryw", "partition", "peers", "checked":
+        for template in "one-node", "exchanges", "ryw", "partition", "peers", "checked":
             lines = self.new(template)
             self.harness(0, "replay", "--match=bytes", "t.jsonl")
             self.assertEqual(self.updated(lines), lines)

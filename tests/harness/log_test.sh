@@ -87,7 +87,7 @@ cmp virtual_1 virtual_2 || fail 'a log in virtual time does not repeat itself'
 grep -q '^1970-01-01T00:01:10.000Z tidemark warning: .*(again, 999 times in the last 70 s)$' virtual_1 || fail 'virtual:' "$(cat virtual_1)"
 
 # --- The last line about the leader is true, also if the same was said before ---
-# The last expectation fails on purpose, so that the harness shows the node's stderr.
+# The last expectation waits in vain on purpose, so that the harness shows the node's whole stderr.
 {
   echo '{"start": ["n1", "n2", "n3"]}'
   echo '{"src": "c1", "dest": "n1", "body": {"type": "write", "msg_id": 1, "key": "x", "value": 1}}'
@@ -96,7 +96,6 @@ grep -q '^1970-01-01T00:01:10.000Z tidemark warning: .*(again, 999 times in the 
     printf '%s\n' '{"advance_ms": 1000}' '{"partition": [["n3"]]}' '{"advance_ms": 2000}' '{"heal": true}'
   done
   echo '{"advance_ms": 1000}'
-  echo '{"src": "c1", "dest": "n3", "body": {"type": "echo", "msg_id": 2, "echo": 1}}'
   echo '{"src": "n3", "dest": "c1", "body": {"type": "never"}}'
 } >twice.jsonl
 "$harness" replay --node "$node" twice.jsonl >output 2>&1

@@ -20,19 +20,19 @@ part() {
 
 part "\$ cat >first.jsonl <<'END'" END >recipe.jsonl
 grep -q '"start": \["n1", "n2", "n3"\]' recipe.jsonl || fail 'is this the recipe?' "$(cat recipe.jsonl)"
-! grep -q '^{"src": "n' recipe.jsonl || fail 'the recipe has answers already:' "$(cat recipe.jsonl)"
+! grep -q ryw_read_ok recipe.jsonl || fail 'the recipe has its last answer already:' "$(cat recipe.jsonl)"
 requests=$(grep -c '"msg_id"' recipe.jsonl)
 
 "$harness" replay --node "$node" recipe.jsonl >told && fail 'without its answers it passes' "$(cat told)"
 "$harness" replay --node "$node" --update recipe.jsonl >told || fail 'the update fails' "$(cat told)"
 part '$ harness replay --update first.jsonl' '```' | sed 's/first\.jsonl/recipe.jsonl/' >expected
 diff <(grep -vE '^ok  |passed' expected) <(grep -vE '^ok  |passed' told) || fail 'the update prints something else than the page says'
-[ "$(grep -c '^{"src": "n' recipe.jsonl)" -eq "$requests" ] || fail 'not an answer for each request:' "$(cat recipe.jsonl)"
+[ "$(grep -c '"dest": "c1"' recipe.jsonl)" -eq "$requests" ] || fail 'not an answer for each request:' "$(cat recipe.jsonl)"
 
 "$harness" replay --node "$node" --match bytes recipe.jsonl >told || fail 'what was written does not pass' "$(cat told)"
 # Every answer is checked: if one is changed or removed, the replay fails.
-for answer in $(grep -n '^{"src": "n' recipe.jsonl | cut -d: -f1); do
-  sed "${answer}s/\"in_reply_to\": /\"in_reply_to\": 7/" recipe.jsonl >wrong.jsonl
+for answer in $(grep -n '"dest": "c1"' recipe.jsonl | cut -d: -f1); do
+  sed "${answer}s/_ok/_wrong/" recipe.jsonl >wrong.jsonl
   "$harness" replay --node "$node" wrong.jsonl >told && fail "a wrong line $answer passes"
   sed "${answer}d" recipe.jsonl >less.jsonl
   "$harness" replay --node "$node" less.jsonl >told && fail "without line $answer it passes"

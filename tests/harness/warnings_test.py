@@ -353,7 +353,7 @@ class Reports(InFolder):
         for rows in 24, 100:
             shown = self.screen(rows)
             self.assertEqual(shown.count('differs   body.served_by: expected "n2", got "n1"'), 1, shown)
-            self.assertIn("To accept or refuse it", shown)
+            self.assertIn("accept it with", shown)
 
 
 class LongLists(InFolder):

@@ -15,6 +15,7 @@
 namespace tidemark::transcript {
 
 // For each expected line (index in the script) those of its captures that had values before it.
+// For each `roles`, the captures that it has set.
 using KnownCaptures = std::map<size_t, Captures>;
 
 class Comparer {
@@ -35,8 +36,9 @@ class Comparer {
   // value or no string.
   absl::StatusOr<std::string> NodeNamed(const std::string& name) const;
 
-  void Bind(const std::string& capture, const std::string& node) {
-    captures_[std::string(CaptureName(capture))] = json::Json::String(node);
+  void Bind(size_t line, const std::string& capture, const std::string& node) {
+    const std::string name(CaptureName(capture));
+    known_[line][name] = captures_[name] = json::Json::String(node);
   }
   const Captures& captures() const { return captures_; }
   KnownCaptures TakeKnown() { return std::move(known_); }

@@ -106,7 +106,7 @@ void CheckedSteps::Do(const Roles& roles) {
       checker().elections().FindRoles(play_.ValuesOf(roles.among));
   if (!nodes.ok()) return Require(nodes.status());
   for (size_t i = 0; i < roles.captures.size(); ++i)
-    play_.comparer().Bind(roles.captures[i], (*nodes)[i]);
+    play_.comparer().Bind(play_.line(), roles.captures[i], (*nodes)[i]);
 }
 
 void CheckedSteps::Do(const ReadBack& read_back) {

@@ -20,6 +20,16 @@ bool MayConflict(const std::string& first, const std::string& second) {
          (one->type() != other->type() || other->body.find("\"key\"") != std::string::npos);
 }
 
+// Returns the node that got the last request, or an empty text if that is long ago.
+std::string LastAsked(const Exchanges& exchanges) {
+  std::string node;
+  for (const Exchange& exchange : exchanges.Before(exchanges.count())) {
+    const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(exchange.text);
+    if (exchange.kind == Exchange::Kind::kToNode && message) node = message->dest;
+  }
+  return node;
+}
+
 }  // namespace
 
 GoldenSteps::GoldenSteps(Playback* playback)
@@ -156,7 +166,9 @@ void GoldenSteps::Missing(size_t line) {
   }
   if (options_.tolerant && options_.skips_missing_lines) return;
   const json::Json* src = std::get<Expected>(script_.lines[line].step).json.Find("src");
-  const std::string node = src != nullptr && src->is_string() ? src->string_value() : "";
+  std::string node = src != nullptr && src->is_string() ? src->string_value() : "";
+  node = play_.comparer().NodeNamed(node).value_or(node);
+  if (IsPattern(node)) node = LastAsked(conversation_.exchanges());
   const std::string unfinished(play_.world().UnfinishedLine(node));
   play_.Note({Mismatch::Kind::kNothing, line, unfinished, node, play_.world().Now(), {}},
              conversation_.exchanges().count());

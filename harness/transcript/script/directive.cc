@@ -14,6 +14,7 @@
 #include "common/base/concat.h"
 #include "common/text/spelling.h"
 #include "harness/transcript/script/pattern.h"
+#include "harness/transcript/script/templates.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -292,7 +293,8 @@ absl::StatusOr<Step> ParseDirective(const Json& object) {
   }
   if (object.Find("type") != nullptr) {
     return absl::InvalidArgumentError(
-        R"(a request needs an envelope: {"src": "c1", "dest": "n1", "body": {"type": …}})");
+        Concat(R"(a request needs an envelope: {"src": "c1", "dest": "n1", "body": {"type": …}}. )",
+               TemplateHint()));
   }
   std::vector<std::string> known;
   for (const auto& [key, parse] : Parsers()) known.emplace_back(key);

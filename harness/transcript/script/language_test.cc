@@ -175,8 +175,7 @@ TEST_F(LanguageTest, ATraceHasTheWholeConversation) {
 
 TEST_F(LanguageTest, ChangesArePendingUntilTheTranscriptPasses) {
   options_.keep_pending = true;
-  ExpectFailure(AskedToEcho("1", "1") + Echoed("1", "9"),
-                "The changes are kept in " + path_ + ".pending");
+  ExpectFailure(AskedToEcho("1", "1") + Echoed("1", "9"), "accept it with");
   EXPECT_TRUE(ReadWholeFile(path_ + ".pending").ok());
   ExpectPass(AskedToEcho("1", "1") + Echoed("1", "1"));
   EXPECT_FALSE(ReadWholeFile(path_ + ".pending").ok());

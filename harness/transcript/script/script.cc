@@ -16,6 +16,7 @@
 #include "harness/transcript/script/directive.h"
 #include "harness/transcript/script/fill_in.h"
 #include "harness/transcript/script/pattern.h"
+#include "harness/transcript/script/templates.h"
 #include "harness/transcript/script/warnings.h"
 
 namespace tidemark::transcript {
@@ -67,7 +68,9 @@ absl::StatusOr<Json> ParseObject(std::string_view text) {
   }
   absl::StatusOr<Json> json = json::ParseJson(text, json::kNestedLimits);
   if (!json.ok() && !Trimmed(text).starts_with('[')) {
-    return absl::InvalidArgumentError(Concat("the line is not JSON: ", MessageOf(json.status())));
+    const bool is_typo = Trimmed(text).starts_with('{');
+    return absl::InvalidArgumentError(Concat("the line is not JSON: ", MessageOf(json.status()),
+                                             is_typo ? "" : Concat(". ", TemplateHint())));
   }
   if (!json.ok() || !json->is_object())
     return absl::InvalidArgumentError("a line must be a JSON object");
@@ -405,6 +408,23 @@ void ApplyRedactions(Script* script) {
 const std::string& ExpectedText(const ScriptLine& line) {
   const std::string& redacted = std::get<Expected>(line.step).redacted;
   return redacted.empty() ? line.text : redacted;
+}
+
+std::set<std::string> PlayedPeers(const Script& script) {
+  std::set<std::string> peers;
+  const auto add = [&](const std::string& node) {
+    if (!script.run.contains(node)) peers.insert(node);
+  };
+  for (const ScriptLine& line : script.lines) {
+    if (const auto* start = std::get_if<Start>(&line.step))
+      std::ranges::for_each(start->nodes, add);
+    if (!std::holds_alternative<Input>(line.step)) continue;
+    const std::vector<Json> message = ParseLines({line.text});
+    const Json* const body = message[0].Find("body");
+    const Json* const nodes = body == nullptr ? nullptr : body->Find("node_ids");
+    if (nodes != nullptr) ForEachString(*nodes, add);
+  }
+  return peers;
 }
 
 absl::Status RefuseMergedRun(const Script& script) {

@@ -179,6 +179,9 @@ struct Script {
 // Returns what an expected line is compared as: its own text, or that with the file's redactions.
 const std::string& ExpectedText(const ScriptLine& line);
 
+// Returns the nodes that a `start` or an `init` counts to the cluster, but that never run.
+std::set<std::string> PlayedPeers(const Script& script);
+
 // Errors: InvalidArgument with the text "LINE: what is wrong".
 absl::StatusOr<Script> ParseScript(std::string_view text);
 

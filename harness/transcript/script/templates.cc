@@ -2,6 +2,9 @@
 
 #include <array>
 
+#include "common/base/concat.h"
+#include "common/process/workspace_path.h"
+
 namespace tidemark::transcript {
 namespace {
 
@@ -83,8 +86,34 @@ constexpr std::string_view kRyw =
 {"src": "n2", "dest": "c1", "body": {"type": "ryw_read_ok", "in_reply_to": 3, "msg_id": 1, "value": "new", "served_by": "n2", "follower_applied_index": "$index", "waited_ms": 51}}
 )";
 
-constexpr std::array<Template, 5> kTemplates = {{
+constexpr std::string_view kExchanges =
+    R"({"note": "A client reads its own write at a follower that waits, and then at one that redirects."}
+{"start": ["n1", "n2", "n3"]}
+{"note": "The harness fills in msg_id and last_write_index, and fails a read that misses the client's write."}
+{"check": "ryw"}
+{"note": "This waits for the election. $L is then the leader, and $A is a follower."}
+{"roles": ["$L", "$A"]}
+
+{"note": "First half: the follower waits. Delete this half if your node only redirects."}
+{"note": "$A gets no log entries until 50 ms after the read. Your node must send them in a list called entries."}
+{"hold_entries": "$A", "until_read": true}
+{"src": "c1", "dest": "$L", "body": {"type": "write", "key": "x", "value": "old"}}
+{"src": "c1", "dest": "$A", "body": {"type": "ryw_read", "key": "x"}}
+{"note": "This reply must come. Any node may send it, and it may have more fields."}
+{"src": "<any>", "dest": "c1", "body": {"value": "old", "served_by": "$A", "...": "<any>"}}
+
+{"note": "Second half: the follower redirects. Delete this half if your node only waits."}
+{"note": "Now $A gets no log entries at all, so the leader must serve the read."}
+{"hold_entries": "$A"}
+{"src": "c1", "dest": "$L", "body": {"type": "write", "key": "x", "value": "new"}}
+{"src": "c1", "dest": "$A", "body": {"type": "ryw_read", "key": "x"}}
+{"src": "<any>", "dest": "c1", "body": {"value": "new", "served_by": "$L", "...": "<any>"}}
+)";
+
+constexpr std::array<Template, 6> kTemplates = {{
     {"one-node", "a node, a request and its answer", kOneNode},
+    {"exchanges", "a write, a follower that waits and one that redirects, for any node", kExchanges,
+     Template::Replies::kChecked},
     {"ryw", "a read that waits at a follower, with Tidemark's exact replies", kRyw,
      Template::Replies::kOfTidemark},
     {"partition", "three nodes, one of which is cut off for a while", kPartition,
@@ -97,5 +126,10 @@ constexpr std::array<Template, 5> kTemplates = {{
 }  // namespace
 
 std::span<const Template> Templates() { return kTemplates; }
+
+std::string TemplateHint() {
+  return Concat("For a transcript with a write, a wait and a redirect, run: ", HarnessCommand(),
+                " new NAME --template exchanges");
+}
 
 }  // namespace tidemark::transcript

@@ -3,6 +3,7 @@
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_TEMPLATES_H_
 
 #include <span>
+#include <string>
 #include <string_view>
 
 namespace tidemark::transcript {
@@ -11,7 +12,7 @@ struct Template {
   enum class Replies {
     kOfAnyNode,   // every node that answers an echo passes
     kOfTidemark,  // with Tidemark's own fields and timing
-    kChecked,     // none are written down, because the checker judges them
+    kChecked,     // the checker judges them
   };
 
   std::string_view name;
@@ -22,6 +23,9 @@ struct Template {
 
 // The first one is the default.
 std::span<const Template> Templates();
+
+// Returns a sentence for somebody who has pasted the protocol's examples into a transcript.
+std::string TemplateHint();
 
 }  // namespace tidemark::transcript
 

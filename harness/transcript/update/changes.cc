@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/envelope.h"
 #include "common/json/json.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"
@@ -107,6 +108,17 @@ std::vector<std::vector<size_t>> GroupChanges(const std::vector<Change>& changes
   }
   if (!renumberings.empty()) groups.push_back(std::move(renumberings));
   return groups;
+}
+
+bool IsError(const std::optional<std::string>& line) {
+  const auto message = line ? cluster::ParseEnvelope(*line) : std::nullopt;
+  if (!message) return false;
+  return message->type() == "error" || (message->type().empty() && message->Integer("code"));
+}
+
+bool AddsError(const std::vector<Change>& changes) {
+  return std::ranges::count_if(changes, IsError, &Change::after) >
+         std::ranges::count_if(changes, IsError, &Change::before);
 }
 
 std::string ApplyChanges(std::string_view before, const std::vector<Change>& changes) {

@@ -32,6 +32,12 @@ std::vector<size_t> Renumberings(const std::vector<Change>& changes);
 // The Renumberings are the last group, and every other change is a group of its own.
 std::vector<std::vector<size_t>> GroupChanges(const std::vector<Change>& changes);
 
+// Returns whether this message or expected line is an error.
+bool IsError(const std::optional<std::string>& line);
+
+// Returns whether the new version expects more errors than the old one.
+bool AddsError(const std::vector<Change>& changes);
+
 // Returns `before` with these changes, which must be in the order of FindChanges.
 std::string ApplyChanges(std::string_view before, const std::vector<Change>& changes);
 

@@ -36,9 +36,16 @@ bool IsRefusal(const std::optional<std::string>& line) {
          code != workload::kKeyDoesNotExist && code != workload::kPreconditionFailed;
 }
 
-std::string TypeOfRequest(const ScriptLine& line) {
-  const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line.text);
+std::string TypeOfMessage(const std::string& line) {
+  const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
   return message ? std::string(message->type()) : "";
+}
+
+// Returns the request that the line answers with Maelstrom's error "temporarily unavailable".
+std::optional<ClientAndId> UnavailableFor(const std::optional<std::string>& line) {
+  constexpr int64_t kUnavailable = 11;
+  const auto message = line ? cluster::ParseEnvelope(*line) : std::nullopt;
+  return message && message->Integer("code") == kUnavailable ? AnsweredBy(*line) : std::nullopt;
 }
 
 // Numbers the messages that have the same client and msg_id.
@@ -104,7 +111,7 @@ std::vector<std::string> VaryingReads::Warnings(const Script& script) const {
     const auto* const input = std::get_if<Input>(&line.step);
     if (input == nullptr || !input->request) continue;
     const auto other = other_.find(requests.Next({input->request->src, input->request->msg_id}));
-    if (other == other_.end() || TypeOfRequest(line) != "ryw_read") continue;
+    if (other == other_.end() || TypeOfMessage(line.text) != "ryw_read") continue;
     warnings.push_back(WarningAt(
         line, Concat("this ryw_read returned ", shown(first_.at(other->first)), " in one run and ",
                      shown(other->second), " in another. If one of them is stale, fix the node, ",
@@ -131,12 +138,41 @@ std::vector<std::string> OvertakenRequests(const Script& script, const Played& p
     if (!failed.contains({name.src, name.msg_id}) || !faults.insert(fault_line).second) continue;
     warnings.push_back(WarningAt(
         script.lines[fault_line],
-        Concat("this fault overtook the ", TypeOfRequest(script.lines[request.line]), " of ",
+        Concat("this fault overtook the ", TypeOfMessage(script.lines[request.line].text), " of ",
                name.src, " with the msg_id ", name.msg_id, ", which then did not succeed. ",
                R"(To let that request finish first, write {"advance_ms": 1000} above this line, )",
                "and update again")));
   }
   return warnings;
+}
+
+std::vector<std::string> WritesBeforeElection(const Script& script, const Played& played,
+                                              const std::vector<Change>& changes) {
+  const auto is_fault = [](const ScriptLine& line) {
+    return std::holds_alternative<cluster::Fault>(line.step) ||
+           std::holds_alternative<CloseStdin>(line.step);
+  };
+  if (std::ranges::any_of(script.lines, is_fault) || !PlayedPeers(script).empty()) return {};
+  for (const Block& block : played.blocks) {
+    for (const Actual& actual : block.actual) {
+      if (TypeOfMessage(actual.text) == "write_ok") return {};
+    }
+  }
+  std::map<ClientAndId, int> new_errors;
+  for (const Change& change : changes) {
+    if (const auto request = UnavailableFor(change.after)) ++new_errors[*request];
+    if (const auto request = UnavailableFor(change.before)) --new_errors[*request];
+  }
+  for (const ScriptLine& line : script.lines) {
+    if (std::holds_alternative<Roles>(line.step)) break;  // its own writes have been served
+    const auto* const input = std::get_if<Input>(&line.step);
+    if (input == nullptr || !input->request || TypeOfMessage(line.text) != "write") continue;
+    if (new_errors[{input->request->src, input->request->msg_id}] <= 0) continue;
+    return {WarningAt(line,
+                      "this write got error 11, and no write was served. To wait for the election, "
+                      R"(write {"roles": ["$L"]} below "start", and send the write to "$L")")};
+  }
+  return {};
 }
 
 }  // namespace tidemark::transcript

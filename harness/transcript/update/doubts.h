@@ -46,6 +46,11 @@ class VaryingReads {
 std::vector<std::string> OvertakenRequests(const Script& script, const Played& played,
                                            const std::vector<Change>& changes);
 
+// Warns if the changes expect "try again" for a write, and no write is served although nothing in
+// the script hinders the nodes. They have then probably not elected their first leader yet.
+std::vector<std::string> WritesBeforeElection(const Script& script, const Played& played,
+                                              const std::vector<Change>& changes);
+
 }  // namespace tidemark::transcript
 
 #endif  // TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_DOUBTS_H_

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -33,12 +34,17 @@ std::string Target(const std::string& path) {
   return error ? path : target.string();
 }
 
+// The file need not exist any more.
+fs::path WholePath(const std::string& path) {
+  std::error_code error;
+  return fs::weakly_canonical(fs::absolute(path, error), error);
+}
+
 std::string Beside(const std::string& transcript) { return Concat(Target(transcript), kExtension); }
 
 // The whole path is part of the name, because transcripts of several folders meet here.
 std::string Outside(const std::string& transcript) {
-  std::error_code error;
-  std::string name = fs::canonical(transcript, error);
+  std::string name = WholePath(transcript);
   std::replace(name.begin(), name.end(), '/', '%');
   return Concat(PendingFolder(), "/", name, kExtension);
 }
@@ -117,6 +123,26 @@ absl::Status WritePending(const std::string& file, const std::string& transcript
   return WriteFileAtomically(file, text + "\n");
 }
 
+absl::Status Discard(const Pending& pending) {
+  if (unlink(pending.file.c_str()) != 0 && errno != ENOENT) {
+    return absl::ErrnoToStatus(errno, Concat("cannot remove ", pending.file));
+  }
+  ForgetPending(pending.transcript);  // there may be an older file in the other place
+  return absl::OkStatus();
+}
+
+// Like a replay, this follows the links in the folder.
+std::vector<Pending> PendingInFolder(const std::string& folder) {
+  std::vector<Pending> found = FindPending({folder});
+  std::set<fs::path> known;
+  for (const Pending& pending : found) known.insert(WholePath(pending.transcript));
+  for (const std::string& file : FindTranscripts({folder}).value_or(std::vector<std::string>())) {
+    if (!known.insert(WholePath(file)).second) continue;
+    if (std::optional<Pending> pending = PendingOf(file)) found.push_back(*std::move(pending));
+  }
+  return found;
+}
+
 }  // namespace
 
 std::string PendingFolder() {
@@ -151,8 +177,7 @@ std::vector<Pending> FindPending(const std::vector<std::string>& folders) {
   AddBelow(PendingFolder(), &all);
   std::map<std::string, Pending> newest;  // by the whole path of the transcript
   for (Pending& pending : all) {
-    std::error_code error;
-    const std::string path = fs::weakly_canonical(pending.transcript, error);
+    const std::string path = WholePath(pending.transcript);
     if (!IsBelow(path, folders)) continue;
     const auto [known, is_new] = newest.try_emplace(path, pending);
     if (!is_new && IsNewer(pending, known->second)) known->second = std::move(pending);
@@ -171,13 +196,47 @@ std::optional<Pending> PendingOf(const std::string& transcript) {
   return newest;
 }
 
-absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisions) {
-  const absl::StatusOr<std::string> now = ReadWholeFile(pending.transcript);
-  if (!now.ok()) return now.status();
-  if (SplitLines(*now) != SplitLines(pending.before)) {
-    return absl::FailedPreconditionError(
-        Concat(pending.transcript, " has been changed since these changes came: replay it again"));
+std::vector<Pending> PendingNamed(const std::string& name, const std::string& top) {
+  if (name.empty()) return FindPending({top});
+  std::error_code error;
+  const std::string path = PathNamed(name);
+  if (fs::exists(path, error)) {
+    if (std::optional<Pending> pending = PendingOf(path)) return {*std::move(pending)};
+    return fs::is_directory(path, error) ? PendingInFolder(path) : std::vector<Pending>();
   }
+  const std::string file = name.ends_with(".jsonl") ? name : name + ".jsonl";
+  std::vector<Pending> exact, partial;
+  for (Pending& pending : FindPending({top})) {
+    const fs::path whole = WholePath(pending.transcript);
+    const std::string below = whole.lexically_relative(WholePath(top));
+    if (("/" + below).ends_with("/" + file) || whole == WholePath(file)) {
+      exact.push_back(std::move(pending));
+    } else if (below.find(name) != std::string::npos) {
+      partial.push_back(std::move(pending));
+    }
+  }
+  return exact.empty() ? partial : exact;
+}
+
+absl::StatusOr<std::string> ReadUnchanged(const Pending& pending) {
+  std::error_code error;
+  const fs::file_status file = fs::status(pending.transcript, error);
+  if (fs::status_known(file) && !fs::is_regular_file(file)) {
+    return absl::FailedPreconditionError(
+        Concat(pending.transcript,
+               " has been moved or deleted: discard its changes with review --refuse"));
+  }
+  absl::StatusOr<std::string> now = ReadWholeFile(pending.transcript);
+  if (!now.ok() || SplitLines(*now) == SplitLines(pending.before)) return now;
+  return absl::FailedPreconditionError(
+      Concat(pending.transcript, " has been changed since these changes came: replay it again"));
+}
+
+absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisions) {
+  if (std::ranges::count(decisions, Decision::kRefuse) == std::ssize(decisions))
+    return Discard(pending);
+  const absl::StatusOr<std::string> now = ReadUnchanged(pending);
+  if (!now.ok()) return now.status();
   const std::vector<Change> changes = FindChanges(pending.before, pending.after);
   std::vector<Change> accepted, kept;
   for (size_t i = 0; i < changes.size() && i < decisions.size(); ++i) {
@@ -192,11 +251,7 @@ absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisio
   if (kept.size() > accepted.size()) {
     return WritePending(pending.file, pending.transcript, text, ApplyChanges(*now, kept));
   }
-  if (unlink(pending.file.c_str()) != 0) {
-    return absl::ErrnoToStatus(errno, Concat("cannot remove ", pending.file));
-  }
-  ForgetPending(pending.transcript);  // there may be an older file in the other place
-  return absl::OkStatus();
+  return Discard(pending);
 }
 
 }  // namespace tidemark::transcript

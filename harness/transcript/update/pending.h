@@ -39,11 +39,20 @@ std::vector<Pending> FindPending(const std::vector<std::string>& folders);
 // Returns the pending changes of this transcript; nullopt if it has none.
 std::optional<Pending> PendingOf(const std::string& transcript);
 
+// Returns the pending changes that `name` means: those of the file or folder that a replay would
+// take. Failing that, those of the transcripts below `top` with exactly this file name, and only
+// then those with the name in their path below `top`. An empty name means all below `top`.
+std::vector<Pending> PendingNamed(const std::string& name, const std::string& top);
+
+// Returns the text of the transcript if the changes still fit it. Errors: FailedPrecondition if
+// the transcript has been changed or removed since; what the system reports.
+absl::StatusOr<std::string> ReadUnchanged(const Pending& pending);
+
 enum class Decision { kAccept, kRefuse, kSkip };
 
 // Writes the accepted changes into the transcript and keeps those that were skipped. There is one
-// decision for each of FindChanges(pending.before, pending.after). Errors: FailedPrecondition if
-// the transcript has been changed since; what the system reports.
+// decision for each of FindChanges(pending.before, pending.after). Errors: those of ReadUnchanged,
+// unless all changes are refused; what the system reports.
 absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisions);
 
 }  // namespace tidemark::transcript

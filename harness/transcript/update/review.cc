@@ -82,6 +82,12 @@ void Count(const std::vector<Decision>& decisions, Reviewed* reviewed) {
   }
 }
 
+void LeavePending(const absl::Status& why, size_t count, const Print& print, Reviewed* reviewed) {
+  reviewed->failed = true;
+  reviewed->left += count;
+  print(Concat(OneLine(MessageOf(why)), "\n"));
+}
+
 // `decisions` has one decision for each group.
 void CarryOut(const Pending& pending, const std::vector<Decision>& decisions, const Print& print,
               Reviewed* reviewed) {
@@ -91,10 +97,10 @@ void CarryOut(const Pending& pending, const std::vector<Decision>& decisions, co
     for (const size_t change : all.groups[group]) of_changes[change] = decisions[group];
   }
   const absl::Status status = Decide(pending, of_changes);
-  if (status.ok()) return Count(decisions, reviewed);
-  reviewed->failed = true;
-  reviewed->left += decisions.size();
-  print(Concat(OneLine(MessageOf(status)), "\n"));
+  if (!status.ok()) return LeavePending(status, decisions.size(), print, reviewed);
+  Count(decisions, reviewed);
+  const bool updated = std::ranges::count(decisions, Decision::kAccept) > 0;
+  print(Concat(updated ? "updated " : "discarded changes of ", OneLine(pending.transcript), "\n"));
 }
 
 // The review of one transcript.
@@ -162,6 +168,8 @@ class OneReview {
 }  // namespace
 
 std::string DescribePending(const Pending& pending, const View& view) {
+  if (const absl::Status status = ReadUnchanged(pending).status(); !status.ok())
+    return Concat(OneLine(MessageOf(status)), "\n");
   std::string text;
   const GroupedChanges all(pending);
   for (size_t group = 0; group < all.groups.size(); ++group) {
@@ -170,20 +178,16 @@ std::string DescribePending(const Pending& pending, const View& view) {
   return text;
 }
 
-std::vector<Pending> Named(const std::vector<Pending>& all, std::string_view name) {
-  std::vector<Pending> named;
-  for (const Pending& pending : all) {
-    if (pending.transcript.find(name) != std::string::npos) named.push_back(pending);
-  }
-  return named;
-}
-
 Reviewed Review(const std::vector<Pending>& all, const View& view, const NextKey& next_key,
                 const Print& print) {
   Reviewed reviewed;
   bool goes_on = true;
   for (const Pending& pending : all) {
     OneReview review(pending, view, next_key, print);
+    if (const absl::Status status = ReadUnchanged(pending).status(); goes_on && !status.ok()) {
+      LeavePending(status, review.decisions().size(), print, &reviewed);
+      continue;
+    }
     if (goes_on) goes_on = review.Ask();
     const std::vector<Decision>& decisions = review.decisions();
     const auto skipped = std::count(decisions.begin(), decisions.end(), Decision::kSkip);

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <functional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "harness/transcript/update/pending.h"
@@ -18,10 +17,8 @@ struct View {
 };
 
 // Returns all changes of one transcript as text: what differs, and which request was answered.
+// If they no longer fit the transcript, the text says only that.
 std::string DescribePending(const Pending& pending, const View& view);
-
-// Returns those whose transcript's path contains `name`; all if it is empty.
-std::vector<Pending> Named(const std::vector<Pending>& all, std::string_view name);
 
 // Returns the next key that the user presses; 'q' if there will be none.
 using NextKey = std::function<char()>;

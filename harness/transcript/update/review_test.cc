@@ -105,17 +105,18 @@ TEST_F(ReviewTest, ShowsTheRequestAndFitsIntoEightyColumns) {
 }
 
 TEST_F(ReviewTest, ALineWithoutASenderOrAReceiverHasNoRequest) {
+  ASSERT_EQ(WriteFileAtomically(one_, kFirstRequest), absl::OkStatus());
   for (const char* end : {"src", "dest"}) {
     const std::string line = Concat("{\"", end, R"(": "c1", "body": {"in_reply_to": 1}})");
     ASSERT_TRUE(KeepPending(one_, kFirstRequest, kFirstRequest + line).ok());
-    const std::string text = DescribePending(Named(All(), "one.jsonl").at(0), {false, 80});
+    const std::string text = DescribePending(All().at(0), {false, 80});
     EXPECT_NE(text.find(line), std::string::npos) << text;
     EXPECT_EQ(text.find("  request "), std::string::npos) << text;
   }
 }
 
 TEST_F(ReviewTest, AllOfOneNameAreDecidedAtOnce) {
-  const std::vector<Pending> named = Named(All(), "two");
+  const std::vector<Pending> named = PendingNamed("two", dir_.path());
   ASSERT_EQ(named.size(), 1u);
   EXPECT_EQ(DecideAll(named, Decision::kAccept, [](const std::string&) {}).accepted, 2u);
   EXPECT_EQ(Values(one_) + Values(two_), "1234");
@@ -123,7 +124,7 @@ TEST_F(ReviewTest, AllOfOneNameAreDecidedAtOnce) {
 
 TEST_F(ReviewTest, AnEditedTranscriptIsLeftAlone) {
   ASSERT_EQ(WriteFileAtomically(one_, "{}\n"), absl::OkStatus());
-  EXPECT_TRUE(Press("AA").failed);
+  EXPECT_TRUE(Press("A").failed) << "the key is for the second transcript";
   EXPECT_NE(printed_.find("replay it again"), std::string::npos) << printed_;
   EXPECT_EQ(Values(two_), "34");
 }

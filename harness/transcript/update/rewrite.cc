@@ -1,9 +1,7 @@
 #include "harness/transcript/update/rewrite.h"
 
 #include <algorithm>
-#include <iterator>
 #include <map>
-#include <optional>
 #include <set>
 #include <utility>
 #include <variant>
@@ -12,6 +10,7 @@
 #include "common/json/nested_limits.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/common.h"
+#include "harness/transcript/update/roles.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -60,17 +59,7 @@ Json InheritedPatterns(Json expected, const Json& actual) {
 class Editor {
  public:
   Editor(const Script& script, MatchMode mode, const KnownCaptures& captures)
-      : script_(script), mode_(mode), captures_(captures), writer_(script.bytes) {
-    std::set<std::string> roles;
-    for (size_t i = 0; i < script.lines.size(); ++i) {
-      const Step& step = script.lines[i].step;
-      if (const auto* bound = std::get_if<Roles>(&step))
-        roles.insert(bound->captures.begin(), bound->captures.end());
-      const auto* const input = std::get_if<Input>(&step);
-      if (input != nullptr && input->request && roles.contains(input->node))
-        asked_roles_[{input->request->src, input->request->msg_id}][i] = input->node;
-    }
-  }
+      : script_(script), mode_(mode), captures_(captures), writer_(script.bytes) {}
 
   void Edit(const Block& block) {
     at_ = last_;  // what came first may have come before the block's anchor
@@ -191,29 +180,14 @@ class Editor {
     absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
     if (!json.ok()) return actual;
     Captures captures = CapturesAt(line);
-    return Written(actual, WithPatterns(InheritedPatterns(JsonOf(line), *json), *json, &captures),
-                   *json);
+    Json expected = WithPatterns(InheritedPatterns(JsonOf(line), *json), *json, &captures);
+    return Written(actual, roles_.Apply(std::move(expected), actual, line), *json);
   }
 
   std::string Insertion(const std::string& actual) const {
     absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
-    return json.ok() ? Written(actual, WithRole(EscapeLiteral(*json)), *json) : actual;
-  }
-
-  // The reply to a request to a role comes from that role, whichever node wins the next election.
-  Json WithRole(Json reply) const {
-    const Json* const body = reply.Find("body");
-    const Json* const id = body == nullptr ? nullptr : body->Find("in_reply_to");
-    const Json* const client = reply.Find("dest");
-    const std::optional<int64_t> number = id == nullptr ? std::nullopt : id->AsInt64();
-    if (!number || client == nullptr || !client->is_string()) return reply;
-    const auto asked = asked_roles_.find({client->string_value(), *number});
-    if (asked == asked_roles_.end() || asked->second.begin()->first > at_) return reply;
-    const std::string& role = std::prev(asked->second.upper_bound(at_))->second;
-    for (auto& [key, value] : reply.mutable_members()) {
-      if (key == "src") value = Json::String(role);
-    }
-    return reply;
+    return json.ok() ? Written(actual, roles_.Apply(EscapeLiteral(*json), actual, at_), *json)
+                     : actual;
   }
 
   // Returns the line that expects `actual`: byte for byte the same if it has no patterns.
@@ -248,11 +222,10 @@ class Editor {
   const KnownCaptures& captures_;
   LineWriter writer_;
   const Redactor redactor_{script_.redactions};
+  const RoleWriter roles_{script_, captures_};
   size_t anchor_ = 0;  // of the block that is edited
   size_t at_ = 0;      // the line after which the next text would be inserted
   size_t last_ = 0;    // the last line that the blocks so far concern
-  // By client and msg_id, and then by line: the role to which a request is sent.
-  std::map<std::pair<std::string, int64_t>, std::map<size_t, std::string>> asked_roles_;
   std::map<size_t, std::string> replaced_;
   std::set<size_t> removed_;
   std::map<size_t, std::vector<std::string>> inserted_;

@@ -21,8 +21,8 @@ struct Rewritten {
 // they are. Of the others, a line is replaced by another answer to the same request (see
 // SameExchange) if there is one, and removed otherwise. Whatever else came is inserted after the
 // line that caused it. A line that is replaced keeps its patterns where they fit the new values,
-// but a reply of another type inherits no wildcards. New lines have the file's redactions.
-// `captures` are those with which the lines were compared.
+// but a reply of another type inherits no wildcards. New lines have the file's redactions and
+// roles. `captures` are those with which the lines were compared.
 Rewritten Rewrite(const Script& script, const std::vector<Block>& blocks, MatchMode mode,
                   const KnownCaptures& captures = {});
 

@@ -111,27 +111,6 @@ TEST_F(RewriteTest, WildcardsOutsideTheBodySurviveAnotherType) {
   EXPECT_EQ(Text({line("old", open)}, {line("new", R"({"us": 5})")}), line("new", open) + "\n");
 }
 
-TEST_F(RewriteTest, OnlyTheReplyToAnEarlierRequestToARoleComesFromThatRole) {
-  const Script script = ParseScript(R"({"start": ["n1", "n2"]}
-{"roles": ["$L", "$A"]}
-{"src": "c1", "dest": "$A", "body": {}}
-{"src": "c1", "dest": "n2", "body": {"msg_id": 1}}
-{"src": "c1", "dest": "$L", "body": {"msg_id": 0}}
-)")
-                            .value();
-  const auto inserts = [&](const std::string& actual, size_t line, const std::string& part) {
-    const Block block = {line, {}, {{actual, line}}};
-    return Rewrite(script, {block}, MatchMode::kJson).text.find(part) != std::string::npos;
-  };
-  EXPECT_TRUE(inserts(Answered(0, "5"), 4, R"({"src": "$L")"));
-  EXPECT_TRUE(inserts(Answered(0, "5"), 3, Answered(0, "5")));
-  for (const std::string& other : std::vector<std::string>{
-           Answered(1, "5"), Said("5"), R"({"src": "n1", "body": {"in_reply_to": 0}})",
-           R"({"src": "n1", "dest": 1, "body": {"in_reply_to": 0}})"}) {
-    EXPECT_TRUE(inserts(other, 4, other)) << other;
-  }
-}
-
 TEST_F(RewriteTest, AGroupInAnyOrderStaysOneOrGoes) {
   const std::string any_order = R"({"any_order": true})";
   EXPECT_EQ(Text({any_order, Answered(1, "1"), Answered(2, "2")}, {Answered(3, "3")}),

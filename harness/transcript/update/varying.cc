@@ -164,6 +164,9 @@ bool TalksToOthers(const Script& script) {
 
 Json CommonValue(const Json& before, const Json& after) {
   if (before == after) return after;
+  const bool name_became_role = before.is_string() && !IsPattern(before.string_value()) &&
+                                after.is_string() && !CaptureName(after.string_value()).empty();
+  if (name_became_role) return after;
   if (before.is_object() && after.is_object()) return CommonMembers(before, after);
   if (IsInAnyOrder(before) && SameJson(before, after, nullptr)) return before;
   const bool lists = before.is_array() && after.is_array() && !IsInAnyOrder(before);
@@ -172,16 +175,24 @@ Json CommonValue(const Json& before, const Json& after) {
 
 std::string LeaveNumbersOpen(const Script& before, const Script& after) {
   Edits edits(after);
-  if (!TalksToOthers(after)) return edits.Text();
   std::set<std::string_view> old;
   for (const ScriptLine& line : before.lines) old.insert(line.text);
-  const Redaction number{{"body", "msg_id"}, "<any>"};
+  const bool talks_to_others = TalksToOthers(after);
+  bool has_roles = false;
+  const auto varies = [&](const std::string& field) {
+    if (field == "msg_id") return talks_to_others || has_roles;
+    return has_roles && (field.ends_with("index") || field == "term" || field == "waited_ms");
+  };
   for (const ScriptLine& line : after.lines) {
+    has_roles |= std::holds_alternative<Roles>(line.step);
     if (!std::holds_alternative<Expected>(line.step) || old.contains(line.text)) continue;
     const Json* const body = JsonOf(&line).Find("body");
-    const Json* const id = body == nullptr ? nullptr : body->Find("msg_id");
-    if (id == nullptr || !id->is_number() || body->Find("in_reply_to") == nullptr) continue;
-    edits.Replace(&line, Redacted(JsonOf(&line), {number}).Spaced());
+    if (body == nullptr || body->Find("in_reply_to") == nullptr) continue;
+    std::vector<Redaction> numbers;
+    for (const auto& [field, value] : body->members()) {
+      if (value.is_number() && varies(field)) numbers.push_back({{"body", field}, "<any>"});
+    }
+    if (!numbers.empty()) edits.Replace(&line, Redacted(JsonOf(&line), numbers).Spaced());
   }
   return edits.Text();
 }

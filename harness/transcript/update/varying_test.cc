@@ -34,6 +34,11 @@ TEST(Varying, ValuesThatDifferBecomeAny) {
       << "another node leads";
 }
 
+TEST(Varying, ANameThatHasBecomeARoleIsNotLeftOpen) {
+  EXPECT_EQ(Common(Answer("n1", 1, "1"), Answer("$L", 1, "1")), Answer("$L", 1, "1"));
+  EXPECT_EQ(Common(Answer("$A", 1, "1"), Answer("$L", 1, "1")), Answer("<any>", 1, "1"));
+}
+
 TEST(Varying, MembersThatSomeRunsLackMayBeMissing) {
   const std::string open = Answer("n1", 1, R"({"a": 1, "...": "<any>"})");
   EXPECT_EQ(Common(Answer("n1", 1, R"({"a": 1, "b": 2})"), Answer("n1", 1, R"({"a": 1})")), open);

@@ -1,0 +1,119 @@
+#include "harness/transcript/hints.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "cluster/envelope.h"
+#include "cluster/fault.h"
+#include "cluster/service.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/text/one_line.h"
+#include "harness/transcript/update/changes.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using json::Json;
+
+// Shows the lines that declare these requests unanswered, one for each client and node.
+std::string UnansweredHint(const std::vector<Request>& requests) {
+  std::map<std::pair<std::string, std::string>, std::vector<Json>> numbers;
+  for (const Request& request : requests) {
+    numbers[{request.name.src, request.name.dest}].push_back(Json::Number(request.name.msg_id));
+  }
+  std::string hint = "If there should be no answer, add this line:\n";
+  for (auto& [ends, msg_ids] : numbers) {
+    const Json fields = Json::Object({{"src", Json::String(ends.first)},
+                                      {"dest", Json::String(ends.second)},
+                                      {"msg_ids", Json::Array(std::move(msg_ids))}});
+    ConcatTo(&hint, "  ", OneLineOfJson(Json::Object({{"unanswered", fields}}).Spaced()), "\n");
+  }
+  return hint;
+}
+
+// Looks below an unanswered request for the end of its node, or for a question that the node has
+// sent to somebody who does not run.
+std::string SilenceHint(const Script& script, const Mismatch& mismatch) {
+  const std::set<std::string> peers = PlayedPeers(script);
+  for (size_t i = script.lines.size(); i-- > mismatch.line;) {
+    const ScriptLine& line = script.lines[i];
+    const auto* const expected = std::get_if<Expected>(&line.step);
+    if (expected == nullptr) continue;
+    const Json* const exit = expected->json.Find("exit");
+    const Json* const node = exit == nullptr ? nullptr : exit->Find("node");
+    if (node != nullptr && *node == Json::String(mismatch.node)) {
+      return Concat("Before it answered, ", OneLine(mismatch.node), " ended, as line ", line.number,
+                    " expects.\n", UnansweredHint(mismatch.unanswered));
+    }
+    const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line.text);
+    if (!message) continue;
+    const std::string dest = OneLine(message->dest);
+    if (cluster::IsServiceName(dest)) {
+      return Concat("To let the harness answer as ", dest,
+                    R"(, add this to the `start`: "services": [")", dest, "\"]\n");
+    }
+    if (script.starts_itself && peers.contains(message->dest)) {
+      return Concat("This transcript plays ", dest,
+                    R"(. If the answer needs a message from it, write that: {"src": ")", dest,
+                    R"(", "dest": ")", OneLine(mismatch.node), "\", \"body\": …}\n");
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string BestHint(const Script& script, const Played& played, const PlayOptions& options,
+                     const std::string& otherwise) {
+  if (played.run.ok() && !played.mismatch) return otherwise;
+  // A node that does not know the virtual clock may fail in any way because of that.
+  if (!options.real_clock && !played.follows_clock && !absl::IsNotFound(played.run)) {
+    return "No node has followed the virtual clock (--clock=virtual, --seed=S, and messages of "
+           "type advance). For a node\n"
+           "without a virtual clock, use --clock real.\n";
+  }
+  if (!played.run.ok() || !played.mismatch) return otherwise;
+  const Mismatch& mismatch = *played.mismatch;
+  const bool is_unanswered = mismatch.kind == Mismatch::Kind::kUnanswered;
+  if (is_unanswered && !otherwise.empty()) return otherwise;
+  std::string hint = is_unanswered ? SilenceHint(script, mismatch) : "";
+  if (hint.empty() && (is_unanswered || WasNotServed(script, mismatch)))
+    hint = HoldHint(script, mismatch.line);
+  if (!hint.empty()) return hint;
+  return is_unanswered ? UnansweredHint(mismatch.unanswered) : otherwise;
+}
+
+std::string HoldHint(const Script& script, size_t line) {
+  for (size_t i = std::min(line, script.lines.size()); i-- > 0;) {
+    const auto* const fault = std::get_if<cluster::Fault>(&script.lines[i].step);
+    if (std::get_if<cluster::Release>(fault) != nullptr) break;  // the author knows this `hold`
+    const auto* const hold = std::get_if<cluster::Hold>(fault);
+    if (hold == nullptr || hold->link.size() != 1) continue;
+    return Concat("The \"hold\" in line ", script.lines[i].number, " cuts ", OneLine(hold->link[0]),
+                  " off from the other nodes, until a \"release\".\n",
+                  "To delay only its log entries, as `hold` does at the prompt, write ",
+                  OneLine(cluster::FaultLine(cluster::HoldEntries{hold->link[0]})), "\n");
+  }
+  return "";
+}
+
+std::string RaceHint(const Played& played) {
+  if (played.raced_line == 0) return "";
+  return Concat("The request in line ", played.raced_line,
+                " is sent before its client's previous one is answered. ",
+                R"(To make it wait, write {"in_turn": true} above it.)", "\n");
+}
+
+bool WasNotServed(const Script& script, const Mismatch& mismatch) {
+  const bool got_error = mismatch.kind == Mismatch::Kind::kDiffers && IsError(mismatch.actual);
+  return (got_error || mismatch.kind == Mismatch::Kind::kNothing) &&
+         !IsError(script.lines[mismatch.line].text);
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,51 @@
+// Replaces the names of nodes in new expected lines by their roles, so that an updated transcript
+// passes whichever node wins the election.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_ROLES_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_ROLES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/json/json.h"
+#include "harness/transcript/match/comparer.h"
+#include "harness/transcript/script/script.h"
+
+namespace tidemark::transcript {
+
+class RoleWriter {
+ public:
+  // `script` must outlive this object. `captures` are those of the run that is written down.
+  RoleWriter(const Script& script, const KnownCaptures& captures);
+
+  // Returns `expected`, the new line for the message `actual`, with the roles that hold at `line`.
+  // What no role can express is left open: a node without a role, or a name in a sentence.
+  json::Json Apply(json::Json expected, const std::string& actual, size_t line) const;
+
+ private:
+  struct Scope {
+    Captures nodes;                            // by role
+    std::map<std::string, std::string> roles;  // the newest one of each node, such as "$L"
+    std::string asked;                         // the `dest` of the request: a role or a name
+  };
+
+  std::string AskedFor(const std::string& reply, size_t line) const;
+  json::Json WithRoles(json::Json value, std::string_view field, const Scope& scope) const;
+  std::string TextWithRole(const std::string& text, std::string_view field,
+                           const Scope& scope) const;
+
+  const Script& script_;
+  std::map<size_t, Scope> scopes_;  // by the line of each `roles`
+  // The `dest` of each request, by its client and msg_id, and then by its line.
+  std::map<std::pair<std::string, std::optional<int64_t>>, std::map<size_t, std::string>> asked_;
+  std::set<std::string> data_;  // the strings that clients have sent, and may get back
+};
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_ROLES_H_
