@@ -93,7 +93,7 @@ class Shell(Terminal):
             more = _read(self.descriptor, shown)
             assert more, f"the shell has ended: {text}"
             shown += more
-            text = re.sub(r"harness \w+: at work for [^\r]*", "", shown.decode(errors="replace"))  # which it erases
+            text = re.sub(r"harness \w+: at work for [^\r]*(\r\n)?", "", shown.decode(errors="replace"))
             text = re.sub(r"\r|\x1b\[[0-9;?]*[A-Za-z]", "", text)
         self.prompt, self.status = ("$ ", int(prompt[1])) if prompt[1] else (prompt[0], 0)
         return text[:prompt.start()]
