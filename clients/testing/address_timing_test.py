@@ -68,6 +68,12 @@ class AddressTiming(unittest.TestCase):
             with self.subTest(language):
                 self.assertEqual([case for case in cases if not took[(2, *case)] < took[(1, *case)] + 0.02], [])
 
+    def test_a_slow_node_serves_a_call_over_ipv4_if_the_network_drops_ipv6(self):
+        self.assert_served({
+            (timeout, count, has_one_name): cell(
+                timeout, [[[FAULTS["drops"]], [behaviour(answer=0.3 * timeout)]]] * count, has_one_name)
+            for timeout, count, has_one_name in itertools.product(TIMEOUTS, (1, 3, 5), (False, True))})
+
     def test_a_far_address_serves_a_call_whatever_the_other_family_does(self):
         self.assert_served({
             (timeout, fault, order): cell(

@@ -223,8 +223,9 @@ class Tries {
   }
 
   /** @param {Try} slow @param {number} now */
-  #checkDialSoon(slow, now) {
-    this.#attempts.nextAt = this.#dialCheckAt = Math.min(slow.attempt.overdueAt, now + DIAL_MS);
+  #checkDialSoon({ attempt: { began, overdueAt } }, now) {
+    const pauseMs = Math.min(DIAL_MS, (overdueAt - began) / 2); // a short timeout leaves time for both families
+    this.#attempts.nextAt = this.#dialCheckAt = Math.min(overdueAt, now + pauseMs);
   }
 
   /** Whether the name has more endpoints than the call is waiting for. @param {Try} slow */

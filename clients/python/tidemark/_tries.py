@@ -81,7 +81,9 @@ class Tries:
             self._check_dial_soon(now)
 
     def _check_dial_soon(self, now: float) -> None:
-        self.attempts.next_at = self._dial_check_at = min(now + _DIAL_SECONDS, self.open[-1].attempt.overdue_at)
+        slow = self.open[-1].attempt
+        pause = min(_DIAL_SECONDS, (slow.overdue_at - slow.began) / 2)  # a short timeout leaves time for both families
+        self.attempts.next_at = self._dial_check_at = min(now + pause, slow.overdue_at)
 
     def _check_dial(self, slow: Try, now: float) -> tuple[int, Endpoint, bool] | None:
         self.attempts.next_at, endpoint = slow.attempt.overdue_at, slow.endpoint
