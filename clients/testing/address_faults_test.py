@@ -20,7 +20,6 @@ import json
 import os
 import re
 import resource
-import shutil
 import subprocess
 import sys
 import time
@@ -28,9 +27,9 @@ import unittest
 
 from languages import runnable
 from loopback import TIMEOUT, Stack, in_background, start_cluster, wait_for
+from rig import namespaces
 from rig.child_clock import ChildClock
 
-UNSHARE = ["unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child"]
 NAME, IPV6, IPV4 = "kv.test", "::1", "127.0.0.1"
 SLOWDOWN = int(next(filter(str.isdigit, sys.argv[1:]), 3))
 # An address that "hangs" answers when it has recovered. One that "forgets" answers only on later connections.
@@ -229,13 +228,7 @@ class AddressFaults(unittest.TestCase):
 
 
 def main():
-    os.environ["PATH"] += ":/usr/sbin:/sbin"
-    if "--inside" not in sys.argv:
-        has_tools = shutil.which("ip") and shutil.which("nft")
-        if not has_tools or subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
-            return print("SKIPPED: this needs iproute2, nftables, and namespaces for users, networks and mounts")
-        return os.execvp("unshare", [*UNSHARE, sys.executable, *sys.argv, "--inside"])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    namespaces.enter("--mount", *namespaces.PROCESSES, programs=["ip", "nft"])
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     return unittest.main(argv=sys.argv[:1])

@@ -14,6 +14,7 @@ import tidemark
 from languages import runnable
 from link import Link
 from loopback import TIMEOUT, Node, Stack, members, start_cluster, wait_for
+from rig.pages import examples
 
 CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
 # What the examples use without defining it.
@@ -50,8 +51,7 @@ def command_of(language, page, heading, nodes):
     if language == "c++":
         loop = "lead" if (page, heading) == ELECTION else "watch"
         return [os.path.abspath("clients/manual_loops"), loop, *(node.client for node in nodes)]
-    fence = "js" if language == "javascript" else language
-    example = re.search(rf"# {heading}\n.*?```{fence}\n(.*?)```", pathlib.Path("docs", page).read_text(), re.DOTALL)[1]
+    example = examples(f"docs/{page}", "js" if language == "javascript" else language, heading)[0]
     *program, given = PROGRAMS[language]
     return [*program, (given + example).replace('from "tidemark"', f'from "{os.path.abspath("clients/js/index.js")}"')]
 

@@ -4,9 +4,7 @@ import contextlib
 import datetime
 import importlib
 import itertools
-import pathlib
 import random
-import re
 import unittest
 from unittest import mock
 
@@ -19,6 +17,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.http import JsonResponse
 from django.test import Client, override_settings
 from django.urls import path
+from rig.pages import examples
 from support import STACK, Case, cluster, problem
 from tidemark import django_move
 
@@ -309,8 +308,7 @@ class Move(Case):
 
     def test_the_documented_settings_work_and_invalid_settings_are_refused(self):
         ada, names = User(0), {"MIDDLEWARE": [SESSIONS]}
-        page = (pathlib.Path(__file__).absolute().parents[3] / "docs/redis.md").read_text()
-        exec(re.search(r"```python\n(.*?)```", page, re.DOTALL)[1], {}, names)  # noqa: S102
+        exec(examples("docs/redis.md", "python")[0], {}, names)  # noqa: S102
         with override_settings(**names | {"TIDEMARK": settings.TIDEMARK}):
             self.assertEqual(Client(HTTP_COOKIE=f"sessionid={ada.id}").get("/me").json(), {"user": "ada"})
         for move in (None, {"from": CACHE}, {"from": CACHE, "step": "1"}, {"from": CACHE, "step": 1, "ttl": 1},

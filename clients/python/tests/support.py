@@ -8,8 +8,6 @@ import http.client
 import http.server
 import inspect
 import json
-import pathlib
-import re
 import threading
 import time
 import types
@@ -19,6 +17,7 @@ from unittest import mock
 import nodes
 import tidemark
 from loopback import in_background
+from rig.pages import examples
 from stack import Stack
 from tidemark._steps import any_of
 from tidemark._tries import Tries
@@ -34,9 +33,8 @@ CUT = "cut"
 
 def run_example(heading, **names):
     """Runs the first example under this heading of the manual, and returns its variables."""
-    manual = (pathlib.Path(__file__).absolute().parents[3] / "docs/python.md").read_text()
     names["tidemark"] = tidemark
-    exec(re.search(rf"# {heading}\n.*?```python\n(.*?)```", manual, re.DOTALL)[1], names)  # noqa: S102
+    exec(examples("docs/python.md", "python", heading)[0], names)  # noqa: S102
     return names
 
 
