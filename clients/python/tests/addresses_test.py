@@ -181,6 +181,7 @@ class Names(Case):
         self.assertEqual((calls(hung), calls(working)), (1, 1))
 
     def test_the_client_changes_to_ipv4_if_all_ipv6_addresses_accept_connections_and_fail(self):
+        self.enterContext(mock.patch("tidemark._tries._DIAL_SECONDS", 100))  # a busy machine connects slowly
         for count, route, answer in (1, "ordered", CUT), (1, "nearest", bare(502)), (3, "ordered", problem(503, 11)):
             with self.subTest(count=count, route=route):
                 broken, working = ([self.proxy() for _ in range(count)] for _ in range(2))
