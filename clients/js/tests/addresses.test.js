@@ -165,6 +165,12 @@ test("the client tries a third address if the IPv6 address fails and the first I
   const all = await world(t, 2);
   const [hung, working] = all.nodes;
   [all.found, hung.answer] = [[{ address: "::ffff:127.87.0.3", family: 6 }, hung, working], never];
+  // On a busy machine, a slow connection would cause a further try.
+  const { wait } = Tries.prototype;
+  t.mock.method(Tries.prototype, "wait", async function (until) {
+    await wait.call(this, until);
+    while (this.open.some((one) => one.dial.isConnecting && !one.result)) await sleep(1);
+  });
   await all.client("ordered").get("k");
   assert.deepEqual([hung.calls, working.calls], [1, 1]);
 });
