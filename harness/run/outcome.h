@@ -22,6 +22,7 @@ struct Outcome {
   bool awaited_election = false;     // it was not carried out because that wait ran out
   // Safe to print. Each begins with a line in lower case, and may go on with an indented example.
   std::vector<std::string> warnings = {};
+  std::string exception = {};  // see UncaughtException
 
   bool failed() const { return !result.violations.empty() || !trouble.empty(); }
   bool HadElection() const {

@@ -177,7 +177,8 @@ class Runner {
       constexpr char kWhy[] =
           "This optional workload needs write, read and cas, and the node did not serve them all.";
       test.status.Erase();
-      std::printf("SKIPPED  lin-kv: %s\n", kWhy);
+      std::printf("SKIPPED  lin-kv: %s\n%s", kWhy,
+                  workload::Indented(test.outcomes[0].exception).c_str());
       results_.push_back({.path = "lin-kv/verdict", .text = kWhy, .skipped = true});
       return Status::kKept;
     }

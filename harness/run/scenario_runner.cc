@@ -16,6 +16,7 @@
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 #include "common/text/text_file.h"
+#include "harness/run/node_stderr.h"
 #include "harness/run/signals.h"
 #include "harness/run/testbed.h"
 #include "harness/transcript/report.h"
@@ -33,9 +34,7 @@ std::string CrashIn(const transcript::Played& played) {
 std::string TroubleOf(const transcript::Played& played, const transcript::Script& script,
                       const transcript::PlayOptions& play) {
   using Kind = transcript::Mismatch::Kind;
-  const auto stderr_of = [&](const std::string& node) {
-    return EndOfStderr(node, StderrFile(play, node));
-  };
+  const auto stderr_of = [&](const std::string& node) { return EndOfStderr(node, play.dir); };
   if (!played.run.ok()) {
     const std::string node = played.run_error.substr(0, played.run_error.find(' '));
     return Concat(OneLine(played.run_error), ".", script.run.contains(node) ? stderr_of(node) : "");
@@ -96,14 +95,15 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   NumberAsInFile(scenario, &*script);
   const auto began = std::chrono::steady_clock::now();
   transcript::Played played = transcript::Play(*script, play);
+  Outcome outcome = {std::move(played.checked).value_or(workload::Result()),
+                     TroubleOf(played, *script, play), play.dir, scenario.name};
+  outcome.took = {(std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1)};
+  outcome.exception = UncaughtException(outcome);
   if (!played.mismatch && played.run.ok()) {
     std::error_code error;
     std::filesystem::remove_all(play.dir, error);  // it may be in memory
   }
   if (absl::IsCancelled(played.run)) return std::nullopt;
-  Outcome outcome = {std::move(played.checked).value_or(workload::Result()),
-                     TroubleOf(played, *script, play), play.dir, scenario.name};
-  outcome.took = {(std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1)};
   outcome.crashed = played.ended_at_init || !CrashIn(played).empty();
   if (!scenario.built_in && played.not_carried_out.empty()) {
     for (const std::string& warning : played.warnings) {

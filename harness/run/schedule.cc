@@ -7,6 +7,7 @@
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 #include "harness/run/nemesis.h"
+#include "harness/run/node_stderr.h"
 #include "harness/run/silence.h"
 #include "harness/workload/read_back.h"
 
@@ -70,7 +71,9 @@ Reached Schedule::Survey() {
                ", without faults"));
   if (!Launch()) return Reached::kNotStarted;
   if (const Reached reached = SurveyWrites(); reached != Reached::kTested) return reached;
-  if (const Reached reached = SurveyReads(); reached != Reached::kTested) return reached;
+  if (const Reached reached = IsRyw() ? SurveyRywReads() : SurveyLinKv();
+      reached != Reached::kTested)
+    return reached;
   ReadMissingKey();
   probes_.AwaitLeader(bed_.names(), options_.ElectionLimit());
   pool_.SendRandomRequests(pool_.timeout(), 60, nullptr);
@@ -106,7 +109,6 @@ Reached Schedule::SurveyWrites() {
   for (size_t who = 0; dialect_.has_tokens && who < ClientPool::kSize; ++who) {
     if (!pool_[who].token && (who % 2 == 1 || !has_index)) pool_[who].token = Json::Object();
   }
-  if (!has_index) pool_.WriteSomewhere(kPlainClient, limit);
   trial_.Note(dialect_.has_tokens
                   ? "Session tokens and monotonic reads were tested too."
                   : "The node offers no session tokens, so monotonic reads were not demanded.");
@@ -117,9 +119,42 @@ Reached Schedule::SurveyWrites() {
   return Reached::kTested;
 }
 
-Reached Schedule::SurveyReads() {
+// The newest write must be readable while nothing else is written.
+Reached Schedule::SurveyRywReads() {
+  const Duration limit = std::max(options_.init_limit, pool_.timeout() * 4);
+  const auto write = [&](size_t who) {
+    return !trial_.over() && pool_.WriteSomewhere(who, limit).ok;
+  };
+  bool serves_reads = false;
+  // The arrival of the write may wake up the first read at a follower, but not the second one.
+  const auto read_twice = [&](Duration patience) {
+    const Call& first = pool_.ReadSomewhere(kPlainClient, patience);
+    serves_reads |= first.ok;
+    return first.ok && !trial_.over() ? &pool_.ReadSomewhere(kPlainClient, patience) : &first;
+  };
+  write(kPlainClient);
+  const Call* read = read_twice(std::min(limit, options_.ElectionLimit()));
+  // After an election, a correct leader may need another write to learn what is committed.
+  if (!read->ok && write(kPlainClient)) read = read_twice(limit);
+  if (read->ok || trial_.violated()) return Reached::kTested;
+
+  if (write(kTokenClient) && pool_.ReadSomewhere(kPlainClient, pool_.timeout() * 4).ok) {
+    bed_.Fail(Concat(
+        "No node served a ryw_read of the newest write until another write followed.\n"
+        "The last attempt before that write:",
+        WhatCameOf(*read),
+        "\nA node can serve a read once its applied index equals last_write_index. Look for > "
+        "in place of >=, or for a commit_index that is too high."));
+    return Reached::kStalled;
+  }
+  bed_.Fail(Concat("No node served a ", serves_reads ? "further " : "",
+                   "ryw_read.\nThe last attempt:", WhatCameOf(*read)));
+  return serves_reads ? Reached::kStalled : Reached::kNotOffered;
+}
+
+Reached Schedule::SurveyLinKv() {
   // A node need not know the requests of lin-kv, and may ignore them.
-  const bool optional = !IsRyw() && options_.workloads.empty();
+  const bool optional = options_.workloads.empty();
   const Duration limit = std::max(options_.init_limit, pool_.timeout() * 4);
   // The first attempt may meet an election.
   const auto twice = [&](const auto& attempt) {
@@ -130,8 +165,7 @@ Reached Schedule::SurveyReads() {
   const Call* const read = twice(
       [&] { return &pool_.ReadSomewhere(kPlainClient, optional ? pool_.timeout() * 4 : limit); });
   if (!read->ok) {
-    bed_.Fail(Concat("No node served a ", IsRyw() ? "ryw_read" : "read",
-                     ".\nThe last attempt:", WhatCameOf(*read)));
+    bed_.Fail(Concat("No node served a read.\nThe last attempt:", WhatCameOf(*read)));
     return Reached::kNotOffered;
   }
   if (!optional) return Reached::kTested;
@@ -239,10 +273,12 @@ Outcome Schedule::Finish() {
         Concat("The nodes used ", absl::StrJoin(bed_.services_used(), ", "),
                ". No service is ever stale here, but under Maelstrom seq-kv and lww-kv may be."));
   }
-  return {.result = trial_.Finish(),
-          .trouble = bed_.trouble().empty() ? dropped_read_ : bed_.trouble() + occasion_,
-          .scratch = scratch_,
-          .warnings = warnings_};
+  Outcome outcome = {.result = trial_.Finish(),
+                     .trouble = bed_.trouble().empty() ? dropped_read_ : bed_.trouble() + occasion_,
+                     .scratch = scratch_,
+                     .warnings = warnings_};
+  outcome.exception = UncaughtException(outcome);
+  return outcome;
 }
 
 }  // namespace tidemark::run

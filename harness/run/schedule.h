@@ -20,7 +20,7 @@ namespace tidemark::run {
 enum class Reached : uint8_t {
   kNotStarted,  // a node did not answer init
   kNoWrite,     // the first writes brought no acknowledgement, or trouble
-  kStalled,     // the nodes acknowledged one write, but no other
+  kStalled,     // the nodes served a write or a read, but not the next one
   kBadToken,    // trouble came during the request with a session token
   kNotOffered,  // the node writes, but lacks something else that the workload needs
   kTested,
@@ -55,7 +55,8 @@ class Schedule {
   bool Launch();
   bool AwaitInits();
   Reached SurveyWrites();
-  Reached SurveyReads();
+  Reached SurveyRywReads();
+  Reached SurveyLinKv();
   void ReadMissingKey();
   bool HasTokens(Duration limit);
   bool IsRyw() const { return trial_.workload() == Workload::kRyw; }

@@ -13,8 +13,8 @@
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
+#include "harness/run/node_stderr.h"
 #include "harness/run/signals.h"
-#include "harness/transcript/files.h"
 #include "harness/workload/trial.h"
 
 namespace tidemark::run {
@@ -69,15 +69,6 @@ std::string BadLineTrouble(const std::string& node, std::string_view line) {
   if (why.empty()) return "";
   return Concat(node, " printed a line that is not a message: ", OneLine(line, kShownBytes), "\n",
                 "What is wrong: ", why, ".");
-}
-
-std::string EndOfStderr(const std::string& node, const std::string& path) {
-  constexpr int kMaxLines = 15;  // the verdict must fit on the same screen
-  constexpr size_t kMaxBytes = 3000;
-  const std::string tail = transcript::TailOf(path, kMaxLines);
-  if (tail.empty()) return "";
-  return Concat("\nThe end of ", node, "'s stderr:\n",
-                ManyLines(tail.substr(tail.size() - std::min(tail.size(), kMaxBytes))));
 }
 
 Testbed::Testbed(const Options& options, Place place)
@@ -256,7 +247,7 @@ void Testbed::CheckInits() {
 }
 
 std::string Testbed::FatalMessage(const std::string& name) const {
-  return EndOfStderr(name, Concat(place_.scratch, "/", name, ".stderr"));
+  return EndOfStderr(name, place_.scratch);
 }
 
 // --- Messages between nodes ---

@@ -30,9 +30,6 @@ struct Place {
 // Returns an error text that says why a line printed by `node` is not a valid message. Returns an
 // empty string if the line is valid.
 std::string BadLineTrouble(const std::string& node, std::string_view line);
-// Returns the last lines of the file with the node's stderr, after a newline and a heading. Returns
-// an empty text if there are none.
-std::string EndOfStderr(const std::string& node, const std::string& path);
 
 class Testbed final : public workload::Transport, private cluster::Network::Observer {
  public:

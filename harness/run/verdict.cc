@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_join.h"
 #include "common/base/concat.h"
+#include "harness/run/node_stderr.h"
 #include "harness/run/signals.h"
 #include "harness/workload/traffic.h"
 
@@ -51,25 +52,19 @@ bool WasRedirected(const Call& read, const workload::Traffic& traffic) {
 }
 
 std::string FollowerReads(const std::vector<Outcome>& outcomes) {
-  size_t asked = 0, served = 0, waited = 0, redirected = 0;
-  bool tells_waits = false;
+  size_t asked = 0, served = 0, redirected = 0;
   for (const Outcome& outcome : outcomes) {
     const workload::Traffic traffic(outcome.result);
     for (const Call& call : outcome.result.calls) {
       if (!call.IsRead() || call.leader.empty() || call.node == call.leader) continue;
       ++asked;
       if (!call.ok) continue;
-      const bool itself = !WasRedirected(call, traffic);
-      ++(itself ? served : redirected);
-      tells_waits |= call.Integer("waited_ms").has_value();
-      waited += itself && call.Integer("waited_ms") > 0 ? 1 : 0;
+      ++(WasRedirected(call, traffic) ? redirected : served);
     }
   }
   return Concat(
-      "Of ", asked, " reads at followers, they served ", served,
-      tells_waits || served == 0 ? Concat(" (and waited for ", waited, " of these)")
-                                 : " (without saying if they waited)",
-      ", redirected ", redirected, ", and refused or ignored ", asked - served - redirected, ".\n",
+      "Of ", asked, " reads at followers, they served ", served, ", redirected ", redirected,
+      ", and refused or ignored ", asked - served - redirected, ".\n",
       served == 0
           ? "No follower served a read itself. That is correct, but the leader does all the work.\n"
           : "");
@@ -176,6 +171,9 @@ std::string Remarks(const std::vector<Outcome>& outcomes, const Options& options
           "--strict.");
     }
   }
+  const auto threw =
+      std::ranges::find_if(outcomes, [](const Outcome& one) { return !one.exception.empty(); });
+  if (threw != outcomes.end()) add(threw->exception);
   return absl::StrJoin(notes, "\n");
 }
 
@@ -183,7 +181,11 @@ std::string Remarks(const std::vector<Outcome>& outcomes, const Options& options
 
 Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) {
   const Result& last = outcomes.back().result;
-  if (!last.violations.empty()) return {Explain(last), Status::kBroken};
+  if (!last.violations.empty()) {
+    Verdict verdict = {Explain(last), Status::kBroken};
+    verdict.details += Indented(outcomes.back().exception);
+    return verdict;
+  }
   if (CaughtSignal() != 0) return NotTested("Interrupted. No answer so far was wrong.", "");
   Tally writes, reads;
   for (const Outcome& outcome : outcomes) {
@@ -194,7 +196,9 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
   }
   const std::string served = Concat(writes.served, " of ", writes.asked, " writes and ",
                                     reads.served, " of ", reads.asked, " reads were served.\n");
-  if (const std::string& trouble = outcomes.back().trouble; !trouble.empty()) {
+  if (std::string trouble = outcomes.back().trouble; !trouble.empty()) {
+    if (const std::string log = StderrOfUntested(outcomes.back()); !log.empty())
+      ConcatTo(&trouble, "\n", log);
     const size_t end = std::min(trouble.find('\n'), trouble.size());
     const std::string more = trouble.substr(std::min(end + 1, trouble.size()));
     return NotTested(trouble.substr(0, end),
@@ -205,6 +209,7 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
         NotTested("No answer was wrong, but too few requests were served to tell.", served);
     const Call* const failure = writes.Enough() ? reads.failure : writes.failure;
     if (failure != nullptr) verdict.details += Exchange("a request that was not served", *failure);
+    verdict.details += Indented(StderrOfUntested(outcomes.back()));
     return verdict;
   }
   if (options.strict && SomeWasNotCarriedOut(outcomes)) {

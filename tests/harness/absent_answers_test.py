@@ -27,6 +27,28 @@ FORGETS_AT_WAKE_UP = """
             super().serve(read, waited)
 """
 
+# With error 10, the harness gives up without waiting for its time limit.
+REFUSES_READS = """
+    asked = []  # the index of each read
+    def serve(self, read, waited):
+        index = read["last_write_index"]
+        self.asked.append(index)
+        self.reply(read, type="error", code=10) if {when} else super().serve(read, waited)
+"""
+
+# A thread fails deep in its stack, and the node goes on logging.
+LOSES_A_THREAD = """
+    def __init__(self):
+        import threading
+        super().__init__()
+        def work(depth):
+            return [work(depth - 1) for _ in [0]] if depth else {}["the cause"]
+        thread = threading.Thread(target=work, args=[20])
+        thread.start()
+        thread.join()
+        print("routine\\n" * 100, file=sys.stderr)
+"""
+
 COUNTS_FROM_ZERO = """
     def reply(self, request, **body):
         if "commit_index" in body:
@@ -95,6 +117,15 @@ class Silence(Case):
         super().write(request)""")
         # The long latency makes the clients patient, so they do not miss the only acknowledgement.
         self.assertIn("but no second one", self.verdict(3, node, *CALM, "--nodes=1", "--latency=5000"))
+
+    def test_a_node_that_serves_the_newest_write_never_or_only_once_is_not_tested(self):
+        for when in "index == self.applied", "index == self.applied and self.asked.count(index) > 1":
+            said = self.verdict(3, self.variant(REFUSES_READS.format(when=when)), "--nodes=1", "--latency=5000")
+            self.assertRegex(said, "(?s)^NOT TESTED .* of the newest write until another write followed.*>=")
+            self.assertNotIn("-w lin-kv", said)
+
+    def test_a_node_may_once_need_another_write_as_after_an_election(self):
+        self.verdict(0, self.variant(REFUSES_READS.format(when="self.applied == self.asked[0]")), *CALM, "--nodes=1")
 
     def test_no_follower_is_kept_behind_unless_lag_is_among_the_faults(self):
         self.assertIn("Faults: none.", self.verdict(0, self.variant("    pass"), *CALM))
@@ -242,6 +273,17 @@ class Crashes(Case):
 
     def test_a_node_that_exits_at_a_restart_has_crashed(self):
         self.assertIn("ryw: 1 scenario crashed.", self.exits_at_init('os.path.exists("started")', {"restart": "n8"}))
+
+    def test_an_exception_that_ends_a_thread_is_shown_with_any_verdict(self):
+        for status, method in [(0, ""), (1, "    def apply(self, index): self.applied = index"),
+                               (3, REFUSES_READS.format(when=True))]:
+            said = self.verdict(status, self.variant(LOSES_A_THREAD + method), *CALM, "--nodes=1", "--jobs=2")
+            self.assertRegex(said, r"n1's stderr:\n  Exception in thread(.*\n){1,14}  KeyError: 'the cause'")
+
+    def test_the_stderr_of_a_node_that_does_not_serve_is_shown_once(self):
+        for reaction in 'self.reply(request, type="error", code=10)', "sys.exit(1)":
+            node = self.variant(f"    def write(self, request): print('no worker', file=sys.stderr); {reaction}")
+            self.assertEqual(self.verdict(3, node, *CALM, "--nodes=1").count("n1's stderr:\n  no worker"), 1)
 
     def test_a_crash_without_output_shows_no_stderr_and_starts_no_search_for_a_test(self):
         said = self.verdict(3, self.variant("    def write(self, _): sys.exit(1)"), *CALM, "--nodes=1")

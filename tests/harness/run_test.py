@@ -298,7 +298,7 @@ class Run(Case):
         hides_it = "    def serve(self, read, _): self.reply(read, type='ryw_read_ok', value=self.values.get(json.dumps(read['key'])))"
         for methods in redirects, redirects + hides_it:
             self.assertRegex(self.verdict(0, self.variant(methods), *flags), r"served 0 .* redirected [1-9].*\n  No follower")
-        self.assertRegex(self.verdict(0, self.variant("    pass"), *flags), r"they served [1-9].*\n  Faults")
+        self.assertRegex(self.verdict(0, self.variant("    pass"), *flags), r"they served [1-9]\d*, redirected .*\n  Faults")
 
     def test_a_recording_with_a_relative_path_is_kept(self) -> None:
         self.verdict(0, NODE, *BRIEF, "--workload=ryw", "--nemesis=none", "--", "--record", "recorded/")
@@ -356,6 +356,26 @@ class Scenarios(Case):
         self.assertEqual(self.junit(), {f"ryw/{name}": ["failure"] for name in ("follower_cut_off", "missed_writes", "verdict")})
         command = shlex.split(re.search(r" (run --only .*)", said)[1])
         self.search(1, r"^FAILED  ryw: .*\b1 scenario (failed|skipped)\.", [[*command, FEW]] * RUN_TRIES)
+
+    def test_a_node_with_only_ryw_must_not_refuse_a_forwarded_write_whose_reply_is_lost(self) -> None:
+        node = self.variant("""
+    forwarded = {}
+    def handle(self, src, body):
+        super().handle(src, body)
+        if body["type"] == "write" and self.name != self.leader:
+            self.forwarded[body["msg_id"]] = time.monotonic(), body
+        if body["type"] == "relay":
+            self.forwarded.pop(body["reply"]["in_reply_to"], None)
+    def look_at_reads(self):
+        for number in [number for number, (since, _) in self.forwarded.items() if time.monotonic() > since + 1]:
+            self.reply(self.forwarded.pop(number)[1], type="error", code=11)
+        super().look_at_reads()""")
+        self.fails(node, "--workload=ryw", "--only=lost_reply", FEW, shows="lost_reply +failed.*refused")
+
+    def test_only_a_scenario_with_cas_is_left_out_for_ryw(self) -> None:
+        for line in self.harness(0, "run", "--list-scenarios").splitlines():
+            text = self.harness(0, "run", "--print-scenario", line.split()[0])
+            self.assertEqual('"lin-kv"' in text, '"cas"' in text, line)
 
     def test_a_run_with_many_failures_fits_on_one_screen(self) -> None:
         text = """{"start": ["n1"]}\n{"check": "ryw"}\n{"roles": ["$L"]}\n{"read_back": true}\n"""
