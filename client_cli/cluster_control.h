@@ -76,9 +76,9 @@ class ClusterControl {
   virtual std::string RecoveryHint() const { return ""; }
   // Returns true if nothing can bring back a leader. Remedy then explains why.
   virtual bool IsLost() const { return false; }
-  // Returns the nodes that have ended since the last call, one line each.
+  // Returns the nodes that have ended or were cut off since the last call, one line each.
   virtual std::vector<std::string> TakeNodeEvents() { return {}; }
-  // The same in one line, after starting these nodes again. Empty if no node has ended.
+  // Starts the nodes that have ended again, and names them in one line. Empty if there are none.
   virtual std::string ReviveNodes() { return ""; }
   // Returns what the nodes have left unanswered since the last Type, for example "the request
   // `open`". Empty if there is nothing, or if the nodes have shown that they are Tidemark's.

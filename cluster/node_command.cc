@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
+#include "cluster/node_program.h"
 #include "common/base/concat.h"
 #include "common/process/workspace_path.h"
 
@@ -71,11 +72,11 @@ std::vector<std::string> Interpreter(const std::string& file) {
   return {};
 }
 
-}  // namespace
-
 bool IsCommandLine(const std::string& text) {
   return Words(text).size() > 1 && !IsFile(WorkspacePath(text));
 }
+
+}  // namespace
 
 std::vector<std::string> NodeCommand(std::vector<std::string> words) {
   if (IsCommandLine(words[0])) {
@@ -92,6 +93,13 @@ std::vector<std::string> NodeCommand(std::vector<std::string> words) {
   const std::vector<std::string> interpreter = Interpreter(words[0]);
   words.insert(words.begin(), interpreter.begin(), interpreter.end());
   return words;
+}
+
+absl::StatusOr<std::vector<std::string>> FindNodeCommand(const std::string& given) {
+  if (!given.empty()) return NodeCommand({given});
+  const absl::StatusOr<std::string> own = FindNodeProgram("");
+  if (!own.ok()) return own.status();
+  return std::vector{*own};
 }
 
 std::string AsOneWord(const std::vector<std::string>& command) {

@@ -5,15 +5,18 @@
 #include <string>
 #include <vector>
 
-namespace tidemark {
+#include "absl/status/statusor.h"
 
-// Returns whether the text is several words, and not the name of a file.
-bool IsCommandLine(const std::string& text);
+namespace tidemark {
 
 // The first word may be a file, a program in PATH, or several words. A script gets its interpreter
 // if the system would not start it. Words that name files become absolute, because nodes run in a
 // folder of their own. What cannot be started is returned too: starting it tells why.
 std::vector<std::string> NodeCommand(std::vector<std::string> words);
+
+// Returns the command for the value of --node. An empty value means Tidemark's own node. Errors:
+// those of FindNodeProgram.
+absl::StatusOr<std::vector<std::string>> FindNodeCommand(const std::string& given);
 
 // Returns a text of which NodeCommand makes this command.
 std::string AsOneWord(const std::vector<std::string>& command);

@@ -13,7 +13,7 @@
 #include "client_cli/commands/words.h"
 #include "client_cli/exit_status.h"
 #include "client_cli/session_file.h"
-#include "cluster/node_program.h"
+#include "cluster/node_command.h"
 #include "cluster/process.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
@@ -23,8 +23,8 @@
 namespace tidemark::cli {
 namespace {
 
-std::vector<std::string> ArgumentsOf(const CheckBackup& command, const std::string& program) {
-  std::vector<std::string> words = {program, "check-backup", "--json"};
+std::vector<std::string> ArgumentsOf(const CheckBackup& command, std::vector<std::string> words) {
+  words.insert(words.end(), {"check-backup", "--json"});
   if (command.session) {
     const client::Seen& seen = *command.session;
     for (const client::Token& token : seen.tokens) {
@@ -40,7 +40,7 @@ std::vector<std::string> ArgumentsOf(const CheckBackup& command, const std::stri
 // Returns the one line that the node prints.
 absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string& node,
                                    const std::string& compared_directory = "") {
-  const absl::StatusOr<std::string> program = FindNodeProgram(node);
+  const absl::StatusOr<std::vector<std::string>> program = FindNodeCommand(node);
   if (!program.ok()) return program.status();
   std::vector<std::string> arguments = ArgumentsOf(command, *program);
   if (!compared_directory.empty()) arguments.push_back("--compare=" + compared_directory);
@@ -53,7 +53,8 @@ absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string
       return json::ParseJson(*line);
     process.Await(kTimeout);
   }
-  return absl::UnavailableError(Concat(*program, " ", process.Reap(kTimeout).ToString()));
+  return absl::UnavailableError(
+      Concat(AsOneWord(*program), " ", process.Reap(kTimeout).ToString()));
 }
 
 }  // namespace

@@ -4,12 +4,10 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
-#include "client_cli/terminal/completion.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/names.h"
 #include "common/process/typed_values.h"
-#include "common/text/spelling.h"
 
 namespace tidemark::cli {
 namespace {
@@ -43,6 +41,40 @@ std::string_view HintAtExtraWord(const CommandHelp& help, const std::string& wor
   if (takes("VALUE") || takes("FROM TO")) return " (a value with blanks needs quotes)";
   if (takes("KEY")) return " (a key with blanks needs quotes)";
   return takes("PREFIX") ? " (a prefix with blanks needs quotes)" : "";
+}
+
+// Explains an option that the command does not take.
+std::string HintAtOption(const CommandHelp& help, std::string_view word) {
+  // A test compares these with --help.
+  constexpr std::string_view kFlagsOfClient[] = {"--ca",
+                                                 "--cert",
+                                                 "--connect",
+                                                 "--data-dir",
+                                                 "--delay-ms",
+                                                 "--fail-on-missing",
+                                                 "--json",
+                                                 "--key",
+                                                 "--key-password-file",
+                                                 "--log",
+                                                 "--node",
+                                                 "--nodes",
+                                                 "--raw",
+                                                 "--replayable",
+                                                 "--route",
+                                                 "--session",
+                                                 "--session-file",
+                                                 "--stale-if-error-ms",
+                                                 "--stop-on-error",
+                                                 "--timeout-ms",
+                                                 "--token-file",
+                                                 "--trace",
+                                                 "--version"};
+  const std::string_view name = word.substr(0, word.find('='));
+  if (help.name == "get" && (name == "--prefer-follower" || name == "--prefer_follower"))
+    return " (get prefers a follower unless you add --leader)";
+  if (std::ranges::count(kFlagsOfClient, name) == 0) return "";
+  return Concat(" (give flags of ", NameOf(Program::kClient),
+                " when you start it, before any command)");
 }
 
 }  // namespace
@@ -123,11 +155,7 @@ std::optional<std::string> Arguments::TakeTextOption(std::string_view name, std:
 void Arguments::RefuseOtherOptions() {
   for (const Word& word : words_) {
     if (!word.single && word.text.substr(0, 2) == "--") {
-      const bool is_mistyped =
-          !Nearest(word.text, Completions(Concat(help_.name, " --"), {})).empty();
-      const std::string hint = Concat(" (give flags of ", NameOf(Program::kClient),
-                                      " when you start it, before any command)");
-      ReportError(Concat("unknown option ", word.text, is_mistyped ? "" : hint));
+      ReportError(Concat("unknown option ", word.text, HintAtOption(help_, word.text)));
     }
   }
 }

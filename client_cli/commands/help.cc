@@ -424,9 +424,10 @@ const std::vector<CommandHelp>& AllCommands() {
        {},
        "hold NODE [--until-read]",
        "Keep new entries from a node until heal",
-       "  The node still hears the leader, but falls behind. It forwards a get that\n"
-       "  needs what it lacks; a read must wait. If no majority gets the entries,\n"
+       "  Tidemark's node still hears the leader, but falls behind. It forwards a get\n"
+       "  that needs what it lacks; a read must wait. If no majority gets the entries,\n"
        "  writes must wait too. A hold has no effect on a leader.\n"
+       "  A node of your own is cut off if its leader repeats entries in heartbeats.\n"
        "    --until-read  the entries arrive 50 ms after the next get or read at this\n"
        "                  node, so it waits for them and then answers itself\n",
        Needs::kOwnCluster},

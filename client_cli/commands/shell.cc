@@ -63,6 +63,11 @@ bool BoundsStaleness(const Command& command) {
   return read != nullptr && read->max_staleness;
 }
 
+bool HasIfBehind(const Command& command) {
+  const auto* const read = std::get_if<RywRead>(std::get_if<client::ReadRequest>(&command));
+  return read != nullptr && read->if_behind;
+}
+
 std::string WithoutEnvelope(std::string_view line) {
   const absl::StatusOr<Json> message = json::ParseJson(line);
   const Json* const body = message.ok() ? message->Find("body") : nullptr;
@@ -128,6 +133,7 @@ bool Shell::Execute(const Line& line) {
   with_semicolon_ = line.with_semicolon;
   was_stale_ = false;
   bounds_staleness_ = line.command.ok() && BoundsStaleness(*line.command);
+  has_if_behind_ = line.command.ok() && HasIfBehind(*line.command);
   SetTracing(options_.trace || line.trace);
   if (!line.warning.empty()) out_.Hint(Concat(out_.Where(), "warning: ", line.warning));
   const size_t printed = out_.printed();

@@ -292,6 +292,7 @@ class Shell final : public Host, private Reporter {
   bool fails_on_missing_ = false;      // that command
   bool traces_ = false;                // that command
   bool bounds_staleness_ = false;      // that command
+  bool has_if_behind_ = false;         // that command
   std::string with_semicolon_;         // see Line
   bool caught_up_ = !options_.resumed;
   size_t in_use_ = 0;

@@ -533,6 +533,7 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   reported.is_stale = stale_at.has_value();
   reported.plain_nodes = delivery_.has_plain_nodes();
   reported.bounds_staleness = bounds_staleness_;
+  reported.has_if_behind = has_if_behind_;
   reported.session_index = session_->index();
   reported.completes = completes_change_;
   reported.recovery_hint = cluster_->RecoveryHint();

@@ -207,6 +207,11 @@ std::vector<std::string> LocalCluster::TakeNodeEvents() {
     if (!Runs(exit.node)) ConcatTo(&text, "; `restart ", exit.node, "` brings it back");
     news.push_back(std::move(text));
   }
+  for (const std::string& node : world_->network().entry_holds().TakeCutOff()) {
+    news.push_back(Concat("note: the hold has cut off ", node,
+                          ", because the leader repeats the entries in each heartbeat. Expect "
+                          "elections and failed requests until the hold ends"));
+  }
   return news;
 }
 

@@ -24,7 +24,6 @@
 #include "client_cli/local/timing.h"
 #include "client_cli/terminal/signals.h"
 #include "cluster/node_command.h"
-#include "cluster/node_program.h"
 #include "cluster/real_world.h"
 #include "cluster/temp_dir.h"
 #include "cluster/virtual_world.h"
@@ -146,10 +145,8 @@ int RunReplayable(const Flags& flags, const std::vector<std::string>& program,
 }  // namespace
 
 int RunLocalSession(const Flags& flags) {
-  const absl::StatusOr<std::string> file = FindNodeProgram(flags.node);
-  if (!file.ok()) return CannotStart(MessageOf(file.status()));
-  const std::vector<std::string> program =
-      IsCommandLine(flags.node) ? NodeCommand({flags.node}) : std::vector{*file};
+  const absl::StatusOr<std::vector<std::string>> program = FindNodeCommand(flags.node);
+  if (!program.ok()) return CannotStart(MessageOf(program.status()));
   absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
   if (!dir.ok()) return CannotStart(MessageOf(dir.status()));
   std::optional<KeptCluster> kept;
@@ -161,7 +158,7 @@ int RunLocalSession(const Flags& flags) {
   cluster::WorldOptions options;
   options.names = NodeNames(kept ? kept->founders() : flags.nodes.value_or(kDefaultNodes));
   const Timing timing = TimingFor(Duration::Millis(flags.delay_ms));
-  options.command = program;
+  options.command = *program;
   options.command.insert(options.command.end(), timing.flags.begin(), timing.flags.end());
   options.delay = Duration::Millis(flags.delay_ms);
   options.data_dir = kept ? flags.data_dir : Concat(dir->path(), "/data");
@@ -172,8 +169,9 @@ int RunLocalSession(const Flags& flags) {
     if (error) return CannotStart(Concat("cannot make ", folder, ": ", error.message()));
   }
   if (!kept) WarnOfTemporaryCluster();
-  return flags.replayable ? RunReplayable(flags, program, options, timing)
-                          : RunInRealTime(flags, program, options, timing, kept ? &*kept : nullptr);
+  return flags.replayable
+             ? RunReplayable(flags, *program, options, timing)
+             : RunInRealTime(flags, *program, options, timing, kept ? &*kept : nullptr);
 }
 
 }  // namespace tidemark::cli

@@ -25,6 +25,7 @@ struct Asked {
   uint64_t session_index = 0;     // the highest that the session has seen
   bool is_stale = false;          // see IndexOfStaleRead
   bool plain_nodes = false;       // so only the commands for `write` and `ryw_read` work
+  bool has_if_behind = false;     // so the user has chosen between waiting and redirecting
 };
 
 }  // namespace tidemark::cli

@@ -9,8 +9,21 @@
 namespace tidemark::cli {
 namespace {
 
-std::string_view WhyDecided(const protocol::Explanation& explain) {
+// Returns whether the node has waited or redirected although it expected the other to be faster.
+bool OverrulesEstimates(const protocol::Explanation& explain) {
   using Decision = protocol::Explanation::Decision;
+  if (!explain.expected_wait || !explain.expected_redirect) return false;
+  const bool waiting_is_faster = *explain.expected_wait < *explain.expected_redirect;
+  return explain.decision == (waiting_is_faster ? Decision::kRedirect : Decision::kWait);
+}
+
+std::string_view WhyDecided(const protocol::Explanation& explain, const Asked& asked) {
+  using Decision = protocol::Explanation::Decision;
+  if (explain.decision == Decision::kWait || explain.decision == Decision::kRedirect) {
+    if (asked.bounds_staleness && explain.applied_index >= explain.need)
+      return "its data was not known to be fresh enough";
+    if (asked.has_if_behind) return "it lacked entries, and --if-behind asks for that";
+  }
   // The node compares the expected times of waiting and of asking the leader if it knows both;
   // otherwise only the time that has passed decides.
   const bool compared = explain.expected_wait && explain.expected_redirect;
@@ -20,11 +33,12 @@ std::string_view WhyDecided(const protocol::Explanation& explain) {
     case Decision::kProve:
       return "its log has the entry that the session's token names";
     case Decision::kWait:
+      if (OverrulesEstimates(explain)) return "the leader could not have answered sooner";
       return compared ? "the missing entries are expected before an answer from the leader"
                       : "the missing entries may still arrive, and it is not known yet when, or "
                         "how fast the leader would answer";
     case Decision::kRedirect:
-      return compared && *explain.expected_redirect < *explain.expected_wait
+      return compared && !OverrulesEstimates(explain)
                  ? "the leader is expected to answer before the missing entries arrive"
                  : "the missing entries have not arrived in time";
     case Decision::kLeaderPreferred:
@@ -56,7 +70,7 @@ std::string_view WhyReplicaDecided(const protocol::Explanation& explain) {
     case Decision::kLead:
       break;
   }
-  return WhyDecided(explain);
+  return WhyDecided(explain, {});
 }
 
 std::string Ms(const std::optional<Duration>& span) {
@@ -65,16 +79,17 @@ std::string Ms(const std::optional<Duration>& span) {
 
 }  // namespace
 
-std::string RenderExplanation(const protocol::Explanation& explain) {
+std::string RenderExplanation(const protocol::Explanation& explain, const Asked& asked) {
   const std::optional<int64_t>& speed = explain.entries_per_second;
   std::string text = Concat("  decision: ", protocol::EnumName(explain.decision), ", because ",
-                            WhyDecided(explain));
+                            WhyDecided(explain, asked));
   ConcatTo(&text, "\n  needed: index ", explain.need.value(),
            explain.entry_in_log ? ", which is in its log" : ", not in its log",
            "; applied: ", explain.applied_index.value(),
            "; end of its log: ", explain.last_index.value());
   ConcatTo(&text, "\n  measured: round trip to the leader ", Ms(explain.round_trip),
            "; catch-up speed ", speed ? Concat(*speed, " entries a second") : "not known");
+  if (OverrulesEstimates(explain)) return text;
   ConcatTo(&text, "\n  expected: waiting here ", Ms(explain.expected_wait), "; asking the leader ",
            Ms(explain.expected_redirect));
   return text;

@@ -4,12 +4,13 @@
 
 #include <string>
 
+#include "client_cli/output/asked.h"
 #include "protocol/requests.h"
 
 namespace tidemark::cli {
 
 // Returns indented lines for the user, without a newline at the end.
-std::string RenderExplanation(const protocol::Explanation& explain);
+std::string RenderExplanation(const protocol::Explanation& explain, const Asked& asked = {});
 // The same for a read replica, which has a copy and an upstream in place of a log and a leader.
 std::string RenderReplicaExplanation(const protocol::Explanation& explain);
 

@@ -74,7 +74,7 @@ std::string ServedBy(const Asked& asked, const protocol::ServedByFollower& follo
     return text + ", from its log: your session token proves that this entry is committed";
   }
   ConcatTo(&text, ", waited ", follower.waited_ms, " ms");
-  if (follower.waited_ms > 0 && !asked.bounds_staleness && !asked.is_stale)
+  if (follower.waited_ms > 0 && asked.need > 0 && !asked.bounds_staleness && !asked.is_stale)
     ConcatTo(&text, " until it had index ", asked.need);
   return text;
 }
@@ -325,7 +325,8 @@ std::string RenderReply(const Asked& asked, const protocol::Reply& reply) {
   if (asked.is_stale) ConcatTo(&text, "; STALE: the read asked for index ", asked.need);
   if (const auto& why = reply.explanation) {
     ConcatTo(&text, "\n",
-             asked.explained_by_replica ? RenderReplicaExplanation(*why) : RenderExplanation(*why));
+             asked.explained_by_replica ? RenderReplicaExplanation(*why)
+                                        : RenderExplanation(*why, asked));
   }
   return text;
 }

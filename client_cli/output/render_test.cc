@@ -123,6 +123,21 @@ TEST(Render, WhatIsNotKnownIsNotSaidToBeExpected) {
   }
 }
 
+TEST(Render, EstimatesAreShownOnlyIfTheDecisionFollowsThem) {
+  using Kind = protocol::Explanation::Decision;
+  for (const Kind kind : {Kind::kWait, Kind::kRedirect}) {
+    for (const int64_t wait_ms : {1, 9}) {
+      protocol::Explanation explain;
+      explain.decision = kind;
+      explain.expected_wait = Duration::Millis(wait_ms);
+      explain.expected_redirect = Duration::Millis(2);
+      const std::string shown = RenderExplanation(explain);
+      EXPECT_EQ(shown.find("expected") != shown.npos, (kind == Kind::kWait) == (wait_ms == 1))
+          << shown;
+    }
+  }
+}
+
 TEST(Render, MembersInColumns) {
   EXPECT_EQ(Shown(R"({"type": "members_ok", "leader": "n2", "members": [
                      {"node": "n1", "role": "voter", "wanted": "none", "peer": "a:1"},

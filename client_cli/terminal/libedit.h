@@ -14,7 +14,17 @@
   F(el_gets)                          \
   F(el_init)                          \
   F(el_insertstr)                     \
-  F(el_line) F(el_set) F(el_source) F(el_wline) F(el_wset) F(history) F(history_end) F(history_init)
+  F(el_line)                          \
+  F(el_parse)                         \
+  F(el_set)                           \
+  F(el_wline)                         \
+  F(el_wset)                          \
+  F(history)                          \
+  F(history_end)                      \
+  F(history_init)                     \
+  F(tok_end)                          \
+  F(tok_init)                         \
+  F(tok_str)
 
 namespace tidemark::cli {
 

@@ -19,6 +19,7 @@
 #include "client_cli/terminal/completion.h"
 #include "client_cli/terminal/escapes.h"
 #include "client_cli/terminal/history_file.h"
+#include "client_cli/terminal/key_bindings.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/character.h"
@@ -26,15 +27,6 @@
 
 namespace tidemark::cli {
 namespace {
-
-constexpr std::pair<const char*, const char*> kBindings[] = {
-    {"^I", "tidemark-complete"},         {"^R", "em-inc-search-prev"},
-    {"^W", "ed-delete-prev-word"},       {"^U", "vi-kill-line-prev"},
-    {kUpKey, "ed-prev-history"},         {kDownKey, "ed-next-history"},
-    {kLeftKey, "ed-prev-char"},          {kRightKey, "ed-next-char"},
-    {kHomeKey, "ed-move-to-beg"},        {kEndKey, "ed-move-to-end"},
-    {kWordLeftKey, "ed-prev-word"},      {kWordRightKey, "em-next-word"},
-    {kDeleteKey, "ed-delete-next-char"}, {kDeleteWordKey, "em-delete-next-word"}};
 
 bool LocaleIsUtf8() { return std::strcmp(nl_langinfo(CODESET), "UTF-8") == 0; }
 
@@ -89,10 +81,9 @@ TerminalInput::TerminalInput(Pump* pump, std::string history_file)
   el_set(edit, EL_SETTY, "-x", "-icanon", nullptr);
   // el_set would copy these two texts and never free the copies.
   el_wset(edit, EL_ADDFN, L"tidemark-complete", L"Complete a command, a node or a key", TabHook);
-  for (const auto& [key, action] : kBindings) el_set(edit, EL_BIND, key, action, nullptr);
   LoadHistory();
   el_set(edit, EL_HIST, history, history_.get());
-  el_source(edit, nullptr);  // ~/.editrc
+  BindKeys(edit, "tidemark-complete");
   pump_->set_type_ahead(this);
 }
 

@@ -305,11 +305,12 @@ session 2 --bogus </dev/null
 session 0 --help </dev/null
 session 3 --node /no/such/node </dev/null
 grep -q 'cannot run /no/such/node' stderr || fail "which program?" "$(cat stderr)"
-printf '#!/bin/sh\r\n' >crlf_node.sh
-session 3 --node crlf_node.sh </dev/null
-grep -q 'not executable; use chmod +x crlf_node.sh' stderr || fail "why not?" "$(cat stderr)"
-chmod +x crlf_node.sh
-session 3 --node crlf_node.sh </dev/null
+printf 'no program\n' >plain_node
+session 3 --node plain_node </dev/null
+grep -q 'not executable; use chmod +x .*plain_node' stderr || fail "why not?" "$(cat stderr)"
+printf '#!/no/such/shell\n' >plain_node
+chmod +x plain_node
+session 3 --node plain_node </dev/null
 grep -q 'its interpreter does not exist' stderr || fail "why not?" "$(cat stderr)"
 session 3 --node /bin/false </dev/null
 grep -q 'n1 exited with status 1 at init' stderr || fail "what happened?" "$(cat stderr)"

@@ -64,6 +64,28 @@ class PlainNodes(unittest.TestCase):
         command = f"'{sys.executable}' -B"
         self.assertIn("ok at index 1", self.session("write x 1", "if sys.argv[1:]: sys.exit(2)", interpreter=f"{command} "))
 
+    def test_a_script_may_have_cr_lf_or_a_bom_and_need_not_be_executable(self):
+        folder = self.folder_with_node("")
+        text, script = (folder / "node").read_text(), folder / "my node.py"
+        for form, mode in (text.replace("\n", "\r\n"), 0o755), ("\ufeff" + text, 0o755), (text, 0o644):
+            script.write_bytes(form.encode())
+            script.chmod(mode)
+            done = run(CLIENT, "--node", script, "--nodes=1", "--timeout-ms=60000", "-c", "write x 1",
+                       env={"PYTHONDONTWRITEBYTECODE": "1"})
+            self.assertIn("ok at index 1", done.stdout)
+
+    def test_a_hold_that_leads_to_an_election_is_reported_once(self):
+        # n1 repeats its entries before it acknowledges the write. n3 lets n2 answer a read, as if it asked for a vote.
+        campaigns = """if body["type"] == "append_ok": self.writes and self.replicate()
+        if kind and self.name == "n3": return self.send("n2", dict(body, client=src, asked="n2"))"""
+        for quirk, notes in (campaigns, 1), ("", 0):
+            self.session("hold n3; write x new; use n3; get x; get x", quirk)
+            self.assertEqual(self.errors.count("the hold has cut off n3"), notes)
+
+    def test_no_node_is_said_to_have_waited_for_index_zero(self):
+        quirk = 'if kind: return answer(type="ryw_read_ok", value=1, served_by="n1", follower_applied_index=3, waited_ms=1)'
+        self.assertRegex(self.session("get x; get x --index 2", quirk), "waited 1 ms\n.*waited 1 ms until it had index 2\n")
+
     def test_the_leader_may_answer_a_forwarded_request_directly(self):
         self.assertIn("ok at index 1", self.session("use n2; write x 1", 'body["asked"] = self.name'))
 

@@ -50,6 +50,15 @@ class Prompt(unittest.TestCase):
         self.assertIn("ok at index", self.enter(keys), repr(keys))
         self.assertEqual(self.enter("get k --raw"), value + "\n", repr(keys))
 
+    def test_editrc_may_choose_an_editor_and_bind_keys_without_losing_ours(self) -> None:
+        home = temporary_folder(self)
+        for editrc, keys in [("bind -v", "rite k ab\x1b0iw"), ("# mine\n\ntidemark:bind -e\r\n", "write k abc\x02\x1b[3~"),
+                             ("bind -e\nbind ^W ed-move-to-beg\npython:bind -e\n", "rite k ab\x17w")]:
+            (home / ".editrc").write_text(editrc)
+            self.start(HOME=str(home), NO_COLOR="1")
+            self.assertIn("read KEY", self.complete("help rea", "d"))
+            self.writes(keys, "ab")
+
     def test_editing_keys(self) -> None:
         for term in "xterm-256color", "rxvt", "screen", "linux":
             self.start(TERM=term, NO_COLOR="1")

@@ -30,6 +30,20 @@ class Local(unittest.TestCase):
                     self.assertEqual(sent, [(leader, "open"), (held, "write")])
                     self.assertIn('"new"   served by', shown)
 
+    def test_explain_names_the_option_that_has_decided(self):
+        shown = self.script("write x 1; use n3; get x --index 4; get x --explain --max-staleness 0; hold n3; write x 2;"
+                            "get x --explain --if-behind redirect; get x --explain")
+        self.assertRegex(shown, "(?s)wait, because .*fresh enough.*redirect, because .*--if-behind.*not arrived in time")
+        self.assertNotRegex(shown, r"(?s)decision: redirect.*expected: waiting here \d")
+
+    def test_only_a_flag_of_the_client_is_advised_for_its_start(self):
+        flags = re.findall(r"^ {1,10}(--[a-z-]+)", run(CLIENT, "--help").stdout, re.MULTILINE)
+        self.assertIn("--timeout-ms", flags)
+        options = [*flags, "--prefer-follower", "--nonsense"]
+        shown = self.script(";".join(f"get {option} x" for option in options), status=1)
+        self.assertEqual(re.findall(r"option (\S+) \(give flags", shown), flags)
+        self.assertIn("unless you add --leader", shown)
+
     def test_a_pasted_write_that_got_no_id_is_not_called_uncertain(self):
         shown = self.script('hold n2; hold n3; use n2; {"type": "write", "key": "x", "value": 1}',
                             "--timeout-ms=900", status=1)

@@ -1,0 +1,15 @@
+// What the keys do at the prompt.
+#ifndef TIDEMARK_CLIENT_CLI_TERMINAL_KEY_BINDINGS_H_
+#define TIDEMARK_CLIENT_CLI_TERMINAL_KEY_BINDINGS_H_
+
+#include "client_cli/terminal/libedit.h"
+
+namespace tidemark::cli {
+
+// Binds Tab to the function `complete`, and the editing keys of a shell. Then applies the user's
+// $EDITRC or ~/.editrc.
+void BindKeys(EditLine* edit, const char* complete);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_TERMINAL_KEY_BINDINGS_H_
