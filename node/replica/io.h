@@ -34,6 +34,7 @@ struct ConnectionLost {
   ConnectionId connection = 0;
   std::string why;
   bool access_denied = false;  // the upstream has refused the replica's access token
+  bool overloaded = false;     // the upstream has closed the connection for lack of room
 };
 
 // Bytes of a reply have arrived, and its end has not.

@@ -84,7 +84,7 @@ void Upstreams::Handle(const ConnectionLost& lost) {
   }
   const Then then = from->HasAnswered(lane) ? Then::kRetry : Then::kNext;
   Close(from, lane, lost.why);
-  if (IsOptional(lane) && then == Then::kNext && !lost.access_denied &&
+  if (IsOptional(lane) && (then == Then::kNext || lost.overloaded) && !lost.access_denied &&
       from->HasAnswered(Lane::kControl)) {
     return from->NoteRefused();
   }

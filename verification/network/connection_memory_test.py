@@ -43,6 +43,7 @@ class Case(unittest.TestCase):
         certs = self.stack.dir / "certs"
         subprocess.run(["tools/certs", certs, "n1"], check=True, capture_output=True)
         self.tls = ssl.create_default_context(cafile=certs / "client-ca.pem")
+        self.tls.set_ecdh_curve("prime256v1")  # a system's default may take ten times as long
         self.tls.load_cert_chain(certs / "admin.pem", certs / "admin.key")
         return ("--client-cert", certs / "n1-client.pem", "--client-key", certs / "n1-client.key",
                 "--client-ca", certs / "client-ca.pem")

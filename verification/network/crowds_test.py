@@ -31,6 +31,7 @@ class Server:
             certs = stack.dir / "certs"
             subprocess.run(["tools/certs", certs, "n1"], check=True, capture_output=True)
             self.tls = ssl.create_default_context(cafile=certs / "client-ca.pem")
+            self.tls.set_ecdh_curve("prime256v1")  # a system's default may take ten times as long
             flags = ["--memory-guard=16MiB", "--client-cert", certs / "n1-client.pem",
                      "--client-key", certs / "n1-client.key"]
         self.node.start("--cluster", members([self.node]), "--bootstrap", "--data-dir", stack.dir,

@@ -140,11 +140,9 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
   const bool watches = changes != nullptr && changes->max_wait > Duration();
   const bool subscribes = feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kSubscribe;
   const auto admission = watches || subscribes ? AdmissionClass::kWatch : AdmissionClass::kOrdinary;
-  if (!owner()->Admit(this, admission)) {
-    // Only a reply tells the client that its write has had no effect.
-    Refuse({request->from, owner()->TooManyConnections(), ""});
-    return Disconnect(owner()->TooManyConnections());
-  }
+  // The request gets no reply of its own. A released replica gives up its feed if it loses another
+  // connection that has replied.
+  if (!owner()->Admit(this, admission)) return Disconnect(owner()->TooManyConnections());
   watches_ = watches || (watches_ && feed == nullptr && requests_.waiting() > 0);
   if (subscribes) compresses_keys_ = feed->zstd;
   const bool waits = watches || feed != nullptr;

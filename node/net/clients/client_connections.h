@@ -70,8 +70,9 @@ class ClientConnections {
   // Closes the HTTP connection that has been idle longest, and is no watcher. Returns false if
   // there is none.
   bool CloseIdlest();
-  // Closes connections up to the rank `last`, while the node has more than its memory allows.
-  void CloseSurplus(EvictionRank last);
+  // Closes connections up to the rank `last`, while the node has more than the `limit` that its
+  // memory sets.
+  void CloseSurplus(size_t limit, EvictionRank last);
   // Disconnects the clients whose buffers no longer fit into the memory.
   void FitBuffersIntoMemory();
   // Sends each reply to the connection that the request came from. If that is closed, the reply is

@@ -34,7 +34,7 @@ ClientPort::ClientPort(std::vector<IoThread*> threads, int listening_fd,
     threads_[i]->RunEverySecond(
         [connections = connections_[i].get()] { connections->CheckTimeouts(); });
   }
-  threads_[0]->RunEverySecond([this] { CloseSurplus(EvictionRank::kIdleHttp); });
+  threads_[0]->RunEverySecond([this] { CloseSurplus(connection_limit()); });
   ListenOn(listening_fd);
 }
 
@@ -165,20 +165,20 @@ void ClientPort::ResumeReading() {
 }
 
 void ClientPort::FitIntoMemory() {
-  CloseSurplus(EvictionRank::kIdleHttp);
+  CloseSurplus(connection_limit());
   if (counts_.buffered_bytes <= options_.max_buffered_bytes) return;
   RunInEachThread([](ClientConnections* connections) { connections->FitBuffersIntoMemory(); });
 }
 
-// All threads finish one rank before the next rank begins. Otherwise a thread would cut off
-// requests while another thread still has watchers.
-void ClientPort::CloseSurplus(EvictionRank rank) {
-  if (counts_.connections <= connection_limit()) return;
+// All threads finish one rank, with the same limit, before the next rank begins. Otherwise a thread
+// would cut off requests while another thread still has watchers.
+void ClientPort::CloseSurplus(size_t limit, EvictionRank rank) {
+  if (counts_.connections <= std::max(limit, connection_limit())) return;
   const auto unfinished = std::make_shared<std::atomic<size_t>>(threads_.size());
-  RunInEachThread([this, rank, unfinished](ClientConnections* connections) {
-    connections->CloseSurplus(rank);
+  RunInEachThread([this, limit, rank, unfinished](ClientConnections* connections) {
+    connections->CloseSurplus(limit, rank);
     if (--*unfinished == 0 && rank != EvictionRank::kOpenRequest)
-      CloseSurplus(static_cast<EvictionRank>(static_cast<int>(rank) + 1));
+      CloseSurplus(limit, static_cast<EvictionRank>(static_cast<int>(rank) + 1));
   });
 }
 

@@ -80,7 +80,7 @@ class ClientPort {
   // Returns false if no thread has an idle connection to close for `fd`.
   bool ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acceptor);
   void AcceptBeyondLimit(int fd, const Acceptor& acceptor);
-  void CloseSurplus(EvictionRank rank);
+  void CloseSurplus(size_t limit, EvictionRank rank = EvictionRank::kIdleHttp);
   // Runs `task` in each thread with its connections.
   void RunInEachThread(const std::function<void(ClientConnections*)>& task);
 

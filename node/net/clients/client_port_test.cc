@@ -220,8 +220,6 @@ TEST_F(ClientPortTest, AConnectionBeyondTheLimitGetsAnError) {
   Client second(at_);
   second.Send(Echo(2, "2"));
   EXPECT_THAT(second.Line(),
-              Optional(AllOf(HasSubstr(R"("code": 11)"), HasSubstr(R"("in_reply_to": 2)"))));
-  EXPECT_THAT(second.Line(),
               Optional(AllOf(HasSubstr(R"("code": 11)"), HasSubstr(R"("retry_after_ms": 1000)"))));
   EXPECT_EQ(second.Line(), std::nullopt);
   EXPECT_THAT(first.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));

@@ -112,14 +112,14 @@ bool ClientConnections::TakeRegularSlot(ServedConnection* connection) {
   return true;
 }
 
-// An active client of the line protocol stays, or it would come back and displace the next one.
+// An active client of the line protocol stays, or it would come back and displace the next one. Of
+// the idle clients, those stay that were there first.
 bool ClientConnections::TakeSpareSlot(ServedConnection* connection) {
   auto admitted = Spares(connection->port(), Slot::kAdmittedSpare);
   if (admitted.size() >= options_.max_admitted_spares()) {
     std::erase_if(admitted, [this](const auto& one) { return !IsIdle(one.get()); });
     if (admitted.empty()) return false;
-    const auto active_at = [](const auto& one) { return *one->active_at(); };
-    std::ranges::min(admitted, {}, active_at)->Drop(TooManyConnections());
+    admitted.back()->Drop(TooManyConnections());
   }
   connection->set_slot(Slot::kAdmittedSpare);
   return true;
@@ -127,7 +127,7 @@ bool ClientConnections::TakeSpareSlot(ServedConnection* connection) {
 
 // Among equals the newest goes first: connections that came together share pages, which the
 // allocator can then return.
-void ClientConnections::CloseSurplus(EvictionRank last) {
+void ClientConnections::CloseSurplus(size_t limit, EvictionRank last) {
   std::vector<std::pair<EvictionRank, std::shared_ptr<ServedConnection>>> order;
   for (const auto& [number, connection] : connections_) {
     const EvictionRank rank = RankOf(connection.get());
@@ -137,7 +137,6 @@ void ClientConnections::CloseSurplus(EvictionRank last) {
     return std::pair(one.first, UINT64_MAX - one.second->number());
   });
   for (auto& [rank, connection] : order) {
-    const size_t limit = connection_limit();
     if (limit == options_.max_connections || counts_->connections <= limit) return;
     const bool may_send = rank != EvictionRank::kWatcher && rank != EvictionRank::kOpenRequest;
     may_send ? CloseIdle(connection.get()) : connection->Drop(TooManyConnections());

@@ -128,7 +128,7 @@ class ConnectionSlots : public ::testing::Test {
   }
   void ShrinkTo(uint64_t free_connections) {
     limits_.set_free_memory(free_connections);
-    connections_.CloseSurplus(EvictionRank::kOpenRequest);
+    connections_.CloseSurplus(2 + free_connections, EvictionRank::kOpenRequest);
   }
   // How many closed sockets still accept input after their clients have read everything.
   size_t Lingering() {
@@ -362,13 +362,12 @@ TEST_F(ConnectionSlots, AnAdmittedSpareOfTheLineProtocolGivesWayOnlyWhenItIsIdle
   AnswerAll(error_);
   Connect(kRequest, ClientPortKind::kLines, kSpare);
   EXPECT_EQ(TakeRequests(), 0u);
-  PassSeconds(1);
-  Send(0, kRequest);
-  AnswerAll(error_);
   PassSeconds(2);
+  Send(kAdmitted - 1, kRequest);
+  AnswerAll(error_);
   Connect(kRequest, ClientPortKind::kLines, kSpare);
   EXPECT_EQ(TakeRequests(), 1u);
-  EXPECT_THAT(Closed(), ElementsAre(1, kAdmitted));
+  EXPECT_THAT(Closed(), ElementsAre(kAdmitted - 2, kAdmitted)) << "the newest idle one";
 }
 
 TEST_F(ConnectionSlots, ACrowdGetsAFewHandshakesInEachTurnOfTheLoopAndIsServedInTheEnd) {

@@ -90,7 +90,8 @@ class UpstreamPort::UpstreamConnection final : public Connection {
   void OnEndOfInput() override { Close("it has closed the connection"); }
   void OnLostEarly(const std::string& reason) override { Close(reason); }
   void OnClosed(const std::string& reason) override {
-    port_->Lose({connect_.connection, reason, denied_});
+    port_->Lose({connect_.connection, reason, refusal_ == protocol::Reason::kAccessDenied,
+                 refusal_ == protocol::Reason::kOverloaded});
   }
 
   void OnBytes(std::string_view bytes) override {
@@ -137,7 +138,7 @@ class UpstreamPort::UpstreamConnection final : public Connection {
     if (request == kAuthId && error->text.ends_with(protocol::phrases::kWithoutTokens)) return "";
     // If a new access token is refused, the connection keeps the rights of the former one.
     if (request == kAuthId && has_replied_) return "";
-    denied_ = error->reason == protocol::Reason::kAccessDenied;
+    refusal_ = error->reason;
     return error->text.empty() ? stranger() : error->text;
   }
 
@@ -146,7 +147,7 @@ class UpstreamPort::UpstreamConnection final : public Connection {
   LineSplitter lines_{kMaxReplyBytes};
   Time next_sign_of_life_;
   bool has_replied_ = false;
-  bool denied_ = false;
+  std::optional<protocol::Reason> refusal_;
 };
 
 UpstreamPort::UpstreamPort(UpstreamOptions options, const Tls* tls, IoThread* thread,

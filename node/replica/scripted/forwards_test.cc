@@ -307,6 +307,16 @@ TEST_F(Forwarding, SharesAConnectionForAMinuteIfAFurtherOneIsRefused) {
   }
 }
 
+TEST_F(Forwarding, KeepsTheFeedIfAFullUpstreamClosesAFurtherConnection) {
+  Start();
+  Send(Get("x"));
+  Answer(Last(kForward), Error());
+  Mark();
+  Give(ConnectionLost{.connection = Last(kForward).connection, .why = "full", .overloaded = true});
+  EXPECT_EQ(NextEvent(59'999), "never");
+  EXPECT_EQ(ConnectionFor(Get("x"), "c2"), Last(kStatus).connection);
+}
+
 TEST_F(Forwarding, MovesAReadOnlyFromASuspectUpstreamToOneThatReachesALeader) {
   options_.upstreams = {"a", "b"};
   for (const int cut_off : {0, 1, 2}) {
