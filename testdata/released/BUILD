@@ -33,13 +33,13 @@ cc_binary(
 SHARED = [
     "nodes.py",
     "samples.py",
-    "//cluster:loopback.py",
     "//node",
 ]
 
 python_test(
     name = "flags_test",
-    data = SHARED + glob(["*/flags.txt"]) + [
+    data = SHARED + [
+        "lists/flags.txt",
         "//client_cli",
         "//harness",
     ],
@@ -48,18 +48,8 @@ python_test(
 python_test(
     name = "stored_test",
     data = SHARED + glob([
-        "1d17fce3/*.tar.xz",
-        "3293cd5b/*.tar.xz",
-        "426d0031/*.tar.xz",
-        "426d0031/transcripts/*.jsonl",
-        "ab4b5c65/*.tar.xz",
-        "b30c5f9d/*.tar.xz",
-        "fbbc2ba5/*.tar.xz",
-        "316dc22c/*.tar.xz",
-        "e8bb32c7/*.tar.xz",
-        "fbbc2ba5/transcripts/*.jsonl",
-        "316dc22c/transcripts/*.jsonl",
-        "e8bb32c7/transcripts/*.jsonl",
+        "*/*.tar.xz",
+        "*/transcripts/*.jsonl",
     ]) + [
         "offered.py",
         ":example",
@@ -76,7 +66,7 @@ python_test(
 
 python_test(
     name = "offered_test",
-    data = SHARED + glob(["*/*.txt"]) + [
+    data = SHARED + glob(["lists/*.txt"]) + [
         "offered.py",
         "//client_cli",
     ],
@@ -117,13 +107,8 @@ python_test(
         src = "packages_test.py",
         args = [language],
         data = SHARED + glob([
-            "1d17fce3/*",
-            "426d0031/*",
-            "ab4b5c65/*",
-            "b30c5f9d/*",
-            "fbbc2ba5/*",
-            "316dc22c/*",
-            "e8bb32c7/*",
+            "*/*.tar.xz",
+            "lists/*.txt",
             "*_lock.*",
             "*_names.*",
             "*_site.*",
@@ -168,5 +153,6 @@ python_test(
         ("rolling_fbbc2ba5_test", "fbbc2ba5"),
         ("rolling_316dc22c_test", "316dc22c"),
         ("rolling_e8bb32c7_test", "e8bb32c7"),
+        ("rolling_fbb5706c_test", "fbb5706c"),
     ]
 ]

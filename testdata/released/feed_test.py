@@ -4,11 +4,11 @@ import base64
 import contextlib
 import json
 import socketserver
-import threading
 import unittest
 
 from nodes import Served
-from samples import HARNESS, HERE, NODE, InFolder
+from rig.links import fake_server
+from samples import HARNESS, HERE, NODE, InFolder, since
 
 
 def replies(transcript, client, kind):
@@ -60,16 +60,6 @@ class CompressingUpstream(ReleasedUpstream):
         return None if request["type"] == "feed" else super().answer(request)
 
 
-def start_upstream(test, handler, **samples):
-    """Returns the address of a stand-in for a node of a release."""
-    upstream = test.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler))
-    upstream.daemon_threads = True
-    vars(upstream).update(samples)
-    threading.Thread(target=upstream.serve_forever, daemon=True).start()
-    test.addCleanup(upstream.shutdown)
-    return "{}:{}".format(*upstream.server_address)
-
-
 class Feed(InFolder):
     transcript = HERE / "ab4b5c65/feed.jsonl"
 
@@ -78,7 +68,7 @@ class Feed(InFolder):
 
     def test_a_replica_follows_the_pages_of_the_release(self):
         status = json.loads(self.transcript.with_name("feed_status.json").read_text())
-        upstream = start_upstream(self, ReleasedUpstream, transcript=self.transcript, status=status)
+        upstream = fake_server(self, ReleasedUpstream, transcript=self.transcript, status=status)
         (scan,) = replies(self.transcript, "c1", "scan_ok")
         with Served(NODE, self.folder, []) as fleet:
             for name, only in ("all", {}), ("some", {"prefix": "a/"}):
@@ -99,28 +89,24 @@ class FeedWithSignOffs(Feed):
 
 
 class CompressedLoad(InFolder):
-    sample = "316dc22c/compressed"
-
-    def test_a_replica_loads_the_compressed_page_of_the_release(self):
-        known = self.unpack(self.sample)
-        upstream = start_upstream(self, CompressingUpstream, transcript=Feed.transcript, status=known["status"], page=known["page"])
+    @since("316dc22c")
+    def test_a_replica_loads_the_compressed_page_of_the_release(self, release):
+        known = self.unpack(f"{release}/compressed")
+        upstream = fake_server(self, CompressingUpstream, transcript=Feed.transcript, status=known["status"], page=known["page"])
         with Served(NODE, self.folder, []) as fleet:
             fleet.start_replica("r1", [upstream])
             fleet.await_copy("r1", known["scan"]["session"]["index"])
             found = fleet.call("r1", type="scan", meta=True, session=known["scan"]["session"])
         self.assertEqual((found["served_by"], found["items"]), ("r1", known["scan"]["items"]))
 
-    def test_a_node_sends_a_subscriber_of_the_release_a_zstd_frame_in_the_same_fields(self):
-        known = self.unpack(self.sample)
+    @since("316dc22c")
+    def test_a_node_sends_a_subscriber_of_the_release_a_zstd_frame_in_the_same_fields(self, release):
+        known = self.unpack(f"{release}/compressed")
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all()
             cluster.call("n1", type="read", key="key/0")
             page = cluster.ask("n1", **known["request"])
         self.assertEqual(*((list(one), one["type"], base64.b64decode(one["zstd"])[:4]) for one in (page, known["page"])))
-
-
-class CompressedLoadOf09(CompressedLoad):
-    sample = "e8bb32c7/compressed"
 
 
 if __name__ == "__main__":

@@ -9,16 +9,15 @@ PROGRAMS = {"node": NODE, "client_cli": CLIENT, "harness": HARNESS}
 
 
 def uses():
-    """Yields each command of each flags.txt, alone and with each flag and value."""
-    for listing in sorted(HERE.glob("*/flags.txt")):
-        for line in filter(None, listing.read_text().splitlines()):
-            if line.startswith("["):
-                command = line.strip("[]").split()
-                yield command, []
-                continue
-            flag, _, values = line.partition(" ")
-            for value in values.split("|"):
-                yield command, [flag, *value.split()]
+    """Yields each command of flags.txt, alone and with each flag and value."""
+    for line in filter(None, (HERE / "lists/flags.txt").read_text().splitlines()):
+        if line.startswith("["):
+            command = line.strip("[]").split()
+            yield command, []
+            continue
+        flag, _, values = line.partition(" ")
+        for value in values.split("|"):
+            yield command, [flag, *value.split()]
 
 
 class Flags(InFolder):

@@ -24,6 +24,7 @@ import offered
 from make_sessions import expiring_markers, moving_sessions, web_sessions
 from nodes import Body, Cluster, Piped, Served, wait_for
 from packages import run_script
+from samples import RELEASES
 
 THREE = ["n1", "n2", "n3"]
 SNAPSHOTS = ("--snapshot-log-bytes", "65536")
@@ -452,77 +453,53 @@ def small_leader(programs: Path, folder: Path, *flags: str) -> Iterator[Served]:
     shutil.rmtree(folder / "data")
 
 
-def waiting_deletions(programs: Path, folder: Path) -> Body:
-    """The recording of a leader at which so many transactions wait to delete a large value that it refuses reads."""
+def waiting_deletions(programs: Path, folder: Path, refuses_reads: bool = False) -> Body:
+    """The recording of a leader at which so many transactions wait to delete a large value that it refuses more."""
     with small_leader(programs, folder) as cluster, concurrent.futures.ThreadPoolExecutor(20) as pool:
         for key in range(2):
             cluster.call("n1", type="write", key=key, value="v" * 950_000)
         cluster.relay("n2").flows.clear()
         deletions = [pool.submit(cluster.ask, "n1", type="txn", txn=[["delete", number % 2]]) for number in range(20)]
-        wait_for(lambda: cluster.ask("n1", type="status").get("reason") == "overloaded", "a refusal")
-        assert cluster.ask("n1", type="ryw_read", key="short", last_write_index=1)["reason"] == "overloaded"
+        wait_for(lambda: any(deletion.done() for deletion in deletions), "a refusal")
+        for request in {"type": "status"}, {"type": "ryw_read", "key": "short", "last_write_index": 1}:
+            reply = cluster.ask("n1", **request)
+            assert reply.get("code") == (11 if refuses_reads else None), reply
         cluster.relay("n2").flows.set()
         outcomes = [deletion.result().get("reason", "ok") for deletion in deletions]
         assert set(outcomes) == {"ok", "overloaded"}, outcomes
     return {"outcomes": outcomes}
 
 
-def lagging_follower(programs: Path, folder: Path) -> Body:
-    """The recording of a leader that sends a follower more long entries than the queue for that follower holds."""
+def lagging_follower(programs: Path, folder: Path, overfills: bool = False) -> Body:
+    """The recording of a leader that has more long entries for a follower than the queue for that follower holds."""
     with small_leader(programs, folder, "--learners", "n2", "--snapshot-log-bytes", "128MiB") as cluster:
         cluster.relay("n2").flows.clear()
         for _ in range(19):
             cluster.call("n1", type="write", key="long", value="v" * 900_000)
-        wait_for(lambda: "further messages to it are dropped" in cluster.log("n1"), "a full queue")
+        if overfills:
+            wait_for(lambda: "further messages to it are dropped" in cluster.log("n1"), "a full queue")
         cluster.relay("n2").flows.set()
     return {}
 
 
-def chart_objects(release: str, folder: Path, values: str = "values.yaml") -> offered.Facts:
-    import chart  # Only releases with a chart need helm.
+def chart_objects(folder: Path, values: str) -> offered.Facts:
+    import chart  # Only the latest release needs helm.
 
-    return chart.objects(release, folder, values_file=values)
-
-
-Listings = dict[str, Callable[[Path, Path], offered.Facts]]
+    return chart.objects(RELEASES[-1], folder, values_file=values)
 
 
-def listings_with_replicas(requests: list[str], commands: list[str]) -> Listings:
-    return {
-        "routes": lambda programs, folder: offered.routes(programs / "node", folder, requests),
-        "replica_routes": lambda programs, folder: offered.routes(programs / "node", folder, requests, at_replica=True),
-        "metrics": lambda programs, folder: offered.metrics(programs / "node", folder),
-        "replica_metrics": lambda programs, folder: offered.metrics(programs / "node", folder, at_replica=True),
-        "commands": lambda programs, folder: offered.commands(programs / "node", programs / "client_cli", folder, commands),
-        "python": lambda *_: run_script("python_names.py"),
-        "javascript": lambda *_: run_script("javascript_names.js"),
-    }
-
-
-def listings_from_0_7_on(release: str, commands: list[str]) -> Listings:
-    return {**listings_with_replicas(offered.REQUESTS_OF_0_5, commands),
-            "phrases": lambda programs, folder: offered.phrases(programs / "node", folder),
-            "chart": lambda _, folder: chart_objects(release, folder),
-            "replicas_chart": lambda _, folder: chart_objects(release, folder, "replicas_values.yaml")}
-
-
-LISTINGS: dict[str, Listings] = {
-    "e8bb32c7": listings_from_0_7_on("e8bb32c7", offered.COMMANDS_OF_0_9),
-    "316dc22c": listings_from_0_7_on("316dc22c", offered.COMMANDS_OF_0_7),
-    "fbbc2ba5": listings_from_0_7_on("fbbc2ba5", offered.COMMANDS_OF_0_7),
-    "426d0031": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_6),
-                 "chart": lambda _, folder: chart_objects("426d0031", folder)},
-    "b30c5f9d": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_5),
-                 "chart": lambda _, folder: chart_objects("b30c5f9d", folder)},
-    "ab4b5c65": listings_with_replicas(offered.REQUESTS_OF_0_4, offered.COMMANDS_OF_0_4),
-    "1d17fce3": {
-        "routes": lambda programs, folder: offered.routes(programs / "node", folder, offered.REQUESTS),
-        "metrics": lambda programs, folder: offered.metrics(programs / "node", folder),
-        "commands": lambda programs, folder: offered.commands(programs / "node",
-                                                              programs / "client_cli", folder, offered.COMMANDS),
-        "python": lambda *_: run_script("python_names.py"),
-        "javascript": lambda *_: run_script("javascript_names.js"),
-    },
+# Only the latest release adds to these lists, because an earlier one would refuse some of their requests.
+LISTINGS: dict[str, Callable[[Path, Path], offered.Facts]] = {
+    "lists/routes": lambda programs, folder: offered.routes(programs / "node", folder),
+    "lists/replica_routes": lambda programs, folder: offered.routes(programs / "node", folder, at_replica=True),
+    "lists/metrics": lambda programs, folder: offered.metrics(programs / "node", folder),
+    "lists/replica_metrics": lambda programs, folder: offered.metrics(programs / "node", folder, at_replica=True),
+    "lists/commands": lambda programs, folder: offered.commands(programs / "node", programs / "client_cli", folder),
+    "lists/phrases": lambda programs, folder: offered.phrases(programs / "node", folder),
+    "lists/python": lambda *_: run_script("python_names.py"),
+    "lists/javascript": lambda *_: run_script("javascript_names.js"),
+    f"{RELEASES[-1]}/chart": lambda _, folder: chart_objects(folder, "values.yaml"),
+    f"{RELEASES[-1]}/replicas_chart": lambda _, folder: chart_objects(folder, "replicas_values.yaml"),
 }
 SAMPLES_OF_0_4 = {"single": versioned_single, "cluster": versioned_cluster, "restored": restored_single,
                   "feeding": feeding_single, "lock": held_lock, "tokens": prefix_tokens, "web": web_sessions}
@@ -530,9 +507,12 @@ SAMPLES_OF_0_6 = {**SAMPLES_OF_0_4, "single": dumped_backup, "backups": backup_f
                   "web": functools.partial(web_sessions, sites=("django", "express", "fastify"))}
 SAMPLES_OF_0_7 = {**SAMPLES_OF_0_6, "kept_reads": limited_reads, "far": far_follower, "configurations": saved_configurations}
 SAMPLES_OF_0_8 = {**SAMPLES_OF_0_7, "moving": moving_sessions, "compressed": compressed_load, "lists": growing_lists}
+SAMPLES_OF_0_9 = {**SAMPLES_OF_0_8, "moving": expiring_markers,
+                  "compact": functools.partial(web_sessions, sites=("express", "fastify"), compact=True)}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
-    "e8bb32c7": {**SAMPLES_OF_0_8, "moving": expiring_markers, "deletions": waiting_deletions, "lagging": lagging_follower,
-                 "compact": functools.partial(web_sessions, sites=("express", "fastify"), compact=True)},
+    "fbb5706c": {**SAMPLES_OF_0_9, "deletions": waiting_deletions, "lagging": lagging_follower},
+    "e8bb32c7": {**SAMPLES_OF_0_9, "deletions": functools.partial(waiting_deletions, refuses_reads=True),
+                 "lagging": functools.partial(lagging_follower, overfills=True)},
     "316dc22c": SAMPLES_OF_0_8,
     "fbbc2ba5": SAMPLES_OF_0_7,
     "426d0031": SAMPLES_OF_0_6,
@@ -561,10 +541,11 @@ def main(release: str, programs: str) -> None:
             with tarfile.open(Path(__file__).parent / release / f"{name}.tar.xz", "w:xz") as archive:
                 for path in sorted(folder.iterdir()):
                     archive.add(path, path.name, filter=anonymous)
-    for name, find in LISTINGS.get(release, {}).items():
+    if release != RELEASES[-1]:
+        return
+    for name, find in LISTINGS.items():
         with tempfile.TemporaryDirectory() as temporary:
-            offered.save(find(Path(programs).resolve(), Path(temporary)),
-                         Path(__file__).parent / release / f"{name}.txt")
+            offered.add(find(Path(programs).resolve(), Path(temporary)), Path(__file__).parent / f"{name}.txt")
 
 
 if __name__ == "__main__":

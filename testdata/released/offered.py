@@ -14,86 +14,8 @@ from nodes import TIMEOUT_S, Served, wait_for
 
 Facts = dict[str, list[str]]
 
-# In this order, on a new cluster. $NAME stands for what an earlier reply has said. Headers and the body follow a `|`.
+LISTS = Path(__file__).absolute().parent / "lists"
 READ = "max_staleness_ms=1000&if_behind=wait&max_wait_ms=100"
-REQUESTS = [
-    "POST /v1/clients | Content-Type: application/json | {}",
-    "PUT /v1/keys/a/0 | If-None-Match: * | 0",
-    "GET /v1/changes?prefix=a/",
-    "PUT /v1/keys/a/1?ttl_ms=86400000&if_index=0 | Tidemark-Once: $client:1:$key | Tidemark-Session: $session | 1",
-    "PUT /v1/keys/a/1?ttl_ms=86400000 | If-Match: $etag | 2",
-    "PUT /v1/keys/a/1 | If-None-Match: * | 3",
-    f"GET /v1/keys/a/1?{READ}&prefer_follower=true | Tidemark-Session: $session",
-    "GET /v1/keys/a%2F1?linearizable | If-None-Match: $etag",
-    "HEAD /v1/keys/a/1 | If-Match: *",
-    "GET /v1/keys/missing | Tidemark-Session: new",
-    "GET /v1/keys/a/1 | Tidemark-Session: 00000001:1:1:00000001",
-    f"GET /v1/keys?prefix=a/&limit=1&meta=true&{READ}&prefer_follower=true | Tidemark-Session: $session",
-    "GET /v1/keys?start=a&end=b&after=a/1&reverse=1&keys_only&linearizable=true",
-    "GET /v1/keys?after_json=7&count_only=true",
-    f"GET /v1/changes?prefix=a/&since=$since&limit=10&meta=true&{READ}",
-    "GET /v1/changes?key=a/1&since=$since&keys_only=true",
-    "GET /v1/changes?prefix=a/ | Accept: text/event-stream | Last-Event-ID: $since",
-    'POST /v1/txn | Content-Type: application/json | {"txn": [["if_index", "b", 0], ["append", "b", 1], ["r", "b", null]]}',
-    'POST /v1/txn | Content-Type: application/json | [["w", 7, 1]]',
-    "DELETE /v1/keys/a/0?if_index=1",
-    "DELETE /v1/keys/a/0 | If-Match: *",
-    'PUT /v1/limit | {"max_data_bytes": 1000000000}',
-    *(f"GET {path}" for path in ("/v1/status", "/v1/members", "/v1/backup", "/v1/openapi.json", "/livez", "/readyz",
-                                 "/metrics", "/", "/live.css", "/live.js", "/live.json")),
-]
-OUTAGE = "stale_if_error_ms=any"
-REQUESTS_OF_0_4 = [
-    *REQUESTS,
-    "PUT /v1/key?key=..&ttl_ms=86400000&if_index=0 | 1",
-    f"GET /v1/key?key=..&{READ}&{OUTAGE}&prefer_follower=true | Tidemark-Session: $session",
-    "GET /v1/key?key=..&linearizable=true",
-    "DELETE /v1/key?key=.. | If-Match: W/$etag",
-    f"GET /v1/keys/a/1?{READ}&stale_if_error_ms=5000 | Tidemark-Session: $session",
-    f"GET /v1/keys?limit=1&{READ}&{OUTAGE} | Tidemark-Session: $session | X-Forwarded-Prefix: /kv",
-    f"GET /v1/changes?key=a/1&since=$since&{READ}&{OUTAGE}",
-    (f"POST /v1/batch-read?meta=true&{READ}&{OUTAGE} | Content-Type: application/json | Tidemark-Session: $session"
-     ' | {"keys": ["a/1", 7, "missing"]}'),
-    'POST /v1/batch-read?linearizable=true | Content-Type: application/json | {"keys": ["a/1"]}',
-    ("POST /v1/txn | Content-Type: application/json"
-     ' | [["add", "n", 1], ["set_ttl", "n", 60000], ["set_ttl_if_none", "n", 1], ["delete", "n", null]]'),
-    *(f"OPTIONS {path}" for path in ("/", "/livez", "/readyz")),
-]
-REQUESTS_OF_0_5 = [*REQUESTS_OF_0_4, "GET /v1/replicas", "GET /readyz?member=true", "OPTIONS /readyz?member"]
-
-# In this order, on a new cluster. flags.txt has the flags that are not those of one command.
-READ_FLAGS = "--max-staleness 1s --if-behind wait"
-COMMANDS = [
-    "write a/1 1 --ttl 1h --if-index 0", "set a/2 --file value", "put a/3 --json-file value", "read a/1 --meta",
-    f"get a/1 --explain --max-wait 100 --meta {READ_FLAGS}", "ryw a/1 --leader", "ryw_read a/1 --index 1",
-    "cas b 1 2 --create", "txn if_index c 0 w c 1 append d 1 r d", "delete b --if-index 1", "delete b", "del c",
-    *(f"{command} {flags}" for command in ("keys", "scan")
-      for flags in ("a/ --limit 1 --after a/1 --meta --leader", f"--start a --end b --reverse {READ_FLAGS}")),
-    "count a/", f"watch a/ --for 1ms --limit 1 --keys-only {READ_FLAGS}", "watch --key a/1 --for 1ms",
-    "export exported --prefix a/", "import exported", "backup saved", "backup check saved",
-    "status", "ping", "health", "members", "limit 1000000000", "limit none", "session", "help",
-]
-COMMANDS_OF_0_4 = [
-    *COMMANDS, f"mget a/1 a/2 --meta {READ_FLAGS}", "batch_read a/1 --leader", "increment n 2 --ttl 1h", "incr n",
-    "txn add n 1 set_ttl n 1h set_ttl_if_none n 1h delete d", "take n", "take missing", "delete-prefix a/",
-    "lock job --ttl 1h --max-wait 0 -- printenv TIDEMARK_FENCING_TOKEN", "lock job --ttl 1h -- sh -c 'exit 7'", "backup -",
-]
-COMMANDS_OF_0_5 = [
-    *COMMANDS_OF_0_4, "replicas", "members add n1 127.0.0.1:1 --if-missing",
-    "backup folder --keep 2 --metrics-file backup.prom --fail-on-foreign",
-]
-COMMANDS_OF_0_6 = [
-    *COMMANDS_OF_0_5, "limit 2GiB", "limit 1.5GB", "write e 1 --ttl 1h30m", "get e --max-wait 1.5s", "delete --help",
-    "lock job --ttl 1h --conflict-exit-code 9 -- true", "backup s3://bucket/file", "quit",
-]
-COMMANDS_OF_0_7 = [
-    *COMMANDS_OF_0_6, "import exported --if-missing", "write e 1 --ttl 1w", "write e 1 --ttl '1h 30min'",
-    "--route nearest get e", "--route ordered get e",
-]
-COMMANDS_OF_0_9 = [
-    *COMMANDS_OF_0_7, "get e --last-write-index 1", "get e --trace", "--trace get e", "status leader",
-    "-c 'use leader' -c 'get e'", "-h",
-]
 
 # The client and the read replica of the releases search the texts of errors for these.
 PHRASES = ["nothing was done:", "nothing was done.", "may still happen:", "may have happened:", "may have been before:",
@@ -101,12 +23,16 @@ PHRASES = ["nothing was done:", "nothing was done.", "may still happen:", "may h
            "outside the prefixes"]
 
 
-def save(facts: Facts, path: Path) -> None:
-    path.write_text("".join(f"{name} -> {' '.join(dict.fromkeys(words))}\n" for name, words in facts.items()))
-
-
 def load(path: Path) -> Facts:
-    return {name: words.split() for name, words in (line.rsplit(" -> ", 1) for line in path.read_text().splitlines())}
+    return {name: words.split() for name, words in (line.rsplit(" ->", 1) for line in path.read_text().splitlines())}
+
+
+def add(facts: Facts, path: Path) -> None:
+    """Adds names and facts to a list, which keeps all that it has, in the same order."""
+    merged = load(path) if path.exists() else {}
+    for name, words in facts.items():
+        merged.setdefault(name, []).extend(words)
+    path.write_text("".join(" ".join([name, "->", *dict.fromkeys(words)]) + "\n" for name, words in merged.items()))
 
 
 def dropped(released: Facts, today: Facts) -> Facts:
@@ -128,6 +54,13 @@ def fields(value: Any, path: str = "") -> Iterator[str]:
         yield f"{path or '.'}:{type(value).__name__}"
 
 
+def peer_tls(node: Path, folder: Path) -> list[str]:
+    """Flags for TLS between nodes, without which neither the status nor the metrics show a certificate."""
+    subprocess.run([node, "certs", "certs", "any=127.0.0.1"], cwd=folder, stdout=subprocess.DEVNULL, check=True)
+    return ["--peer-ca=certs/peer-ca.pem", "--peer-cert=certs/any.pem", "--peer-key=certs/any.key",
+            "--peer-cert-name=tidemark:node/any"]
+
+
 def start_asked(cluster: Served, at_replica: bool) -> str:
     """Starts the cluster, and returns the name of the node or replica that is to be asked."""
     cluster.start_all("--bootstrap")
@@ -140,13 +73,15 @@ def start_asked(cluster: Served, at_replica: bool) -> str:
     return "r1"
 
 
-def routes(node: Path, folder: Path, requests: Iterable[str], at_replica: bool = False) -> Facts:
-    """The status, the media type, the headers and the fields of the reply to each request."""
+def routes(node: Path, folder: Path, at_replica: bool = False) -> Facts:
+    """The status, the media type, the headers and the fields of the reply to each request of routes.txt, in order.
+
+    $NAME stands for what an earlier reply has said. A request's headers and its body each follow a `|`."""
     facts: Facts = {}
     said: dict[str, Any] = {}
-    with Served(node, folder, ["n1"], http=True) as cluster:
+    with Served(node, folder, ["n1"], *peer_tls(node, folder), http=True) as cluster:
         asked = start_asked(cluster, at_replica)
-        for request in requests:
+        for request in load(LISTS / "routes.txt"):
             if at_replica:  # so that the reply does not depend on how fast the feed is
                 cluster.await_copy(asked, cluster.ask("n1", type="status")["applied_index"])
             line, *parts = string.Template(request).substitute(said).split(" | ")
@@ -171,7 +106,7 @@ def routes(node: Path, folder: Path, requests: Iterable[str], at_replica: bool =
 
 def metrics(node: Path, folder: Path, at_replica: bool = False) -> Facts:
     """The type and the labels of each metric, at a leader that has a peer, or at its replica."""
-    with Served(node, folder, ["n1", "n2"], "--learners", "n2", http=True) as cluster:
+    with Served(node, folder, ["n1", "n2"], "--learners", "n2", *peer_tls(node, folder), http=True) as cluster:
         asked = start_asked(cluster, at_replica)
         with cluster.http(asked, "GET", "/metrics") as reply:
             return metrics_in(reply.read().decode())
@@ -256,8 +191,8 @@ def phrases(node: Path, folder: Path) -> Facts:
     return facts
 
 
-def commands(node: Path, client: Path, folder: Path, lines: Iterable[str]) -> Facts:
-    """The exit status of each command of the client."""
+def commands(node: Path, client: Path, folder: Path) -> Facts:
+    """The exit status of each command of commands.txt, in order."""
     (folder / "value").write_text("1")
     with Served(node, folder, ["n1"]) as cluster:
         cluster.start_all("--bootstrap")
@@ -265,4 +200,4 @@ def commands(node: Path, client: Path, folder: Path, lines: Iterable[str]) -> Fa
         connect = [client, "--connect", cluster.address("n1"), "--timeout-ms", str(TIMEOUT_S * 1000)]
         return {command: [str(subprocess.run([*connect, *shlex.split(command)], cwd=folder, stdin=subprocess.DEVNULL,
                                              stdout=subprocess.DEVNULL, check=False).returncode)]
-                for command in lines}
+                for command in load(LISTS / "commands.txt")}

@@ -6,16 +6,14 @@ import urllib.parse
 import offered
 from nodes import Served
 from packages import SITES, run_script, visit
-from samples import HERE, NODE, InFolder
+from samples import NODE, InFolder, since
 
 
 class Package(InFolder):
     def expect_names(self, listing, script):
-        today = run_script(script)
-        for release in "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c", "e8bb32c7":
-            released = offered.load(HERE / release / listing)
-            self.assertGreater(len(released), 10)
-            self.assertEqual(offered.dropped(released, today), {})
+        released = offered.load(offered.LISTS / listing)
+        self.assertGreater(len(released), 10)
+        self.assertEqual(offered.dropped(released, run_script(script)), {})
 
     def expect_same_lock_keys(self, release, script):
         known = self.unpack(f"{release}/lock")
@@ -60,47 +58,17 @@ class Python(Package):
     def test_the_markers_of_a_move_of_0_8_still_count(self):
         self.expect_move_to_go_on("316dc22c", "django")
 
-    def test_the_markers_of_a_move_of_0_9_still_count(self):
-        self.expect_move_to_go_on("e8bb32c7", "django", {"saved": {"user": "saved", "theme": "dark"}, "ended in an outage": {}})
+    @since("e8bb32c7")
+    def test_the_markers_of_a_move_with_lifetimes_still_count(self, release):
+        self.expect_move_to_go_on(release, "django", {"saved": {"user": "saved", "theme": "dark"}, "ended in an outage": {}})
 
-    def test_django_sessions(self):
-        self.expect_sessions("1d17fce3", "django")
+    @since("1d17fce3")
+    def test_django_sessions(self, release):
+        self.expect_sessions(release, "django")
 
-    def test_django_sessions_of_0_4(self):
-        self.expect_sessions("ab4b5c65", "django")
-
-    def test_a_lock_excludes_one_of_0_4(self):
-        self.expect_same_lock_keys("ab4b5c65", "python_lock.py")
-
-    def test_django_sessions_of_0_5(self):
-        self.expect_sessions("b30c5f9d", "django")
-
-    def test_a_lock_excludes_one_of_0_5(self):
-        self.expect_same_lock_keys("b30c5f9d", "python_lock.py")
-
-    def test_django_sessions_of_0_6(self):
-        self.expect_sessions("426d0031", "django")
-
-    def test_a_lock_excludes_one_of_0_6(self):
-        self.expect_same_lock_keys("426d0031", "python_lock.py")
-
-    def test_django_sessions_of_0_7(self):
-        self.expect_sessions("fbbc2ba5", "django")
-
-    def test_django_sessions_of_0_8(self):
-        self.expect_sessions("316dc22c", "django")
-
-    def test_a_lock_excludes_one_of_0_7(self):
-        self.expect_same_lock_keys("fbbc2ba5", "python_lock.py")
-
-    def test_a_lock_excludes_one_of_0_8(self):
-        self.expect_same_lock_keys("316dc22c", "python_lock.py")
-
-    def test_django_sessions_of_0_9(self):
-        self.expect_sessions("e8bb32c7", "django")
-
-    def test_a_lock_excludes_one_of_0_9(self):
-        self.expect_same_lock_keys("e8bb32c7", "python_lock.py")
+    @since("ab4b5c65")
+    def test_a_lock_excludes_one_of_the_release(self, release):
+        self.expect_same_lock_keys(release, "python_lock.py")
 
 
 class JavaScript(Package):
@@ -110,26 +78,17 @@ class JavaScript(Package):
     def test_the_markers_of_a_move_of_0_8_still_count(self):
         self.expect_move_to_go_on("316dc22c", "express")
 
-    def test_the_markers_of_a_move_of_0_9_still_count(self):
-        self.expect_move_to_go_on("e8bb32c7", "express", {"saved": {"user": "saved", "theme": "dark"}})
+    @since("e8bb32c7")
+    def test_the_markers_of_a_move_with_lifetimes_still_count(self, release):
+        self.expect_move_to_go_on(release, "express", {"saved": {"user": "saved", "theme": "dark"}})
 
-    def test_express_sessions(self):
-        self.expect_sessions("1d17fce3", "express")
+    @since("1d17fce3")
+    def test_express_sessions(self, release):
+        self.expect_sessions(release, "express")
 
-    def test_express_sessions_of_0_4(self):
-        self.expect_sessions("ab4b5c65", "express")
-
-    def test_a_lock_excludes_one_of_0_4(self):
-        self.expect_same_lock_keys("ab4b5c65", "javascript_lock.js")
-
-    def test_express_sessions_of_0_5(self):
-        self.expect_sessions("b30c5f9d", "express")
-
-    def test_a_lock_excludes_one_of_0_5(self):
-        self.expect_same_lock_keys("b30c5f9d", "javascript_lock.js")
-
-    def test_express_sessions_of_0_6(self):
-        self.expect_sessions("426d0031", "express")
+    @since("e8bb32c7")
+    def test_compact_express_sessions(self, release):
+        self.expect_sessions(release, "express", "compact", compact=True)
 
     def test_a_cookie_that_next_js_has_percent_encoded(self):
         cookie = self.unpack("426d0031/web")["express"]["cookies"]["tidemark"]
@@ -138,46 +97,19 @@ class JavaScript(Package):
             found = visit("express", cluster.address("n1", "http"), {"tidemark": urllib.parse.quote(cookie, safe="")}, {})
         self.assertEqual(found["token"], cookie.partition(".")[0])
 
-    def test_a_lock_excludes_one_of_0_6(self):
-        self.expect_same_lock_keys("426d0031", "javascript_lock.js")
-
-    def test_express_sessions_of_0_7(self):
-        self.expect_sessions("fbbc2ba5", "express")
-
-    def test_express_sessions_of_0_8(self):
-        self.expect_sessions("316dc22c", "express")
-
-    def test_a_lock_excludes_one_of_0_7(self):
-        self.expect_same_lock_keys("fbbc2ba5", "javascript_lock.js")
-
-    def test_a_lock_excludes_one_of_0_8(self):
-        self.expect_same_lock_keys("316dc22c", "javascript_lock.js")
-
-    def test_express_sessions_of_0_9(self):
-        self.expect_sessions("e8bb32c7", "express")
-
-    def test_compact_express_sessions_of_0_9(self):
-        self.expect_sessions("e8bb32c7", "express", "compact", compact=True)
-
-    def test_a_lock_excludes_one_of_0_9(self):
-        self.expect_same_lock_keys("e8bb32c7", "javascript_lock.js")
+    @since("ab4b5c65")
+    def test_a_lock_excludes_one_of_the_release(self, release):
+        self.expect_same_lock_keys(release, "javascript_lock.js")
 
 
 class Fastify(Package):
-    def test_sessions_of_0_6(self):
-        self.expect_sessions("426d0031", "fastify")
+    @since("426d0031")
+    def test_fastify_sessions(self, release):
+        self.expect_sessions(release, "fastify")
 
-    def test_sessions_of_0_7(self):
-        self.expect_sessions("fbbc2ba5", "fastify")
-
-    def test_sessions_of_0_8(self):
-        self.expect_sessions("316dc22c", "fastify")
-
-    def test_sessions_of_0_9(self):
-        self.expect_sessions("e8bb32c7", "fastify")
-
-    def test_compact_sessions_of_0_9(self):
-        self.expect_sessions("e8bb32c7", "fastify", "compact", compact=True)
+    @since("e8bb32c7")
+    def test_compact_fastify_sessions(self, release):
+        self.expect_sessions(release, "fastify", "compact", compact=True)
 
 
 if __name__ == "__main__":

@@ -12,12 +12,12 @@ import unittest
 from pathlib import Path
 
 from nodes import TEMPORARY, TIMEOUT_S, Served, wait_for
-from samples import NODE, THREE, InFolder
+from samples import NODE, THREE, InFolder, releases_from
 
 RELEASE = sys.argv.pop(1)
 HAS_VERSIONS = RELEASE != "3293cd5b"
-HAS_REPLICAS = RELEASE in ("ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c", "e8bb32c7")  # and level 3
-HAS_TODAYS_LEVEL = RELEASE in ("fbbc2ba5", "316dc22c", "e8bb32c7")
+HAS_REPLICAS = RELEASE in releases_from("ab4b5c65")  # and level 3
+HAS_TODAYS_LEVEL = RELEASE in releases_from("fbbc2ba5")
 # Bazel gives the test a link to this file in the repository.
 REPOSITORY = Path(__file__).resolve().parents[2]
 APPENDS_IN_EACH_PHASE = 100

@@ -6,7 +6,9 @@ import subprocess
 import tarfile
 import tempfile
 import unittest
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 from nodes import TIMEOUT_S, Body
 
@@ -18,6 +20,25 @@ HARNESS = Path("harness/harness").absolute()
 EXAMPLE = Path("testdata/released/example").absolute()
 ROUTE_EXAMPLE = Path("testdata/released/route_example").absolute()
 THREE = ["n1", "n2", "n3"]
+# The commits of 0.1, 0.2 and so on.
+RELEASES = ["2ea0cca", "3293cd5b", "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c", "e8bb32c7",
+            "fbb5706c"]
+
+
+def releases_from(first: str) -> list[str]:
+    return RELEASES[RELEASES.index(first):]
+
+
+def since(first: str) -> Callable[[Callable[[Any, str], None]], Callable[[Any], None]]:
+    """Runs a test of InFolder for the release `first` and for each later one, each time in an empty folder."""
+    def decorate(test: Callable[[Any, str], None]) -> Callable[[Any], None]:
+        def for_each_release(case: InFolder) -> None:
+            for release in releases_from(first):
+                with case.subTest(release=release):
+                    case.setUp()
+                    test(case, release)
+        return for_each_release
+    return decorate
 
 
 class InFolder(unittest.TestCase):

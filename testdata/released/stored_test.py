@@ -5,7 +5,17 @@ import unittest
 
 import offered
 from nodes import Piped, Served, wait_for
-from samples import CLIENT, EXAMPLE, HARNESS, HERE, NODE, ROUTE_EXAMPLE, THREE, InFolder
+from samples import (
+    CLIENT,
+    EXAMPLE,
+    HARNESS,
+    HERE,
+    NODE,
+    ROUTE_EXAMPLE,
+    THREE,
+    InFolder,
+    since,
+)
 
 
 def expect_items(test, cluster, name, known, fields=("key", "value", "mod_index", "mod_stamp")):
@@ -81,53 +91,17 @@ class Directories(InFolder):
                     for outcome in known.get("outcomes", ()):
                         self.assertEqual(cluster.call(name, **outcome["request"])["txn"], outcome["txn"])
 
-    def test_of_a_single_node_at_level_3(self):
-        self.expect_versions_and_lifetimes("ab4b5c65/single", ["n1"])
+    @since("1d17fce3")
+    def test_of_a_single_node_with_versions_and_lifetimes(self, release):
+        self.expect_versions_and_lifetimes(f"{release}/single", ["n1"])
 
-    def test_of_a_cluster_at_level_3(self):
-        self.expect_versions_and_lifetimes("ab4b5c65/cluster", THREE)
+    @since("1d17fce3")
+    def test_of_a_cluster_with_versions_and_lifetimes(self, release):
+        self.expect_versions_and_lifetimes(f"{release}/cluster", THREE)
 
-    def test_of_a_single_node_of_0_5(self):
-        self.expect_versions_and_lifetimes("b30c5f9d/single", ["n1"])
-
-    def test_of_a_cluster_of_0_5(self):
-        self.expect_versions_and_lifetimes("b30c5f9d/cluster", THREE)
-
-    def test_of_a_single_node_of_0_6(self):
-        self.expect_versions_and_lifetimes("426d0031/single", ["n1"])
-
-    def test_of_a_cluster_of_0_6(self):
-        self.expect_versions_and_lifetimes("426d0031/cluster", THREE)
-
-    def test_of_a_single_node_at_level_4(self):
-        self.expect_versions_and_lifetimes("fbbc2ba5/single", ["n1"])
-
-    def test_of_a_cluster_at_level_4(self):
-        self.expect_versions_and_lifetimes("fbbc2ba5/cluster", THREE)
-
-    def test_of_a_single_node_of_0_8(self):
-        self.expect_versions_and_lifetimes("316dc22c/single", ["n1"])
-
-    def test_of_a_cluster_of_0_8(self):
-        self.expect_versions_and_lifetimes("316dc22c/cluster", THREE)
-
-    def test_of_a_single_node_of_0_9(self):
-        self.expect_versions_and_lifetimes("e8bb32c7/single", ["n1"])
-
-    def test_of_a_cluster_of_0_9(self):
-        self.expect_versions_and_lifetimes("e8bb32c7/cluster", THREE)
-
-    def test_the_same_retries_get_their_values_after_a_limit_for_kept_reads(self):
-        self.expect_kept_reads("fbbc2ba5/kept_reads")
-
-    def test_the_same_retries_get_their_values_after_a_limit_of_0_8(self):
-        self.expect_kept_reads("316dc22c/kept_reads")
-
-    def test_the_same_retries_get_their_values_after_a_limit_of_0_9(self):
-        self.expect_kept_reads("e8bb32c7/kept_reads")
-
-    def expect_kept_reads(self, sample):
-        known = self.unpack(sample)
+    @since("fbbc2ba5")
+    def test_the_same_retries_get_their_values_after_a_limit_for_kept_reads(self, release):
+        known = self.unpack(f"{release}/kept_reads")
         self.assertEqual(set(known["kept"]), {False, True})
         self.assertIn("limit_kept_reads", self.run_program(NODE, "dump", "data"))
         self.run_program(NODE, "check-backup", "backup")
@@ -136,12 +110,6 @@ class Directories(InFolder):
             self.assertEqual(cluster.read("n1", ["count"]), [["count", len(known["requests"])]])
             self.assertEqual([cluster.ask("n1", **request)["type"] == "txn_ok" for request in known["requests"]], known["kept"])
             self.assertEqual(cluster.read("n1", ["count"]), [["count", len(known["requests"])]])
-
-    def test_of_a_single_node_with_versions_and_lifetimes(self):
-        self.expect_versions_and_lifetimes("1d17fce3/single", ["n1"])
-
-    def test_of_a_cluster_with_versions_and_lifetimes(self):
-        self.expect_versions_and_lifetimes("1d17fce3/cluster", THREE)
 
     def test_a_stored_lifetime_ends_and_an_etag_still_matches(self):
         known = self.unpack("1d17fce3/single")
@@ -155,8 +123,6 @@ class Directories(InFolder):
 
 
 class Backups(InFolder):
-    release = "1d17fce3"
-
     def expect_restored(self, known, *flags):
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all(*flags)
@@ -165,45 +131,42 @@ class Backups(InFolder):
             self.run_program(*read, known["token"])
             self.assertIn("token_lost_history", self.run_program(*read, known["token_after_backup"], status=1))
 
-    def test_a_backup_is_restored(self):
-        known = self.unpack(f"{self.release}/single")
+    @since("1d17fce3")
+    def test_a_backup_is_restored(self, release):
+        known = self.unpack(f"{release}/single")
         self.data.rename(self.folder / "gone")
         self.run_program(NODE, "check-backup", "backup", "--session", known["token"])
         self.run_program(NODE, "restore", "backup", "--data-dir", "data", "--id", "n1")
         self.expect_restored(known, "--bootstrap")
 
-    def test_a_restored_cluster_still_judges_the_tokens_of_its_parent(self):
-        self.expect_restored(self.unpack(f"{self.release}/restored"))
+    @since("1d17fce3")
+    def test_a_restored_cluster_still_judges_the_tokens_of_its_parent(self, release):
+        self.expect_restored(self.unpack(f"{release}/restored"))
 
-    def test_an_export_is_imported(self):
-        self.expect_imported("export.jsonl")
+    @since("1d17fce3")
+    def test_an_export_is_imported(self, release):
+        self.expect_imported(release, "export.jsonl")
 
-    def expect_imported(self, file):
-        known = self.unpack(f"{self.release}/single")
+    def expect_imported(self, release, file):
+        known = self.unpack(f"{release}/single")
         self.data.rename(self.folder / "gone")
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all("--bootstrap")
             self.run_program(CLIENT, "--connect", cluster.address("n1"), "import", file)
             expect_items(self, cluster, "n1", known, fields=["key", "value"])
 
-
-class BackupsAtLevel3(Backups):
-    release = "ab4b5c65"
-
-
-class BackupsWithFolders(Backups):
-    release = "b30c5f9d"
-
-    def test_the_newest_backup_of_a_folder_is_restored(self):
-        self.unpack(f"{self.release}/backups")
+    @since("b30c5f9d")
+    def test_the_newest_backup_of_a_folder_is_restored(self, release):
+        self.unpack(f"{release}/backups")
         self.data.rename(self.folder / "gone")
         self.run_program(NODE, "restore", "backups", "--data-dir", "data", "--id", "n1")
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all("--bootstrap")
             self.assertEqual(cluster.read("n1", ["taken"]), [["taken", 3]])
 
-    def test_the_next_backup_prunes_only_the_oldest_and_has_the_same_metrics(self):
-        known = self.unpack(f"{self.release}/backups")
+    @since("b30c5f9d")
+    def test_the_next_backup_prunes_only_the_oldest_and_has_the_same_metrics(self, release):
+        known = self.unpack(f"{release}/backups")
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all()
             self.run_program(CLIENT, "--connect", cluster.address("n1"), "backup", "backups", "--keep", "3",
@@ -212,34 +175,18 @@ class BackupsWithFolders(Backups):
         released, today = (offered.metrics_in((self.folder / file).read_text()) for file in ("backup.prom", "today.prom"))
         self.assertEqual((len(released), offered.dropped(released, today)), (3, {}))
 
-
-class BackupsOf06(BackupsWithFolders):
-    release = "426d0031"
-
-    def test_the_dump_of_a_backup_is_imported(self):
-        self.expect_imported("dump.jsonl")
-
-
-class BackupsAtLevel4(BackupsOf06):
-    release = "fbbc2ba5"
-
-
-class BackupsOf08(BackupsOf06):
-    release = "316dc22c"
-
-
-class BackupsOf09(BackupsOf06):
-    release = "e8bb32c7"
+    @since("426d0031")
+    def test_the_dump_of_a_backup_is_imported(self, release):
+        self.expect_imported(release, "dump.jsonl")
 
 
 class Configurations(InFolder):
-    release = "fbbc2ba5"
-
-    def test_the_saved_output_of_print_config_sets_the_same_values(self):
+    @since("fbbc2ba5")
+    def test_the_saved_output_of_print_config_sets_the_same_values(self, release):
         def settings(text):
             return {line.partition("  #")[0] for line in text.splitlines() if not line.startswith("#")}
 
-        self.unpack(f"{self.release}/configurations")
+        self.unpack(f"{release}/configurations")
         for command in "serve", "replica":
             saved = settings((self.folder / f"{command}.toml").read_text())
             self.assertGreaterEqual(len(saved), 10)
@@ -248,30 +195,10 @@ class Configurations(InFolder):
                              - {line.replace('"', "").replace(" ", "") for line in today}, set())
 
 
-class ConfigurationsOf08(Configurations):
-    release = "316dc22c"
-
-
-class ConfigurationsOf09(Configurations):
-    release = "e8bb32c7"
-
-
 class Transcripts(InFolder):
-    def test_of_the_templates_and_the_new_scenario_of_0_9(self):
-        transcripts = sorted(HERE.glob("e8bb32c7/transcripts/*.jsonl"))
-        self.assertIn("4 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
-
-    def test_with_the_directives_for_elections(self):
-        transcripts = sorted(HERE.glob("316dc22c/transcripts/*.jsonl"))
-        self.assertIn("5 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
-
-    def test_of_the_scenarios_that_0_7_has_added(self):
-        transcripts = sorted(HERE.glob("fbbc2ba5/transcripts/*.jsonl"))
-        self.assertIn("5 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
-
-    def test_with_roles_checks_and_held_messages(self):
-        transcripts = sorted(HERE.glob("426d0031/transcripts/*.jsonl"))
-        self.assertIn("9 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
+    def test_the_templates_and_scenarios_still_pass(self):
+        transcripts = sorted(HERE.glob("*/transcripts/*.jsonl"))
+        self.assertIn("24 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
 
 
 class Recordings(InFolder):
@@ -279,116 +206,42 @@ class Recordings(InFolder):
         self.unpack(sample)
         self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
 
-    def test_of_a_single_node_of_0_9(self):
-        self.expect_single("e8bb32c7/single")
-
-    def test_of_a_node_of_0_9_that_feeds_a_replica(self):
-        self.expect_single("e8bb32c7/feeding")
-
-    def test_of_a_node_of_0_9_that_limits_the_kept_reads(self):
-        self.expect_single("e8bb32c7/kept_reads")
-
-    def test_of_appends_to_long_lists_in_0_9(self):
-        self.expect_single("e8bb32c7/lists")
-
-    def test_of_a_leader_that_refuses_reads_while_deletions_wait(self):
-        self.expect_single("e8bb32c7/deletions")
-
-    def test_of_a_leader_that_overfills_the_queue_of_a_lagging_follower(self):
-        self.expect_single("e8bb32c7/lagging")
-
-    def test_of_a_cluster_of_0_9(self):
-        self.expect_cluster("e8bb32c7/cluster")
-
-    def test_of_a_follower_of_0_9_on_a_slow_link(self):
-        self.expect_far("e8bb32c7/far")
-
-    def test_of_a_single_node_of_0_8(self):
-        self.expect_single("316dc22c/single")
-
-    def test_of_a_node_of_0_8_that_feeds_a_replica(self):
-        self.expect_single("316dc22c/feeding")
-
-    def test_of_a_node_of_0_8_that_limits_the_kept_reads(self):
-        self.expect_single("316dc22c/kept_reads")
-
-    def test_of_appends_to_long_lists(self):
-        self.expect_single("316dc22c/lists")
-
-    def test_of_a_cluster_of_0_8(self):
-        self.expect_cluster("316dc22c/cluster")
-
-    def test_of_a_follower_of_0_8_on_a_slow_link(self):
-        self.expect_far("316dc22c/far")
-
-    def test_of_a_single_node_of_0_7(self):
-        self.expect_single("fbbc2ba5/single")
-
-    def test_of_a_node_of_0_7_that_feeds_a_replica(self):
-        self.expect_single("fbbc2ba5/feeding")
-
-    def test_of_a_node_whose_memory_guard_limits_the_kept_reads(self):
-        self.expect_single("fbbc2ba5/kept_reads")
-
-    def test_of_a_cluster_of_0_7(self):
-        self.expect_cluster("fbbc2ba5/cluster")
-
-    def test_of_a_preferred_leader_and_a_follower_on_a_slow_link(self):
-        self.expect_far("fbbc2ba5/far")
-
-    def expect_far(self, sample):
-        self.unpack(sample)
-        self.assertEqual(self.run_program(HARNESS, "rerun", *(f"recordings/{name}" for name in THREE)).count("same "), 3)
-
-    def test_of_a_single_node_of_0_6(self):
-        self.unpack("426d0031/single")
-        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
-
-    def test_of_a_node_whose_replica_signs_off(self):
-        self.unpack("426d0031/feeding")
-        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
-
-    def test_of_a_cluster_of_0_6(self):
-        self.expect_cluster("426d0031/cluster")
-
-    def test_of_a_single_node_of_0_5(self):
-        self.unpack("b30c5f9d/single")
-        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
-
-    def test_of_a_node_that_sends_a_replica_deltas(self):
-        self.unpack("b30c5f9d/feeding")
-        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
-
-    def test_of_a_cluster_of_0_5(self):
-        self.expect_cluster("b30c5f9d/cluster")
-
-    def test_of_a_single_node_at_level_3(self):
-        self.unpack("ab4b5c65/single")
-        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
-
-    def test_of_a_node_that_feeds_a_replica(self):
-        self.unpack("ab4b5c65/feeding")
-        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
-
-    def test_of_a_cluster_at_level_3(self):
-        self.expect_cluster("ab4b5c65/cluster")
-
     def test_of_a_single_node(self):
         self.unpack("3293cd5b/single")
         self.assertIn("122 steps", self.run_program(HARNESS, "rerun", "recording"))
 
-    def test_of_a_single_node_with_http_and_a_backup(self):
-        self.unpack("1d17fce3/single")
-        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+    @since("1d17fce3")
+    def test_of_a_single_node_with_http_and_a_backup(self, release):
+        self.expect_single(f"{release}/single")
 
-    def test_of_a_cluster(self):
-        self.expect_cluster("3293cd5b/cluster")
+    @since("ab4b5c65")
+    def test_of_a_node_that_feeds_a_replica(self, release):
+        self.expect_single(f"{release}/feeding")
 
-    def test_of_a_cluster_with_versions_and_lifetimes(self):
-        self.expect_cluster("1d17fce3/cluster")
+    @since("fbbc2ba5")
+    def test_of_a_node_whose_memory_guard_limits_the_kept_reads(self, release):
+        self.expect_single(f"{release}/kept_reads")
 
-    def expect_cluster(self, sample):
-        self.unpack(sample)
+    @since("316dc22c")
+    def test_of_appends_to_long_lists(self, release):
+        self.expect_single(f"{release}/lists")
+
+    @since("e8bb32c7")
+    def test_of_a_leader_at_which_deletions_wait(self, release):
+        self.expect_single(f"{release}/deletions")
+
+    @since("e8bb32c7")
+    def test_of_a_leader_with_long_entries_for_a_lagging_follower(self, release):
+        self.expect_single(f"{release}/lagging")
+
+    @since("fbbc2ba5")
+    def test_of_a_preferred_leader_and_a_follower_on_a_slow_link(self, release):
+        self.unpack(f"{release}/far")
+        self.assertEqual(self.run_program(HARNESS, "rerun", *(f"recordings/{name}" for name in THREE)).count("same "), 3)
+
+    @since("3293cd5b")
+    def test_of_a_cluster(self, release):
+        self.unpack(f"{release}/cluster")
         recordings = [f"recordings/{name}" for name in THREE]
         self.assertIn("before the snapshot", self.run_program(HARNESS, "merge", *recordings))
         self.assertEqual(self.run_program(HARNESS, "rerun", *recordings).count("same "), 3)
@@ -428,15 +281,15 @@ class Clients(InFolder):
 
 
 class RightsAndLocks(InFolder):
-    release = "ab4b5c65"
-
-    def test_access_tokens_with_prefixes_have_the_same_rights(self):
-        rights = self.unpack(f"{self.release}/tokens")
+    @since("ab4b5c65")
+    def test_access_tokens_with_prefixes_have_the_same_rights(self, release):
+        rights = self.unpack(f"{release}/tokens")
         self.assertEqual([len(allowed) for allowed in rights.values()], [0, 3, 5, 8])
         self.assertEqual(offered.rights(NODE, self.folder, rights), rights)
 
-    def test_a_lock_excludes_one_of_the_release(self):
-        known = self.unpack(f"{self.release}/lock")
+    @since("ab4b5c65")
+    def test_a_lock_excludes_one_of_the_release(self, release):
+        known = self.unpack(f"{release}/lock")
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all()
             client = [CLIENT, "--connect", cluster.address("n1"), "--timeout-ms=60000"]
@@ -446,26 +299,6 @@ class RightsAndLocks(InFolder):
             acquire = [*client, "--json", "write", known["name"], "old", "--if-index", "0"]
             self.assertIn("index_mismatch", self.run_program(*locked, *acquire, status=1))
             self.run_program(*acquire)
-
-
-class RightsAndLocksOf05(RightsAndLocks):
-    release = "b30c5f9d"
-
-
-class RightsAndLocksOf06(RightsAndLocks):
-    release = "426d0031"
-
-
-class RightsAndLocksOf07(RightsAndLocks):
-    release = "fbbc2ba5"
-
-
-class RightsAndLocksOf08(RightsAndLocks):
-    release = "316dc22c"
-
-
-class RightsAndLocksOf09(RightsAndLocks):
-    release = "e8bb32c7"
 
 
 if __name__ == "__main__":
