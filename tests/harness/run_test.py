@@ -297,7 +297,7 @@ class Run(Case):
         redirects = "    wait = 0\n    def may_serve(self, _): return self.name == self.leader\n"
         hides_it = "    def serve(self, read, _): self.reply(read, type='ryw_read_ok', value=self.values.get(json.dumps(read['key'])))"
         for methods in redirects, redirects + hides_it:
-            self.assertRegex(self.verdict(0, self.variant(methods), *flags), r"served 0 .* redirected [1-9].*\n  No follower")
+            self.assertRegex(self.verdict(0, self.variant(methods), *flags), r"served 0, redirected [1-9].*\n  No follower")
         self.assertRegex(self.verdict(0, self.variant("    pass"), *flags), r"they served [1-9]\d*, redirected .*\n  Faults")
 
     def test_a_recording_with_a_relative_path_is_kept(self) -> None:
