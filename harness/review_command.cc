@@ -86,6 +86,8 @@ int Review(const ReviewArguments& arguments, bool accepts, bool refuses) {
     return FailReview(Concat(accepts ? "--accept" : "--refuse",
                              " needs the name of a transcript, or a part of its path"));
   }
+  if (!arguments.name.empty() && arguments.name != name)
+    return FailReview("a review takes one name, of a transcript or a folder; nothing was changed");
   const std::vector<Pending> named = ChangesOf(name);
   if (named.empty()) return NothingNamed(name);
   if (accepts || refuses) {

@@ -115,6 +115,13 @@ class Updates(FirstGoldens):
         self.assertEqual((read["src"], read["body"]["served_by"], read["body"]["value"]), ("$L", "$L", "n2"))
         self.harness(0, "replay", "t", *flags)
 
+    def test_a_msg_id_that_the_harness_has_chosen_is_left_open(self):
+        write = {"src": "c1", "dest": "$L", "body": {"type": "write", "key": "x", "value": 1}}
+        self.replay(0, [THREE, {"check": "ryw"}, {"roles": ["$L"]}, write, reply("$L", type="wrong"),
+                        ask("ryw_read", 7, "$L", key="x"), reply("$L", type="wrong")], "--update")
+        self.assertEqual(re.findall(r'"in_reply_to": ([^,}]*)', self.file.read_text()), ['"<any>"', "7"])
+        self.harness(0, "replay", "t")
+
     def test_errors_from_before_the_election_get_one_warning_and_are_not_offered(self):
         lines = [ONE, ask("write"), reply(type="write_ok")]
         said = self.replay(1, lines, *self.scripted("e"))
@@ -149,6 +156,11 @@ class Reviews(FirstGoldens):
         self.assertEqual(self.accepted("first.jsonl"), ["a/first", "b/first"])
         self.assertEqual(self.accepted("a"), ["a/other"])
         self.assertEqual(self.accepted("first"), ["dies_first"])
+
+    def test_a_second_name_is_an_error_and_changes_nothing(self):
+        self.fail_in("one", "two")
+        self.assertIn("takes one name", self.harness(2, "review", "--accept", "one", "two"))
+        self.assertEqual(self.pending(), ["one", "two"])
 
     def test_a_folder_includes_the_transcripts_that_it_links_to(self):
         self.fail_in("a/one", "b/two", "b/three")

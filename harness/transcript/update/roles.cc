@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "cluster/envelope.h"
 #include "harness/transcript/lines.h"
+#include "harness/transcript/script/redaction.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -55,6 +56,12 @@ Json RoleWriter::Apply(Json expected, const std::string& actual, size_t line) co
   if (next == scopes_.begin()) return expected;
   Scope scope = std::prev(next)->second;
   scope.asked = AskedFor(actual, line);
+  // A msg_id that the harness has chosen depends on how long the election took.
+  const std::optional<cluster::Envelope> reply = cluster::ParseEnvelope(actual);
+  if (reply && !scope.asked.empty() &&
+      !asked_.contains({reply->dest, reply->Integer("in_reply_to")})) {
+    expected = Redacted(std::move(expected), {{{"body", "in_reply_to"}, "<any>"}});
+  }
   return WithRoles(std::move(expected), "", scope);
 }
 
