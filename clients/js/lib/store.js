@@ -309,6 +309,8 @@ function sessionStore(expressSession, db, given = {}) {
   // No method is declared `async`, because express-openid-connect would then call that method in another way.
   class TidemarkStore extends expressSession.Store {
     [IS_STORE] = true;
+    /** express-session assigns this function. @type {((req: any) => void) | undefined} */
+    generate;
 
     /** @param {string} sid @param {Callback} [done] */
     get(sid, done) {
