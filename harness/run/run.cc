@@ -173,13 +173,17 @@ class Runner {
         options_, workload, dialect_, conditions_, &fixed_leader_, [this] { return NewFolder(); },
         &test.status);
     const Reached reached = Survey(&test);
-    if (only_lacks_ && workload == Workload::kLinKv && MaySkipLinKv() && CaughtSignal() == 0) {
-      constexpr char kWhy[] =
-          "This optional workload needs write, read and cas, and the node did not serve them all.";
+    if (only_lacks_ && MaySkip(workload) && CaughtSignal() == 0) {
+      const std::string why =
+          Concat("This optional workload needs ",
+                 workload == Workload::kRyw ? "write and ryw_read" : "write, read and cas",
+                 ", and the node did not serve them all.");
+      const std::string name(NameOf(workload));
       test.status.Erase();
-      std::printf("SKIPPED  lin-kv: %s\n%s", kWhy,
+      std::printf("SKIPPED  %s: %s\n%s", name.c_str(), why.c_str(),
                   workload::Indented(test.outcomes[0].exception).c_str());
-      results_.push_back({.path = "lin-kv/verdict", .text = kWhy, .skipped = true});
+      results_.push_back({.path = name + "/verdict", .text = why, .skipped = true});
+      has_skipped_ = true;
       return Status::kKept;
     }
     const bool serves = reached == Reached::kTested || !test.outcomes[0].result.violations.empty();
@@ -201,10 +205,14 @@ class Runner {
   }
 
   // Not if the user has asked for it, or for one of its scenarios.
-  bool MaySkipLinKv() const {
-    return options_.workloads.empty() &&
-           (options_.only.empty() ||
-            std::ranges::count(scenarios_, Workload::kLinKv, &Scenario::workload) == 0);
+  bool MaySkip(Workload workload) const {
+    if (!options_.workloads.empty() || has_skipped_) return false;
+    if (options_.only.empty()) return workload == Workload::kLinKv;
+    return std::ranges::all_of(scenarios_, [workload](const Scenario& one) {
+      // Released commands name these scenarios for a node that has only lin-kv.
+      return one.workload != workload || one.name == "lost_reply" ||
+             one.name == "late_heartbeat_reply" || one.name == "new_leader_read";
+    });
   }
 
   // A wrong answer says more than a crash, and an early scenario is simpler than a later one.
@@ -431,7 +439,8 @@ class Runner {
   std::map<Status, std::string> headlines_;  // of the workloads, for the run's last line
   bool has_test_ = false;
   bool knows_files_ = false;
-  bool only_lacks_ = false;  // the last workload has a request that the node does not serve
+  bool has_skipped_ = false;  // a workload, so the other workload is required
+  bool only_lacks_ = false;   // the last workload has a request that the node does not serve
 };
 
 }  // namespace

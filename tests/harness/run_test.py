@@ -372,6 +372,12 @@ class Scenarios(Case):
         super().look_at_reads()""")
         self.fails(node, "--workload=ryw", "--only=lost_reply", FEW, shows="lost_reply +failed.*refused")
 
+    def test_lost_reply_needs_only_one_of_the_workloads(self) -> None:
+        node = self.variant("""
+    def handle(self, src, body):
+        super().handle(src, {**body, "type": body["type"].replace("ryw_read", "unknown")})""")
+        self.assertRegex(self.verdict(3, node, "--only=lost_reply"), "(?s)^SKIPPED  ryw.*NOT TESTED  lin-kv")
+
     def test_only_a_scenario_with_cas_is_left_out_for_ryw(self) -> None:
         for line in self.harness(0, "run", "--list-scenarios").splitlines():
             text = self.harness(0, "run", "--print-scenario", line.split()[0])
