@@ -124,15 +124,15 @@ TEST(Render, WhatIsNotKnownIsNotSaidToBeExpected) {
 }
 
 TEST(Render, EstimatesAreShownOnlyIfTheDecisionFollowsThem) {
-  using Kind = protocol::Explanation::Decision;
-  for (const Kind kind : {Kind::kWait, Kind::kRedirect}) {
+  using Choice = protocol::Explanation::Decision;
+  for (const Choice kind : {Choice::kWait, Choice::kRedirect}) {
     for (const int64_t wait_ms : {1, 9}) {
       protocol::Explanation explain;
       explain.decision = kind;
       explain.expected_wait = Duration::Millis(wait_ms);
       explain.expected_redirect = Duration::Millis(2);
       const std::string shown = RenderExplanation(explain);
-      EXPECT_EQ(shown.find("expected") != shown.npos, (kind == Kind::kWait) == (wait_ms == 1))
+      EXPECT_EQ(shown.find("expected") != shown.npos, (kind == Choice::kWait) == (wait_ms == 1))
           << shown;
     }
   }

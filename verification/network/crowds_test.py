@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Crosses who was at a server first with who comes when the server is at its limit on connections.
 
 Each cell has its own server, and shows how many of the first clients, and how many of the newcomers, were served.
