@@ -86,6 +86,26 @@ class AddressTiming(unittest.TestCase):
                 10, [[[FAULTS[passing] | {"until": 7}, behaviour()], [FAULTS[lasting]]][::order]])
             for passing, lasting, order in itertools.product(FAULTS, FAULTS, (1, -1))})
 
+    def test_an_address_that_recovers_late_serves_a_call_although_the_next_machine_is_off(self):
+        self.assert_served({
+            (timeout, passing, order): cell(
+                timeout, [[[FAULTS[passing] | {"until": 0.7 * timeout}, behaviour()], [FAULTS["hangs"]]][::order],
+                          [[FAULTS["drops"]]] * 2])
+            for timeout, passing, order in itertools.product(TIMEOUTS, ("refuses", "drops", "hangs"), (1, -1))})
+
+    def test_the_pauses_after_a_busy_address_leave_time_for_the_last_round(self):
+        self.assert_served({
+            (timeout, passing, order): cell(
+                timeout, [[[FAULTS[passing] | {"until": 0.7 * timeout}, behaviour()], [FAULTS[lasting]]][::order]])
+            for timeout, (passing, lasting), order
+            in itertools.product(TIMEOUTS, itertools.permutations(("drops", "is_busy")), (1, -1))})
+
+    def test_a_call_does_not_wait_for_stopped_nodes_if_the_network_drops_ipv6(self):
+        self.assert_served({
+            (timeout, fault): cell(
+                timeout, [[[FAULTS["drops"]], [FAULTS[fault]]]] * 4 + [[[behaviour(answer=0.3 * timeout)]]])
+            for timeout, fault in itertools.product(TIMEOUTS, ("refuses", "closes"))})
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -46,7 +46,8 @@ class Socket:
     def recv(self, _):
         if now < self.ready_at:
             raise BlockingIOError
-        self.ready_at = math.inf
+        if self.reply:  # a closed connection stays readable
+            self.ready_at = math.inf
         return self.reply
 
 

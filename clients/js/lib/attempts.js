@@ -173,6 +173,15 @@ class Attempts {
   }
 
   /**
+   * Whether the deadline is near enough to justify another try. It never is for a long poll or under overload.
+   * @param {number} now
+   */
+  isLastRound(now) {
+    const { deadline, patienceMs, waitsMs } = this.#plan;
+    return now >= deadline - LAST_ROUND * patienceMs && !waitsMs && !this.#router.isOverloaded(now);
+  }
+
+  /**
    * Skips this endpoint in the current pass through the list, and delays the next try until `until`.
    * @param {number} at @param {number} until
    */

@@ -60,14 +60,15 @@ class Tries {
     if (slow && this.#attempts.nextAt === this.#dialCheckAt && now < slow.attempt.overdueAt) {
       const { endpoint: { resolver }, attempt: { at, overdueAt }, dial } = slow;
       this.#attempts.nextAt = overdueAt;
-      if (!dial.isConnecting) return undefined;
+      // In the last round, one of several endpoints gets no further turn for its other IP family.
+      if (!dial.isConnecting && (this.#hasOneEndpoint || !this.#attempts.isLastRound(now))) return undefined;
       if (!resolver.addresses.length) return void this.#checkDialSoon(slow, now);
       const hasOther = this.#hasOtherMachine(slow);
       if (this.#hasFreeAddress(slow, now) && !(hasOther && this.#backedUp === slow)) {
         this.#backedUp = slow;
         return { at, isFallback: true };
       }
-      if (!hasOther) return dial.address() ? undefined : void this.#checkDialSoon(slow, now);
+      if (!hasOther || !dial.isConnecting) return dial.address() ? undefined : void this.#checkDialSoon(slow, now);
     }
     if (slow && this.#routing.awaitsLookup(slow.endpoint, now - slow.attempt.began)) {
       return void (this.#attempts.nextAt = now + 5);
@@ -185,12 +186,14 @@ class Tries {
       for (const other of this.open) {
         if (other.dial.isConnecting && other.attempt.began < attempt.began) this.#fallBack(other);
       }
-    } else if (outcome === "broken" && one.isFallback && slow && performance.now() < slow.attempt.overdueAt) {
+    } else if (one.isFallback && slow && performance.now() < slow.attempt.overdueAt &&
+        (outcome === "broken" || (outcome === "busy" && this.#hasOneEndpoint && !retryAfterMs))) {
       // The endpoint has not failed while its other address may still answer.
       const now = performance.now();
       attempts.ended(attempt, "again", mayHaveEffect, 0, now);
       attempts.skip(attempt.at, now);
-      return this.#checkDialSoon(slow, now);
+      if (this.#hasOneEndpoint) this.#checkDialSoon(slow, now);
+      return;
     } else if (["broken", "untrusted", "busy"].includes(outcome)) {
       this.#fallBack(one);
     }
@@ -226,6 +229,10 @@ class Tries {
   #checkDialSoon({ attempt: { began, overdueAt } }, now) {
     const pauseMs = Math.min(DIAL_MS, (overdueAt - began) / 2); // a short timeout leaves time for both families
     this.#attempts.nextAt = this.#dialCheckAt = Math.min(overdueAt, now + pauseMs);
+  }
+
+  get #hasOneEndpoint() {
+    return this.#routing.endpoints.size === 1;
   }
 
   /** Whether the name has more endpoints than the call is waiting for. @param {Try} slow */

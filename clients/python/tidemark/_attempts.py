@@ -145,6 +145,11 @@ class Attempts:
         if is_allowed and at < min(one.overdue_at, self._deadline - patience / 4):
             one.overdue_at = self.next_at = at
 
+    def is_last_round(self, now: float) -> bool:
+        """Whether the deadline is near enough to justify another try. It never is for a long poll or under overload."""
+        is_late = now >= self._deadline - _LAST_ROUND * self._first_patience
+        return is_late and not self._waits and not self._router.is_overloaded(now)
+
     def skip(self, at: int, until: float) -> None:
         """Skips endpoint `at` in this pass through the endpoint list, and delays the next try until `until`."""
         self._asked.append(at)

@@ -40,6 +40,10 @@ class Tries:
         self._is_watching = False
         self._dial_check_at = math.nan
 
+    @property
+    def _has_one_endpoint(self) -> bool:
+        return len(self._routing.endpoints) == 1
+
     def choose(self, now: float) -> tuple[int, Endpoint, bool] | None:
         """Returns the endpoint to ask now, if there is one, and whether the try is a fallback."""
         routing, attempts = self._routing, self.attempts
@@ -87,7 +91,8 @@ class Tries:
 
     def _check_dial(self, slow: Try, now: float) -> tuple[int, Endpoint, bool] | None:
         self.attempts.next_at, endpoint = slow.attempt.overdue_at, slow.endpoint
-        if not slow.dial.is_connecting:
+        # In the last round, one of several endpoints gets no further turn for its other IP family.
+        if not slow.dial.is_connecting and (self._has_one_endpoint or not self.attempts.is_last_round(now)):
             return None
         if not slow.dial.address:  # the name is being looked up
             self._check_dial_soon(now)
@@ -166,11 +171,13 @@ class Tries:
             one.endpoint.resolver.fallbacks.served()
             for other in self.open:  # a later try has had less time to connect
                 other.dial.counts &= other.attempt.began < one.attempt.began
-        elif outcome == "broken" and one.is_fallback and self.taken_addresses(now):
+        elif one.is_fallback and self.taken_addresses(now) and (
+                outcome == "broken" or (outcome == "busy" and self._has_one_endpoint and not retry_after)):
             # The endpoint has not failed while its other address may still answer.
             attempts.ended(one.attempt, "again", may_have_effect, 0, now)
             attempts.skip(one.attempt.at, now)
-            self._check_dial_soon(now)
+            if self._has_one_endpoint:
+                self._check_dial_soon(now)
             return
         elif outcome in ("broken", "untrusted", "busy") and one.dial.counts:
             routing.fall_back(one.endpoint, one.attempt.began)
