@@ -38,6 +38,14 @@ function sessionStore(db, options) {
   const { keyOf, fetch, find, isFresh, put, update, extend } = sessionKeys(db, options);
   /** What each request has last loaded or saved. Its changes count from there. @type {WeakMap<Session, Data>} */
   const bases = new WeakMap();
+  /** The date that each request's cookie has unless the site changes that date. @type {WeakMap<Session, number>} */
+  const dates = new WeakMap();
+
+  /** @param {Session} session @param {Data} data */
+  function setBase(session, data, date = Date.parse(data.cookie?.expires)) {
+    bases.set(session, data);
+    dates.set(session, date);
+  }
 
   /** @param {string} sid @param {Session} session */
   async function load(sid, session) {
@@ -47,13 +55,14 @@ function sessionStore(db, options) {
     if (stored && token && !isNamedByCookie(session, sid, stored.data)) {
       stored = await fetch(sid, { session, maxStalenessMs: 0 });
     }
-    if (stored) bases.set(session, stored.data);
+    const maxAge = stored?.data.cookie?.originalMaxAge; // the plugin renews a cookie when it loads the session
+    if (stored) setBase(session, stored.data, maxAge ? Date.now() + maxAge : undefined);
     return stored ? copyOf(stored.data) : null;
   }
 
   /** @param {string} sid @param {Data} object @param {Session} session */
   async function create(sid, object, session) {
-    bases.set(session, (await put(sid, copyOf(object), { session })).data);
+    setBase(session, (await put(sid, copyOf(object), { session })).data);
   }
 
   /** @param {string} sid @param {string} generation @param {Data} object @param {Session} session */
@@ -62,22 +71,23 @@ function sessionStore(db, options) {
     const base = loaded && generationOf(sid, loaded) === generationOf(sid, data) ? loaded : undefined;
     const changes = Object.keys({ ...base, ...data })
       .filter((name) => name !== "cookie" && !areEqual(base?.[name], data[name])).map((name) => [name, data[name]]);
-    // By default the plugin saves at each page view.
-    const isRenewal = base && !changes.length &&
-      areAlike({ ...data.cookie, originalExpires: base.cookie?.originalExpires }, base.cookie);
+    const isAlike = areAlike({ ...data.cookie, originalExpires: loaded?.cookie?.originalExpires }, loaded?.cookie);
+    const isUntouched = isAlike && Math.abs(Date.parse(data.cookie?.expires) - (dates.get(session) ?? NaN)) < 1000;
+    const isRenewal = base && !changes.length && isAlike; // by default the plugin saves at each page view
     for (let saved; !saved;) {
       const stored = await fetch(sid, { session: new Session(), maxStalenessMs: 0 });
       if (!stored || generationOf(sid, stored.data) !== generation) {
         throw Object.assign(new Error("the session does not exist, or a login has replaced it"), { code: "ENOENT" });
       }
-      const { cookie } = isOvertaken(data.cookie, loaded?.cookie?.expires, stored.data.cookie) ? stored.data : data;
+      const isOlder = isUntouched && isOvertaken(data.cookie, loaded?.cookie?.expires, stored.data.cookie);
+      const { cookie } = isOlder ? stored.data : data;
       if (isRenewal && isFresh(stored, cookie)) return;
       const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie }) : data;
       // A renewal has a session of its own, so that a page view sets no token.
       const write = isRenewal ? extend(sid, stored, cookie, new Session()) : update(sid, stored, merged, session);
       saved = await write.catch(unlessConditionFailed);
     }
-    bases.set(session, data);
+    setBase(session, data);
   }
 
   /** @param {(session: Session) => Promise<unknown>} write @param {Callback} done @param {Data} [object] */

@@ -74,8 +74,11 @@ class HeldResponse {
     for (const call of this.#calls) if (call[0] === "writeHead") call[1] = [500];
   }
 
-  /** After the response, a handler may close the connection, as Express does after an error. That has to wait. */
-  keepConnection() {
+  /**
+   * After the response, a handler may close the connection, as Express does after an error. That has to wait.
+   * @param {() => unknown} [onClose] is called when a close begins to wait
+   */
+  keepConnection(onClose) {
     const res = this.#res;
     const ofSocket = res.socket && !res.stream ? [[res.socket, "destroy"], [res.socket, "end"]] : [];
     for (const [target, name] of [[res, "destroy"], ...ofSocket]) {
@@ -84,6 +87,7 @@ class HeldResponse {
         const isBroken = target !== res && ((name === "destroy" && all[0]) || !target.writable);
         if (isBroken || !this.isHeld) return close(...all);
         this.#closes.push(() => close(...all));
+        onClose?.();
         return target;
       });
     }

@@ -174,7 +174,8 @@ function holdResponse(res, exchange, isHttps) {
       if (!hasBegun && !res.headersSent && (mustWait() || checks.length || awaitsEnd)) {
         if (name === "writeHead") all = withoutHeaders(res, all);
         held.begin();
-        if (awaitsEnd) held.keepConnection();
+        // A close does not wait for the end, which never comes if the store's wrapper hangs.
+        if (awaitsEnd) held.keepConnection(() => isWaiting || beginBody());
       }
       hasBegun = true;
       if (!held.isHeld) return (held.forgetListeners(), inner[name].apply(res, all));

@@ -87,20 +87,27 @@ test("the wrong order of the plugins is refused", async () => {
   await assert.rejects(app.ready(), /before @fastify\/session/);
 });
 
-test("a late save, as in a WebSocket, keeps the changes and renewals of pages, but can end the session", async (t) => {
-  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
-  let ofSocket;
-  await visit((session) => (session.user = "ada"));
-  await visit((session) => (ofSocket = session));
-  for (const seconds of [9000, 18_000]) {
-    moveTo(seconds);
-    await visit((session) => (session.page = seconds));
-  }
-  delete cookies.tidemark; // which cannot cover the late saves
-  await ofSocket.save();
-  await Object.assign(ofSocket, { room: "a" }).save();
-  assert.equal(await visit(({ user, page, room }) => [user, page, room]), "ada,18000,a");
-  ofSocket.cookie.expires = new Date(0);
-  await ofSocket.save();
-  assert.equal(await visit(({ user }) => user), "undefined");
-});
+const ENDINGS = {
+  "an old date": () => ({ expires: new Date(0) }),
+  "a recent date": () => ({ expires: new Date(Date.now() - 1000) }),
+  "maxAge": () => ({ maxAge: 0 }),
+};
+for (const [how, ending] of Object.entries(ENDINGS)) {
+  test(`a late save, as in a WebSocket, keeps what pages have saved, but can end the session by ${how}`, async (t) => {
+    const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
+    let ofSocket;
+    await visit((session) => (session.user = "ada"));
+    await visit((session) => (ofSocket = session));
+    for (const seconds of [9000, 18_000]) {
+      moveTo(seconds);
+      await visit((session) => (session.page = seconds));
+    }
+    delete cookies.tidemark; // which cannot cover the late saves
+    await ofSocket.save();
+    await Object.assign(ofSocket, { room: "a" }).save();
+    assert.equal(await visit(({ user, page, room }) => [user, page, room]), "ada,18000,a");
+    Object.assign(ofSocket.cookie, ending());
+    await ofSocket.save();
+    assert.equal(await visit(({ user }) => user), "undefined");
+  });
+}

@@ -82,3 +82,12 @@ test("behind a wrapper, a session that is loaded outside of any request does not
   await call(loaded, "save");
   assert.deepEqual(await stored(), []);
 });
+
+test("a server can close a connection whose response waits for a wrapper that hangs", async (t) => {
+  const { visit, park } = await site(t, { wrap: (store) => Object.assign(WRAPPERS.forwards(store), { touch() {} }) });
+  await visit("/login");
+  const { req, res, response } = await park();
+  res.send("page");
+  req.socket.destroy();
+  await assert.rejects(response, { code: "ECONNRESET" });
+});
