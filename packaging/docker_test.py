@@ -29,7 +29,7 @@ TOP = pathlib.Path(__file__).absolute().parents[1]
 sys.dont_write_bytecode = True
 sys.path += [str(TOP / "cluster"), str(TOP / "tests")]
 from loopback import TIMEOUT, wait_for
-from rig.pages import matches, steps
+from rig.pages import blocks_in, matches, steps
 from rig.terminal import Shell
 
 BUILT = TOP if (TOP / "node/node").is_file() else TOP / "bazel-bin"
@@ -283,7 +283,7 @@ class Tools(AtTerminal):
         readme = page("README.md")
         replacements = dict(re.findall(r"^\| `(.*)` \| `(tidemark[\w-]*)` \|$", readme, re.MULTILINE))
         examples = replaced(readme, replacements | {"bazel build //node\n": ""})
-        blocks = re.findall(r"^```(\w*)\n(.*?)^```$", examples, re.MULTILINE | re.DOTALL)
+        blocks = blocks_in(examples)
         self.enter()
         (request,), (replies,) = ([block for _, block in blocks if word in block] for word in ("<<'END'", "init_ok"))
         self.type(f"cat >example <<'EXAMPLE'\n{request}EXAMPLE")

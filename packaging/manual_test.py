@@ -18,6 +18,7 @@ import tempfile
 import unittest
 
 from loopback import TIMEOUT, wait_for
+from rig import pages
 from rig.watched import own_address
 from rig.web import ask
 
@@ -53,8 +54,8 @@ tools/package() { "$TOP/tools/package" --programs "$TOP" "$@"; }
 
 
 def blocks(page):
-    """Returns the language and the text of each block."""
-    return re.findall(r"^```(\w+)\n(.*?)^```", (TOP / "docs" / page).read_text(), re.MULTILINE | re.DOTALL)
+    """Returns the language and the text of each block that has a language."""
+    return [(language, text) for language, text in pages.blocks(f"docs/{page}") if language]
 
 
 class Manual(unittest.TestCase):

@@ -19,7 +19,7 @@ import tempfile
 import unittest
 import zipfile
 
-from rig.pages import examples
+from rig.pages import blocks_in, examples
 
 sys.dont_write_bytecode = True
 from loopback import TIMEOUT, wait_for
@@ -50,7 +50,7 @@ def need(*command):
 
 def blocks(section):
     text = re.search(rf"^## {section}\n(.*?)^## ", (TOP / "docs/app-tests.md").read_text(), re.MULTILINE | re.DOTALL)[1]
-    return re.findall(r"^```\w+\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+    return [block for language, block in blocks_in(text) if language]
 
 
 def built(pattern):

@@ -7,6 +7,8 @@ import subprocess
 import sys
 import unittest
 
+from rig.pages import blocks_in
+
 PROGRAMS = {"//harness": "harness/harness", "//verification/fuzz_peers": "verification/fuzz_peers/fuzz_peers"}
 
 
@@ -14,7 +16,7 @@ def commands():
     for page in PAGES:
         with open(page, encoding="utf-8") as file:
             text = file.read()
-        for language, block in re.findall(r"^```([^\n]*)\n(.*?)^```", text, re.M | re.S):
+        for language, block in blocks_in(text):
             for line in block.replace("\\\n", " ").splitlines() if language in ("", "sh") else []:
                 line = re.sub(r"\s+#\s.*", "", line).strip()
                 if re.match(r"(bazel|bazel-bin/\S+|tools/\S+|echo|printf|maelstrom|node|client_cli)(\s|$)", line):

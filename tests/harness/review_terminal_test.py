@@ -2,16 +2,15 @@
 
   review_terminal_test.py HARNESS NODE CONVERSATION
 """
-import fcntl
 import os
-import pty
 import re
-import struct
 import subprocess
 import sys
 import tempfile
 import termios
 import unittest
+
+from rig.terminal import Terminal
 
 HARNESS, NODE, CONVERSATION = (os.path.abspath(path) for path in sys.argv[1:4])
 
@@ -32,24 +31,19 @@ class Review(unittest.TestCase):
 
     def press(self, keys):
         """Presses each key when the keys are shown. Returns what the terminal got."""
-        ours, theirs = pty.openpty()
-        fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 80, 0, 0))
-        before = termios.tcgetattr(theirs)
         environment = {key: value for key, value in os.environ.items() if key != "NO_COLOR"}
-        review = subprocess.Popen([HARNESS, "review"], stdin=theirs, stdout=theirs, stderr=theirs, env=environment)
+        review = self.enterContext(Terminal([HARNESS, "review"], size=(24, 80), env=environment))
         shown = ""
         while "still pending" not in shown:
-            shown += os.read(ours, 65536).decode()
+            shown += review.until("(?s).")
             if keys and shown.count("q quit") > shown.count("pressed "):
-                while termios.tcgetattr(theirs)[3] & termios.ICANON:  # until it waits for a single key
-                    self.assertIsNone(review.poll())
+                while review.modes()[3] & termios.ICANON:  # until it waits for a single key
+                    self.assertIsNone(review.process.poll())
                 shown += "pressed " + keys[0]
-                os.write(ours, keys[0].encode())
+                review.press(keys[0])
                 keys = keys[1:]
-        self.assertEqual(review.wait(), 0)
-        self.assertEqual(termios.tcgetattr(theirs), before, "the terminal is as it was")
-        os.close(ours)
-        os.close(theirs)
+        self.assertEqual(review.process.wait(), 0)
+        self.assertEqual(review.modes(), review.initial_modes, "the terminal is as it was")
         return shown
 
     def text(self):

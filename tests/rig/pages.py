@@ -10,8 +10,11 @@ SHOWN_PROMPT = re.compile(r"(\$ |n\d @\d+> )(.*)")
 def blocks(page: str, heading: str = "") -> list[tuple[str, str]]:
     """Returns the language and the text of each code block, from the heading on. `page` is a path from the top."""
     text = (TOP / page).read_text(encoding="utf-8")
-    begin = text.index(f"# {heading}\n") if heading else 0
-    return re.findall(r"^```([^\n]*)\n(.*?)^```$", text[begin:], re.MULTILINE | re.DOTALL)
+    return blocks_in(text[text.index(f"# {heading}\n") if heading else 0:])
+
+
+def blocks_in(text: str) -> list[tuple[str, str]]:
+    return re.findall(r"^```([^\n]*)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
 
 
 def examples(page: str, language: str, heading: str = "") -> list[str]:

@@ -51,6 +51,7 @@ class Terminal(contextlib.ExitStack):
         super().__init__()
         self.descriptor, device = pty.openpty()
         termios.tcsetwinsize(device, size)
+        self.initial_modes = self.modes()
         options = {"stdin": device, "stdout": device, "stderr": device, **options}
         if controlling:
             command, options["preexec_fn"] = ["setsid", "--ctty", *command], _restore_interrupt
@@ -58,6 +59,9 @@ class Terminal(contextlib.ExitStack):
         os.close(device)
         self.callback(os.close, self.descriptor)  # hangs up, which ends an interactive shell
         self.callback(self.process.terminate)
+
+    def modes(self) -> list[Any]:
+        return termios.tcgetattr(self.descriptor)
 
     def press(self, keys: str | bytes) -> None:
         os.write(self.descriptor, keys.encode() if isinstance(keys, str) else keys)

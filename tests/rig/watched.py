@@ -13,6 +13,7 @@ import loopback
 from loopback import NODE, wait_for
 
 from rig import nodes
+from rig.pages import blocks_in
 from rig.programs import new_token
 from rig.web import ask
 
@@ -109,7 +110,7 @@ class Cluster(loopback.Stack):
     def balance(self, manual: str) -> str:
         """Starts haproxy as the manual has it, but without TLS. Returns its URL."""
         addresses = {"9": own_address()} | {str(i + 1): node.host for i, node in enumerate(self.nodes)}
-        (configuration,) = re.findall(r"```haproxy\n(.*?)```", manual, re.DOTALL)
+        (configuration,) = (text for language, text in blocks_in(manual) if language == "haproxy")
         configuration = re.sub(r"10\.0\.0\.(\d)", lambda found: addresses[found[1]], configuration)
         (self.dir / "haproxy.cfg").write_text(re.sub(r" check-ssl ca-file \S+", "", configuration))
         assert HAPROXY, "haproxy is not installed"
