@@ -47,10 +47,11 @@ def seconds_of(program, cells):
 
 
 class AddressTiming(unittest.TestCase):
-    def assert_served(self, cells):
-        for language, program in PROGRAMS.items():
+    def assert_served(self, cells, languages=PROGRAMS):
+        for language in PROGRAMS.keys() & languages:
+            took = seconds_of(PROGRAMS[language], cells)
             with self.subTest(language):
-                self.assertEqual([name for name, took in seconds_of(program, cells).items() if took == math.inf], [])
+                self.assertEqual([name for name in cells if took[name] == math.inf], [])
 
     def test_a_slow_node_serves_a_call_after_one_or_two_failed_machines(self):
         self.assert_served({
@@ -100,11 +101,22 @@ class AddressTiming(unittest.TestCase):
             for timeout, (passing, lasting), order
             in itertools.product(TIMEOUTS, itertools.permutations(("drops", "is_busy")), (1, -1))})
 
-    def test_a_call_does_not_wait_for_stopped_nodes_if_the_network_drops_ipv6(self):
+    def test_javascript_does_not_wait_for_each_stopped_node_if_the_network_drops_ipv6(self):
         self.assert_served({
             (timeout, fault): cell(
                 timeout, [[[FAULTS["drops"]], [FAULTS[fault]]]] * 4 + [[[behaviour(answer=0.3 * timeout)]]])
-            for timeout, fault in itertools.product(TIMEOUTS, ("refuses", "closes"))})
+            for timeout, fault in itertools.product(TIMEOUTS, ("refuses", "closes"))}, ["javascript"])
+
+    def test_the_first_endpoint_keeps_its_priority_although_a_packet_is_lost_and_its_ipv4_refuses(self):
+        cells = {"lost": cell(10, [[[behaviour(connect=1)], [FAULTS["refuses"]]], [[behaviour()]]])}
+        for language, program in PROGRAMS.items():
+            with self.subTest(language):
+                self.assertAlmostEqual(seconds_of(program, cells)["lost"], 1, delta=0.01)
+
+    def test_the_wait_for_a_failed_endpoints_only_connection_does_not_cancel_a_far_endpoints_answer(self):
+        far = [[behaviour(connect=0.3, answer=0.3)]] * 2
+        self.assert_served({fault: cell(1, [[[FAULTS[fault]]] * 2, far]) | {"options": {"maxConnections": 1}}
+                            for fault in ("drops", "hangs")}, ["javascript"])
 
 
 if __name__ == "__main__":

@@ -66,7 +66,7 @@ Math.random = () => 0.5;
 const { Client, Unavailable } = require("../js");
 
 async function secondsOfRead() {
-  const db = new Client(Object.keys(cell.names), { timeoutMs: cell.timeout * 1000, route: cell.route });
+  const db = new Client(Object.keys(cell.names), { timeoutMs: cell.timeout * 1000, route: cell.route, ...cell.options });
   let seconds;
   db.get("key").then(() => now / 1000, (error) => (error instanceof Unavailable ? Infinity : Promise.reject(error)))
     .then((result) => (seconds = result));

@@ -96,8 +96,8 @@ class Tries {
   async admit(at, timeoutMs, deadline) {
     const [{ router, endpoints }, endpoint, now] = [this.#routing, this.#routing.endpoint(at), performance.now()];
     // Waiting for a slot cancels this call's earlier tries. If one of them is still unanswered at this endpoint,
-    // cancelling it helps only if its connection is dead. So first let that try run for half of the call's timeout.
-    const slow = this.#attempts.open.find((one) => one.at === at);
+    // cancelling it helps only if its connection is dead. So first let each try run for half of the call's timeout.
+    const slow = this.#attempts.open.some((one) => one.at === at) && this.#attempts.open.at(-1);
     if (slow && now < slow.began + timeoutMs / 2) {
       return void this.#attempts.skip(at, Math.min(now + timeoutMs / 5, slow.began + timeoutMs / 2));
     }
@@ -192,7 +192,9 @@ class Tries {
       const now = performance.now();
       attempts.ended(attempt, "again", mayHaveEffect, 0, now);
       attempts.skip(attempt.at, now);
-      if (this.#hasOneEndpoint) this.#checkDialSoon(slow, now);
+      // But if an earlier endpoint is silent too, the network probably drops that family, so ask the next endpoint now.
+      const isFirstHere = this.open.find((other) => other.endpoint === endpoint) === slow;
+      if (!isFirstHere || this.open[0] === slow) this.#checkDialSoon(slow, now);
       return;
     } else if (["broken", "untrusted", "busy"].includes(outcome)) {
       this.#fallBack(one);

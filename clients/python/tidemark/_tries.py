@@ -176,8 +176,7 @@ class Tries:
             # The endpoint has not failed while its other address may still answer.
             attempts.ended(one.attempt, "again", may_have_effect, 0, now)
             attempts.skip(one.attempt.at, now)
-            if self._has_one_endpoint:
-                self._check_dial_soon(now)
+            self._check_dial_soon(now)
             return
         elif outcome in ("broken", "untrusted", "busy") and one.dial.counts:
             routing.fall_back(one.endpoint, one.attempt.began)
