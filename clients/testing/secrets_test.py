@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import unittest
@@ -10,7 +11,6 @@ import nodes
 import tidemark
 from languages import has_node
 from loopback import TIMEOUT, Stack, local_name, start_cluster, wait_for
-from rig.pages import examples
 
 ROOT = pathlib.Path(__file__).absolute().parents[2]
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
@@ -88,7 +88,8 @@ class Secrets(unittest.TestCase):
                    *map(start, javascript("process.stdin.on('data', () => db.get('shop/x').then(console.log))")),
                    start([CLIENT, "--json", "watch", "shop/x", "--since", db.changes("shop/").since])]
         assert_all_read("before")
-        add, hand_out, revoke = examples("docs/operations.md", "", "Rotating an access token")[:3]
+        recipe = (ROOT / "docs/operations.md").read_text().split("# Rotating an access token")[1]
+        add, hand_out, revoke = re.findall(r"```\n(.*?)```", recipe, re.DOTALL)[:3]
         old = (folder / "shop.token").read_text()
         shell(add)
         wait_for(lambda: is_accepted((folder / "shop.token.new").read_text()))
