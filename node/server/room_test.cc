@@ -216,7 +216,7 @@ TEST_F(LongTail, RejectsWritesBeyondTheLimit) {
     ExpectOverloaded(cluster_.Write("n1", "x", "9"));
     cluster_.Send("n2", WriteRequest{protocol::Write{"x", "8"}, {}});
     cluster_.Advance(100);
-    EXPECT_EQ(Uncommitted(), 5u);
+    ASSERT_EQ(Uncommitted(), 5u);
   }
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "0") << "reads go on";
   FreeDisks();
