@@ -319,7 +319,7 @@ struct PeerProgress {  // what a leader knows of a peer
   bool operator==(const PeerProgress&) const = default;
 };
 
-// The certificate or CA of a port that expires first.
+// A certificate or CA of a port that expires first, or needs renewal.
 struct CertificateStatus {
   std::string port;               // "clients", "peers" or "upstreams"
   int64_t remaining_seconds = 0;  // negative once it has expired
@@ -356,7 +356,7 @@ struct StatusOk {
   // limit.
   std::optional<uint64_t> data_bytes;
   uint64_t max_data_bytes = 0;
-  std::vector<CertificateStatus> certificates;  // the front end adds one for each port with TLS
+  std::vector<CertificateStatus> certificates;  // the front end adds those of the ports with TLS
   bool operator==(const StatusOk&) const = default;
 };
 
