@@ -44,6 +44,7 @@ class Review(unittest.TestCase):
                 keys = keys[1:]
         self.assertEqual(review.process.wait(), 0)
         self.assertEqual(review.modes(), review.initial_modes, "the terminal is as it was")
+        self.assertNotIn("\ufffd", shown, "the output is valid UTF-8")
         return shown
 
     def text(self):
