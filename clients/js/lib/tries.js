@@ -60,7 +60,7 @@ class Tries {
     if (slow && this.#attempts.nextAt === this.#dialCheckAt && now < slow.attempt.overdueAt) {
       const { endpoint: { resolver }, attempt: { at, overdueAt }, dial } = slow;
       this.#attempts.nextAt = overdueAt;
-      // In the last round, one of several endpoints gets no further turn for its other IP family.
+      // With several endpoints, the last round may not return to this one, so try its other IP family now.
       if (!dial.isConnecting && (this.#hasOneEndpoint || !this.#attempts.isLastRound(now))) return undefined;
       if (!resolver.addresses.length) return void this.#checkDialSoon(slow, now);
       const hasOther = this.#hasOtherMachine(slow);

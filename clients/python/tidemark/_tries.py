@@ -91,7 +91,7 @@ class Tries:
 
     def _check_dial(self, slow: Try, now: float) -> tuple[int, Endpoint, bool] | None:
         self.attempts.next_at, endpoint = slow.attempt.overdue_at, slow.endpoint
-        # In the last round, one of several endpoints gets no further turn for its other IP family.
+        # With several endpoints, the last round may not return to this one, so try its other IP family now.
         if not slow.dial.is_connecting and (self._has_one_endpoint or not self.attempts.is_last_round(now)):
             return None
         if not slow.dial.address:  # the name is being looked up
