@@ -60,7 +60,7 @@ def blocks(page):
 
 class Manual(unittest.TestCase):
     def setUp(self):
-        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory("n1", dir=os.environ.get("TEST_TMPDIR"))))
         self.network = own_address().rpartition(".")[0]
         self.exports = ""
         self.processes = []
@@ -69,6 +69,9 @@ class Manual(unittest.TestCase):
     def at(self, machine, text):
         """Returns the text with the addresses of this test, and the paths of the machine."""
         text = re.sub(r"(?<![\w.])/(etc|usr|run|var)/", lambda found: f"{self.dir}/{machine}{found[0]}", text)
+        return self.with_addresses(text)
+
+    def with_addresses(self, text):
         return text.replace("127.0.0.1", "10.0.0.100").replace("10.0.0.", self.network + ".")
 
     def start(self, *command, **variables):
@@ -86,6 +89,9 @@ class Manual(unittest.TestCase):
     def start_service(self, machine, suffix=""):
         self.stop_service(machine)
         root = self.dir / machine
+        # Paths are replaced only now, because the manual's sed would also change an "n1" in the test's folder.
+        for config in root.glob("etc/tidemark/*.toml"):
+            config.write_text(re.sub(r'"(?=/(etc|var/lib)/tidemark)', f'"{root}', config.read_text()))
         unit = dict(re.findall(r"^(\w+)=(.*)", self.at(machine, (root / f"usr/lib/systemd/system/tidemark{suffix}.service").read_text()), re.MULTILINE))
         file = pathlib.Path(unit.get("EnvironmentFile", os.devnull).lstrip("-"))
         lines = unit.get("Environment", "").split() + (file.read_text().splitlines() if file.exists() else [])
@@ -124,7 +130,7 @@ class Manual(unittest.TestCase):
         self.type("own", certificates)
         self.type("n4", install)
         example = self.dir / "n4/usr/share/tidemark/tidemark.toml"
-        example.write_text(self.at("n4", example.read_text()))
+        example.write_text(self.with_addresses(example.read_text()))
         self.type("n4", start)
         self.assertRegex(self.type("own", add), r"(?s)n4 +voter +ready.*\nhealthy")
         self.assertEqual(self.type("own", "tidemark --connect 10.0.0.4 get x"), '"new"\n')
@@ -163,7 +169,7 @@ class Manual(unittest.TestCase):
         self.type("own", certificate)
         self.type("r1", install)
         example = self.dir / "r1/usr/share/tidemark/replica.toml"
-        example.write_text(self.at("r1", example.read_text()))
+        example.write_text(self.with_addresses(example.read_text()))
         self.type("r1", service)
         wait_for(lambda: "ready" in self.type("own", "curl -s --cacert certs/client-ca.pem https://10.0.0.21:7410/readyz").split('"'))
         urls += [run(tier)[1], run(flags)[1]]
@@ -211,7 +217,7 @@ class Manual(unittest.TestCase):
         def on_each_machine(prefix, block):
             for number in "123":
                 example = self.dir / f"{prefix}{number}/usr/share/tidemark/tidemark.toml"
-                example.write_text(self.at(prefix + number, example.read_text()))
+                example.write_text(self.with_addresses(example.read_text()))
                 self.type(prefix + number, block.replace("id=n1", f"id=n{number}").replace("address=10.0.0.1", f"address=10.0.0.{number}"))
 
         on_each_machine("n", configure)
