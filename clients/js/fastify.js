@@ -2,7 +2,7 @@
 // Sessions for Fastify.
 
 const { Cookie, lineOf } = require("./lib/cookie.js");
-const { sessionStore } = require("./lib/fastify_store.js");
+const { sessionStore, watchRenewals } = require("./lib/fastify_store.js");
 const { attachSession, isHttps } = require("./lib/middleware.js");
 
 /** @typedef {(request: any, reply: any, done: () => void) => void} Hook */
@@ -16,6 +16,7 @@ async function plugin(app, options) {
   const upgrades = new WeakMap();
   /** The cookie is added to the raw response, and so after every hook that saves a session. @type {Hook} */
   const enter = (request, reply, done) => {
+    if (!request.tidemark && request.sessionStore) watchRenewals(request);
     request.tidemark = attachSession(cookie, request.raw, reply.raw, request);
     const exchange = request.tidemark._exchange;
     if (app.websocketServer && exchange?.isWebSocket && !upgrades.has(request.raw)) {

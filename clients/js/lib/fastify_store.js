@@ -4,7 +4,7 @@
 const { openRequests } = require("./middleware.js");
 const { report } = require("./report.js");
 const { Session, chosen } = require("./session.js");
-const { areAlike, isOvertaken, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
+const { areAlike, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
 const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
@@ -24,13 +24,36 @@ function isNamedByCookie(session, sid, data) {
   return Boolean(openRequests.get(session)?.headers.cookie?.includes(name));
 }
 
+/** Each session object's cookie, without the site's unsaved changes. @type {WeakMap<Data, string>} */
+const cookies = new WeakMap();
+/** @param {Data} object */
+const rememberCookie = (object) => cookies.set(object, JSON.stringify(object.cookie));
+/** @param {Data} object */
+const hasSameCookie = (object) => cookies.get(object) === JSON.stringify(object.cookie);
+
+/** @this {Data} */
+function touch() {
+  const wasSame = hasSameCookie(this);
+  Object.getPrototypeOf(this).touch.call(this);
+  if (wasSame) rememberCookie(this);
+}
+
 /**
- * Returns the Tidemark session of the request, which the plugin's object has under a symbol. A handler of a WebSocket
- * does not run in that session.
- * @param {any} object
+ * Records the plugin's renewals of the cookie, at a load and in `touch`. In a WebSocket, the date of a renewal may pass
+ * before the next save. The store could not tell that date from one with which the site ends the session.
+ * @param {any} request
  */
-const ownerOf = (object) =>
-  Object.getOwnPropertySymbols(object).map((name) => object[name]?.tidemark).find((one) => one instanceof Session);
+function watchRenewals(request) {
+  let { session } = request;
+  /** @param {Data} object */
+  function set(object) {
+    session = object;
+    if (!object?.touch || Object.hasOwn(object, "touch")) return;
+    rememberCookie(object);
+    Object.defineProperty(object, "touch", { value: touch, writable: true, configurable: true });
+  }
+  Object.defineProperty(request, "session", { get: () => session, set, enumerable: true, configurable: true });
+}
 
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
 function sessionStore(db, options) {
@@ -38,14 +61,6 @@ function sessionStore(db, options) {
   const { keyOf, fetch, find, isFresh, put, update, extend } = sessionKeys(db, options);
   /** What each request has last loaded or saved. Its changes count from there. @type {WeakMap<Session, Data>} */
   const bases = new WeakMap();
-  /** The date that each request's cookie has unless the site changes that date. @type {WeakMap<Session, number>} */
-  const dates = new WeakMap();
-
-  /** @param {Session} session @param {Data} data */
-  function setBase(session, data, date = Date.parse(data.cookie?.expires)) {
-    bases.set(session, data);
-    dates.set(session, date);
-  }
 
   /** @param {string} sid @param {Session} session */
   async function load(sid, session) {
@@ -55,56 +70,60 @@ function sessionStore(db, options) {
     if (stored && token && !isNamedByCookie(session, sid, stored.data)) {
       stored = await fetch(sid, { session, maxStalenessMs: 0 });
     }
-    const maxAge = stored?.data.cookie?.originalMaxAge; // the plugin renews a cookie when it loads the session
-    if (stored) setBase(session, stored.data, maxAge ? Date.now() + maxAge : undefined);
+    if (stored) bases.set(session, stored.data);
     return stored ? copyOf(stored.data) : null;
   }
 
   /** @param {string} sid @param {Data} object @param {Session} session */
   async function create(sid, object, session) {
-    setBase(session, (await put(sid, copyOf(object), { session })).data);
+    const data = copyOf(object);
+    bases.set(session, (await put(sid, data, { session })).data);
+    cookies.set(object, JSON.stringify(data.cookie));
   }
 
   /** @param {string} sid @param {string} generation @param {Data} object @param {Session} session */
   async function replace(sid, generation, object, session) {
-    const [data, loaded] = [copyOf(object), bases.get(session)];
+    const [data, loaded, isSameCookie] = [copyOf(object), bases.get(session), hasSameCookie(object)];
     const base = loaded && generationOf(sid, loaded) === generationOf(sid, data) ? loaded : undefined;
     const changes = Object.keys({ ...base, ...data })
       .filter((name) => name !== "cookie" && !areEqual(base?.[name], data[name])).map((name) => [name, data[name]]);
-    const isAlike = areAlike({ ...data.cookie, originalExpires: loaded?.cookie?.originalExpires }, loaded?.cookie);
-    const isUntouched = isAlike && Math.abs(Date.parse(data.cookie?.expires) - (dates.get(session) ?? NaN)) < 1000;
-    const isRenewal = base && !changes.length && isAlike; // by default the plugin saves at each page view
+    // By default the plugin saves at each page view.
+    const isRenewal = base && !changes.length &&
+      areAlike({ ...data.cookie, originalExpires: base.cookie?.originalExpires }, base.cookie);
     for (let saved; !saved;) {
       const stored = await fetch(sid, { session: new Session(), maxStalenessMs: 0 });
       if (!stored || generationOf(sid, stored.data) !== generation) {
         throw Object.assign(new Error("the session does not exist, or a login has replaced it"), { code: "ENOENT" });
       }
-      const isOlder = isUntouched && isOvertaken(data.cookie, loaded?.cookie?.expires, stored.data.cookie);
-      const { cookie } = isOlder ? stored.data : data;
+      // Keep a later renewal by another request. `originalExpires` is the date with which the session was loaded.
+      const theirs = stored.data.cookie;
+      const isOlder = theirs?.expires > data.cookie?.expires && theirs.expires !== data.cookie.originalExpires;
+      const cookie = isSameCookie && isOlder ? theirs : data.cookie;
       if (isRenewal && isFresh(stored, cookie)) return;
-      const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie }) : data;
+      const merged = copyOf({ ...(base ? { ...stored.data, ...Object.fromEntries(changes) } : data), cookie });
       // A renewal has a session of its own, so that a page view sets no token.
       const write = isRenewal ? extend(sid, stored, cookie, new Session()) : update(sid, stored, merged, session);
       saved = await write.catch(unlessConditionFailed);
     }
-    setBase(session, data);
+    bases.set(session, data);
+    cookies.set(object, JSON.stringify(data.cookie));
   }
 
-  /** @param {(session: Session) => Promise<unknown>} write @param {Callback} done @param {Data} [object] */
-  function save(write, done, object = {}) {
-    const session = chosen(ownerOf(object));
+  /** @param {(session: Session) => Promise<unknown>} write @param {Callback} done */
+  function save(write, done) {
+    const session = chosen();
     report(session._track(write(session), { isSave: true }), done);
   }
 
   /** @type {import("../fastify.js").SessionStore} */
   const store = {
     get: (sid, done) => void report(load(sid, chosen()), done),
-    set: (sid, object, done) => save((session) => create(sid, object, session), done, object),
+    set: (sid, object, done) => save((session) => create(sid, object, session), done),
     compareAndSet: (sid, generation, object, done) =>
-      save((session) => replace(sid, generation, object, session), done, object),
+      save((session) => replace(sid, generation, object, session), done),
     destroy: (sid, done) => save(async (session) => db.delete(keyOf(sid), { session }), done),
   };
   return store;
 }
 
-module.exports = { sessionStore };
+module.exports = { sessionStore, watchRenewals };

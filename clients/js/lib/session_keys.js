@@ -16,7 +16,6 @@ const { decode, encode, encodeCompact, encodeShort, encoderOf } = require("./sto
 
 const DEFAULT_TTL_MS = 86_400_000;
 const MAX_TTL_MS = 3650 * 86_400_000;
-const MAX_SKEW_MS = 60_000;
 const HASH = /^[0-9a-f]{64}$/;
 // A key has only the hash of a session's id. So `all` lists an opaque id, which is this prefix followed by the hash.
 const OPAQUE = "tidemark-hash-";
@@ -47,16 +46,6 @@ const isDataFull = (error) => error?.reason === "data_full";
 function areAlike({ expires, originalMaxAge, ...rest } = {}, other = {}) {
   return !expires === !other.expires && Math.abs((originalMaxAge ?? 0) - (other.originalMaxAge ?? 0)) < 1000 &&
     Object.keys(rest).every((name) => rest[name] === other[name]);
-}
-
-/**
- * Whether another request has renewed the session beyond this cookie's date, which in a WebSocket may have passed long
- * ago. A date well before the loaded one shortens the session on purpose. The margin is for the servers' clocks.
- * @param {Data | undefined} cookie @param {string | undefined} loadedDate @param {Data | undefined} storedCookie
- */
-function isOvertaken(cookie, loadedDate, storedCookie) {
-  const [own, loaded, stored] = [cookie?.expires, loadedDate, storedCookie?.expires].map(Date.parse);
-  return stored > Math.max(own, loaded) && own >= loaded - Math.min((cookie?.originalMaxAge ?? 0) / 10, MAX_SKEW_MS);
 }
 
 /** @param {unknown} error */
@@ -208,6 +197,4 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
   return { prefix, keyOf, fetch, find, expiryOf, isFresh, writeWith, put, update, extend, remove, count, all, clear };
 }
 
-module.exports = {
-  DEFAULT_TTL_MS, areAlike, checkedId, hashOf, isOpaque, isOvertaken, sessionKeys, unlessConditionFailed,
-};
+module.exports = { DEFAULT_TTL_MS, areAlike, checkedId, hashOf, isOpaque, sessionKeys, unlessConditionFailed };

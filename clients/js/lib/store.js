@@ -10,7 +10,7 @@ const { withOldOptions } = require("./old_store.js");
 const { report } = require("./report.js");
 const { addCookieCheck } = require("./response.js");
 const { Session, chosen } = require("./session.js");
-const { areAlike, checkedId, hashOf, isOvertaken, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
+const { areAlike, checkedId, hashOf, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
 const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
@@ -28,6 +28,18 @@ const { areEqual, copyOf } = require("./stored_session.js");
  * @property {Set<string>} [reassigned] the properties that were assigned the value with which they were loaded
  * @property {Promise<Stored | undefined | null>} [latest] a linearizable read, from the first such assignment
  */
+
+const MAX_SKEW_MS = 60_000;
+
+/**
+ * Whether another request has renewed the session beyond this cookie's date, which in a WebSocket may have passed long
+ * ago. A date well before the loaded one shortens the session on purpose. The margin is for the servers' clocks.
+ * @param {Data | undefined} cookie @param {string | undefined} loadedDate @param {Data | undefined} storedCookie
+ */
+function isOvertaken(cookie, loadedDate, storedCookie) {
+  const [own, loaded, stored] = [cookie?.expires, loadedDate, storedCookie?.expires].map(Date.parse);
+  return stored > Math.max(own, loaded) && own >= loaded - Math.min((cookie?.originalMaxAge ?? 0) / 10, MAX_SKEW_MS);
+}
 
 /**
  * What another request has made of the cookie stays, unless this request has changed the cookie or renewed it later.

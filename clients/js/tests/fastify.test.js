@@ -92,22 +92,55 @@ const ENDINGS = {
   "a recent date": () => ({ expires: new Date(Date.now() - 1000) }),
   "maxAge": () => ({ maxAge: 0 }),
 };
-for (const [how, ending] of Object.entries(ENDINGS)) {
-  test(`a late save, as in a WebSocket, keeps what pages have saved, but can end the session by ${how}`, async (t) => {
+const EARLIER_CALLS = [[], ["touch"], ["reload"], ["reload", "touch"], ["touch", "save"]];
+for (const [how, calls] of Object.keys(ENDINGS).flatMap((how) => EARLIER_CALLS.map((calls) => [how, calls]))) {
+  test(`a WebSocket's late save after [${calls}] keeps the login, but ${how} ends the session`, async (t) => {
     const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
-    let ofSocket;
+    let handshake;
     await visit((session) => (session.user = "ada"));
-    await visit((session) => (ofSocket = session));
+    await visit((_, request) => (handshake = request));
+    moveTo(5000);
+    await visit((session) => (session.page = 5000));
+    for (const name of calls) await handshake.session[name]();
     for (const seconds of [9000, 18_000]) {
       moveTo(seconds);
       await visit((session) => (session.page = seconds));
     }
     delete cookies.tidemark; // which cannot cover the late saves
+    const ofSocket = handshake.session;
     await ofSocket.save();
     await Object.assign(ofSocket, { room: "a" }).save();
-    assert.equal(await visit(({ user, page, room }) => [user, page, room]), "ada,18000,a");
-    Object.assign(ofSocket.cookie, ending());
+    assert.equal(await visit(({ user, room }) => [user, room]), "ada,a");
+    Object.assign(ofSocket.cookie, ENDINGS[how]());
     await ofSocket.save();
     assert.equal(await visit(({ user }) => user), "undefined");
   });
 }
+
+for (const calls of EARLIER_CALLS) {
+  test(`a WebSocket's save after [${calls}] can undo what a page has saved since the handshake`, async (t) => {
+    const { visit, cookies } = await site(t, withDefaults);
+    let handshake;
+    await visit((session) => (session.room = "a"));
+    await visit((_, request) => (handshake = request));
+    await visit((session) => Object.assign(session, { room: "b", user: "ada" }));
+    for (const name of calls) await handshake.session[name]();
+    delete handshake.session.user;
+    await Object.assign(handshake.session, { room: "a" }).save();
+    delete cookies.tidemark;
+    assert.equal(await visit(({ user, room }) => [user, room]), ",a");
+  });
+}
+
+test("a WebSocket can shorten its session, although the WebSocket touches the session before the save", async (t) => {
+  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
+  let ofSocket;
+  await visit((session) => (ofSocket = session));
+  moveTo(5000);
+  await visit((session) => (session.user = "ada"));
+  ofSocket.cookie.maxAge = 1_000_000;
+  ofSocket.touch();
+  await ofSocket.save();
+  delete cookies.tidemark;
+  assert.equal(await visit(({ cookie }) => cookie.originalMaxAge), "1000000");
+});
