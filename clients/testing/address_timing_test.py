@@ -1,7 +1,8 @@
 """Crosses the faults of addresses with timeouts and numbers of endpoints, for Python and JavaScript.
 
-The packages run on a simulated network with a virtual clock. Each program gets a JSON list of cells, makes one read
-with a new client for each cell, and prints after how many seconds the read succeeded, or Infinity.
+The packages run on a simulated network with a virtual clock. Each program gets a JSON list of cells, makes each cell's
+reads with a new client, and prints after how many seconds the last read succeeded, or Infinity. It fails if an
+address has more unanswered reads than the client has connections.
 """
 
 import itertools
@@ -38,7 +39,7 @@ def cell(timeout, machines, has_one_name=False, route="ordered"):
         own = dict(zip((f"2001:db8::{number}", f"192.0.2.{number}"), machine))
         names.setdefault("kv.test" if has_one_name else f"n{number}.test", []).extend(own)
         addresses |= own
-    return {"timeout": timeout, "route": route, "names": names, "addresses": addresses}
+    return {"timeout": timeout, "route": route, "connections": 64, "reads": 1, "names": names, "addresses": addresses}
 
 
 def seconds_of(program, cells):
@@ -47,7 +48,8 @@ def seconds_of(program, cells):
 
 
 class AddressTiming(unittest.TestCase):
-    def assert_served(self, cells, languages=PROGRAMS):
+    def assert_served(self, cells, languages=PROGRAMS, limits=(1, 2, 64)):
+        cells = {(name, limit): one | {"connections": limit} for name, one in cells.items() for limit in limits}
         for language in PROGRAMS.keys() & languages:
             took = seconds_of(PROGRAMS[language], cells)
             with self.subTest(language):
@@ -85,21 +87,23 @@ class AddressTiming(unittest.TestCase):
         self.assert_served({
             (passing, lasting, order): cell(
                 10, [[[FAULTS[passing] | {"until": 7}, behaviour()], [FAULTS[lasting]]][::order]])
-            for passing, lasting, order in itertools.product(FAULTS, FAULTS, (1, -1))})
+            for passing, lasting, order in itertools.product(FAULTS, FAULTS, (1, -1))},
+            limits=[64])  # a hanging request would keep the only connection for half of the timeout
 
     def test_an_address_that_recovers_late_serves_a_call_although_the_next_machine_is_off(self):
         self.assert_served({
             (timeout, passing, order): cell(
                 timeout, [[[FAULTS[passing] | {"until": 0.7 * timeout}, behaviour()], [FAULTS["hangs"]]][::order],
                           [[FAULTS["drops"]]] * 2])
-            for timeout, passing, order in itertools.product(TIMEOUTS, ("refuses", "drops", "hangs"), (1, -1))})
+            for timeout, passing, order in itertools.product(TIMEOUTS, ("refuses", "drops", "hangs"), (1, -1))},
+            limits=[64])
 
     def test_the_pauses_after_a_busy_address_leave_time_for_the_last_round(self):
         self.assert_served({
             (timeout, passing, order): cell(
                 timeout, [[[FAULTS[passing] | {"until": 0.7 * timeout}, behaviour()], [FAULTS[lasting]]][::order]])
             for timeout, (passing, lasting), order
-            in itertools.product(TIMEOUTS, itertools.permutations(("drops", "is_busy")), (1, -1))})
+            in itertools.product(TIMEOUTS, itertools.permutations(("drops", "is_busy")), (1, -1))}, limits=(1, 64))
 
     def test_javascript_does_not_wait_for_each_stopped_node_if_the_network_drops_ipv6(self):
         self.assert_served({
@@ -113,10 +117,20 @@ class AddressTiming(unittest.TestCase):
             with self.subTest(language):
                 self.assertAlmostEqual(seconds_of(program, cells)["lost"], 1, delta=0.01)
 
-    def test_the_wait_for_a_failed_endpoints_only_connection_does_not_cancel_a_far_endpoints_answer(self):
-        far = [[behaviour(connect=0.3, answer=0.3)]] * 2
-        self.assert_served({fault: cell(1, [[[FAULTS[fault]]] * 2, far]) | {"options": {"maxConnections": 1}}
-                            for fault in ("drops", "hangs")}, ["javascript"])
+    def test_a_far_machine_serves_a_call_before_or_after_a_failed_one(self):
+        self.assert_served({
+            (timeout, fault, families, order): cell(
+                timeout, [[[behaviour(connect=0.3 * timeout, answer=0.3 * timeout)]] * families,
+                          [[FAULTS[fault]]] * families][::order])
+            for timeout, fault, families, order in itertools.product(TIMEOUTS, FAULTS, (1, 2), (1, -1))})
+
+    def test_a_client_with_one_connection_leaves_a_machine_that_is_off_for_a_slow_one(self):
+        cells = {reads: cell(10, [[[FAULTS["drops"]]], [[behaviour(answer=4)]]]) | {"connections": 1, "reads": reads}
+                 for reads in (1, 2)}
+        for language, program in PROGRAMS.items():
+            took = seconds_of(program, cells)
+            with self.subTest(language):
+                self.assertAlmostEqual(took[2] - took[1], 4, delta=0.01)
 
 
 if __name__ == "__main__":

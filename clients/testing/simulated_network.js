@@ -1,12 +1,14 @@
 "use strict";
 // Runs the JavaScript package on simulated sockets and a virtual clock. address_timing_test.py describes the input.
 
+const assert = require("node:assert");
 const dns = require("node:dns");
 const { EventEmitter } = require("node:events");
 const { readFileSync } = require("node:fs");
 const net = require("node:net");
 
 const timers = new Set();
+const unanswered = new Set(); // the sockets that wait for the answer to a read
 let [now, cell] = [0];
 
 class Timer {
@@ -47,12 +49,19 @@ class Socket extends EventEmitter {
     }, Math.min(connect * 1000, limitMs));
   }
 
-  write() {
+  write(data) {
+    // Node.js may move a slow socket to the address of its fallback, which the package cannot count.
+    if (!data.includes("/readyz") && this.autoSelectFamilyAttemptedAddresses.length === 1) unanswered.add(this);
+    assert.ok([...unanswered].filter((one) => one.remoteAddress === this.remoteAddress).length <= cell.connections);
     const { answer, reply } = this.#behaviour;
-    this.#timer = setTimeout(() => this.emit(reply ? "data" : "end", Buffer.from(reply)), answer * 1000);
+    this.#timer = setTimeout(() => {
+      unanswered.delete(this);
+      this.emit(reply ? "data" : "end", Buffer.from(reply));
+    }, answer * 1000);
   }
 
   destroy() {
+    unanswered.delete(this);
     clearTimeout(this.#timer);
   }
 }
@@ -66,9 +75,13 @@ Math.random = () => 0.5;
 const { Client, Unavailable } = require("../js");
 
 async function secondsOfRead() {
-  const db = new Client(Object.keys(cell.names), { timeoutMs: cell.timeout * 1000, route: cell.route, ...cell.options });
+  const options = { timeoutMs: cell.timeout * 1000, route: cell.route, maxConnections: cell.connections };
+  const db = new Client(Object.keys(cell.names), options);
+  async function read() {
+    for (let count = 0; count < cell.reads; ++count) await db.get("key");
+  }
   let seconds;
-  db.get("key").then(() => now / 1000, (error) => (error instanceof Unavailable ? Infinity : Promise.reject(error)))
+  read().then(() => now / 1000, (error) => (error instanceof Unavailable ? Infinity : Promise.reject(error)))
     .then((result) => (seconds = result));
   for (;;) {
     for (let turn = 0; turn < 3; ++turn) await new Promise(setImmediate); // the package defers some steps by a turn

@@ -13,6 +13,7 @@ import time
 import tidemark
 
 now, cell = 0.0, {}
+unanswered = {}  # the address of each socket that waits for the answer to a read
 
 
 class Socket:
@@ -21,7 +22,10 @@ class Socket:
     def __init__(self, *_):
         pass
 
-    setblocking = setsockopt = close = __init__
+    setblocking = setsockopt = __init__
+
+    def close(self):
+        unanswered.pop(self, None)
 
     def _behaviour(self):
         return next(one for one in cell["addresses"][self._host] if now < one["until"])
@@ -39,6 +43,9 @@ class Socket:
         return self.error
 
     def send(self, data):
+        if b"/readyz" not in bytes(data):
+            unanswered[self] = self._host
+            assert list(unanswered.values()).count(self._host) <= cell["connections"], cell
         how = self._behaviour()
         self.ready_at, self.reply = now + how["answer"], how["reply"].encode()
         return len(data)
@@ -48,6 +55,7 @@ class Socket:
             raise BlockingIOError
         if self.reply:  # a closed connection stays readable
             self.ready_at = math.inf
+        unanswered.pop(self, None)
         return self.reply
 
 
@@ -77,8 +85,9 @@ threading.Thread.start = threading.Thread.run  # a lookup takes no time
 random.random = random.SystemRandom.random = lambda *_: 0.5
 for cell in json.load(sys.stdin):
     now = 0.0
-    with tidemark.Client(list(cell["names"]), timeout=cell["timeout"], route=cell["route"]) as db:
+    with tidemark.Client(list(cell["names"]), timeout=cell["timeout"], route=cell["route"],
+                         max_connections=cell["connections"]) as db:
         try:
-            print(db.get("key") and now)
+            print(all(db.get("key") for _ in range(cell["reads"])) and now)
         except tidemark.Unavailable:
             print("Infinity")

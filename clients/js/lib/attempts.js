@@ -63,7 +63,7 @@ class Attempts {
   /** @type {number | undefined} */
   #again;
   /**
-   * For each endpoint, the first try that got a temporary error or was denied access.
+   * For each endpoint, the first try that got a temporary error, was denied access or was replaced.
    * @type {Map<number, Attempt> | undefined}
    */
   #suspects;
@@ -87,6 +87,7 @@ class Attempts {
     this.#plan = plan;
     this.#random = random;
     this.#patienceMs = plan.patienceMs;
+    this.lastRoundAt = plan.deadline - LAST_ROUND * plan.patienceMs;
   }
 
   /** @returns {Verdict} */
@@ -167,7 +168,7 @@ class Attempts {
    */
   keepLastRound(one, despiteOverload, now) {
     const { deadline, patienceMs, waitsMs } = this.#plan;
-    const at = Math.max(deadline - LAST_ROUND * patienceMs, now + patienceMs / 2);
+    const at = Math.max(this.lastRoundAt, now + patienceMs / 2);
     if (waitsMs || at >= Math.min(one.overdueAt, deadline - patienceMs / 4)) return;
     if (despiteOverload || !this.#router.isOverloaded(now)) this.nextAt = Math.min(this.nextAt, one.overdueAt = at);
   }
@@ -177,8 +178,7 @@ class Attempts {
    * @param {number} now
    */
   isLastRound(now) {
-    const { deadline, patienceMs, waitsMs } = this.#plan;
-    return now >= deadline - LAST_ROUND * patienceMs && !waitsMs && !this.#router.isOverloaded(now);
+    return now >= this.lastRoundAt && !this.#plan.waitsMs && !this.#router.isOverloaded(now);
   }
 
   /**
@@ -218,6 +218,16 @@ class Attempts {
       this.nextAt = now + this.#pauseMs(outcome, retryAfterMs, now);
     }
     return hasFailed ? [one.at] : [];
+  }
+
+  /**
+   * Call this after cancelling a try in order to send another one to the same endpoint.
+   * @param {Attempt} one @param {boolean} wasSent
+   */
+  replaced(one, wasSent) {
+    this.open.splice(this.open.indexOf(one), 1);
+    this.#mayHaveEffect ||= wasSent;
+    if (!this.#suspects?.has(one.at)) (this.#suspects ??= new Map()).set(one.at, one);
   }
 
   /**

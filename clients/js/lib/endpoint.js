@@ -159,6 +159,7 @@ class Endpoint {
     socket.once("connect", () => {
       const reached = candidates.find(({ address }) => address === socket.remoteAddress);
       [dial.isConnecting, connection.address, connection.turn] = [false, reached?.address, turn];
+      dial.connectedAt = performance.now();
       if (dial.counts && reached === candidates[0]) fallbacks.reachedFirstChoice(turn);
     });
     return connection;

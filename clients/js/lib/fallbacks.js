@@ -79,6 +79,8 @@ class Fallbacks {
 class Dial {
   /** The machine has not accepted the connection yet. */
   isConnecting = false;
+  /** Only for a new connection. */
+  connectedAt = -Infinity;
   /** Whether a failure says that the present choice of the IP family is bad. */
   counts = true;
   /** Returns nothing while the name is being looked up. @type {() => string | undefined} */

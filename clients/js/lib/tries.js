@@ -95,11 +95,17 @@ class Tries {
    */
   async admit(at, timeoutMs, deadline) {
     const [{ router, endpoints }, endpoint, now] = [this.#routing, this.#routing.endpoint(at), performance.now()];
-    // Waiting for a slot cancels this call's earlier tries. If one of them is still unanswered at this endpoint,
-    // cancelling it helps only if its connection is dead. So first let each try run for half of the call's timeout.
-    const slow = this.#attempts.open.some((one) => one.at === at) && this.#attempts.open.at(-1);
-    if (slow && now < slow.began + timeoutMs / 2) {
-      return void this.#attempts.skip(at, Math.min(now + timeoutMs / 5, slow.began + timeoutMs / 2));
+    const own = this.open.filter((one) => one.endpoint === endpoint);
+    const holders = own.flatMap((one, place) => (one.slots ? [place] : []));
+    const oldest = own.slice(0, holders[1]); // a try and its fallbacks share one slot
+    const until = oldest.length ? this.#replaceableAt(oldest, timeoutMs) : now;
+    if (now < until) return void this.#attempts.skip(at, Math.min(now + timeoutMs / 5, until));
+    if (holders.length) { // reuse that slot, so that the call's other tries can still be served
+      for (const one of oldest) {
+        this.open.splice(this.open.indexOf(one), 1);
+        this.#attempts.replaced(one.attempt, one.cancel?.() ?? true);
+      }
+      return true;
     }
     // Stop waiting for a slot shortly before the deadline. A write sent at the last moment would probably time out, and
     // the caller would not know whether the write was applied.
@@ -114,6 +120,17 @@ class Tries {
     if (!hasFailed && !isLeft && !this.#request.signal?.aborted) return true;
     endpoint.slots.release();
     return void this.#attempts.skip(at, now);
+  }
+
+  /**
+   * The node may only be far or slow, so connecting and answering each get half of the timeout.
+   * @param {Try[]} tries @param {number} timeoutMs
+   */
+  #replaceableAt(tries, timeoutMs) {
+    const sentAt = tries.filter(({ dial }) => !dial.isConnecting)
+      .map(({ attempt, dial }) => Math.max(attempt.began, dial.connectedAt));
+    if (sentAt.length) return Math.min(...sentAt) + timeoutMs / 2;
+    return Math.min(tries[0].attempt.began + timeoutMs / 2, this.#attempts.lastRoundAt);
   }
 
   /**

@@ -50,7 +50,7 @@ class Attempts:
     _is_over = _is_served = _is_refused = _may_have_effect = _has_failure = False
     _pauses = _errors = 0
     _again: int | None = None
-    # For each endpoint, the first try that got a temporary error or was denied access.
+    # For each endpoint, the first try that got a temporary error, was denied access or was replaced.
     _suspects: tuple[Attempt, ...] = ()
     _denying: frozenset[int] = frozenset()  # the endpoints that have refused access
     _denied_at = math.inf
@@ -68,6 +68,7 @@ class Attempts:
         self._is_urgent = is_urgent
         self._router, self._kind, self._deadline, self._waits, self._random = router, kind, deadline, waits, random
         self._patience = self._first_patience = patience
+        self.last_round_at = deadline - _LAST_ROUND * patience
         self.open: list[Attempt] = []  # the oldest first
         self._asked: list[int] = []  # the endpoints asked in the current pass through the endpoint list
 
@@ -138,17 +139,16 @@ class Attempts:
         The patience doubles with each slow try. Otherwise: an address recovers after the last try has begun.
         """
         patience = self._first_patience
-        if one.overdue_at <= (begins := self._deadline - _LAST_ROUND * patience) or self._waits:
+        if one.overdue_at <= self.last_round_at or self._waits:
             return
-        at = max(begins, now + patience / 2)
+        at = max(self.last_round_at, now + patience / 2)
         is_allowed = despite_overload or not self._router.is_overloaded(now)
         if is_allowed and at < min(one.overdue_at, self._deadline - patience / 4):
             one.overdue_at = self.next_at = at
 
     def is_last_round(self, now: float) -> bool:
         """Whether the deadline is near enough to justify another try. It never is for a long poll or under overload."""
-        is_late = now >= self._deadline - _LAST_ROUND * self._first_patience
-        return is_late and not self._waits and not self._router.is_overloaded(now)
+        return now >= self.last_round_at and not self._waits and not self._router.is_overloaded(now)
 
     def skip(self, at: int, until: float) -> None:
         """Skips endpoint `at` in this pass through the endpoint list, and delays the next try until `until`."""
@@ -175,6 +175,13 @@ class Attempts:
         elif one is self.latest or not self.open:
             self.next_at = now + self._pause(outcome, retry_after, now)
         return [one.at] if outcome in ("broken", "untrusted", "busy") else []
+
+    def replaced(self, one: Attempt, was_sent: bool) -> None:
+        """Records that the caller has closed a try, in order to send another one to the same endpoint."""
+        self.open.remove(one)
+        self._may_have_effect |= was_sent
+        if all(other.at != one.at for other in self._suspects):
+            self._suspects += (one,)
 
     def abandon(self, was_sent: bool, now: float) -> list[int]:
         """Records that the caller has closed all open tries. Returns the endpoints whose tries were overdue.

@@ -17,6 +17,7 @@ class Dial:
 
     address: Address | None = None
     is_connecting = False  # the machine has not accepted the connection yet
+    connected_at = -math.inf  # only for a new connection
     # Whether a failure says that the present choice of the IP family is bad.
     counts = True
 

@@ -329,7 +329,7 @@ class Endpoint:
                 failure = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
             if failure:
                 raise OSError(failure, os.strerror(failure))
-            dial.is_connecting = False
+            dial.is_connecting, dial.connected_at = False, time.monotonic()
             if isinstance(connection, _TlsConnection):
                 yield from connection.handshake()
         except BaseException:

@@ -30,6 +30,11 @@ class Try:
     def failure(self) -> object:
         return self.task.result.error if isinstance(self.task.result, Broken) else "no answer in time"
 
+    def cancel(self) -> bool:
+        """Returns whether the request may have arrived."""
+        self.task.expire()
+        return not isinstance(self.task.result, Broken) or self.task.result.sent
+
 
 class Tries:
     __slots__ = ("_dial_check_at", "_is_watching", "_routing", "_writes", "attempts", "open")
@@ -107,12 +112,17 @@ class Tries:
         endpoint again.
         """
         routing, now = self._routing, self._routing.clock()
-        # Waiting for a free connection cancels this call's requests in flight. Cancelling a request only to resend it
-        # to the same endpoint rarely helps, so such a request first gets half of the timeout to finish.
-        slow = next((one.attempt for one in self.open if one.endpoint is endpoint), None)
-        if slow and now < slow.began + timeout / 2:
-            self.attempts.skip(at, min(now + timeout / 5, slow.began + timeout / 2))
+        own = [one for one in self.open if one.endpoint is endpoint]
+        holders = [place for place, one in enumerate(own) if one.permits]
+        oldest = own[:holders[1]] if holders[1:] else own  # a try and its fallbacks share one permit
+        if oldest and now < (until := self._replaceable_at(oldest, timeout)):
+            self.attempts.skip(at, min(now + timeout / 5, until))
             return None
+        if holders:  # reuse that permit, so that the call's other tries can still be served
+            for one in oldest:
+                self.attempts.replaced(one.attempt, one.cancel())
+                self.open.remove(one)
+            return True
         self.give_up()  # cancel the call's open tries first, because they hold connection permits
         self.stop_watching()
         failures, was_home = endpoint.failures[self._writes], routing.router.home == at
@@ -127,6 +137,12 @@ class Tries:
         endpoint.permits.release()
         self.attempts.skip(at, now)
         return None if now < deadline else False
+
+    def _replaceable_at(self, tries: list[Try], timeout: float) -> float:
+        """The node may only be far or slow, so connecting and answering each get half of the timeout."""
+        if sent_at := [max(one.attempt.began, one.dial.connected_at) for one in tries if not one.dial.is_connecting]:
+            return min(sent_at) + timeout / 2
+        return min(tries[0].attempt.began + timeout / 2, self.attempts.last_round_at)
 
     def wait(self, until: float) -> Steps[Try | None]:
         """Returns a try that has ended, or None when the time has come."""
@@ -193,8 +209,7 @@ class Tries:
         self._fall_back_if_overdue(self._routing.clock())
         was_sent = False
         for one in self.open:
-            one.task.expire()
-            was_sent |= not isinstance(one.task.result, Broken) or one.task.result.sent
+            was_sent |= one.cancel()
         with self._routing.changing():
             failed = self.attempts.abandon(was_sent, self._routing.clock())
         for at in failed:
