@@ -2,7 +2,8 @@
 // Sessions for Fastify.
 
 const { Cookie, lineOf } = require("./lib/cookie.js");
-const { sessionStore, watchRenewals } = require("./lib/fastify_store.js");
+const { watchRenewals } = require("./lib/fastify_renewals.js");
+const { sessionStore } = require("./lib/fastify_store.js");
 const { attachSession, isHttps } = require("./lib/middleware.js");
 
 /** @typedef {(request: any, reply: any, done: () => void) => void} Hook */

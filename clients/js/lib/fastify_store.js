@@ -1,6 +1,7 @@
 "use strict";
 // A store for @fastify/session. A login keeps the key, and gives the session a new generation.
 
+const { hasSameCookie } = require("./fastify_renewals.js");
 const { openRequests } = require("./middleware.js");
 const { report } = require("./report.js");
 const { Session, chosen } = require("./session.js");
@@ -24,37 +25,6 @@ function isNamedByCookie(session, sid, data) {
   return Boolean(openRequests.get(session)?.headers.cookie?.includes(name));
 }
 
-/** Each session object's cookie, without the site's unsaved changes. @type {WeakMap<Data, string>} */
-const cookies = new WeakMap();
-/** @param {Data} object */
-const rememberCookie = (object) => cookies.set(object, JSON.stringify(object.cookie));
-/** @param {Data} object */
-const hasSameCookie = (object) => cookies.get(object) === JSON.stringify(object.cookie);
-
-/** @this {Data} */
-function touch() {
-  const wasSame = hasSameCookie(this);
-  Object.getPrototypeOf(this).touch.call(this);
-  if (wasSame) rememberCookie(this);
-}
-
-/**
- * Records the plugin's renewals of the cookie, at a load and in `touch`. In a WebSocket, the date of a renewal may pass
- * before the next save. The store could not tell that date from one with which the site ends the session.
- * @param {any} request
- */
-function watchRenewals(request) {
-  let { session } = request;
-  /** @param {Data} object */
-  function set(object) {
-    session = object;
-    if (!object?.touch || Object.hasOwn(object, "touch")) return;
-    rememberCookie(object);
-    Object.defineProperty(object, "touch", { value: touch, writable: true, configurable: true });
-  }
-  Object.defineProperty(request, "session", { get: () => session, set, enumerable: true, configurable: true });
-}
-
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
 function sessionStore(db, options) {
   if (!db?.put) throw new TypeError("call sessionStore(client)");
@@ -76,9 +46,7 @@ function sessionStore(db, options) {
 
   /** @param {string} sid @param {Data} object @param {Session} session */
   async function create(sid, object, session) {
-    const data = copyOf(object);
-    bases.set(session, (await put(sid, data, { session })).data);
-    cookies.set(object, JSON.stringify(data.cookie));
+    bases.set(session, (await put(sid, copyOf(object), { session })).data);
   }
 
   /** @param {string} sid @param {string} generation @param {Data} object @param {Session} session */
@@ -106,7 +74,6 @@ function sessionStore(db, options) {
       saved = await write.catch(unlessConditionFailed);
     }
     bases.set(session, data);
-    cookies.set(object, JSON.stringify(data.cookie));
   }
 
   /** @param {(session: Session) => Promise<unknown>} write @param {Callback} done */
@@ -126,4 +93,4 @@ function sessionStore(db, options) {
   return store;
 }
 
-module.exports = { sessionStore, watchRenewals };
+module.exports = { sessionStore };

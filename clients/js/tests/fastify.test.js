@@ -144,3 +144,23 @@ test("a WebSocket can shorten its session, although the WebSocket touches the se
   delete cookies.tidemark;
   assert.equal(await visit(({ cookie }) => cookie.originalMaxAge), "1000000");
 });
+
+test("a second save keeps the site's own date, although a page has renewed the session in between", async (t) => {
+  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
+  let ofSocket;
+  await visit((session) => ((ofSocket = session).user = "ada"));
+  ofSocket.cookie.expires = new Date(Date.now() + 6_000_000);
+  await ofSocket.save();
+  moveTo(5000);
+  await visit((session) => (session.page = 1));
+  await ofSocket.save();
+  moveTo(7000);
+  delete cookies.tidemark;
+  assert.equal(await visit(({ user }) => user), "undefined");
+});
+
+test("a session can have a property with the name touch", async (t) => {
+  const { visit } = await site(t, withDefaults);
+  await visit((session) => (session.touch = "yes"));
+  assert.equal(await visit(({ touch }) => touch), "yes");
+});
