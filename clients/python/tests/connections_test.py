@@ -10,6 +10,7 @@ from unittest import mock
 import tidemark
 from loopback import local_name
 from support import CUT, Case, fake_clock, problem, virtual_time
+from tidemark._tries import Tries
 
 
 class Pool(Case):
@@ -149,6 +150,14 @@ class Tasks(Case):
             read.cancel()
 
         self.run_with(main, proxy.endpoint, max_connections=1)
+
+    def test_a_retry_at_the_only_endpoint_does_not_jump_the_queue(self):
+        proxy, arrived, never = self.proxy(), self.gate(), self.gate()
+        proxy.script("GET", lambda _: arrived.set() or (never.wait() and CUT))
+        with (mock.patch.object(Tries, "add", autospec=True, side_effect=Tries.add) as started,
+              virtual_time(hangs=lambda _: arrived.is_set() and started.call_count == 1)):
+            self.run_with(lambda db: asyncio.gather(db.get("0"), db.get("1")), proxy.endpoint, max_connections=1)
+        self.assertEqual([one.path[-1] for one in proxy.seen], ["0", "1", "0"])
 
     def test_the_queue_of_an_endpoint_that_fails_moves_on(self):
         failing = self.proxy()

@@ -118,7 +118,8 @@ class Tries:
         if oldest and now < (until := self._replaceable_at(oldest, timeout)):
             self.attempts.skip(at, min(now + timeout / 5, until))
             return None
-        if holders:  # reuse that permit, so that the call's other tries can still be served
+        # Reusing that permit jumps the queue, so do it only to keep the tries at other endpoints open.
+        if holders and len(own) < len(self.open):
             for one in oldest:
                 self.attempts.replaced(one.attempt, one.cancel())
                 self.open.remove(one)
