@@ -110,7 +110,10 @@ function holdResponse(res, exchange, isHttps) {
   exchange.contentType = () => givenType ?? res.getHeader("Content-Type");
   exchange.isBodyOpen = () => !res.writableEnded;
   exchange.failHeldResponse = () => held.fail();
-  exchange.holdUntilEnd = () => watchEnd(res, () => (awaitsEnd = isFinished = true));
+  exchange.holdUntilEnd = () => watchEnd(res, () => {
+    if (held.isHeld && !awaitsEnd) held.keepConnection(() => isWaiting || beginBody()); // after the handler's writeHead
+    awaitsEnd = isFinished = true;
+  });
   /** @type {CookieCheck[]} */
   const checks = [];
   cookieChecks.set(session, checks);

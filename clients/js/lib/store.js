@@ -175,17 +175,27 @@ function sessionStore(expressSession, db, given = {}) {
   /** A wrapper need not call our `createSession`. @param {Known} loaded @param {any} req */
   function attachBehindWrapper(loaded, req) {
     let object = req.session;
+    /** @type {Known | undefined} */
+    let attached;
     /** @param {any} next */
     const set = (next) => {
       object = next;
-      const known = next?.id === loaded.sid ? recall(loaded.sid, next.cookie, req.tidemark, req) : undefined;
-      if (!known?.isDestroyed) attach(known, req);
+      let known = next?.id === loaded.sid ? recall(loaded.sid, next.cookie, req.tidemark, req) : undefined;
+      if (!known || knowledge.has(next)) return;
+      // Only `generate` assigns a session without a cookie. `genid` has repeated the id.
+      if (!next.cookie) known.isDestroyed = true;
+      if (known.isDestroyed) return;
+      // The wrapper has copied the result of a reload, so `known` is of an earlier load.
+      if (known === attached && !knowledge.has(next.cookie)) {
+        known = { sid: known.sid, stored: known.stored, saving: known.saving, base: copyOf(next), wasLoaded: true };
+      }
+      attach((attached = known), req);
     };
     remember(loaded, req);
     Object.defineProperty(req, "session", { get: () => object, set, enumerable: true, configurable: true });
   }
 
-  /** @param {Known} known @param {Data} data @param {Session} session */
+  /** Returns true if another write came first. @param {Known} known @param {Data} data @param {Session} session */
   async function renew(known, data, session) {
     const stored = known.stored ?? (await find(known.sid, session));
     if (stored?.isInOldStore) return moving?.touch(known.sid, data);
@@ -197,7 +207,7 @@ function sessionStore(expressSession, db, given = {}) {
       const renewed = await keys.extend(known.sid, stored, cookie, new Session(session.token));
       known.stored &&= renewed;
     } catch (error) {
-      if (error instanceof ConditionFailed) return; // another write was later
+      if (error instanceof ConditionFailed) return true;
       if (!(error instanceof TidemarkError)) throw error;
       pause("renewed", error);
     }
@@ -218,8 +228,10 @@ function sessionStore(expressSession, db, given = {}) {
     // During a migration, a session may still be in the old store. Save such a session even if it is unchanged. Some
     // stores ignore `touch`, and extend a session's lifetime only when the session is saved (the `resave` option).
     const isSame = !names.length && areEqual(Object.keys(base), Object.keys(data)) && !known.stored?.isInOldStore;
-    return isSame && areAlike(data.cookie, base.cookie) ? renew(known, data, session) :
-      merge(known, data, names, session);
+    if (!isSame || !areAlike(data.cookie, base.cookie)) return merge(known, data, names, session);
+    // In a WebSocket, the write that came first may be long ago.
+    const latest = (await renew(known, data, session)) && (await fetchLatest(sid));
+    if (latest) await renew(Object.assign(known, { stored: latest }), data, session);
   }
 
   /** @param {Known} known @param {Data} data @param {Session} session */
@@ -318,11 +330,21 @@ function sessionStore(expressSession, db, given = {}) {
   /** The sessions of open requests have their real ids, so that `id !== req.sessionID` spares the present browser. */
   const list = () => all([...openRequests.values()].map((req) => req.sessionID).filter((id) => typeof id === "string"));
 
+  /** @type {((req: any) => void) | undefined} */
+  let generate;
+
   // No method is declared `async`, because express-openid-connect would then call that method in another way.
   class TidemarkStore extends expressSession.Store {
     [IS_STORE] = true;
-    /** express-session assigns this function. @type {((req: any) => void) | undefined} */
-    generate;
+
+    /** express-session assigns this function, perhaps to a wrapper that inherits from the store. */
+    get generate() {
+      return generate;
+    }
+
+    set generate(assigned) {
+      generate = assigned;
+    }
 
     /** @param {string} sid @param {Callback} [done] */
     get(sid, done) {

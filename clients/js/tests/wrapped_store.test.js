@@ -4,7 +4,7 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { promisify } = require("node:util");
-const { site } = require("./site.js");
+const { clock, site } = require("./site.js");
 const { WRAPPERS } = require("./store_wrappers.js");
 const { problem } = require("./support.js");
 
@@ -71,6 +71,62 @@ for (const [kind, wrap] of Object.entries(WRAPPERS)) {
     assert.equal((await refused()).status, 500); // during a move, a miss may be a hidden outage
   });
 }
+
+// As in a WebSocket, these calls run outside of the request's context.
+for (const [kind, wrap] of Object.entries({ ...WRAPPERS, "is absent": undefined })) {
+  test(`if the wrapper ${kind}, a reloaded session can undo a page's change`, async (t) => {
+    const { app, visit, park } = await site(t, { wrap });
+    app.get("/admin", (req, res) => res.json((req.session.isAdmin = true)));
+    await visit("/login");
+    const { req, end } = await park();
+    await visit("/admin");
+    await call(req.session, "reload");
+    delete req.session.isAdmin;
+    await call(req.session, "save");
+    await end();
+    assert.deepEqual(Object.keys(await call(req.sessionStore, "get", req.sessionID)), ["cookie", "user", "theme"]);
+  });
+
+  test(`if the wrapper ${kind}, a touch and a save renew a session that a page has saved meanwhile`, async (t) => {
+    const [{ app, visit, park }, moveTo] = [await site(t, { wrap }), clock(t)];
+    app.get("/bob", (req, res) => res.json((req.session.user = "bob")));
+    await visit("/login");
+    const { req, end } = await park();
+    await visit("/bob");
+    moveTo(900);
+    await call(req.session.touch(), "save");
+    moveTo(1500);
+    assert.equal((await visit("/me")).body, "bob");
+    await end();
+  });
+
+  test(`if the wrapper ${kind}, a login outside of the request's context may repeat the id`, async (t) => {
+    const { visit, park } = await site(t, { wrap }, { genid: () => "same" });
+    await visit("/login");
+    const { req, end } = await park();
+    await call(req.session, "regenerate");
+    req.session.user = "bob";
+    await end();
+    assert.equal((await visit("/me")).body, "bob");
+  });
+}
+
+test("the store can make a new id behind a wrapper that inherits from the store", async (t) => {
+  const wrap = (store) => Object.assign(Object.create(store), { regenerate: store.regenerate.bind(store) });
+  const { req, end } = await (await site(t, { wrap })).park();
+  const { sessionID } = req;
+  await call(req.session, "regenerate");
+  assert.notEqual(req.sessionID, sessionID);
+  await end();
+});
+
+test("behind a wrapper, a response with its own writeHead arrives although the handler then closes", async (t) => {
+  const { app, visit } = await site(t, { wrap: WRAPPERS["is a proxy"] });
+  app.get("/close", (req, res) => (res.writeHead(201), res.end("hi"), req.socket.end()));
+  await visit("/login");
+  const { status, body } = await visit("/close");
+  assert.deepEqual([status, body], [201, "hi"]);
+});
 
 test("behind a wrapper, a session that is loaded outside of any request does not undo a logout", async (t) => {
   const { visit, park, stored } = await site(t, { wrap: WRAPPERS["forwards later"] });
