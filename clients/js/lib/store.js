@@ -182,7 +182,7 @@ function sessionStore(expressSession, db, given = {}) {
       object = next;
       let known = next?.id === loaded.sid ? recall(loaded.sid, next.cookie, req.tidemark, req) : undefined;
       if (!known || knowledge.has(next)) return;
-      // Only `generate` assigns a session without a cookie. `genid` has repeated the id.
+      // Only a new session lacks a cookie. So the loaded session has ended, and `genid` has repeated its id.
       if (!next.cookie) known.isDestroyed = true;
       if (known.isDestroyed) return;
       // The wrapper has copied the result of a reload, so `known` is of an earlier load.
@@ -195,8 +195,8 @@ function sessionStore(expressSession, db, given = {}) {
     Object.defineProperty(req, "session", { get: () => object, set, enumerable: true, configurable: true });
   }
 
-  /** Returns true if another write came first. @param {Known} known @param {Data} data @param {Session} session */
-  async function renew(known, data, session) {
+  /** @param {Known} known @param {Data} data @param {Session} session @returns {Promise<void>} */
+  async function renew(known, data, session, mayRetry = true) {
     const stored = known.stored ?? (await find(known.sid, session));
     if (stored?.isInOldStore) return moving?.touch(known.sid, data);
     if (!stored || performance.now() < pausedUntil) return;
@@ -207,9 +207,13 @@ function sessionStore(expressSession, db, given = {}) {
       const renewed = await keys.extend(known.sid, stored, cookie, new Session(session.token));
       known.stored &&= renewed;
     } catch (error) {
-      if (error instanceof ConditionFailed) return true;
       if (!(error instanceof TidemarkError)) throw error;
-      pause("renewed", error);
+      if (!(error instanceof ConditionFailed)) return void pause("renewed", error);
+      // Another request has written the session. For a WebSocket, that may be too long ago to count as a renewal.
+      const latest = mayRetry && (await fetchLatest(known.sid));
+      if (!latest) return;
+      known.stored &&= latest;
+      await renew(known, data, session, false);
     }
   }
 
@@ -228,10 +232,8 @@ function sessionStore(expressSession, db, given = {}) {
     // During a migration, a session may still be in the old store. Save such a session even if it is unchanged. Some
     // stores ignore `touch`, and extend a session's lifetime only when the session is saved (the `resave` option).
     const isSame = !names.length && areEqual(Object.keys(base), Object.keys(data)) && !known.stored?.isInOldStore;
-    if (!isSame || !areAlike(data.cookie, base.cookie)) return merge(known, data, names, session);
-    // In a WebSocket, the write that came first may be long ago.
-    const latest = (await renew(known, data, session)) && (await fetchLatest(sid));
-    if (latest) await renew(Object.assign(known, { stored: latest }), data, session);
+    return isSame && areAlike(data.cookie, base.cookie) ? renew(known, data, session) :
+      merge(known, data, names, session);
   }
 
   /** @param {Known} known @param {Data} data @param {Session} session */

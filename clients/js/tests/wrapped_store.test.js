@@ -87,18 +87,20 @@ for (const [kind, wrap] of Object.entries({ ...WRAPPERS, "is absent": undefined 
     assert.deepEqual(Object.keys(await call(req.sessionStore, "get", req.sessionID)), ["cookie", "user", "theme"]);
   });
 
-  test(`if the wrapper ${kind}, a touch and a save renew a session that a page has saved meanwhile`, async (t) => {
-    const [{ app, visit, park }, moveTo] = [await site(t, { wrap }), clock(t)];
-    app.get("/bob", (req, res) => res.json((req.session.user = "bob")));
-    await visit("/login");
-    const { req, end } = await park();
-    await visit("/bob");
-    moveTo(900);
-    await call(req.session.touch(), "save");
-    moveTo(1500);
-    assert.equal((await visit("/me")).body, "bob");
-    await end();
-  });
+  for (const method of ["set", "touch"]) {
+    test(`if the wrapper ${kind}, ${method} renews a session that a page has saved meanwhile`, async (t) => {
+      const [{ app, visit, park }, moveTo] = [await site(t, { wrap }), clock(t)];
+      app.get("/bob", (req, res) => res.json((req.session.user = "bob")));
+      await visit("/login");
+      const { req, end } = await park();
+      await visit("/bob");
+      moveTo(900);
+      await call(req.sessionStore, method, req.sessionID, req.session.touch());
+      moveTo(1500);
+      assert.equal((await visit("/me")).body, "bob");
+      await end();
+    });
+  }
 
   test(`if the wrapper ${kind}, a login outside of the request's context may repeat the id`, async (t) => {
     const { visit, park } = await site(t, { wrap }, { genid: () => "same" });
