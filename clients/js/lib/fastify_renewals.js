@@ -7,8 +7,8 @@
 /** Each session object's cookie, without the site's changes. @type {WeakMap<Data, string>} */
 const cookies = new WeakMap();
 
-/** Whether the site has left the cookie alone. @param {Data} object */
-const hasSameCookie = (object) => cookies.get(object) === JSON.stringify(object.cookie);
+/** Whether the site is known to have left the cookie alone. @param {Data} object */
+const hasSameCookie = (object) => cookies.has(object) && cookies.get(object) === JSON.stringify(object.cookie);
 
 /** @param {Data} object */
 function watch(object) {
@@ -24,8 +24,9 @@ function watch(object) {
   remember();
 }
 
-/** @param {any} request */
+/** Only WebSockets and event streams last long enough, so page views are spared the cost. @param {any} request */
 function watchRenewals(request) {
+  if (!request.headers.upgrade && !request.headers.accept?.includes("text/event-stream")) return;
   let { session } = request;
   /** @param {Data | null} object */
   function set(object) {

@@ -68,7 +68,7 @@ function sessionStore(db, options) {
       const isOlder = theirs?.expires > data.cookie?.expires && theirs.expires !== data.cookie.originalExpires;
       const cookie = isSameCookie && isOlder ? theirs : data.cookie;
       if (isRenewal && isFresh(stored, cookie)) return;
-      const merged = copyOf({ ...(base ? { ...stored.data, ...Object.fromEntries(changes) } : data), cookie });
+      const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie }) : { ...data, cookie };
       // A renewal has a session of its own, so that a page view sets no token.
       const write = isRenewal ? extend(sid, stored, cookie, new Session()) : update(sid, stored, merged, session);
       saved = await write.catch(unlessConditionFailed);

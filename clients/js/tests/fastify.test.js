@@ -23,9 +23,9 @@ async function site(t, make = async (db) => (await run("Fastify()", { db }, "[ap
   app.post("/", async (request) => String(await handlers[request.body](request.session, request)));
   const endpoint = new URL(await app.listen({ host: "127.0.0.1", port: 0 })).host;
   t.after(() => app.close());
-  async function visit(handler, jar = cookies) {
+  async function visit(handler, jar = cookies, more = {}) {
     const cookie = Object.entries(jar).map((pair) => pair.join("=")).join("; ");
-    const headers = { cookie, "content-type": "application/json" };
+    const headers = { cookie, "content-type": "application/json", ...more };
     const response = await send(endpoint, { method: "POST", url: "/", headers, body: `${handlers.push(handler) - 1}` });
     Object.assign(jar, Object.fromEntries((response.headers["set-cookie"] ?? []).map((line) => line.split(/[=;]/))));
     return response.body;
@@ -87,6 +87,7 @@ test("the wrong order of the plugins is refused", async () => {
   await assert.rejects(app.ready(), /before @fastify\/session/);
 });
 
+const UPGRADE = { upgrade: "websocket" };
 const ENDINGS = {
   "an old date": () => ({ expires: new Date(0) }),
   "a recent date": () => ({ expires: new Date(Date.now() - 1000) }),
@@ -98,7 +99,7 @@ for (const [how, calls] of Object.keys(ENDINGS).flatMap((how) => EARLIER_CALLS.m
     const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
     let handshake;
     await visit((session) => (session.user = "ada"));
-    await visit((_, request) => (handshake = request));
+    await visit((_, request) => (handshake = request), cookies, UPGRADE);
     moveTo(5000);
     await visit((session) => (session.page = 5000));
     for (const name of calls) await handshake.session[name]();
@@ -122,7 +123,7 @@ for (const calls of EARLIER_CALLS) {
     const { visit, cookies } = await site(t, withDefaults);
     let handshake;
     await visit((session) => (session.room = "a"));
-    await visit((_, request) => (handshake = request));
+    await visit((_, request) => (handshake = request), cookies, UPGRADE);
     await visit((session) => Object.assign(session, { room: "b", user: "ada" }));
     for (const name of calls) await handshake.session[name]();
     delete handshake.session.user;
@@ -135,7 +136,7 @@ for (const calls of EARLIER_CALLS) {
 test("a WebSocket can shorten its session, although the WebSocket touches the session before the save", async (t) => {
   const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
   let ofSocket;
-  await visit((session) => (ofSocket = session));
+  await visit((session) => (ofSocket = session), cookies, UPGRADE);
   moveTo(5000);
   await visit((session) => (session.user = "ada"));
   ofSocket.cookie.maxAge = 1_000_000;
@@ -148,7 +149,7 @@ test("a WebSocket can shorten its session, although the WebSocket touches the se
 test("a second save keeps the site's own date, although a page has renewed the session in between", async (t) => {
   const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
   let ofSocket;
-  await visit((session) => ((ofSocket = session).user = "ada"));
+  await visit((session) => ((ofSocket = session).user = "ada"), cookies, UPGRADE);
   ofSocket.cookie.expires = new Date(Date.now() + 6_000_000);
   await ofSocket.save();
   moveTo(5000);
@@ -160,7 +161,19 @@ test("a second save keeps the site's own date, although a page has renewed the s
 });
 
 test("a session can have a property with the name touch", async (t) => {
-  const { visit } = await site(t, withDefaults);
-  await visit((session) => (session.touch = "yes"));
+  const { visit, cookies } = await site(t, withDefaults);
+  await visit((session) => (session.touch = "yes"), cookies, UPGRADE);
   assert.equal(await visit(({ touch }) => touch), "yes");
+});
+
+test("an event stream's late save keeps the login", async (t) => {
+  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
+  let ofStream;
+  await visit((session) => ((ofStream = session).user = "ada"), cookies, { accept: "text/event-stream" });
+  moveTo(9000);
+  await visit((session) => (session.page = 1));
+  moveTo(18_000);
+  await ofStream.save();
+  delete cookies.tidemark;
+  assert.equal(await visit(({ user }) => user), "ada");
 });
