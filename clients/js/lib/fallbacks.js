@@ -79,7 +79,7 @@ class Fallbacks {
 class Dial {
   /** The machine has not accepted the connection yet. */
   isConnecting = false;
-  /** Only for a new connection. */
+  /** When the connection was accepted. A try that reuses a connection does not set this time. */
   connectedAt = -Infinity;
   /** Whether a failure says that the present choice of the IP family is bad. */
   counts = true;

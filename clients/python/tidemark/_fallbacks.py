@@ -17,7 +17,7 @@ class Dial:
 
     address: Address | None = None
     is_connecting = False  # the machine has not accepted the connection yet
-    connected_at = -math.inf  # only for a new connection
+    connected_at = -math.inf  # a try that reuses a connection does not set this time
     # Whether a failure says that the present choice of the IP family is bad.
     counts = True
 
