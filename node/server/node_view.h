@@ -29,7 +29,7 @@ class NodeView : public StoreView {
   // The sizing decides which appends count as work, which shows in recordings and in the timing of
   // transcripts. Only `serve` has a memory guard, which needs the exact sizing.
   kv::Sizing sizing() const {
-    const bool exact = Follows(raft::Behavior::kRelease09) && options_->applied_bytes_per_step > 0;
+    const bool exact = Follows(raft::Behavior::kRelease09) && IsServeMode(*options_);
     return exact ? kv::Sizing::kExact : kv::Sizing::kLoose;
   }
   const raft::Raft& raft() const { return *raft_; }

@@ -62,7 +62,7 @@ bool HasClientsId(const RequestBody& body) {
 bool LimitsMemory(const NodeView& node, const protocol::ClientRequest& request) {
   const auto* const write = std::get_if<protocol::WriteRequest>(&request.body);
   return write != nullptr && node.Follows(raft::Behavior::kRelease09) &&
-         node.options().applied_bytes_per_step > 0 &&
+         IsServeMode(node.options()) &&
          (std::holds_alternative<protocol::SetLimit>(write->operation) ||
           std::holds_alternative<protocol::LimitKeptReads>(write->operation));
 }
@@ -72,7 +72,7 @@ bool LimitsMemory(const NodeView& node, const protocol::ClientRequest& request) 
 bool HasRoomBesideWrites(const NodeView& node, const ClientRequest& request, size_t other_requests,
                          size_t other_bytes) {
   const Options& options = node.options();
-  if (!node.Follows(raft::Behavior::kRelease10) || options.applied_bytes_per_step == 0 ||
+  if (!node.Follows(raft::Behavior::kRelease10) || !IsServeMode(options) ||
       std::holds_alternative<WriteRequest>(request.body)) {
     return false;
   }

@@ -99,11 +99,9 @@ class SharedLinkLimit final : public ForwardLimit {
 
 }  // namespace
 
-// Recordings of releases before 0.8 are replayed with the old limiter. A node that serves requests
-// on stdin (applied_bytes_per_step is zero) also uses the old limiter. Such a node has no network
-// link to share, and the golden test transcripts depend on its timing.
+// The old limiter is for recordings of releases before 0.8, and for a node on stdin.
 std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
-  if (node->Follows(raft::Behavior::kRelease08) && node->options().applied_bytes_per_step > 0)
+  if (node->Follows(raft::Behavior::kRelease08) && IsServeMode(node->options()))
     return std::make_unique<SharedLinkLimit>(node);
   return NewReleasedLimit(node);
 }

@@ -25,8 +25,7 @@ class ReleasedLimit final : public ForwardLimit {
   Turn Forward(const Read& read) override {
     const Options& options = node_.options();
     ReadWindow& window = windows_[read.kind];
-    const bool is_limited =
-        node_.Follows(raft::Behavior::kRelease05) && options.applied_bytes_per_step > 0;
+    const bool is_limited = node_.Follows(raft::Behavior::kRelease05) && IsServeMode(options);
     const size_t initial = read.kind == RequestClass::kScan ? kInitialScans : kInitialReads;
     const int64_t cost = CostOf(read, window);
     if (cost > 0 && !bucket_.Admits(node_.now(), cost)) return {.retry_at = node_.NextRetry()};
