@@ -65,11 +65,7 @@ bundled_library(
         "//node/upgrade:command.cc",
     ],
     hdrs = ["operator_commands.h"],
-    also_compiles = ["//node/flags:settings"],
-    visibility = [
-        "//node/flags:__pkg__",
-        "//node/inspect:__pkg__",
-    ],
+    visibility = ["//node/inspect:__pkg__"],
     deps = [
         "//common/process:cli_app",
         "//node/credentials",

@@ -57,11 +57,10 @@ bundled_library(
     ],
 )
 
-bundled_library(
+cc_library(
     name = "settings",
     srcs = ["settings.cc"],
     hdrs = ["settings.h"],
-    compiled_in = "//node:operator_commands",
     deps = [
         ":config_file",
         ":typed_lists",
