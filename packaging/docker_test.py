@@ -29,7 +29,7 @@ TOP = pathlib.Path(__file__).absolute().parents[1]
 sys.dont_write_bytecode = True
 sys.path += [str(TOP / "cluster"), str(TOP / "tests")]
 from loopback import TIMEOUT, wait_for
-from rig.pages import blocks_in, matches, steps
+from rig.pages import blocks_in, examples, matches, steps
 from rig.terminal import Shell
 
 BUILT = TOP if (TOP / "node/node").is_file() else TOP / "bazel-bin"
@@ -124,12 +124,21 @@ def read_over_http(container, key, host="localhost"):
         return json.load(connection.getresponse())
 
 
-def start_store(container, volume, *options):
+def start_store(container, volume, *options, image=SERVER):
     command = shown("docs/install.md", "docker run -d", {
-        "--name tidemark ": f"--name {container} ", "-v tidemark:": f"-v {volume}:", " tidemark serve": f" {SERVER} serve",
+        "--name tidemark ": f"--name {container} ", "-v tidemark:": f"-v {volume}:", " tidemark serve": f" {image} serve",
         ":7410:7410": "::7410", ":7411:7411": "::7411"})
     docker("run", "--pull=never", *options, *shlex.split(command)[2:])
     wait_until_healthy(container)
+
+
+def start_compose(project, file, image):
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(replaced(page("packaging/compose.yaml"), {
+        "name: shop": f"name: {project}", "image: tidemark": f"image: {image}", ":7410:7410": "::7410", ":7411:7411": "::7411"}))
+    compose = "compose", "--project-name", project, "-f", file
+    CREATED.callback(docker, *compose, "down", "--volumes", check=False)
+    docker(*compose, "up", "--detach")
 
 
 def build_images(context):
@@ -187,12 +196,7 @@ class Server(AtTerminal):
         self.assertNotRegex(greeting, "(?i)install|bazel|XDG_")
 
     def test_compose_starts_the_application_once_the_store_is_healthy(self):
-        file = new_folder() / "compose.yaml"
-        file.write_text(replaced(page("packaging/compose.yaml"), {
-            "name: shop": f"name: {RUN}", "image: tidemark": f"image: {SERVER}", ":7410:7410": "::7410", ":7411:7411": "::7411"}))
-        compose = "compose", "--project-name", RUN, "-f", file
-        CREATED.callback(docker, *compose, "down", "--volumes", check=False)
-        docker(*compose, "up", "--detach")
+        start_compose(RUN, new_folder() / "compose.yaml", SERVER)
         self.assertEqual(docker("wait", f"{RUN}-app-1"), "0\n")
         self.assertEqual(read_over_http(f"{RUN}-tidemark-1", "greeting", host="tidemark:7410"), "hello")
 
@@ -227,6 +231,38 @@ class Server(AtTerminal):
         self.assertEqual(*settings)
         self.assertEqual(docker("run", "--rm", "--pull=never", "--name", own("container", "loaded"), loaded, "--version").split()[-1],
                          call(PROGRAMS["node"], "--version").stdout.split()[-1])
+
+
+class Upgrade(unittest.TestCase):
+    """The new release is the same image with a label."""
+
+    def setUp(self):
+        self.checkout, self.image = new_folder(), own("image", secrets.token_hex(4))
+        docker("tag", SERVER, self.image)
+        (self.checkout / "Dockerfile").write_text(f"FROM {SERVER}\nLABEL release={self.image}\n")
+
+    def write_and_upgrade(self, store, heading, replacements):
+        docker("exec", store, "tidemark", "--connect", "localhost", "write", "x", "kept")
+        block = examples("docs/containers.md", "sh", heading)[0]
+        call("bash", "-c", replaced(block, {"-t tidemark ": f"-t {self.image} "} | replacements), cwd=self.checkout)
+
+    def expect_the_new_image_and_the_old_data(self, store):
+        self.assertEqual(inspect(store)["Config"]["Labels"].get("release"), self.image)
+        self.assertEqual(read_over_http(store, "x"), "kept")
+
+    def test_docker_runs_the_new_image_with_the_old_data(self):
+        volume, store = own("volume", "upgrade"), own("container", "upgrade")
+        start_store(store, volume, image=self.image)
+        self.write_and_upgrade(store, "Upgrade with Docker", {"stop tidemark": f"stop {store}", "rm tidemark": f"rm {store}"})
+        start_store(store, volume, image=self.image)
+        self.expect_the_new_image_and_the_old_data(store)
+
+    def test_compose_runs_the_new_image_with_the_old_data(self):
+        project = f"{RUN}-upgrade"
+        store = f"{project}-tidemark-1"
+        start_compose(project, self.checkout / "packaging/compose.yaml", self.image)
+        self.write_and_upgrade(store, "Upgrade with Compose", {"compose -f": f"compose --project-name {project} -f"})
+        self.expect_the_new_image_and_the_old_data(store)
 
 
 class FullNode(unittest.TestCase):
@@ -282,8 +318,8 @@ class Tools(AtTerminal):
     def test_the_examples_of_readme_work_with_the_replacements_that_it_names(self):
         readme = page("README.md")
         replacements = dict(re.findall(r"^\| `(.*)` \| `(tidemark[\w-]*)` \|$", readme, re.MULTILINE))
-        examples = replaced(readme, replacements | {"bazel build //node\n": ""})
-        blocks = blocks_in(examples)
+        adapted = replaced(readme, replacements | {"bazel build //node\n": ""})
+        blocks = blocks_in(adapted)
         self.enter()
         (request,), (replies,) = ([block for _, block in blocks if word in block] for word in ("<<'END'", "init_ok"))
         self.type(f"cat >example <<'EXAMPLE'\n{request}EXAMPLE")

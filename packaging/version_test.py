@@ -39,6 +39,7 @@ class Version(unittest.TestCase):
         self.assertIn('kVersion = "7.10.2"', header)
         self.assertEqual(module.count("7.10.2"), 1)
         self.assertIn("dist/tidemark_server-7.10.2-", page)
+        self.assertIn("image.tag=7.10.2", (top / "docs/containers.md").read_text())
 
     def test_a_chart_gets_the_version_for_itself_and_its_image(self):
         top = self.copy()

@@ -30,6 +30,19 @@ python_test(
 )
 
 python_test(
+    name = "upgrade_test",
+    data = [
+        "testing/helm.py",
+        ":files",
+        "//docs:containers.md",
+    ],
+    tags = [
+        "extended",
+        "external",
+    ],
+)
+
+python_test(
     name = "pods_test",
     data = [
         "testing/helm.py",

@@ -4,7 +4,9 @@ import datetime
 import http.server
 import json
 import os
+import pathlib
 import pwd
+import shlex
 import shutil
 import subprocess
 import sys
@@ -39,6 +41,21 @@ def helm(*words):
     """The user's own cluster and settings stay out of reach."""
     with tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR")) as home:
         return subprocess.run([HELM, *words], env={"HOME": home}, text=True, capture_output=True, check=False)
+
+
+def type_commands(commands, checkout, flags, installed=None):
+    """Runs shell commands with the flags of `api_server`, and without Docker or kubectl. Returns Helm's new release."""
+    server, *dry_run = flags
+    with tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR")) as home:
+        releases = pathlib.Path(home, "releases.json")
+        releases.write_text(json.dumps([installed | {"info": {"status": "deployed"}}] if installed else []))
+        functions = f"""docker() {{ :; }}; kubectl() {{ :; }}
+            helm() {{ [ $1 = get ] || set -- "$@" {shlex.join(dry_run)} --output=json; {shlex.quote(HELM)} {server} "$@"; }}\n"""
+        variables = {"HOME": home, "HELM_NAMESPACE": "tidemark", "HELM_DRIVER": "memory", "HELM_MEMORY_DRIVER_DATA": releases}
+        done = subprocess.run(["bash", "-c", functions + commands], cwd=checkout, env=variables, text=True,
+                              capture_output=True, check=False)
+    assert done.returncode == 0, f"{commands}\n{done.stderr}"
+    return json.loads(done.stdout)
 
 
 def template(values, *flags, release="tidemark"):

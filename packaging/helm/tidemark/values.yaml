@@ -31,7 +31,7 @@ trafficDistribution: ""
 
 image:
   repository: localhost/tidemark
-  tag: ""  # by default, the chart's appVersion
+  tag: ""  # by default the chart's appVersion, so that a newer chart then needs a newer image
   pullPolicy: IfNotPresent
   pullSecrets: []  # names of Secrets
 
