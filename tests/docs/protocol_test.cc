@@ -42,6 +42,12 @@ Page AllExamples() {
   return Page(text);
 }
 
+// Only read replicas use the feed, so the internals show the feed's messages.
+Words TypesWithoutAnExample(const Words& types) {
+  const Words elsewhere = ReadPage("protocol.md").Unshown("type", types);
+  return ReadPage("internals/messages.md").Unshown("type", elsewhere);
+}
+
 // --- The pages ----------------------------------------------------------------------------------
 
 TEST(ProtocolPages, ShowTheirTranscriptsByteForByte) {
@@ -56,12 +62,12 @@ TEST(ProtocolPages, NameAndShowEveryRequest) {
   const Words requests = wire::Requests();
   ASSERT_EQ(requests.front(), "init");
   EXPECT_EQ(ReadPage("protocol.md").Unlisted(requests), Words());
-  EXPECT_EQ(ReadPage("protocol.md").Unshown("type", requests), Words());
+  EXPECT_EQ(TypesWithoutAnExample(requests), Words());
 }
 
 TEST(ProtocolPages, NameAndShowEveryReply) {
   const Words replies = wire::Replies();
-  EXPECT_EQ(ReadPage("protocol.md").Unshown("type", replies), Words());
+  EXPECT_EQ(TypesWithoutAnExample(replies), Words());
   EXPECT_EQ(ReadPage("errors.md").Unlisted(ReadPage("protocol.md").Unlisted(replies)), Words());
 }
 
