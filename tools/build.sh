@@ -36,6 +36,7 @@ run_bazel() {
   if [ -t 2 ]; then
     "$bazel" "$1" ${jobs:+"$jobs"} "${@:2}"
   else
-    { "$bazel" "$1" ${jobs:+"$jobs"} --color=no --curses=no "${@:2}" 2>&1 >&3 3>&- | python3 "$root/tools/progress.py" >&2; } 3>&1
+    { "$bazel" "$1" ${jobs:+"$jobs"} --color=no --curses=no "${@:2}" 2>&1 >&3 3>&- |
+      python3 "$root/tools/progress.py" "$@" >&2; } 3>&1
   fi
 }

@@ -1,4 +1,5 @@
 """How the tools run Bazel: progress, the number of jobs, and the disk cache. Bazel and the compiler are stand-ins."""
+import json
 import os
 import pathlib
 import re
@@ -9,6 +10,12 @@ from progress import Progress
 from rig.programs import temporary_folder, write_program
 
 GIB = 1 << 30
+THREE_TESTS_AND_A_LIBRARY = '{"configured": {"testSize": "SMALL"}}\n' * 3 + '{"configured": {}}\n'
+
+
+def finished(status):
+    """Returns the events of a test with two shards."""
+    return '{"testResult": {}}\n' * 2 + json.dumps({"testSummary": {"overallStatus": status}}) + "\n"
 
 
 class InFolder(unittest.TestCase):
@@ -34,6 +41,26 @@ class WithoutATerminal(InFolder):
         self.assertEqual([progress.feed(b"", second) for second in (30, 59, 60)],
                          [b"0:30 [2 / 1,200] Compiling b.cc\n", b"",
                           b"1:00 still running; Bazel's last report, at 0:29: [2 / 1,200] Compiling b.cc\n"])
+
+    def test_finished_tests_are_counted_while_bazel_is_silent(self):
+        events = self.enterContext((self.dir / "events").open("wb", buffering=0))
+        progress, last = Progress(events.name), finished("PASSED")
+        for second, written, said, shown in [
+            (30, THREE_TESTS_AND_A_LIBRARY, b"[1 / 9] Compiling a.cc\n", b"0:30 [1 / 9] Compiling a.cc\n"),
+            (59, finished("PASSED"), b"[7 / 9] 1 / 3 tests; Testing //a; 7s linux-sandbox\n", b""),
+            (60, finished("TIMEOUT"), b"", b"1:00 2 of 3 tests finished (1 failed); [7 / 9] Testing //a\n"),
+            (90, last[:-5], b"", b"1:30 2 of 3 tests finished (1 failed)\n"),
+            (120, last[-5:], b"", b"2:00 3 of 3 tests finished (1 failed)\n"),
+        ]:
+            events.write(written.encode())
+            self.assertEqual(progress.feed(said, second), shown)
+
+    def test_the_tests_are_counted_in_the_file_that_bazel_is_given(self):
+        (self.dir / "events").write_text(THREE_TESTS_AND_A_LIBRARY + finished("PASSED"))
+        self.write("bin/bazel", "#!/bin/sh\necho '[7 / 9] Testing //a' >&2")
+        self.write("sitecustomize.py", "import itertools, time\ntime.monotonic = itertools.count(step=30).__next__")
+        done = self.shell('PYTHONPATH=$HOME run_bazel test --build_event_json_file="$HOME/events" -- //a')
+        self.assertIn(" 1 of 3 tests finished; [7 / 9] Testing //a\n", done.stderr)
 
     def test_a_start_with_nothing_to_build_is_silent(self):
         said = (b"Starting local Bazel server and connecting to it...\nLoading: 0 packages loaded\n    currently loading: a\n"
