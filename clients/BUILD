@@ -134,6 +134,7 @@ SEPARATE = [
         [
             "express",
             "fastify",
+            "old-fastify",
         ],
         [
             "js/tests/fastify.test.js",
@@ -277,6 +278,7 @@ python_test(
         "express",
         "adapters",
         "fastify",
+        "old-fastify",
         "redis",
         "socket.io",
     ],

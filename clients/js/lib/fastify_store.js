@@ -29,8 +29,14 @@ function isNamedByCookie(session, sid, data) {
 function sessionStore(db, options) {
   if (!db?.put) throw new TypeError("call sessionStore(client)");
   const { keyOf, fetch, find, isFresh, put, update, extend } = sessionKeys(db, options);
-  /** What each request has last loaded or saved. Its changes count from there. @type {WeakMap<Session, Data>} */
+  /**
+   * What each request has last loaded or saved, by session id. The request's changes count from there.
+   * @type {WeakMap<Session, Map<string, Data>>}
+   */
   const bases = new WeakMap();
+
+  /** @param {string} sid @param {Data} data @param {Session} session */
+  const remember = (sid, data, session) => bases.set(session, (bases.get(session) ?? new Map()).set(sid, data));
 
   /** @param {string} sid @param {Session} session */
   async function load(sid, session) {
@@ -40,18 +46,26 @@ function sessionStore(db, options) {
     if (stored && token && !isNamedByCookie(session, sid, stored.data)) {
       stored = await fetch(sid, { session, maxStalenessMs: 0 });
     }
-    if (stored) bases.set(session, stored.data);
+    if (stored) remember(sid, stored.data, session);
     return stored ? copyOf(stored.data) : null;
   }
 
   /** @param {string} sid @param {Data} object @param {Session} session */
   async function create(sid, object, session) {
-    bases.set(session, (await put(sid, copyOf(object), { session })).data);
+    const loaded = bases.get(session)?.get(sid);
+    if (loaded && generationOf(sid, loaded) === generationOf(sid, object)) {
+      // Before 11.2, the plugin saves only through `set`, and would answer ENOENT with status 500.
+      await replace(sid, generationOf(sid, loaded), object, session).catch((error) => {
+        if (error.code !== "ENOENT") throw error;
+      });
+    } else {
+      remember(sid, (await put(sid, copyOf(object), { session })).data, session);
+    }
   }
 
   /** @param {string} sid @param {string} generation @param {Data} object @param {Session} session */
   async function replace(sid, generation, object, session) {
-    const [data, loaded, isSameCookie] = [copyOf(object), bases.get(session), hasSameCookie(object)];
+    const [data, loaded, isSameCookie] = [copyOf(object), bases.get(session)?.get(sid), hasSameCookie(object)];
     const base = loaded && generationOf(sid, loaded) === generationOf(sid, data) ? loaded : undefined;
     const changes = Object.keys({ ...base, ...data })
       .filter((name) => name !== "cookie" && !areEqual(base?.[name], data[name])).map((name) => [name, data[name]]);
@@ -73,7 +87,13 @@ function sessionStore(db, options) {
       const write = isRenewal ? extend(sid, stored, cookie, new Session()) : update(sid, stored, merged, session);
       saved = await write.catch(unlessConditionFailed);
     }
-    bases.set(session, data);
+    remember(sid, data, session);
+  }
+
+  /** @param {string} sid @param {Session} session */
+  async function destroy(sid, session) {
+    await db.delete(keyOf(sid), { session });
+    bases.get(session)?.delete(sid); // A site's `idGenerator` may give the next session the same id.
   }
 
   /** @param {(session: Session) => Promise<unknown>} write @param {Callback} done */
@@ -88,7 +108,7 @@ function sessionStore(db, options) {
     set: (sid, object, done) => save((session) => create(sid, object, session), done),
     compareAndSet: (sid, generation, object, done) =>
       save((session) => replace(sid, generation, object, session), done),
-    destroy: (sid, done) => save(async (session) => db.delete(keyOf(sid), { session }), done),
+    destroy: (sid, done) => save((session) => destroy(sid, session), done),
   };
   return store;
 }

@@ -3,6 +3,7 @@
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
+const { promisify } = require("node:util");
 const cookiePlugin = require("@fastify/cookie");
 const sessionPlugin = require("@fastify/session");
 const Fastify = require("fastify");
@@ -11,8 +12,11 @@ const { run, secret } = require("./manual.js");
 const { clock } = require("./site.js");
 const { Queue, fixture, indexOf, nodes, send } = require("./support.js");
 
-const withDefaults = (db) => Fastify().register(plugin, { secret }).register(cookiePlugin)
-  .register(sessionPlugin, { secret, store: sessionStore(db), cookie: { maxAge: 10_000_000 } });
+const VERSIONS = { "11.1": require(process.env.OLD_FASTIFY_SESSION), "11.2": sessionPlugin };
+
+const withVersion = (version, options) => (db) => Fastify().register(plugin, { secret }).register(cookiePlugin)
+  .register(VERSIONS[version], { secret, store: sessionStore(db), cookie: { maxAge: 10_000_000 }, ...options });
+const withDefaults = withVersion("11.2");
 
 /** `visit` runs a function as the handler of a request with a body. */
 async function site(t, make = async (db) => (await run("Fastify()", { db }, "[app]"))[0]) {
@@ -55,21 +59,54 @@ test("a token from before the login logs nobody out", async (t) => {
   assert.equal(await visit((session) => [session.user, session.cart], { ...cookies, tidemark }), "ada,");
 });
 
-test("a slow request keeps another's changes, and undoes neither a login nor a logout", async (t) => {
-  for (const [meanwhile, expected] of [
-    [(session) => (session.user = "bob"), "bob,1"], [(session) => session.regenerate(), ","],
-    [(session) => session.destroy(), ","],
-  ]) {
-    const { cookies, visit } = await site(t);
-    await visit((session) => (session.user = "ada"));
-    const [loaded, gate, { sessionId }] = [new Queue(), new Queue(), cookies];
-    const slow = visit((session) => (loaded.put(), gate.get().then(() => (session.cart = 1))), { ...cookies });
-    await loaded.get();
-    await visit(meanwhile);
-    gate.put();
-    await slow;
-    assert.equal(await visit((session) => [session.user, session.cart], { sessionId }), expected);
+const SITES = {
+  "the manual's site": undefined,
+  "11.1": withVersion("11.1"),
+  "11.1 without rolling": withVersion("11.1", { saveUninitialized: false, rolling: false }),
+};
+for (const [name, make] of Object.entries(SITES)) {
+  test(`${name}: a slow request keeps another's changes, and undoes neither a login nor a logout`, async (t) => {
+    for (const [meanwhile, expected] of [
+      [(session) => (session.user = "bob"), "bob,1"], [(session) => session.regenerate(), ","],
+      [(session) => session.destroy(), ","],
+    ]) {
+      const { cookies, visit } = await site(t, make);
+      await visit((session) => (session.user = "ada"));
+      const [loaded, gate, { sessionId }] = [new Queue(), new Queue(), cookies];
+      const slow = visit((session) => (loaded.put(), gate.get().then(() => (session.cart = 1))), { ...cookies });
+      await loaded.get();
+      await visit(meanwhile);
+      gate.put();
+      assert.equal(await slow, "1");
+      assert.equal(await visit((session) => [session.user, session.cart], { sessionId }), expected);
+    }
+  });
+}
+
+test("11.1: a request that also loads another user's session undoes no logout", async (t) => {
+  const { cookies, visit } = await site(t, withVersion("11.1"));
+  const other = await visit((session) => session.sessionId, {});
+  await visit((session) => (session.user = "ada"));
+  assert.equal(await visit(async (_, request) => {
+    await visit((session) => session.destroy(), { ...cookies });
+    return Boolean(await promisify(request.sessionStore.get)(other));
+  }), "true");
+  assert.equal(await visit(({ user }) => user), "undefined");
+});
+
+test("11.1: a login is saved, whether the session gets a new id or the same id", async (t) => {
+  for (const options of [{}, { idGenerator: () => `device-${process.pid}` }]) {
+    const { visit } = await site(t, withVersion("11.1", options));
+    await visit((session) => (session.cart = 1));
+    await visit((session, request) => session.regenerate().then(() => (request.session.user = "ada")));
+    assert.equal(await visit(({ user, cart }) => [user, cart]), "ada,");
   }
+});
+
+test("11.1: a save that the cluster refuses fails the request", async (t) => {
+  const { visit } = await site(t, withVersion("11.1"));
+  await visit((session) => (session.user = "ada"));
+  assert.match(await visit((session) => void (session.cart = "x".repeat(1_100_000))), /"statusCode":[45]/);
 });
 
 test("a page view writes only after a tenth of the lifetime, and sets no token", async (t) => {
@@ -130,6 +167,20 @@ for (const calls of EARLIER_CALLS) {
     await Object.assign(handshake.session, { room: "a" }).save();
     delete cookies.tidemark;
     assert.equal(await visit(({ user, room }) => [user, room]), ",a");
+  });
+}
+
+for (const version of Object.keys(VERSIONS)) {
+  test(`${version}: a WebSocket that reloads before its save keeps what a page has saved`, async (t) => {
+    const { visit, cookies } = await site(t, withVersion(version));
+    let handshake;
+    await visit((session) => (session.user = "ada"));
+    await visit((_, request) => (handshake = request), cookies, UPGRADE);
+    await visit((session) => Object.assign(session, { user: "bob", cart: 1 }));
+    await handshake.session.reload();
+    await Object.assign(handshake.session, { room: "a" }).save();
+    delete cookies.tidemark;
+    assert.equal(await visit(({ user, cart, room }) => [user, cart, room]), "bob,1,a");
   });
 }
 
