@@ -31,11 +31,15 @@ void EntryHolds::Begin(const std::string& node, bool until_read) {
   held.asked = held.read_is_open = false;
   answers_at_.erase(node);
   held.ends = Time::Never();
+  bypasses_.Begin(node);
 }
 
 void EntryHolds::EndAll() {
   answers_at_.clear();
-  for (auto& [node, held] : std::exchange(held_, {})) Release(&held, Time{0}, Time{0});
+  for (auto& [node, held] : std::exchange(held_, {})) {
+    Release(&held, Time{0}, Time{0});
+    bypasses_.End(node);
+  }
 }
 
 void EntryHolds::Release(Held* held, Time entries_at, Time answers_at) {
@@ -46,6 +50,7 @@ void EntryHolds::Release(Held* held, Time entries_at, Time answers_at) {
 
 void EntryHolds::Asked(const std::string& node, std::string_view line, Time now,
                        bool in_real_time) {
+  bypasses_.OnRequest(line);
   const auto held = held_.find(node);
   if (held == held_.end() || !held->second.until_read) return;
   const std::optional<Envelope> request = ParseEnvelope(line);
@@ -141,6 +146,7 @@ std::optional<EntryHolds::Message> EntryHolds::TakeDue(Time now) {
     }
     Release(&held, now, now + kAfterRead);
     if (held.read_is_open) answers_at_[at->first] = now + kAfterRead;
+    bypasses_.End(at->first);
     at = held_.erase(at);
   }
   if (later_.empty() || later_.begin()->first > now) return std::nullopt;

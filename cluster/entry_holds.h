@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/hold_bypasses.h"
 #include "common/base/time.h"
 
 namespace tidemark::cluster {
@@ -43,6 +44,7 @@ class EntryHolds {
   // Returns the nodes that have begun an election because their leader repeats the held entries in
   // its heartbeats. A node is returned once for each hold.
   std::vector<std::string> TakeCutOff() { return std::exchange(cut_off_, {}); }
+  HoldBypasses& bypasses() { return bypasses_; }
 
   // A client has sent this node a line, which may be a read.
   void Asked(const std::string& node, std::string_view line, Time now, bool in_real_time);
@@ -77,6 +79,7 @@ class EntryHolds {
   void NoteElection(const Message& message);
 
   std::map<std::string, Held> held_;
+  HoldBypasses bypasses_;
   std::vector<std::string> cut_off_;
   std::map<std::string, uint64_t> kept_;
   // Nodes that have just got their entries, and have not answered the read yet. On a busy machine,

@@ -127,6 +127,11 @@ std::optional<int64_t> Envelope::Integer(std::string_view member) const {
   return number;
 }
 
+bool Envelope::HasItems(std::string_view member) const {
+  const std::string_view text = Find(body, member);
+  return text.starts_with('[') && text.find_first_not_of(" \t\r", 1) != text.size() - 1;
+}
+
 std::optional<Envelope> ParseEnvelope(std::string_view line) {
   Envelope envelope;
   const bool is_object = Scanner(line).Object([&](std::string_view key, std::string_view value) {

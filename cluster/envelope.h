@@ -19,6 +19,7 @@ struct Envelope {
   // Members of the body. Each call searches for them.
   std::string_view type() const;  // as spelled between its quotes; empty if there is none
   std::optional<int64_t> Integer(std::string_view member) const;
+  bool HasItems(std::string_view member) const;  // it is a list that is not empty
 };
 
 // Returns nullopt if the line is no message. Only the extent of the body is determined, so the body

@@ -43,6 +43,7 @@ void Network::Send(std::string_view from, std::string_view to, std::string_view 
   ++traffic_[link];
   if (observer_ != nullptr) observer_->Sent(sent_, now);
   if (tap_) tap_(link, line);
+  entry_holds_.bypasses().OnPeerMessage(link.first, link.second, line);
   if (intercepts_ == link) {
     intercepts_.reset();
   } else if (IsCut(link)) {

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "cluster/bad_line.h"
 #include "cluster/envelope.h"
+#include "cluster/plain_reply.h"
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
 #include "common/json/json.h"
@@ -57,7 +58,10 @@ absl::Status JudgeInitReply(const std::string& name, const std::string& text) {
   if (reply && reply->type() == "init_ok" && reply->Integer("in_reply_to") == kInitMsgId) {
     return absl::OkStatus();
   }
-  const std::string why = WhyNoMessage(text);
+  std::string why = WhyNoMessage(text);
+  if (reply && why.empty()) {
+    why = AdviceOnInReplyTo(json::ParseJson(reply->body).value_or(json::Json()));
+  }
   return absl::UnavailableError(Concat(name, " did not answer init with init_ok but: ", text,
                                        why.empty() ? "" : Concat(" (", why, ")")));
 }
@@ -308,8 +312,12 @@ void World::Route(const Node& node, std::string_view to, std::string_view line) 
   const bool early = !to_peer && std::find(names.begin(), names.end(), to) != names.end();
   if (early && options_.mutes_early_words) muted_.insert(node.name);
   if (Muted(node.name)) return;
-  if (to_peer) network_.Send(node.name, to, line, Now());
-  if (!to_peer) network_.entry_holds().Answered(node.name, Now());
+  if (to_peer) {
+    network_.Send(node.name, to, line, Now());
+  } else {
+    network_.entry_holds().Answered(node.name, Now());
+    network_.entry_holds().bypasses().OnReply(node.name, line);
+  }
   if (!to_peer || show_peers_) {
     seen_.push_back(Line{Now(), node.name, std::string(to), std::string(line)});
   }
