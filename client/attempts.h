@@ -49,6 +49,9 @@ struct Reply {
   size_t endpoint = 0;
   json::Json body;  // as it came, also with what only later releases know
   protocol::Reply typed;
+  std::optional<json::Json> original = {};  // if `body` is a LineReceived::normalized
+
+  const json::Json& as_sent() const { return original ? *original : body; }
 };
 
 // Why an endpoint has not answered.

@@ -55,6 +55,8 @@ struct Disconnected {
 struct LineReceived {
   size_t endpoint = 0;
   std::string line;  // without its newline
+  // If set, this is read in place of the line's body. The prompt sets it for plain nodes.
+  std::optional<json::Json> normalized = {};
 };
 // A host has turned out to have several addresses, or other ones. `endpoint` stands for one of them
 // from now on. It is a known endpoint, or has the next number.

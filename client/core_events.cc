@@ -93,6 +93,8 @@ void ClientCore::On(const LineReceived& event, Time now) {
   if (!tells_level && (found == requests_.end() || found->second.endpoint != event.endpoint)) {
     return;
   }
+  std::optional<json::Json> original;
+  if (event.normalized) original = std::exchange(*body, *event.normalized);
   std::optional<protocol::Reply> typed = protocol::ReadReply(*body);
   if (!typed) return DisconnectStranger(event);
   if (tells_level) return TakeLevel({event.endpoint, *std::move(body), *std::move(typed)}, now);
@@ -100,7 +102,7 @@ void ClientCore::On(const LineReceived& event, Time now) {
   const bool judges = !request.unsettled && calls_.at(request.call).stage == Stage::kJudges;
   if (judges && HasSeenTheState(*typed) && !typed->session) return DisconnectStranger(event);
   ForgetRequest(*number);
-  Reply reply{event.endpoint, *std::move(body), *std::move(typed)};
+  Reply reply{event.endpoint, *std::move(body), *std::move(typed), std::move(original)};
   if (request.unsettled) return TakeLateReply(*request.unsettled, std::move(reply), now);
   Running& call = calls_.at(request.call);
   std::erase(call.requests, *number);

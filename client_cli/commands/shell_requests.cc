@@ -552,7 +552,7 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
     if (options_.one_command && wrote && seen) out_.PrintLine("session " + client::ToText(*seen));
     return;
   }
-  if (out_.format() == OutputFormat::kJson) out_.PrintLine(reply.body.Spaced());
+  if (out_.format() == OutputFormat::kJson) out_.PrintLine(reply.as_sent().Spaced());
   if (failed && (!options_.terminal || out_.format() == OutputFormat::kBare)) PrintError(text);
 }
 

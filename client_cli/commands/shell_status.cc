@@ -34,7 +34,7 @@ void Shell::Do(const ShowStatus& status) {
     if (status.node.empty()) endpoints = EndpointsFrom(0);  // more may have been found
     if (out_.format() != OutputFormat::kJson) continue;
     out_.PrintLine(attempts.reply
-                       ? attempts.reply->body.Spaced()
+                       ? attempts.reply->as_sent().Spaced()
                        : RenderOwn({TypeMember("no_status"), TextMember("node", row.node),
                                     TextMember("text", row.instead)}));
   }

@@ -198,7 +198,7 @@ std::string LocalCluster::WithoutMajority() const {
 }
 
 std::vector<std::string> LocalCluster::TakeNodeEvents() {
-  std::vector<std::string> news;
+  std::vector<std::string> news = local_nodes_->TakeComplaints();
   if (std::string failure = transcript_->TakeFailure(); !failure.empty()) {
     news.push_back(std::move(failure));
   }
@@ -211,6 +211,9 @@ std::vector<std::string> LocalCluster::TakeNodeEvents() {
     news.push_back(Concat("note: the hold has cut off ", node,
                           ", because the leader repeats the entries in each heartbeat. Expect "
                           "elections and failed requests until the hold ends"));
+  }
+  for (const std::string& node : world_->network().entry_holds().bypasses().TakeNew()) {
+    news.push_back(Concat("note: the hold of ", node, " held nothing: ", cluster::kBypassAdvice));
   }
   return news;
 }

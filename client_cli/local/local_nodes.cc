@@ -6,7 +6,9 @@
 #include <variant>
 
 #include "absl/strings/str_join.h"
+#include "client/reply.h"
 #include "cluster/envelope.h"
+#include "cluster/plain_reply.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
@@ -112,7 +114,16 @@ void LocalNodes::OnLine(const cluster::Line& line) {
   const auto asked = asked_.extract(reply.id);
   const size_t endpoint = asked ? asked.mapped().endpoint : EndpointOf(line.node);
   if (!connected_[endpoint]) return;
-  events_.emplace_back(client::LineReceived{endpoint, line.text});
+  if (reply.type == "open_ok") plain_replies_.reset();
+  client::LineReceived received{endpoint, line.text};
+  if (plain_replies_) {
+    json::Json body = client::BodyOfMessage(line.text).value_or(json::Json());
+    if (const std::string advice = cluster::AdviceOnInReplyTo(body); !advice.empty()) {
+      complaints_.push_back(Concat("a reply of ", line.node, " was ignored, because ", advice));
+    }
+    received.normalized = plain_replies_->Normalize(std::move(body));
+  }
+  events_.emplace_back(std::move(received));
 }
 
 std::string LocalNodes::Unanswered(const std::string& name) const {
@@ -162,6 +173,7 @@ void LocalNodes::SendOne(size_t endpoint, const std::string& body) {
   transcript_->Send(world_->Now(), names_[endpoint], line);
   Heading request = HeadingOf(line, "msg_id");
   asked_[request.id] = {endpoint, std::move(request.type)};
+  if (plain_replies_) plain_replies_->OnRequest(client::BodyOfMessage(line).value_or(json::Json()));
   // If the node ends now, its exit is reported soon.
   static_cast<void>(world_->Send(names_[endpoint], line));
 }

@@ -6,12 +6,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "client_cli/local/pace.h"
+#include "client_cli/local/plain_replies.h"
 #include "client_cli/local/session_transcript.h"
 #include "client_cli/node_links.h"
 #include "cluster/world.h"
@@ -33,6 +35,9 @@ class LocalNodes final : public NodeLinks {
         names_(std::move(names)),
         connected_(names_.size()) {}
 
+  // The nodes may be of another program than Tidemark.
+  void AllowPlainNodes() { plain_replies_.emplace(); }
+
   // Carries out the fault, and notes it in the transcript. A restarted node gets its init.
   absl::Status Inject(const cluster::Fault& fault);
   absl::Status Kill(const std::string& name) { return Inject(cluster::Kill{name}); }
@@ -50,6 +55,8 @@ class LocalNodes final : public NodeLinks {
   void Hear();
   // Returns the nodes that have ended without being killed, since the last call.
   std::vector<cluster::Exit> TakeExits() { return std::exchange(exits_, {}); }
+  // Returns why replies were ignored since the last call, one line each.
+  std::vector<std::string> TakeComplaints() { return std::exchange(complaints_, {}); }
   void BeginCommand() { first_of_command_ = asked_.empty() ? 0 : asked_.rbegin()->first + 1; }
   // See ClusterControl::UnansweredRequests. An empty `name` stands for all nodes.
   std::string Unanswered(const std::string& name = "") const;
@@ -84,6 +91,8 @@ class LocalNodes final : public NodeLinks {
   std::map<int64_t, Request> asked_;  // the unanswered ones, by their msg_id, which grows
   int64_t first_of_command_ = 0;      // lower ones belong to earlier commands
   bool are_tidemark_ = false;         // a node has served a request that only Tidemark's nodes know
+  std::optional<PlainReplies> plain_replies_;  // as long as the nodes may be plain ones
+  std::vector<std::string> complaints_;
   std::vector<client::Event> events_;
   std::vector<cluster::Exit> exits_;
 };

@@ -61,6 +61,7 @@ void Greet(const Flags& flags, const std::vector<std::string>& nodes, bool resum
 // The session with a cluster that runs, from its first command to its last.
 int Converse(const Flags& flags, const Timing& timing, bool resumed, LocalNodes* nodes,
              LocalCluster* cluster, Signals* signals) {
+  if (!flags.node.empty()) nodes->AllowPlainNodes();
   Conversation conversation(flags, nodes, cluster->nodes().size(), signals);
   if (conversation.is_interactive() && !flags.json) Greet(flags, cluster->nodes(), resumed);
   const Duration timeout = flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : timing.timeout;

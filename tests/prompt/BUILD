@@ -14,6 +14,7 @@ script_tests(
     ],
     special = {
         "client_test": {"data": ["//harness"]},
+        "dialects_test": {"data": ["//examples/ryw_nodes:nodes"]},
         "first_session_test": {
             "data": [
                 "//:README.md",
