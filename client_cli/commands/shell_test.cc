@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <csignal>
+#include <deque>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <optional>
@@ -34,7 +36,8 @@ class ScriptedCluster final : public NodeLinks, public ClusterControl {
 
   // The fields of the replies, by "NODE TYPE" or else by "TYPE". Empty fields mean silence.
   std::map<std::string, std::string> replies;
-  std::vector<std::string> requests;  // "NODE TYPE"
+  std::deque<std::string> first_replies;  // used up first, but not for `status` and `open`
+  std::vector<std::string> requests;      // "NODE TYPE"
   std::set<std::string> held;
   std::set<std::string> stopped;
   std::set<std::string> cut_off;  // a connection to these is neither made nor refused
@@ -77,7 +80,11 @@ class ScriptedCluster final : public NodeLinks, public ClusterControl {
       const std::string type = client::StringOf(body, "type");
       const std::string& request = requests.emplace_back(Concat(nodes()[endpoint], " ", type));
       if (std::exchange(interrupts, false)) std::raise(SIGINT);
-      const std::string& fields = replies[replies.contains(request) ? request : type];
+      std::string fields = replies[replies.contains(request) ? request : type];
+      if (!first_replies.empty() && type != "status" && type != "open") {
+        fields = first_replies.front();
+        first_replies.pop_front();
+      }
       if (fields.empty()) continue;
       events_.emplace_back(client::LineReceived{
           endpoint, Concat(R"({"src": ")", nodes()[endpoint], R"(", "dest": "c1", "body": {)",
@@ -470,6 +477,72 @@ TEST_F(ShellTest, ALockWithWrongArgumentsAsTheOnlyCommandShowsItsUsage) {
   options_.one_command = true;
   EXPECT_THAT(Do("lock a"), HasSubstr("usage: lock"));
   EXPECT_EQ(shell_->status(), kUsage);
+}
+
+// --- Commands that take several requests ---
+
+class ShellOfManyRequestsTest : public ShellTest {
+ protected:
+  static constexpr char kRefusal[] = R"("type": "error", "code": 12, "text": "refused")";
+
+  ShellOfManyRequestsTest() {
+    cluster_.replies["status"] = R"("type": "status_ok", "level": 3, "knows_level": 3)";
+  }
+  static std::string Position(int index) {
+    return Concat(R"({"cluster": "66fe2c42", "index": )", index,
+                  R"(, "term": 1, "stamp": "94be54a9"})");
+  }
+  static std::string PageWithOneKey(int index, bool more) {
+    return Concat(R"("type": "scan_ok", "items": [{"key": "p1"}], "count": 1, "served_by": "n1", )",
+                  R"("max_staleness_ms": 0, "since": )", Position(index),
+                  more ? R"(, "more": true, "next": "p1")" : "");
+  }
+};
+
+TEST_F(ShellOfManyRequestsTest, ADeletionThatFailsHalfwaySaysHowManyKeysAreGone) {
+  cluster_.first_replies = {PageWithOneKey(4, /*more=*/true),
+                            R"("type": "delete_ok", "commit_index": 5)", kRefusal};
+  cluster_.replies["scan"] = kRefusal;
+  EXPECT_THAT(Do("delete-prefix p --json"),
+              HasSubstr(R"("partly_deleted", "line": 1, "count": 1)"));
+  EXPECT_EQ(shell_->status(), kUnknown);
+  EXPECT_TRUE(shell_->has_changed());
+}
+
+TEST_F(ShellOfManyRequestsTest, ACountSaysIfItsPartsAreOfDifferentIndexes) {
+  cluster_.first_replies = {PageWithOneKey(4, /*more=*/true)};
+  cluster_.replies["scan"] = PageWithOneKey(6, /*more=*/false);
+  EXPECT_THAT(Do("count"), ::testing::MatchesRegex("2 .*; counted in parts from index 4 on\n"));
+  EXPECT_THAT(Do("count"), Not(HasSubstr("in parts")));
+}
+
+TEST_F(ShellOfManyRequestsTest, ARefusedWaitFailsButLeavesAnAcceptedChangeUnknown) {
+  cluster_.replies["read"] = cluster_.replies["members"] = kRefusal;
+  EXPECT_THAT(Do("members --wait --json"), HasSubstr(R"("reason": "change_failed")"));
+  EXPECT_EQ(shell_->status(), kFailed);
+  cluster_.replies["remove_member"] = R"("type": "remove_member_ok", "commit_index": 5)";
+  EXPECT_THAT(Do("members remove n3 --wait --json"), HasSubstr(R"("reason": "change_failed")"));
+  EXPECT_EQ(shell_->status(), kUnknown);
+}
+
+TEST_F(ShellOfManyRequestsTest, ABackupWithAWrongChecksumLeavesNoFile) {
+  cluster_.replies["backup"] =
+      Concat(R"("type": "backup_ok", "covers": )", Position(4),
+             R"(, "bytes": 3, "checksum": "4d5a6f803785d08e", "offset": 0, "data": "YWJj")");
+  const std::string file = ::testing::TempDir() + "wrong_checksum";
+  EXPECT_THAT(Do(Concat("backup ", file, " --json")), HasSubstr(R"("reason": "bad_backup")"));
+  EXPECT_EQ(shell_->status(), kFailed);
+  EXPECT_FALSE(std::filesystem::exists(file));
+}
+
+TEST_F(ShellOfManyRequestsTest, AWatchSaysOnceThatItIsStillTryingAndFailsIfItEndsSo) {
+  options_.timeout = Duration::Millis(500);
+  cluster_.first_replies = {R"("type": "changes_ok", "changes": [], "since": )" + Position(4)};
+  cluster_.replies["changes"] = kBusy;
+  const std::string shown = Do("watch --for 60s");
+  EXPECT_THAT(shown, HasSubstr("electing; still trying\nto go on from here: --since 66fe2c42:4:"));
+  EXPECT_EQ(shown.find("still trying"), shown.rfind("still trying"));
+  EXPECT_EQ(shell_->status(), kFailed);
 }
 
 }  // namespace
