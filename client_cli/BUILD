@@ -96,19 +96,11 @@ cc_library(
 
 LANGUAGE = sources(
     [
-        "commands/arguments.*",
-        "commands/commands.*",
-        "commands/help.*",
-        "commands/key_commands.*",
-        "commands/line.*",
-        "commands/pasted.*",
-        "commands/suggestion.*",
-        "commands/txn_commands.*",
-        "commands/words.*",
         "export/key_line.*",
         "export/key_reader.*",
         "export/other_formats.*",
         "output/**",
+        "parse/**",
         "terminal/completion.*",
         "terminal/escapes.*",
     ],
@@ -122,9 +114,9 @@ CALLS = sources(
     [
         "caller.h",
         "calls.*",
-        "commands/delivery.*",
-        "commands/members_wait.*",
-        "commands/read_ahead.*",
+        "shell/delivery.*",
+        "shell/members_wait.*",
+        "shell/read_ahead.*",
         "exit_status.h",
         "export/importer.*",
         "export/key_batch.*",

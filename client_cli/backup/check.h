@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client_cli/commands/commands.h"
 #include "client_cli/flags.h"
 #include "client_cli/output/printer.h"
+#include "client_cli/parse/commands.h"
 #include "protocol/session.h"
 
 namespace tidemark::cli {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client_cli/commands/shell.h"
+#include "client_cli/shell/shell.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 

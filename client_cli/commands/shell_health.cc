@@ -6,9 +6,9 @@
 
 #include "client/reply.h"
 #include "client/request_text.h"
-#include "client_cli/commands/roll_call.h"
-#include "client_cli/commands/shell.h"
 #include "client_cli/output/health.h"
+#include "client_cli/shell/roll_call.h"
+#include "client_cli/shell/shell.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

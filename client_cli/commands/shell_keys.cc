@@ -10,9 +10,9 @@
 #include "client/reply.h"
 #include "client/request_text.h"
 #include "client/results.h"
-#include "client_cli/commands/shell.h"
 #include "client_cli/output/keys.h"
 #include "client_cli/output/progress_bar.h"
+#include "client_cli/shell/shell.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_join.h"
 #include "client/request_text.h"
-#include "client_cli/commands/shell.h"
+#include "client_cli/shell/shell.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "client/reply.h"
-#include "client_cli/commands/shell.h"
 #include "client_cli/output/replicas.h"
+#include "client_cli/shell/shell.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

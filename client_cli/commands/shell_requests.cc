@@ -5,8 +5,8 @@
 
 #include "client/reply.h"
 #include "client/request_text.h"
-#include "client_cli/commands/shell.h"
 #include "client_cli/output/keys.h"
+#include "client_cli/shell/shell.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/status_text.h"

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "client/reply.h"
-#include "client_cli/commands/shell.h"
+#include "client_cli/shell/shell.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

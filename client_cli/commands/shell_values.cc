@@ -10,8 +10,8 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "client/reply.h"
-#include "client_cli/commands/pasted.h"
-#include "client_cli/commands/shell.h"
+#include "client_cli/parse/pasted.h"
+#include "client_cli/shell/shell.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/text_file.h"

@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
-#include "client_cli/commands/shell.h"
 #include "client_cli/export/importer.h"
 #include "client_cli/export/key_line.h"
 #include "client_cli/export/key_reader.h"
 #include "client_cli/output/keys.h"
 #include "client_cli/output/progress_bar.h"
+#include "client_cli/shell/shell.h"
 #include "common/base/concat.h"
 #include "common/text/atomic_file.h"
 #include "common/text/streams.h"

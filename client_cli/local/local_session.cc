@@ -11,7 +11,6 @@
 #include <variant>
 #include <vector>
 
-#include "client_cli/commands/help.h"
 #include "client_cli/conversation.h"
 #include "client_cli/default_port.h"
 #include "client_cli/local/harness_program.h"
@@ -22,6 +21,7 @@
 #include "client_cli/local/pace.h"
 #include "client_cli/local/session_transcript.h"
 #include "client_cli/local/timing.h"
+#include "client_cli/parse/help.h"
 #include "client_cli/terminal/signals.h"
 #include "cluster/node_command.h"
 #include "cluster/real_world.h"

@@ -4,8 +4,8 @@
 #include <initializer_list>
 
 #include "absl/strings/ascii.h"
-#include "client_cli/commands/words.h"
 #include "client_cli/output/keys.h"
+#include "client_cli/parse/words.h"
 #include "common/text/character.h"
 
 namespace tidemark::cli {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client_cli/commands/help.h"
+#include "client_cli/parse/help.h"
 
 namespace tidemark::cli {
 

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "client_cli/commands/words.h"
+#include "client_cli/parse/words.h"
 #include "client_cli/terminal/completion.h"
 #include "client_cli/terminal/escapes.h"
 #include "client_cli/terminal/history_file.h"

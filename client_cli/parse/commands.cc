@@ -1,0 +1,382 @@
+#include "client_cli/parse/commands.h"
+
+#include <map>
+#include <set>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "client/writer.h"
+#include "client_cli/parse/arguments.h"
+#include "client_cli/parse/help.h"
+#include "client_cli/parse/key_commands.h"
+#include "client_cli/parse/pasted.h"
+#include "client_cli/parse/txn_commands.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/net/address.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr uint64_t kMaxWaitMs = 86'400'000;  // a day, the most that nodes accept
+// Messages on a link keep their order, so it stays slow for this long after `heal`.
+constexpr uint64_t kMaxLagMs = 5'000;
+
+using Parser = absl::StatusOr<Command> (*)(Arguments& arguments);
+
+std::optional<uint64_t> TakeIfIndex(Arguments* arguments) {
+  return arguments->TakeNumberOption("--if-index", "an index", client::kMaxIndex);
+}
+
+absl::StatusOr<Command> ParseWrite(Arguments& arguments) {
+  Write write;
+  arguments.KeepAsValues(2, {"--ttl", "--if-index"});
+  arguments.KeepAsValues(1, {"--file", "--json-file", "--ttl", "--if-index"});
+  std::optional<std::string> file = arguments.TakeTextOption("--json-file", "a file");
+  const bool is_json = file.has_value();
+  if (!is_json) file = arguments.TakeTextOption("--file", "a file");
+  if (file == "") arguments.ReportError("the name of the file must not be empty");
+  write.if_index = TakeIfIndex(&arguments);
+  write.ttl = arguments.TakeTimeOption("--ttl");
+  if (write.ttl && write.ttl->count() == 0) arguments.ReportError("--ttl must be at least 1ms");
+  write.key = arguments.Value("the key");
+  if (file) {
+    return arguments.Finish(WriteFromFile{std::move(write), file == "-" ? "" : *file, is_json});
+  }
+  write.value = arguments.Value("the value");
+  return arguments.Finish(client::WriteRequest(std::move(write)));
+}
+
+absl::StatusOr<Command> ParseRead(Arguments& arguments) {
+  const bool meta = arguments.size() > 1 && arguments.TakeFlag("--meta");  // alone, it is the key
+  return arguments.Finish(client::ReadRequest(Read{arguments.Value("the key"), meta}));
+}
+
+absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
+  RywRead read;
+  read.prefer_follower = !arguments.TakeFlag("--leader");
+  read.explain = arguments.TakeFlag("--explain");
+  read.index = arguments.TakeNumberOption("--index", "an index", client::kMaxIndex);
+  if (const auto index =
+          arguments.TakeNumberOption("--last-write-index", "an index", client::kMaxIndex)) {
+    if (read.index) arguments.ReportError("--index and --last-write-index are the same option");
+    read.index = index;
+  }
+  const auto max_wait =
+      arguments.TakeNumberOption("--max-wait", "a wait in ms", kMaxWaitMs, BaseUnit::kMilliseconds);
+  if (max_wait) read.max_wait = std::chrono::milliseconds(*max_wait);
+  read.meta = arguments.TakeFlag("--meta");
+  read.max_staleness = arguments.TakeTimeOption("--max-staleness");
+  read.if_behind = TakeIfBehind(&arguments);
+  arguments.RefuseOtherOptions();
+  read.key = arguments.Value("the key");
+  return arguments.Finish(client::ReadRequest(std::move(read)));
+}
+
+absl::StatusOr<Command> ParseCas(Arguments& arguments) {
+  Cas cas;
+  cas.create_if_not_exists = arguments.TakeFlag("--create");
+  arguments.RefuseOtherOptions();
+  cas.key = arguments.Value("the key");
+  cas.from = arguments.Value("FROM");
+  cas.to = arguments.Value("TO");
+  return arguments.Finish(client::WriteRequest(std::move(cas)));
+}
+
+absl::StatusOr<Command> ParseDelete(Arguments& arguments) {
+  arguments.KeepAsValues(1, {"--if-index"});
+  const std::optional<uint64_t> if_index = TakeIfIndex(&arguments);
+  return arguments.Finish(client::WriteRequest(Delete{arguments.Value("the key"), if_index}));
+}
+
+absl::StatusOr<Command> ParseLock(Arguments& arguments) {
+  LockAndRun lock;
+  lock.words = arguments.TakeProgram();
+  arguments.KeepAsValues(1, {"--ttl", "--max-wait", "--conflict-exit-code"});
+  lock.ttl = arguments.TakeTimeOption("--ttl").value_or(lock.ttl);
+  if (lock.ttl.count() < 100) arguments.ReportError("--ttl must be at least 100ms");
+  lock.max_wait = arguments.TakeTimeOption("--max-wait");
+  lock.conflict_exit_code =
+      arguments.TakeNumberOption("--conflict-exit-code", "an exit status", 255);
+  arguments.RefuseOtherOptions();
+  lock.name = arguments.Text("the name");
+  return arguments.Finish(std::move(lock));
+}
+
+absl::StatusOr<Command> ParseUse(Arguments& arguments) {
+  return arguments.Finish(Use{arguments.Text("the node")});
+}
+
+absl::StatusOr<Command> ParseStatus(Arguments& arguments) {
+  ShowStatus status;
+  if (!arguments.empty()) status.node = arguments.Text("the node");
+  return arguments.Finish(std::move(status));
+}
+
+absl::StatusOr<Command> ParseHealth(Arguments& arguments) { return arguments.Finish(ShowHealth{}); }
+
+absl::StatusOr<Command> ParseReplicas(Arguments& arguments) {
+  return arguments.Finish(ShowReplicas{});
+}
+
+// Takes HOST:PORT if there is another argument. A port that is left out is `default_port`.
+std::string TakeAddress(Arguments* arguments, uint16_t default_port) {
+  if (arguments->empty()) return "";
+  const absl::StatusOr<net::Address> address =
+      net::ParseAddress(arguments->Text("the address"), default_port);
+  if (!address.ok()) arguments->ReportError(MessageOf(address.status()));
+  return address.ok() ? net::ToString(*address) : "";
+}
+
+absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
+  using Kind = client::ChangeMember::Kind;
+  static const auto& kinds = *new std::map<std::string, Kind>{{"add", Kind::kAdd},
+                                                              {"remove", Kind::kRemove},
+                                                              {"replace", Kind::kReplace},
+                                                              {"promote", Kind::kPromote},
+                                                              {"demote", Kind::kDemote}};
+  const bool wait = arguments.TakeFlag("--wait");
+  if (arguments.empty()) return arguments.Finish(ShowMembers{wait});
+  client::ChangeMember change;
+  const bool if_missing = arguments.TakeFlag("--if-missing");
+  change.force = arguments.TakeFlag("--force");
+  if (arguments.TakeFlag("--learner")) change.role = client::Role::kLearner;
+  arguments.RefuseOtherOptions();
+  const std::string what = arguments.Text("add, remove, replace, promote or demote");
+  const auto kind = kinds.find(absl::AsciiStrToLower(what));
+  if (kind == kinds.end()) {
+    arguments.ReportError(
+        Concat("members can be added, removed, replaced, promoted and demoted, not ", what));
+    return arguments.Finish(Nothing{});
+  }
+  change.kind = kind->second;
+  change.node = arguments.Text("the node");
+  if (change.kind == Kind::kReplace) change.by = arguments.Text("the new node");
+  if (change.kind == Kind::kReplace || change.kind == Kind::kAdd) {
+    change.peer_address = TakeAddress(&arguments, net::kPeerPort);
+    change.client_address = TakeAddress(&arguments, net::kClientPort);
+  }
+  if (change.role == client::Role::kLearner && change.kind != Kind::kAdd) {
+    arguments.ReportError(Concat("--learner is for new members; to make ", change.node,
+                                 " a learner, use members demote"));
+  }
+  if (if_missing) {
+    if (change.kind != Kind::kAdd) arguments.ReportError("--if-missing is only for members add");
+    return arguments.Finish(AddIfMissing{std::move(change), wait});
+  }
+  if (wait) return arguments.Finish(CompleteChange{std::move(change)});
+  return arguments.Finish(client::WriteRequest(std::move(change)));
+}
+
+absl::StatusOr<Command> ParseTransfer(Arguments& arguments) {
+  Transfer transfer;
+  if (!arguments.empty()) transfer.to = arguments.Text("the node");
+  return arguments.Finish(std::move(transfer));
+}
+
+absl::StatusOr<Command> ParseLimit(Arguments& arguments) {
+  if (arguments.empty()) return arguments.Finish(DataLimit{});
+  if (arguments.TakeFlag("none")) return arguments.Finish(DataLimit{0});
+  const uint64_t bytes =
+      arguments.Number("the limit", "a number of bytes", client::kMaxIndex, BaseUnit::kBytes);
+  if (bytes == 0) arguments.ReportError("the limit must be at least 1; `limit none` removes it");
+  return arguments.Finish(DataLimit{bytes});
+}
+
+absl::StatusOr<Command> ParseFate(Arguments& arguments) {
+  Fate fate;
+  fate.writer = arguments.Number("the writer", "a writer");
+  fate.seq = arguments.Number("the seq", "a seq");
+  if (!arguments.empty()) {
+    const std::string tag = arguments.Text("the tag");
+    fate.tag = client::ParseHex16(tag);
+    if (!fate.tag)
+      arguments.ReportError(Concat("a tag must have 16 hexadecimal digits, not ", tag));
+  }
+  return arguments.Finish(fate);
+}
+
+absl::StatusOr<Command> ParseSession(Arguments& arguments) {
+  if (arguments.empty()) return arguments.Finish(ShowSession{});
+  if (absl::EqualsIgnoreCase(arguments.Peek()->text, "reset")) {
+    arguments.Text("reset");
+    return arguments.Finish(ResetSession{});
+  }
+  if (arguments.Peek()->text.find(':') == std::string::npos) {
+    return arguments.Finish(SetSession{arguments.Number("the index", "an index")});
+  }
+  const absl::StatusOr<client::Seen> seen = client::ParseToken(arguments.Text("the token"));
+  if (!seen.ok()) arguments.ReportError(MessageOf(seen.status()));
+  return arguments.Finish(SetSession{seen.ok() ? *seen : client::Token()});
+}
+
+absl::StatusOr<Command> ParseKill(Arguments& arguments) {
+  return arguments.Finish(Kill{arguments.Text("the node")});
+}
+
+absl::StatusOr<Command> ParseRestart(Arguments& arguments) {
+  Restart restart;
+  restart.wipe = arguments.TakeFlag("--wipe");
+  arguments.RefuseOtherOptions();
+  restart.node = arguments.Text("the node");
+  return arguments.Finish(std::move(restart));
+}
+
+// Accepts `n1|n2 n3` as well as `n1 | n2 n3`.
+void AddToGroups(std::string_view text, std::vector<std::vector<std::string>>* groups) {
+  while (true) {
+    const size_t bar = text.find('|');
+    if (bar != 0 && !text.empty()) groups->back().emplace_back(text.substr(0, bar));
+    if (bar == std::string_view::npos) return;
+    groups->emplace_back();
+    text.remove_prefix(bar + 1);
+  }
+}
+
+absl::StatusOr<Command> ParsePartition(Arguments& arguments) {
+  Partition partition;
+  partition.groups.emplace_back();
+  do {
+    AddToGroups(arguments.Text("a node"), &partition.groups);
+  } while (!arguments.empty());
+  std::set<std::string> named;
+  for (const auto& group : partition.groups) {
+    if (group.empty()) arguments.ReportError("a group has no node");
+    for (const std::string& node : group) {
+      if (!named.insert(node).second) arguments.ReportError(Concat(node, " is named twice"));
+    }
+  }
+  return arguments.Finish(std::move(partition));
+}
+
+absl::StatusOr<Command> ParseLag(Arguments& arguments) {
+  Lag lag;
+  arguments.RefuseOtherOptions();
+  lag.node = arguments.Text("the node");
+  lag.ms = arguments.Number("the time in ms", "a lag in ms", kMaxLagMs, BaseUnit::kMilliseconds);
+  return arguments.Finish(std::move(lag));
+}
+
+absl::StatusOr<Command> ParseHold(Arguments& arguments) {
+  Hold hold;
+  hold.until_read = arguments.TakeFlag("--until-read");
+  arguments.RefuseOtherOptions();
+  hold.node = arguments.Text("the node");
+  return arguments.Finish(std::move(hold));
+}
+
+absl::StatusOr<Command> ParseHeal(Arguments& arguments) { return arguments.Finish(Heal{}); }
+
+absl::StatusOr<Command> ParseRecord(Arguments& arguments) {
+  return arguments.Finish(Record{arguments.Text("the file")});
+}
+
+absl::StatusOr<Command> ParseDiagram(Arguments& arguments) {
+  return arguments.Finish(Diagram{arguments.empty() ? "session.html" : arguments.Text("the file")});
+}
+
+absl::StatusOr<Command> ParseNewBackup(Arguments& arguments) {
+  constexpr uint64_t kMaxKept = 10'000;
+  const auto keep = arguments.TakeNumberOption("--keep", "a number of backups", kMaxKept);
+  const auto metrics_file = arguments.TakeTextOption("--metrics-file", "a file");
+  const bool fails_on_foreign = arguments.TakeFlag("--fail-on-foreign");
+  arguments.RefuseOtherOptions();
+  const std::string path = arguments.Text(keep ? "the directory" : "the file");
+  arguments.RefuseRemotePath(path);
+  if (!keep) {
+    if (metrics_file || fails_on_foreign)
+      arguments.ReportError("--metrics-file and --fail-on-foreign need --keep");
+    return arguments.Finish(TakeBackup{path});
+  }
+  if (*keep == 0) arguments.ReportError("--keep must be at least 1");
+  if (metrics_file == "") arguments.ReportError("the name of the file must not be empty");
+  if (path == "-") arguments.ReportError("--keep needs a directory, not stdout");
+  return arguments.Finish(RotateBackups{path, *keep, metrics_file.value_or(""), fails_on_foreign});
+}
+
+absl::StatusOr<Command> ParseBackup(Arguments& arguments) {
+  if (arguments.empty() || arguments.Peek()->text != "check") return ParseNewBackup(arguments);
+  arguments.Text("check");
+  CheckBackup check;
+  if (const std::optional<std::string> text = arguments.TakeTextOption("--session", "a token")) {
+    const absl::StatusOr<client::Seen> seen = client::ParseToken(*text);
+    if (!seen.ok()) arguments.ReportError(MessageOf(seen.status()));
+    if (seen.ok()) check.session = *seen;
+  }
+  arguments.RefuseOtherOptions();
+  check.file = arguments.Text("the file");
+  return arguments.Finish(std::move(check));
+}
+
+absl::StatusOr<Command> ParseHelp(Arguments& arguments) {
+  Help help;
+  if (!arguments.empty()) help.topic = arguments.Text("the command");
+  if (!help.topic.empty() && help.topic != kAllTopics && FindCommand(help.topic) == nullptr) {
+    arguments.ReportError(Concat("there is no command ", help.topic));
+  }
+  return arguments.Finish(std::move(help));
+}
+
+absl::StatusOr<Command> ParsePing(Arguments& arguments) { return arguments.Finish(Ping{}); }
+
+absl::StatusOr<Command> ParseClear(Arguments& arguments) { return arguments.Finish(Clear{}); }
+
+absl::StatusOr<Command> ParseExit(Arguments& arguments) { return arguments.Finish(Exit{}); }
+
+Parser ParserOf(std::string_view name) {
+  static const auto& parsers = *new std::map<std::string_view, Parser>{
+      {"write", ParseWrite},     {"read", ParseRead},
+      {"get", ParseRywRead},     {"cas", ParseCas},
+      {"delete", ParseDelete},   {"txn", ParseTxn},
+      {"fate", ParseFate},       {"use", ParseUse},
+      {"status", ParseStatus},   {"kill", ParseKill},
+      {"restart", ParseRestart}, {"partition", ParsePartition},
+      {"heal", ParseHeal},       {"help", ParseHelp},
+      {"exit", ParseExit},       {"session", ParseSession},
+      {"members", ParseMembers}, {"transfer", ParseTransfer},
+      {"record", ParseRecord},   {"diagram", ParseDiagram},
+      {"lag", ParseLag},         {"hold", ParseHold},
+      {"keys", ParseKeys},       {"scan", ParseScan},
+      {"count", ParseCount},     {"watch", ParseWatch},
+      {"export", ParseExport},   {"import", ParseImport},
+      {"health", ParseHealth},   {"replicas", ParseReplicas},
+      {"backup", ParseBackup},   {"ping", ParsePing},
+      {"clear", ParseClear},     {"limit", ParseLimit},
+      {"mget", ParseBatchRead},  {"increment", ParseIncrement},
+      {"take", ParseTake},       {"delete-prefix", ParseDeletePrefix},
+      {"lock", ParseLock},
+  };
+  return parsers.at(name);
+}
+
+}  // namespace
+
+absl::StatusOr<Command> ParseCommand(std::string_view line) {
+  absl::StatusOr<std::vector<Word>> words = SplitWords(line);
+  if (!words.ok()) return words.status();
+  return ParseCommand(*std::move(words));
+}
+
+absl::StatusOr<Command> ParseCommand(std::vector<Word> words) {
+  if (words.empty()) return Nothing{};
+  if (words.front().text.starts_with('{')) return ParsePasted(words);
+  const CommandHelp* help = FindCommand(words.front().text);
+  if (help == nullptr) {
+    return absl::InvalidArgumentError(
+        Concat("there is no command ", words.front().text, "; `help` lists all commands"));
+  }
+  // After a key, --help may be a value.
+  const bool has_subcommand =
+      words.size() == 3 &&
+      (help->name == "members" || (help->name == "backup" && words[1].text == "check"));
+  if ((words.size() == 2 || has_subcommand) && words.back() == Word{"--help"}) {
+    return Help{std::string(help->name)};
+  }
+  words.erase(words.begin());
+  Arguments arguments(*help, std::move(words));
+  return ParserOf(help->name)(arguments);
+}
+
+}  // namespace tidemark::cli

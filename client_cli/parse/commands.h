@@ -1,0 +1,231 @@
+// The commands of the prompt: one struct each.
+#ifndef TIDEMARK_CLIENT_CLI_PARSE_COMMANDS_H_
+#define TIDEMARK_CLIENT_CLI_PARSE_COMMANDS_H_
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/token.h"
+#include "client_cli/parse/words.h"
+
+namespace tidemark::cli {
+
+// --- Commands that send a request to a node. Most are requests of the client library. ---
+
+using client::Cas;
+using client::Delete;
+using client::Read;
+using client::RywRead;
+using client::Txn;
+using client::Write;
+
+// Asks what became of a write.
+struct Fate {
+  uint64_t writer = 0;
+  uint64_t seq = 0;
+  std::optional<uint64_t> tag;  // only needed for writes of other sessions
+  bool operator==(const Fate&) const = default;
+};
+
+// Writes what a file contains.
+struct WriteFromFile {
+  Write write;
+  std::string file;      // empty: stdin
+  bool is_json = false;  // otherwise the value is a string
+  bool operator==(const WriteFromFile&) const = default;
+};
+// A request in the JSON of the protocol.
+struct Pasted {
+  json::Json body;
+  std::string node;  // empty: the one in use
+  bool operator==(const Pasted&) const = default;
+};
+struct Ping {
+  bool operator==(const Ping&) const = default;
+};
+
+// A transaction of which only the result of the first operation is shown: `increment` and `take`.
+struct Exchange {
+  Txn txn;
+  bool operator==(const Exchange&) const = default;
+};
+
+// --- Commands about many keys, which take several requests ---
+
+struct DeleteKeys {
+  std::string prefix;
+  bool operator==(const DeleteKeys&) const = default;
+};
+struct ListKeys {
+  client::Scan scan;
+  std::optional<uint64_t> limit = {};  // of all pages together
+  bool operator==(const ListKeys&) const = default;
+};
+struct CountKeys {
+  client::Scan scan;
+  bool operator==(const CountKeys&) const = default;
+};
+struct WatchKeys {
+  client::Changes changes;
+  // It ends after so many changes, or after this time.
+  std::optional<uint64_t> limit = {};
+  std::optional<std::chrono::milliseconds> time = {};
+  bool operator==(const WatchKeys&) const = default;
+};
+struct Export {
+  std::string file;  // empty: stdout
+  std::optional<std::string> prefix = {};
+  bool operator==(const Export&) const = default;
+};
+struct Import {
+  std::string file;  // empty: stdin
+  bool if_missing = false;
+  bool operator==(const Import&) const = default;
+};
+
+// --- Commands that the client carries out itself ---
+
+struct LockAndRun {
+  std::string name;
+  std::chrono::milliseconds ttl = client::LockOptions().ttl;
+  std::optional<std::chrono::milliseconds> max_wait = {};
+  std::vector<std::string> words = {};  // of the program
+  std::optional<uint64_t> conflict_exit_code = {};
+  bool operator==(const LockAndRun&) const = default;
+};
+struct Use {
+  std::string node;
+  bool operator==(const Use&) const = default;
+};
+struct ShowStatus {
+  std::string node;  // empty: all nodes
+  bool operator==(const ShowStatus&) const = default;
+};
+struct TakeBackup {
+  std::string file;
+  bool operator==(const TakeBackup&) const = default;
+};
+// Adds a backup to a directory, and prunes the old ones.
+struct RotateBackups {
+  std::string directory;
+  uint64_t keep = 1;
+  std::string metrics_file;  // may be empty
+  bool fails_on_foreign = false;
+  bool operator==(const RotateBackups&) const = default;
+};
+struct CheckBackup {
+  std::string file;
+  std::optional<client::Seen> session = {};
+  bool operator==(const CheckBackup&) const = default;
+};
+
+struct ShowHealth {
+  bool operator==(const ShowHealth&) const = default;
+};
+struct ShowReplicas {
+  bool operator==(const ShowReplicas&) const = default;
+};
+struct ShowMembers {
+  bool wait = false;  // until no change goes on
+  bool operator==(const ShowMembers&) const = default;
+};
+// Changes the members and waits until that is done.
+struct CompleteChange {
+  client::ChangeMember change;
+  bool operator==(const CompleteChange&) const = default;
+};
+struct AddIfMissing {
+  client::ChangeMember change;
+  bool wait = false;
+  bool operator==(const AddIfMissing&) const = default;
+};
+struct Transfer {
+  std::string to;  // empty: any other voter
+  bool operator==(const Transfer&) const = default;
+};
+struct DataLimit {
+  std::optional<uint64_t> bytes;  // nullopt: it is only shown; 0: none
+  bool operator==(const DataLimit&) const = default;
+};
+struct ShowSession {
+  bool operator==(const ShowSession&) const = default;
+};
+struct SetSession {  // to the token of another session, or to a bare index
+  std::variant<client::Seen, uint64_t> to;
+  bool operator==(const SetSession&) const = default;
+};
+struct ResetSession {
+  bool operator==(const ResetSession&) const = default;
+};
+struct Kill {
+  std::string node;
+  bool operator==(const Kill&) const = default;
+};
+struct Restart {
+  std::string node;
+  bool wipe = false;
+  bool operator==(const Restart&) const = default;
+};
+struct Partition {
+  std::vector<std::vector<std::string>> groups;
+  bool operator==(const Partition&) const = default;
+};
+struct Lag {
+  std::string node;
+  uint64_t ms = 0;
+  bool operator==(const Lag&) const = default;
+};
+struct Hold {
+  std::string node;
+  bool until_read = false;
+  bool operator==(const Hold&) const = default;
+};
+struct Heal {
+  bool operator==(const Heal&) const = default;
+};
+struct Record {
+  std::string file;
+  bool operator==(const Record&) const = default;
+};
+struct Diagram {
+  std::string file;
+  bool operator==(const Diagram&) const = default;
+};
+struct Help {
+  std::string topic;  // the command to explain; empty: all
+  bool operator==(const Help&) const = default;
+};
+struct Clear {
+  bool operator==(const Clear&) const = default;
+};
+struct Exit {
+  bool operator==(const Exit&) const = default;
+};
+struct Nothing {  // an empty line or a comment
+  bool operator==(const Nothing&) const = default;
+};
+
+using Command =
+    std::variant<Nothing, client::WriteRequest, client::ReadRequest, Fate, Use, ShowStatus,
+                 ShowMembers, CompleteChange, Transfer, ShowSession, SetSession, ResetSession, Kill,
+                 Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit, ListKeys,
+                 CountKeys, WatchKeys, Export, Import, ShowHealth, ShowReplicas, TakeBackup,
+                 CheckBackup, WriteFromFile, Pasted, Ping, Clear, DataLimit, client::BatchRead,
+                 Exchange, DeleteKeys, LockAndRun, RotateBackups, AddIfMissing>;
+
+// Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
+// and how the command is used.
+absl::StatusOr<Command> ParseCommand(std::string_view line);
+// The same for a command that is split into words already.
+absl::StatusOr<Command> ParseCommand(std::vector<Word> words);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_PARSE_COMMANDS_H_

@@ -1,0 +1,547 @@
+#include "client_cli/parse/help.h"
+
+#include <algorithm>
+#include <span>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+struct HelpGroup {
+  const char* heading;  // packaging/manuals.py knows a heading by the word "commands"
+  const char* label;
+  const char* names;
+};
+constexpr HelpGroup kGroups[] = {
+    {"Everyday commands", "", "write get read delete use status help exit"},
+    {"Commands for many keys", "many keys", "keys scan count mget watch delete-prefix"},
+    {"Commands for atomic updates", "atomic updates", "cas increment take txn lock"},
+    {"Commands that cause faults", "faults", "hold lag partition heal kill restart"},
+    {"Commands for this session", "this session", "session fate record diagram clear"},
+    {"Commands for operators", "operators",
+     "health ping members replicas transfer limit backup export import"}};
+
+constexpr std::string_view kWords =
+    "A key or value that is JSON (1, true, null, \"a b\", {\"a\": 1}, [1, 2]) is taken\n"
+    "as such, anything else (x, hello, 007) as a string. Blanks separate words, but\n"
+    "not inside \"…\", {…} and […]. Single quotes keep anything together as one word.\n"
+    "To write the string 1: \"1\".\n"
+    "# begins a comment. The prompt shows the node in use and the index that this\n"
+    "session has seen.\n"
+    "Commands may be in capitals. --json, --raw or --fail-on-missing may follow one,\n"
+    "and so may --trace, which shows the JSON that the command sends and receives.\n"
+    "You can also type a request in that JSON. The client sends it with this session.\n"
+    "help COMMAND or COMMAND --help explains one command.\n";
+
+constexpr std::string_view kWayToMoreHelp =
+    "A key or value is JSON, such as 1 or \"a b\", or else a string.\n"
+    "`help COMMAND` explains one command. `help all` describes them all.\n";
+
+constexpr size_t kShortUsageWidth = 20;
+
+// Returns the number of columns that the text takes on the screen.
+size_t WidthOf(std::string_view utf8) {
+  return static_cast<size_t>(
+      std::count_if(utf8.begin(), utf8.end(), [](char c) { return (c & 0xc0) != 0x80; }));
+}
+
+std::string Padded(std::string_view text, size_t width) {
+  return std::string(text).append(std::max(width, WidthOf(text) + 1) - WidthOf(text), ' ');
+}
+
+std::string LongEntry(const CommandHelp& command) {
+  constexpr size_t kUsageWidth = 36;
+  return Concat("  ", Padded(command.usage, kUsageWidth), command.summary, "\n");
+}
+
+// Leaves out the options, or all arguments if these are long.
+std::string ShortEntry(const CommandHelp& command) {
+  std::string_view usage = command.usage.substr(0, command.usage.find(" [--"));
+  if (WidthOf(usage) >= kShortUsageWidth) usage = command.name;
+  return Concat("  ", Padded(usage, kShortUsageWidth), command.summary, "\n");
+}
+
+std::string Overview(Mode mode, std::string (*entry)(const CommandHelp&)) {
+  return ListCommands(
+             [&](const CommandHelp& command) { return Works(command, mode) ? entry(command) : ""; })
+      .append(kWords);
+}
+
+std::vector<const CommandHelp*> CommandsNamed(const char* names) {
+  std::vector<const CommandHelp*> commands;
+  for (const absl::string_view name : absl::StrSplit(names, ' ')) {
+    commands.push_back(FindCommand({name.data(), name.size()}));
+  }
+  return commands;
+}
+
+std::string ShortEntries(const char* names) {
+  std::string text;
+  for (const CommandHelp* command : CommandsNamed(names)) text += ShortEntry(*command);
+  return text;
+}
+
+std::string OneScreen(Mode mode) {
+  std::string text =
+      Concat(kGroups[0].heading, ":\n", ShortEntries(kGroups[0].names), "\nMore commands, for:\n");
+  for (const HelpGroup& group : std::span(kGroups).subspan(1)) {
+    std::string names;
+    for (const CommandHelp* command : CommandsNamed(group.names)) {
+      if (Works(*command, mode)) ConcatTo(&names, " ", command->name);
+    }
+    if (!names.empty()) text += WrappedWords("  " + Padded(group.label, kShortUsageWidth), names);
+  }
+  return Concat(text, "\n", kWayToMoreHelp);
+}
+
+std::string One(const CommandHelp& command) {
+  std::string text = Concat(command.usage, "\n  ", command.summary, "\n");
+  if (!command.details.empty()) ConcatTo(&text, command.details);
+  std::string_view separator = "  Also: ";
+  for (std::string_view alias : command.aliases) {
+    ConcatTo(&text, separator, alias);
+    separator = ", ";
+  }
+  if (!command.aliases.empty()) text += '\n';
+  return text;
+}
+
+}  // namespace
+
+const std::vector<CommandHelp>& AllCommands() {
+  static const auto& commands = *new std::vector<CommandHelp>{
+      {"write",
+       {"set", "put"},
+       "write KEY VALUE",
+       "Write, and remember the index at which it is committed",
+       "  The answer comes once a majority has stored the write and the leader has\n"
+       "  applied it. Any node accepts it: a follower forwards it to the leader. If a\n"
+       "  node dies or does not answer, the client sends the same write to the next\n"
+       "  one; it still takes effect only once. If no node reports the outcome, the\n"
+       "  client asks for it, as fate does. cas, delete and txn work in the same way.\n"
+       "  Examples:\n"
+       "    write x new    write x \"a b\"    write 1 2    write x {\"a\": [1, null]}\n"
+       "  After the value:\n"
+       "    --ttl TIME     delete the key after this time (500ms, 30s, 5m, 2h, 7d),\n"
+       "                   never earlier. A write without it ends the expiry\n"
+       "    --if-index N   write only if the key was last changed at this index, which\n"
+       "                   get --meta shows; 0: only if it does not exist\n"
+       "    --trace        show the JSON of the requests and of the replies\n"
+       "  In place of the value (- is stdin):\n"
+       "    --file FILE       the text of the file, as a string\n"
+       "    --json-file FILE  the JSON in the file\n"},
+      {"read",
+       {},
+       "read KEY",
+       "Read the newest value (linearizable)",
+       "  The leader first asks a majority whether it still leads, so a read takes a\n"
+       "  round of messages and fails without a majority. get needs neither.\n"
+       "    --meta         as for get\n"},
+      {"get",
+       {"ryw", "ryw_read"},
+       "get KEY [--leader] [--explain] …",
+       "Read what this session has seen, or something newer",
+       "  The node in use answers if it has applied what this session has seen (the\n"
+       "  index in the prompt), or if the session's token proves that its log's entries\n"
+       "  are committed. Otherwise it waits briefly, or forwards the read to the leader.\n"
+       "    --leader       let the leader answer (prefer_follower false)\n"
+       "    --explain      show how the node has decided that\n"
+       "    --trace        show the JSON of the request and of the reply\n"
+       "    --last-write-index N\n"
+       "                   send only this last_write_index, without the session's\n"
+       "                   token. The node that answers must have applied it\n"
+       "    --index N      short for --last-write-index\n"
+       "    --max-wait MS  how long the node may wait for missing entries before it\n"
+       "                   forwards the read (100)\n"
+       "    --meta         show the index of the key's last change, and when it expires\n"
+       "    --max-staleness TIME\n"
+       "                   also see all writes that were acknowledged longer ago, or\n"
+       "                   fail; with 0 the read is linearizable\n"
+       "    --if-behind wait|redirect|fail\n"
+       "                   what a follower does that lacks entries\n"},
+      {"mget",
+       {"batch_read"},
+       "mget KEY … [--meta] …",
+       "Read up to 1000 keys from one state",
+       "  Like get, it shows what this session has seen, or something newer. There is a\n"
+       "  line for each key, in the order in which you name them.\n"
+       "    --meta, --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
+      {"keys",
+       {},
+       "keys [PREFIX] [--limit N] …",
+       "List the keys that begin with PREFIX, or all",
+       "  It takes the options of scan.\n"},
+      {"scan",
+       {},
+       "scan [PREFIX] [--limit N] …",
+       "List keys with their values",
+       "  Strings come first, in the order of their bytes. Like get, it shows what this\n"
+       "  session has seen, or something newer. A long list comes in pages, and no\n"
+       "  later page is older.\n"
+       "    --start KEY    in place of a prefix: from this key on\n"
+       "    --end KEY      in place of a prefix: the keys before this one\n"
+       "    --after KEY    go on after this key\n"
+       "    --limit N      at most so many keys\n"
+       "    --reverse      the last key first\n"
+       "    --meta, --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
+      {"count",
+       {},
+       "count [PREFIX] …",
+       "Count the keys that begin with PREFIX, or all",
+       "  Very many keys are counted in parts, between which they may change.\n"
+       "    --start KEY, --end KEY, --after KEY: as for scan\n"
+       "    --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
+      {"watch",
+       {},
+       "watch [PREFIX] [--since TOKEN] …",
+       "Show changes as they happen, until Ctrl-C",
+       "  Each write, deletion and expiry comes once, in the order of the log. If a\n"
+       "  node fails or is cut off, the next one goes on. Nodes remember only the\n"
+       "  latest changes: if they no longer have the next one, the command fails with\n"
+       "  `compacted`.\n"
+       "    --key KEY      in place of a prefix: this key alone\n"
+       "    --since TOKEN  begin where a session, a scan or another watch was, and not\n"
+       "                   now. To follow a write, use a token from before it: its own\n"
+       "                   may be later\n"
+       "    --limit N      end after so many changes, and the rest of that transaction\n"
+       "    --for TIME     end after this time\n"
+       "    --keys-only    leave out the values\n"
+       "    --max-staleness TIME  leave a node that may be so far behind (6s)\n"
+       "    --if-behind CHOICE    as for get\n"},
+      {"cas",
+       {},
+       "cas KEY FROM TO [--create]",
+       "Write TO if the value is FROM",
+       "    --create     write TO also if the key does not exist\n"},
+      {"delete",
+       {"del"},
+       "delete KEY",
+       "Delete a key; error 20 if it does not exist",
+       "    --if-index N   only if the key was last changed at this index\n"},
+      {"delete-prefix",
+       {},
+       "delete-prefix PREFIX",
+       "Delete the keys that begin with PREFIX",
+       "  It deletes page by page, so it is not atomic: readers see it half done, and\n"
+       "  keys that are written meanwhile may remain.\n"},
+      {"increment",
+       {"incr"},
+       "increment KEY [N] [--ttl TIME]",
+       "Add 1 or N to an integer, and show the sum",
+       "  A missing key counts as 0, and N may be negative. The key keeps its lifetime.\n"
+       "    --ttl TIME     give the key this lifetime if it has none, as a rate limit\n"
+       "                   needs\n"},
+      {"take",
+       {},
+       "take KEY",
+       "Delete a key, and show its value",
+       "  Of several clients, exactly one gets the value. For the others the key is\n"
+       "  missing, which is a failure only with --fail-on-missing.\n"},
+      {"txn",
+       {},
+       "txn r KEY | w KEY VALUE | append …",
+       "Execute several operations at once",
+       "  They succeed or fail together, at one place in the log. Write them as words\n"
+       "  or as JSON:\n"
+       "    txn r x w y 1 append z 2\n"
+       "    txn [[\"r\", \"x\", null], [\"w\", \"y\", 1], [\"append\", \"z\", 2]]\n"
+       "  Further operations:\n"
+       "    add KEY N                 add to an integer, and show the sum\n"
+       "    delete KEY                delete the key, and show its value\n"
+       "    set_ttl KEY TIME          give the key a lifetime; in JSON, a number of\n"
+       "                              milliseconds\n"
+       "    set_ttl_if_none KEY TIME  the same, unless it has one\n"
+       "  With if_index KEY N, they are executed only if that key was last changed at\n"
+       "  index N, or, for 0, does not exist:\n"
+       "    txn if_index lock 17 w x 1\n"},
+      {"lock",
+       {},
+       "lock NAME … -- COMMAND …",
+       "Run a program under a lock (not at the prompt)",
+       "  It waits for the lock, which is the key NAME, and renews it until the program\n"
+       "  ends. The program finds its fencing token in TIDEMARK_FENCING_TOKEN, and its\n"
+       "  exit status becomes the client's. If the lock may have been lost, the program\n"
+       "  and its descendants are ended, and the status is 4.\n"
+       "    --ttl TIME       the lock expires so long after this client has died (10s)\n"
+       "    --max-wait TIME  fail if another holds the lock for so long; 0 tries once\n"
+       "    --conflict-exit-code N  the exit status of that failure (1)\n"},
+      {"fate",
+       {},
+       "fate WRITER SEQ [TAG]",
+       "Ask for the outcome of a write",
+       "  If it is unknown whether a write happened (error 13), the error contains its\n"
+       "  write_id. You can leave out the tag for writes of this session. The answer is\n"
+       "  final: the write was committed or refused; or it had not arrived and is now\n"
+       "  cancelled, so that you can safely repeat it; or the outcome is no longer\n"
+       "  known.\n"},
+      {"backup",
+       {},
+       "backup [check] FILE",
+       "Save the cluster's state in a file, or verify one",
+       "  The backup has all writes that were acknowledged before it began, and needs\n"
+       "  the access admin. FILE is replaced when it is complete. The node's `restore`\n"
+       "  makes a new cluster of it. `backup check` needs no cluster. FILE may be - for\n"
+       "  stdout or stdin.\n"
+       "    --session TOKEN      with check: say whether that cluster will honour this\n"
+       "                         session\n"
+       "    --keep N             FILE is a directory: add a backup, and keep the newest\n"
+       "                         N. Damaged backups and those of another history\n"
+       "                         (foreign ones) always stay\n"
+       "    --metrics-file FILE  with --keep: write metrics for Prometheus' textfile\n"
+       "                         collector\n"
+       "    --fail-on-foreign    with --keep: exit with status 5 if any are foreign or\n"
+       "                         damaged\n"
+       "  Exit status 6 means that --keep made the backup, but could not prune or write\n"
+       "  metrics.\n"},
+      {"export",
+       {},
+       "export [FILE] [--prefix PREFIX]",
+       "Write keys to a file or to stdout, as JSON Lines",
+       "  A line is {\"key\": …, \"value\": …}, with \"ttl_ms\" if the key expires. The\n"
+       "  export has all writes that were acknowledged before it began, but is not the\n"
+       "  state at one moment. FILE is replaced when the export is complete.\n"},
+      {"import",
+       {},
+       "import [FILE] [--if-missing]",
+       "Write the keys that export has put into a file",
+       "  Without a file, a single command reads stdin. Keys that exist are\n"
+       "  overwritten, and lifetimes count from now. At a bad line the import ends, and\n"
+       "  says how far it got. The objects may also be indented, or stand in a JSON\n"
+       "  array.\n"
+       "    --if-missing   keep the keys that exist, with their versions and lifetimes\n"},
+      {"use",
+       {},
+       "use NODE",
+       "Send requests to this node: a name, leader or follower",
+       "  `use leader` and `use follower` choose a node that has this role now, unless\n"
+       "  a node has that name. `status`, `transfer` and the faults take these two\n"
+       "  words too, but `members` does not.\n"},
+      {"status",
+       {},
+       "status [NODE]",
+       "Show role, term and indexes of all nodes, or of one",
+       "  last: the last index in the log; commit: the last one known to be committed;\n"
+       "  applied: the last one that reads at this node see. The leader's row shows how\n"
+       "  far each follower's log is known to reach. Members that are not among the\n"
+       "  endpoints are named too.\n"},
+      {"ping", {}, "ping", "Check that a node answers, and how fast", ""},
+      {"health",
+       {},
+       "health",
+       "Check all members, and whether one may be stopped",
+       "  A member is ready if it answers a linearizable read. The command waits a few\n"
+       "  seconds for each, and fails unless all are ready. Members that are not among\n"
+       "  the endpoints are asked at their addresses, which are endpoints from then on.\n"
+       "  If only a read replica lets this client in, it checks that a quorum serves\n"
+       "  that replica. It also warns of certificates that expire soon or have expired.\n"},
+      {"replicas",
+       {},
+       "replicas",
+       "Show the tree of read replicas",
+       "  It asks all members for what the replicas below them have reported, and fails\n"
+       "  if a member does not answer. LAG is in log entries behind the upstream, AGE\n"
+       "  is the most that the copy is out of date, and FORWARDED is the share of reads\n"
+       "  that went to the upstream.\n"},
+      {"members",
+       {},
+       "members [CHANGE NODE …]",
+       "Show the members of the cluster, or change them",
+       "    members add n4 HOST:PORT [CLIENTS:PORT] [--learner]\n"
+       "    members replace n3 n4 HOST:PORT [CLIENTS:PORT]\n"
+       "    members remove n3    members promote n3    members demote n3\n"
+       "  The first address is where the other nodes reach the new one, the second\n"
+       "  where clients do; a node that runs says both itself. In a cluster that the\n"
+       "  client has started, add and replace also start the node, and there are no\n"
+       "  addresses.\n"
+       "  The answer says that the change will be made: a new node first gets all data.\n"
+       "  `members` shows what is still to be done. A node that was removed can join\n"
+       "  again only without its data. In a local cluster, use `restart NODE --wipe`.\n"
+       "    --wait       wait until the change is made, or alone: until all changes are\n"
+       "    --if-missing with add: change nothing, and succeed, if the node is a member\n"
+       "                 already\n"
+       "    --learner    the node gets all data, but has no vote\n"
+       "    --force      also if most of the voters that are left do not answer\n"},
+      {"transfer",
+       {},
+       "transfer [NODE]",
+       "Let another voter lead, for example before a restart",
+       ""},
+      {"limit",
+       {},
+       "limit [BYTES|none]",
+       "Show, set or remove the limit for the cluster's data",
+       "  Each key counts with its text, its value and 100 bytes. A write that would\n"
+       "  let the data grow beyond the limit is refused. Deletions and all other writes\n"
+       "  go on. BYTES may have a unit, such as 500MB or 2GiB.\n"},
+      {"session",
+       {},
+       "session [TOKEN|INDEX|reset]",
+       "Show this session, or continue another one",
+       "  A session is a token, CLUSTER:INDEX:TERM:STAMP. A read with this token\n"
+       "  returns nothing older, and is refused if the cluster has lost what the\n"
+       "  session has seen. Each answer contains a token. Several are kept until a node\n"
+       "  has compared them.\n"
+       "    session TOKEN  add what another session has seen, or turn to its cluster\n"
+       "    session INDEX  begin a new session with an index only: reads see everything\n"
+       "                   up to it, but do not notice if the cluster has lost it\n"
+       "    session reset  begin a new session with the data that the cluster has now\n"},
+      {"kill",
+       {},
+       "kill NODE",
+       "Kill a node's process (SIGKILL)",
+       "  If this is the node in use, the client goes on with the next one that runs.\n",
+       Needs::kOwnCluster},
+      {"restart",
+       {},
+       "restart NODE [--wipe]",
+       "Start a node again, with the data it had on disk",
+       "  A node that runs is killed first.\n"
+       "    --wipe       delete its data first: it gets all data from the others, and\n"
+       "                 counts toward no majority until then. If a majority is wiped\n"
+       "                 at once, the cluster cannot recover: exit and start another\n"
+       "                 one\n",
+       Needs::kOwnCluster},
+      {"partition",
+       {},
+       "partition NODE … | NODE …",
+       "Drop all messages between these groups until heal",
+       "  Nodes that you do not name form another group. This replaces an earlier\n"
+       "  partition. The client still reaches all nodes. Examples:\n"
+       "    partition n1 | n2 n3    partition leader\n",
+       Needs::kOwnCluster},
+      {"lag",
+       {},
+       "lag NODE MS",
+       "Make a node's messages late until heal",
+       "  Messages between this node and the others take MS ms longer, in each\n"
+       "  direction: at most 5000, and 0 ends it. Those between the client and the node\n"
+       "  are not late. MS may have a unit, such as 2s.\n",
+       Needs::kOwnCluster},
+      {"hold",
+       {},
+       "hold NODE [--until-read]",
+       "Keep new entries from a node until heal",
+       "  Tidemark's node still hears the leader, but falls behind. It forwards a get\n"
+       "  that needs what it lacks; a read must wait. If no majority gets the entries,\n"
+       "  writes must wait too. A hold has no effect on a leader.\n"
+       "  A node of your own is cut off if its leader repeats entries in heartbeats.\n"
+       "    --until-read  the entries arrive 50 ms after the next get or read at this\n"
+       "                  node, so it waits for them and then answers itself\n",
+       Needs::kOwnCluster},
+      {"heal", {}, "heal", "End the partition, all lags and all holds", "", Needs::kOwnCluster},
+      {"record",
+       {},
+       "record FILE",
+       "Write this session to a new file, as a test to replay",
+       "  The file is a transcript of the whole session, from its first command to its\n"
+       "  last, with the nodes' answers and with all faults. The client must have been\n"
+       "  started with --replayable. Replay the file with the harness, installed or in\n"
+       "  a checkout:\n"
+       "    tidemark-harness replay FILE    bazel run //harness -- replay FILE\n"
+       "  It passes as long as the nodes answer in the same way. docs/transcripts.md\n"
+       "  explains it.\n",
+       Needs::kVirtualTime},
+      {"diagram",
+       {},
+       "diagram [FILE]",
+       "Draw this session so far, as a page for a browser",
+       "  The page shows all messages, terms and faults. It replaces FILE\n"
+       "  (session.html). The session is played again for it, which takes a while if it\n"
+       "  is long. The client must have been started with --replayable.\n",
+       Needs::kVirtualTime},
+      {"clear", {}, "clear", "Clear the screen (Ctrl-L)", ""},
+      {"help",
+       {"?", "\\?", "\\h"},
+       "help [COMMAND]",
+       "Show this list, or explain one command",
+       "  At a terminal, the list has one screen, and `help all` shows the whole.\n"},
+      {"exit",
+       {"quit", "\\q"},
+       "exit",
+       "Exit and stop the nodes that the client started (Ctrl-D)",
+       ""},
+  };
+  return commands;
+}
+
+std::string ListCommands(absl::FunctionRef<std::string(const CommandHelp&)> entry) {
+  std::string text;
+  for (const HelpGroup& group : kGroups) {
+    std::string entries;
+    for (const CommandHelp* command : CommandsNamed(group.names)) entries += entry(*command);
+    if (!entries.empty()) ConcatTo(&text, group.heading, ":\n", entries, "\n");
+  }
+  return text;
+}
+
+bool Works(const CommandHelp& command, Mode mode) {
+  switch (command.needs) {
+    case Needs::kNothing:
+      break;
+    case Needs::kOwnCluster:
+      return mode != Mode::kRemote;
+    case Needs::kVirtualTime:
+      return mode == Mode::kAny || mode == Mode::kReplayable;
+  }
+  return true;
+}
+
+const CommandHelp* FindCommand(std::string_view name) {
+  const auto is_meant = [name](std::string_view one) {
+    return one.size() == name.size() &&
+           absl::EqualsIgnoreCase({one.data(), one.size()}, {name.data(), name.size()});
+  };
+  for (const CommandHelp& command : AllCommands()) {
+    if (is_meant(command.name) || std::ranges::any_of(command.aliases, is_meant)) return &command;
+  }
+  return nullptr;
+}
+
+std::string HelpText(std::string_view topic, Mode mode) {
+  if (topic.empty() || topic == kAllTopics) return Overview(mode, LongEntry);
+  const CommandHelp* command = FindCommand(topic);
+  if (command == nullptr) return "";
+  if (mode == Mode::kKept && !Works(*command, mode)) {
+    return Concat(command->usage, "\n  Not possible: ", kKeptIsNotRecorded, ".\n");
+  }
+  return One(*command);
+}
+
+std::string HelpForTerminal(std::string_view topic, Mode mode) {
+  if (topic.empty()) return OneScreen(mode);
+  return topic == kAllTopics ? Overview(mode, ShortEntry) : HelpText(topic, mode);
+}
+
+std::string HelpForPlainNodes() {
+  return Concat(
+      "Commands for nodes that have `write` and `ryw_read`:\n",
+      ShortEntries("write get use hold lag partition heal kill restart session help exit"),
+      "\nName a node as n1, n2, …. The other commands need more of the nodes.\n", kWayToMoreHelp);
+}
+
+std::string WrappedWords(std::string_view label, std::string_view words) {
+  constexpr size_t kColumns = 79;
+  const size_t indent = WidthOf(label);
+  std::string text(label);
+  size_t column = indent;
+  for (const absl::string_view word :
+       absl::StrSplit(absl::string_view(words.data(), words.size()), ' ', absl::SkipEmpty())) {
+    const size_t width = WidthOf({word.data(), word.size()});
+    if (column > indent && column + 1 + width > kColumns) {
+      text.append("\n").append(indent, ' ');
+      column = indent;
+    }
+    if (column > indent) {
+      text += ' ';
+      ++column;
+    }
+    text.append(word.data(), word.size());
+    column += width;
+  }
+  return text + '\n';
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,59 @@
+// The help texts of the commands.
+#ifndef TIDEMARK_CLIENT_CLI_PARSE_HELP_H_
+#define TIDEMARK_CLIENT_CLI_PARSE_HELP_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+
+namespace tidemark::cli {
+
+// What a command needs of its cluster.
+enum class Needs { kNothing, kOwnCluster, kVirtualTime };
+enum class Mode { kAny, kRemote, kLocal, kKept, kReplayable };  // kept: with --data-dir
+
+struct CommandHelp {
+  std::string_view name;
+  std::vector<std::string_view> aliases;
+  std::string_view usage;    // "write KEY VALUE"
+  std::string_view summary;  // one line
+  std::string_view details;  // lines, each with its newline; may be empty
+  Needs needs = Needs::kNothing;
+};
+
+inline constexpr char kHowToRecord[] =
+    "To `record` or `diagram` a session, start the client with --replayable.";
+inline constexpr char kKeptIsNotRecorded[] =
+    "a session with --data-dir has no transcript, because that begins with empty nodes";
+
+const std::vector<CommandHelp>& AllCommands();
+
+// Lists the commands in groups, the everyday ones first, with an empty line after each group.
+// `entry` returns the lines for a command, or an empty text to leave it out.
+std::string ListCommands(absl::FunctionRef<std::string(const CommandHelp&)> entry);
+
+bool Works(const CommandHelp& command, Mode mode);
+
+// Finds a command by its name or an alias, in any letter case; nullptr if there is none.
+const CommandHelp* FindCommand(std::string_view name);
+
+inline constexpr char kAllTopics[] = "all";
+
+// Returns the help for `topic`, a command's name or alias, or if that is empty or kAllTopics for
+// all commands that work in this mode. The text ends with a newline; it is empty if there is no
+// such command.
+std::string HelpText(std::string_view topic, Mode mode = Mode::kAny);
+// The same in 80 columns. Without a topic, the text fits one screen, and leads to the rest.
+std::string HelpForTerminal(std::string_view topic, Mode mode);
+// Returns one screen with the commands that need only `write` and `ryw_read` of the nodes.
+std::string HelpForPlainNodes();
+
+// Returns `label` and `words` in lines of less than 80 columns, which are indented by the label's
+// width.
+std::string WrappedWords(std::string_view label, std::string_view words);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_PARSE_HELP_H_

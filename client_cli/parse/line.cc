@@ -1,0 +1,146 @@
+#include "client_cli/parse/line.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <variant>
+
+#include "client_cli/parse/suggestion.h"
+#include "client_cli/terminal/completion.h"
+#include "common/base/concat.h"
+#include "common/process/typed_values.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::cli {
+namespace {
+
+bool LooksLikeOption(const Word& word) { return !word.single && word.text.starts_with("--"); }
+
+bool IsComplete(const std::vector<Word>& words) {
+  const absl::StatusOr<Command> command = ParseCommand(words);
+  if (!command.ok()) return false;
+  // These would take an option for their argument, which they do not need.
+  const bool takes_any =
+      std::holds_alternative<ShowStatus>(*command) || std::holds_alternative<Transfer>(*command);
+  return !takes_any || !LooksLikeOption(words.back());
+}
+
+// A script may have this word from anybody, who must not choose its endpoints with `--connect=…`.
+bool StandsForAKey(const std::vector<Word>& words, size_t at) {
+  const CommandHelp* const help = FindCommand(words.front().text);
+  if (help != nullptr && help->name == "mget") return true;
+  if (at != 1 || help == nullptr) return false;
+  return help->usage.find("KEY") != std::string_view::npos ||
+         help->usage.find("PREFIX") <= help->name.size() + 2 || help->name == "lock";
+}
+
+// The words after the -- of `lock` are those of another program.
+size_t EndOfOwnWords(const std::vector<Word>& words) {
+  const CommandHelp* const help = words.empty() ? nullptr : FindCommand(words.front().text);
+  if (help == nullptr || help->name != "lock") return words.size();
+  return static_cast<size_t>(std::ranges::find(words, Word{"--"}) - words.begin());
+}
+
+// Whether more options stand directly before `at` than any command could take for its arguments.
+bool FollowsManyOptions(const std::vector<Word>& words, size_t at,
+                        const ValuesOfOption& values_of) {
+  const auto is_option_of = [&](size_t count) {  // words, which end at `at`
+    if (at <= count || !LooksLikeOption(words[at - count])) return false;
+    const std::string& text = words[at - count].text;
+    const std::optional<size_t> values = values_of(text.substr(0, text.find('=')));
+    return values && count == (text.find('=') == std::string::npos ? 1 + *values : 1);
+  };
+  for (int options = 0; options < 8; ++options) {
+    if (!is_option_of(1) && !is_option_of(2)) return false;
+    at -= is_option_of(1) ? 1 : 2;
+  }
+  return true;
+}
+
+std::optional<size_t> ValuesInALine(const std::string& name) {
+  if (std::ranges::count(kOptionsOfAll, name) > 0) return 0;
+  return std::nullopt;
+}
+
+// Only a word's beginning counts: a user's shell may have passed on a text with quotations in it.
+std::string WarningAboutQuotes(const std::vector<Word>& words) {
+  constexpr std::string_view kOpening[] = {"“", "”", "„", "‘", "’", "‚", "«", "»"};
+  for (const Word& word : words) {
+    const auto begins = [&word](std::string_view quote) { return word.text.starts_with(quote); };
+    if (word.single || std::ranges::none_of(kOpening, begins)) continue;
+    return Concat("the curly quotes of ", OneLine(word.text, 40),
+                  " are taken as text; only straight quotes (\" or ') enclose a value");
+  }
+  return "";
+}
+
+// For the words of a line, where quotes would show that such characters are meant.
+std::string WarningAboutLine(const std::vector<Word>& words) {
+  for (const Word& word : words) {
+    if (word.single || word.text.find_first_of("\"[{") == 0) continue;
+    const std::string_view pasted = PastedCharacterIn(word.text);
+    const bool is_apostrophe = pasted == "a curly quote" &&
+                               word.text.find("’") != std::string::npos &&
+                               word.text.find("‘") == std::string::npos;
+    if (!pasted.empty() && !is_apostrophe) {
+      return Concat(OneLine(word.text, 40), " has ", pasted, ", which is taken as text");
+    }
+    if (&word == &words.back() && word.text.ends_with('\\')) {
+      return "the \\ at the end is taken as text: a command cannot continue on the next line";
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
+                                             const ValuesOfOption& values_of) {
+  std::vector<std::string> taken;
+  for (size_t at = EndOfOwnWords(*words); at-- > 1;) {
+    if (!LooksLikeOption((*words)[at])) continue;
+    const std::string& text = (*words)[at].text;
+    const size_t equals = text.find('=');
+    const bool has_value = equals != std::string::npos;
+    const std::optional<size_t> values = values_of(text.substr(0, equals));
+    if (!values || (has_value && (values == 0U || StandsForAKey(*words, at)))) continue;
+    const size_t end = at + 1 + (has_value ? 0 : *values);
+    if (end > words->size() || (end < words->size() && !LooksLikeOption((*words)[end]))) continue;
+    // To parse the command again for each of many options would take quadratic time.
+    if ((taken.empty() || !FollowsManyOptions(*words, at, values_of)) && IsComplete(*words)) break;
+    for (size_t i = end; i-- > at;) {
+      taken.push_back(std::move((*words)[i].text));
+      words->erase(words->begin() + static_cast<ptrdiff_t>(i));
+    }
+  }
+  std::ranges::reverse(taken);
+  return taken;
+}
+
+Line ParseLine(std::string_view text, Mode mode) {
+  absl::StatusOr<std::vector<Word>> words = SplitWords(text);
+  if (!words.ok()) return {words.status()};
+  std::string warning = WarningAboutLine(*words);
+  Line line = ParseLine(*std::move(words), mode);
+  if (line.warning.empty()) line.warning = std::move(warning);
+  return line;
+}
+
+Line ParseLine(std::vector<Word> words, Mode mode) {
+  const std::vector<std::string> options = TakeTrailingOptions(&words, ValuesInALine);
+  const auto has = [&options](std::string_view name) {
+    return std::find(options.begin(), options.end(), name) != options.end();
+  };
+  Line line{ParseCommand(words), "", has("--json"), has("--raw"), has("--fail-on-missing"),
+            has("--trace")};
+  if (!line.command.ok()) line.suggestion = SuggestionFor(words, mode);
+  const CommandHelp* const help = words.empty() ? nullptr : FindCommand(words.front().text);
+  if (help != nullptr) line.name = help->name;
+  line.warning = WarningAboutQuotes(words);
+  for (const Word& word : words) {
+    if (!word.single && word.text.ends_with(';')) line.with_semicolon = word.text;
+  }
+  return line;
+}
+
+}  // namespace tidemark::cli

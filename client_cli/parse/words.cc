@@ -1,0 +1,153 @@
+#include "client_cli/parse/words.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr std::string_view kBlanks = " \t\r\n\v\f";
+
+bool IsBlank(char c) { return kBlanks.find(c) != std::string_view::npos; }
+bool MeantAsJson(const Word& word) {
+  return !word.single && !word.text.empty() &&
+         std::string_view("{[\"").find(word.text[0]) != std::string_view::npos;
+}
+
+// Most keys are such words, and the parser takes long to say why they are no JSON.
+bool IsCertainlyAString(std::string_view text) {
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+  return !text.empty() && absl::ascii_isalpha(static_cast<unsigned char>(text[0])) &&
+         std::ranges::all_of(text, is_visible) && text != "true" && text != "false" &&
+         text != "null";
+}
+
+// Returns the position after the string that begins at `at`, or npos.
+size_t EndOfString(std::string_view line, size_t at) {
+  for (++at; at < line.size(); ++at) {
+    if (line[at] == '\\') {
+      ++at;
+    } else if (line[at] == '"') {
+      return at + 1;
+    }
+  }
+  return std::string_view::npos;
+}
+
+// Returns the position after the object or array that begins at `at`, or npos. Whether the brackets
+// match is left to the parser.
+size_t EndOfBrackets(std::string_view line, size_t at) {
+  int depth = 0;
+  while (at < line.size()) {
+    const char c = line[at];
+    if (c == '"') {
+      at = EndOfString(line, at);
+      if (at == std::string_view::npos) return at;
+      continue;
+    }
+    ++at;
+    if (c == '{' || c == '[') ++depth;
+    if ((c == '}' || c == ']') && --depth == 0) return at;
+  }
+  return std::string_view::npos;
+}
+
+// Returns the position after the word that begins at `at`, including its quotes or brackets; npos
+// if it is not closed.
+size_t EndOfWord(std::string_view line, size_t at) {
+  switch (line[at]) {
+    case '"':
+      return EndOfString(line, at);
+    case '{':
+      return EndOfBrackets(line, at);
+    case '[': {
+      const size_t end = EndOfBrackets(line, at);
+      const bool has_port = end < line.size() && line[end] == ':';  // as in [::1]:7412
+      return has_port ? std::min(line.find_first_not_of("0123456789", end + 1), line.size()) : end;
+    }
+    case '\'': {
+      const size_t close = line.find('\'', at + 1);
+      return close == std::string_view::npos ? close : close + 1;
+    }
+    default:
+      return std::min(line.find_first_of(kBlanks, at), line.size());
+  }
+}
+
+Word MakeWord(std::string_view text) {
+  if (text[0] == '\'') return {std::string(text.substr(1, text.size() - 2)), true};
+  return {std::string(text), false};
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<Word>> SplitWords(std::string_view line) {
+  std::vector<Word> words;
+  size_t at = 0;
+  while ((at = line.find_first_not_of(kBlanks, at)) != std::string_view::npos) {
+    if (words.empty() && line[at] == '#') break;
+    const size_t end = EndOfWord(line, at);
+    if (end == std::string_view::npos) {
+      return absl::InvalidArgumentError(Concat("the ", line.substr(at, 1), " of ",
+                                               OneLine(line.substr(at), 20), " is never closed"));
+    }
+    if (end < line.size() && !IsBlank(line[end])) {
+      return absl::InvalidArgumentError(
+          Concat("there must be a blank after ", line.substr(at, end - at)));
+    }
+    Word word = MakeWord(line.substr(at, end - at));
+    if (word == Word{"#"}) break;
+    words.push_back(std::move(word));
+    at = end;
+  }
+  return words;
+}
+
+std::vector<std::string> SplitCommands(std::string_view text) {
+  std::vector<std::string> lines;
+  size_t begin = 0;
+  size_t at = 0;
+  bool is_first = true;  // the next word of its command
+  while (at < text.size()) {
+    if (text[at] == ';' || text[at] == '\n') {
+      lines.emplace_back(text.substr(begin, at - begin));
+      begin = ++at;
+      is_first = true;
+    } else if (IsBlank(text[at])) {
+      ++at;
+    } else if (std::string_view("{[\"'").find(text[at]) != std::string_view::npos) {
+      at = EndOfWord(text, at);
+      is_first = false;
+    } else if (text[at] == '#' && (is_first || at + 1 == text.size() || IsBlank(text[at + 1]))) {
+      at = text.find('\n', at);  // a comment
+    } else {
+      while (at < text.size() && text[at] != ';' && !IsBlank(text[at])) ++at;
+      is_first = false;
+    }
+  }
+  lines.emplace_back(text.substr(begin));
+  return lines;
+}
+
+absl::StatusOr<json::Json> ToJson(const Word& word) {
+  if (IsCertainlyAString(word.text)) return json::Json::String(word.text);
+  json::ParseError error;
+  absl::StatusOr<json::Json> json = json::ParseJson(word.text, {}, &error);
+  if (json.ok()) return json;
+  std::string quoted;
+  json::AppendQuoted(word.text, &quoted);
+  if (MeantAsJson(word)) {
+    return absl::InvalidArgumentError(Concat(word.text, " is not JSON: ", error.what,
+                                             " (to use it as a string, write ", quoted, ")"));
+  }
+  if (!json::ParseJson(quoted, {}, &error).ok()) {
+    return absl::InvalidArgumentError(Concat("a word is not UTF-8: ", error.what));
+  }
+  return json::Json::String(word.text);
+}
+
+}  // namespace tidemark::cli

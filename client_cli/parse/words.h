@@ -1,0 +1,36 @@
+// Splits a line of the prompt into words, and reads a word as JSON.
+#ifndef TIDEMARK_CLIENT_CLI_PARSE_WORDS_H_
+#define TIDEMARK_CLIENT_CLI_PARSE_WORDS_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/json/json.h"
+
+namespace tidemark::cli {
+
+struct Word {
+  std::string text;     // includes the double quotes of a JSON string, but not single quotes
+  bool single = false;  // it was in single quotes
+  bool operator==(const Word&) const = default;
+};
+
+// Splits a line at blanks. A word that begins with {, [ or " extends to the end of that JSON text;
+// a word in single quotes is what stands between them. A line that begins with # is a comment, and
+// so is everything after a word that is #. Errors: InvalidArgument, which says what is not closed.
+absl::StatusOr<std::vector<Word>> SplitWords(std::string_view line);
+
+// Splits a text into lines, at each newline and semicolon that is not in quotes, brackets or a
+// comment.
+std::vector<std::string> SplitCommands(std::string_view text);
+
+// Returns the JSON value that the word represents, or else the word itself as a string. Errors:
+// InvalidArgument for a word that is clearly meant as JSON (it begins with {, [ or " and is not in
+// single quotes) but is malformed, and for one that is not UTF-8.
+absl::StatusOr<json::Json> ToJson(const Word& word);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_PARSE_WORDS_H_

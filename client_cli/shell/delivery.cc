@@ -1,0 +1,229 @@
+#include "client_cli/shell/delivery.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/reply.h"
+#include "client/request_text.h"
+#include "client_cli/output/advice.h"
+#include "client_cli/output/render.h"
+#include "common/base/concat.h"
+#include "protocol/error_phrases.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr size_t kMaxLines = 100;
+
+// The endpoint that was asked last may be the one that cannot answer, so the next one is asked
+// first.
+void BeginAfterLastAsked(const client::AttemptsResult& attempts, std::vector<size_t>* endpoints) {
+  const size_t last =
+      attempts.problems.empty() ? attempts.reply->endpoint : attempts.problems.back().endpoint;
+  const auto at = std::find(endpoints->begin(), endpoints->end(), last);
+  if (at != endpoints->end()) std::rotate(endpoints->begin(), at + 1, endpoints->end());
+}
+
+bool Reads(const client::WriteRequest& write) {
+  const auto* txn = std::get_if<client::Txn>(&write);
+  return txn != nullptr && std::any_of(txn->operations.begin(), txn->operations.end(),
+                                       [](const client::Operation& one) {
+                                         return one.f == "r" || one.f == "add" || one.f == "delete";
+                                       });
+}
+
+bool LacksOpen(const client::CallResult& result) {
+  if (result.write || result.validation || !result.attempts.reply) return false;
+  const protocol::Error* const error = client::ErrorIn(result.attempts.reply->typed);
+  return error != nullptr && error->code == protocol::ErrorCode::kNotSupported;
+}
+
+std::string FateCommandOf(const client::WriteId& write) {
+  return FateCommand(write.writer, write.seq, write.tag);
+}
+
+protocol::Fated::Kind FateIn(const protocol::Reply& reply) {
+  const auto* ok = std::get_if<protocol::FateOk>(&reply.body);
+  return ok == nullptr ? protocol::Fated::Kind::kUnknown : ok->fate.kind;
+}
+
+}  // namespace
+
+std::string_view ReasonOf(const client::AttemptsResult& attempts) {
+  using Kind = client::Problem::Kind;
+  if (attempts.cancelled) return "interrupted";
+  const auto has = [&attempts](Kind kind) {
+    return std::any_of(attempts.problems.begin(), attempts.problems.end(),
+                       [kind](const client::Problem& one) { return one.kind == kind; });
+  };
+  if (has(Kind::kSilent)) return "no_answer";
+  if (has(Kind::kDenied)) return "denied";
+  if (has(Kind::kDisconnected)) return "disconnected";
+  return has(Kind::kTooOld) ? "too_old" : "unreachable";
+}
+
+Delivery::Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
+                   const client::EndpointWords* words, Duration timeout)
+    : caller_(caller), session_(session), reporter_(reporter), words_(*words), timeout_(timeout) {}
+
+ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest& write,
+                             std::vector<size_t> endpoints, bool is_routed,
+                             std::optional<size_t> opens_at) {
+  since_ = caller_->Now();
+  reads_ = Reads(write);
+  if (has_plain_nodes()) return DeliverWithoutId(write, endpoints);
+  client::Call call = client::CallOf(write, session_);
+  call.plan = caller_->PlanFor(endpoints, timeout_);
+  call.plan.then_all = true;
+  call.plan.is_routed = is_routed;
+  call.opens_at = opens_at;
+  const client::CallResult result = caller_->Run(std::move(call));
+  has_plain_nodes_ = allows_plain_nodes_ && LacksOpen(result);
+  if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);
+  once_ = result.once;
+  return Conclude(line, result, std::move(endpoints));
+}
+
+// The next node gets the write only if it has certainly had no effect so far.
+ExitStatus Delivery::DeliverWithoutId(const client::WriteRequest& write,
+                                      const std::vector<size_t>& endpoints) {
+  client::Call call = client::CallOf(write, session_);
+  call.is_write = false;
+  if (call.level > 0 || std::holds_alternative<client::ChangeMember>(write)) {
+    reporter_->ReportFailure("not_possible",
+                             "this command needs Tidemark's own nodes; nothing was written",
+                             std::nullopt);
+    return kFailed;
+  }
+  client::AttemptsResult attempts;
+  for (size_t turn = 0;; ++turn) {
+    if (turn > 0 && turn % endpoints.size() == 0) {  // the nodes may be electing a leader
+      const Time next = caller_->Now() + Duration::Millis(50);
+      if (!attempts.reply || next >= since_ + timeout_ || !caller_->PauseUntil(next)) break;
+    }
+    call.plan = caller_->PlanFor({endpoints[turn % endpoints.size()]}, timeout_);
+    const client::CallResult result = caller_->Run(call);
+    if (!result.problem.empty()) return ReportNotSent(result);
+    // A refusal says more than that the next node is down.
+    if (result.attempts.sent > 0 || !attempts.reply) attempts = result.attempts;
+    if (attempts.decided || attempts.uncertain || result.attempts.cancelled) break;
+  }
+  if (!attempts.reply && !attempts.uncertain) return ReportNotSent({.attempts = attempts});
+  if (attempts.reply) ReportAnswer(attempts);
+  if (!attempts.uncertain) return client::IsError(attempts.reply->typed) ? kFailed : kOk;
+  reporter_->ReportFailure(
+      attempts.reply ? "outcome_not_known" : ReasonOf(attempts),
+      Concat(attempts.reply ? "" : client::DescribeProblems(attempts, words_) + "; ",
+             "the write may or may not have happened. It is not repeated, because these nodes "
+             "could apply it twice"),
+      std::nullopt);
+  return kUnknown;
+}
+
+client::Call Delivery::Repetition(const client::ChangeMember& change) const {
+  client::Call call = client::CallOf(change, session_, /*wait=*/true);
+  call.is_write = false;  // it needs no new id, and its outcome is known
+  call.body.insert(1, Concat(R"("once": )", once_, ", "));
+  return call;
+}
+
+ExitStatus Delivery::Conclude(const std::string& line, const client::CallResult& result,
+                              std::vector<size_t> endpoints) {
+  const client::AttemptsResult& attempts = result.attempts;
+  if (!result.write || (!attempts.reply && !attempts.uncertain)) return ReportNotSent(result);
+  if (attempts.decided || !attempts.uncertain) {
+    const protocol::Reply& reply = attempts.reply->typed;
+    ReportAnswer(attempts);
+    if (client::IsForgotten(reply)) return kUnknown;
+    return client::IsError(reply) ? kFailed : kOk;
+  }
+  lines_[result.call] = line;
+  if (lines_.size() > kMaxLines) lines_.erase(lines_.begin());
+  ReportUnsettled(*result.write, attempts);
+  if (attempts.cancelled) return kUnknown;
+  BeginAfterLastAsked(attempts, &endpoints);
+  return AskFate(*result.write, std::move(endpoints));
+}
+
+ExitStatus Delivery::ReportNotSent(const client::CallResult& result) {
+  const client::AttemptsResult& attempts = result.attempts;
+  if (!result.problem.empty()) {
+    reporter_->ReportFailure("syntax", result.problem, std::nullopt);
+    return kFailed;
+  }
+  if (attempts.reply) {
+    ReportAnswer(attempts, result.validation ? Request::kWrite : Request::kOpen);
+    return kFailed;
+  }
+  const std::string problems = client::DescribeProblems(attempts, words_);
+  reporter_->ReportFailure(ReasonOf(attempts), Concat(problems, "; nothing was written"),
+                           std::nullopt);
+  return ReasonOf(attempts) == "unreachable" ? kUnreachable : kFailed;
+}
+
+void Delivery::ReportUnsettled(const client::WriteId& write,
+                               const client::AttemptsResult& attempts) {
+  if (attempts.reply && !attempts.cancelled) return ReportAnswer(attempts);
+  const std::string next =
+      attempts.cancelled
+          ? Concat("; it may or may not have happened: ", FateCommandOf(write), " shows which")
+          : "; asking for its outcome";
+  reporter_->ReportFailure(ReasonOf(attempts), client::DescribeProblems(attempts, words_) + next,
+                           write);
+}
+
+ExitStatus Delivery::AskFate(const client::WriteId& write, std::vector<size_t> endpoints) {
+  client::Call call = client::CallOf(client::Fate{write}, session_);
+  call.plan = caller_->PlanFor(std::move(endpoints), timeout_);
+  call.plan.then_all = true;
+  const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+  if (!attempts.decided) {
+    ReportFateNotKnown(write, attempts);
+    return kUnknown;
+  }
+  ReportAnswer(attempts, Request::kFate);
+  const protocol::Fated::Kind fate = FateIn(attempts.reply->typed);
+  if (fate == protocol::Fated::Kind::kCommitted && reads_) {
+    reporter_->ReportFailure(
+        "values_not_known",
+        "what the transaction has read is not known; `read` shows the current values",
+        std::nullopt);
+    return kUnknown;
+  }
+  if (fate == protocol::Fated::Kind::kCommitted) return kOk;
+  return fate == protocol::Fated::Kind::kUnknown ? kUnknown : kFailed;
+}
+
+void Delivery::ReportFateNotKnown(const client::WriteId& write,
+                                  const client::AttemptsResult& attempts) {
+  std::string why = attempts.reply && !attempts.cancelled
+                        ? client::ErrorTextIn(attempts.reply->typed)
+                        : client::DescribeProblems(attempts, words_);
+  // The node means the question, but a reader would think of the write.
+  why = why.substr(0, why.find(Concat("; ", protocol::phrases::kNothingDone)));
+  reporter_->ReportFailure(
+      attempts.cancelled ? ReasonOf(attempts) : "fate_not_known",
+      Concat("its outcome is not known yet: ", why, "; ", FateCommandOf(write), " asks again"),
+      write);
+}
+
+void Delivery::ReportAnswer(const client::AttemptsResult& attempts, Request request) {
+  const int64_t took_ms = (caller_->Now() - since_).ToMillis();
+  Asked asked{words_.names.at(attempts.reply->endpoint), 0, took_ms,
+              client::SummarizeProblems(attempts, words_)};
+  asked.opening = request == Request::kOpen;
+  asked.of_write = request == Request::kFate;
+  asked.lacks_result = asked.of_write && (reads_ || FateIn(attempts.reply->typed) !=
+                                                        protocol::Fated::Kind::kCommitted);
+  reporter_->ReportReply(asked, *attempts.reply);
+}
+
+std::string Delivery::Describe(const client::LateReply& late) {
+  const auto line = lines_.extract(late.call);
+  const std::string what =
+      line.empty() ? Concat("write ", late.write.writer, " ", late.write.seq) : line.mapped();
+  const Asked asked{words_.names.at(late.reply.endpoint), 0, late.took.ToMillis()};
+  return Concat("late answer to ", what, ": ", RenderReply(asked, late.reply.typed));
+}
+
+}  // namespace tidemark::cli

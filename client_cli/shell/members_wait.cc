@@ -1,0 +1,159 @@
+#include "client_cli/shell/members_wait.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/reply.h"
+#include "client/request_text.h"
+#include "client_cli/shell/delivery.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+// What takes less is not worth a word, and nobody reads faster.
+constexpr Duration kBetweenWords = Duration::Millis(1'000);
+
+// The longer it takes, the less it matters to learn of the end at once.
+Duration PauseAfter(Duration waited) {
+  return std::clamp(waited / 8, Duration::Millis(50), Duration::Millis(1'000));
+}
+
+bool Removes(const AwaitedMembers& awaited) {
+  using Kind = client::ChangeMember::Kind;
+  return awaited.change &&
+         (awaited.change->kind == Kind::kRemove || awaited.change->kind == Kind::kReplace);
+}
+
+}  // namespace
+
+MembersWait::Result MembersWait::Await(const AwaitedMembers& awaited,
+                                       std::vector<size_t> endpoints) {
+  endpoints_ = std::move(endpoints);
+  accepted_at_ = awaited.accepted_at;
+  repetition_ = awaited.repetition;
+  answered_ = accepted_at_.has_value();
+  changing_ = false;
+  begun_at_ = reported_at_ = caller_->Now();
+  while (true) {
+    if (std::optional<Result> result = Ask(awaited)) return *std::move(result);
+    ReportNodeEvents();
+    if (!Pause(awaited.deadline)) return Unfinished(End::kInterrupted);
+    if (caller_->Now() >= awaited.deadline) return Unfinished(End::kTooLate);
+  }
+}
+
+bool MembersWait::Pause(Time deadline) {
+  const Time now = caller_->Now();
+  const Duration waited = now - begun_at_;
+  if (repetition_ && changing_ && now < deadline) {
+    // The user is to learn now and then how far it is.
+    const Duration longest = std::clamp(waited, kBetweenWords, Duration::Millis(8'000));
+    repetition_->plan = {{endpoints_.front()}, std::min(now + longest, deadline), longest};
+    const client::AttemptsResult attempts = caller_->Run(*repetition_).attempts;
+    if (attempts.cancelled) return false;
+    const auto* ok = ReplyAs<protocol::ChangeMemberOk>(attempts);
+    if (attempts.decided && (ok == nullptr || !ok->changing)) {
+      repetition_.reset();  // it would get the same answer at once
+      return true;
+    }
+  }
+  return caller_->PauseUntil(std::min(now + PauseAfter(waited), deadline));
+}
+
+std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaited) {
+  if (!accepted_at_) return FindLastChange(awaited);
+  const client::AttemptsResult attempts = Run(client::TextOf(client::ListMembers{}), std::nullopt);
+  return ReplyAs<protocol::MembersOk>(attempts) ? Judge(awaited, *attempts.reply)
+                                                : Fail(awaited, attempts);
+}
+
+// A node that was cut off or has only been started knows nothing of the last changes, and does not
+// know that. When it has answered a linearizable read, it knows of all that were accepted before.
+std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMembers& awaited) {
+  const client::AttemptsResult read =
+      Run(R"({"type": "read", "key": ""})", std::nullopt, awaited.longest_read);
+  if (!read.reply || !client::HasSeenTheState(read.reply->typed)) return Fail(awaited, read);
+  const client::AttemptsResult attempts =
+      Run(client::TextOf(client::ListMembers{}), read.reply->endpoint);
+  const auto* members = ReplyAs<protocol::MembersOk>(attempts);
+  // Without them, begin again.
+  if (members == nullptr) return attempts.cancelled ? Fail(awaited, attempts) : std::nullopt;
+  accepted_at_ = members->changed_at.value();
+  return Judge(awaited, *attempts.reply);
+}
+
+client::AttemptsResult MembersWait::Run(std::string body, std::optional<size_t> only,
+                                        Duration longest) {
+  constexpr Duration kTimeout = Duration::Millis(500);
+  client::Call call;
+  call.body = std::move(body);
+  call.plan = caller_->PlanFor(only ? std::vector{*only} : endpoints_, longest);
+  call.plan.attempt_timeout = kTimeout;
+  call.plan.then_all = !only;
+  client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+  answered_ |= attempts.reply.has_value();
+  return attempts;
+}
+
+std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& awaited,
+                                                     const client::AttemptsResult& attempts) {
+  if (attempts.cancelled) return Unfinished(End::kInterrupted);
+  if (!attempts.reply) {
+    to_do_ = client::DescribeProblems(attempts, words_);
+    if (answered_) return std::nullopt;
+    // The addresses or the token may be wrong, and no wait corrects them.
+    const std::string_view reason = ReasonOf(attempts);
+    if (reason == "unreachable") return Unfinished(End::kUnreachable);
+    if (reason == "denied") return Unfinished(End::kFailed);
+    return std::nullopt;
+  }
+  const protocol::Error* error = client::ErrorIn(attempts.reply->typed);
+  to_do_ = error == nullptr ? "an unexpected answer" : error->text;
+  const bool all_left =
+      error != nullptr && error->reason == protocol::Reason::kRemoved && attempts.problems.empty();
+  if (all_left && Removes(awaited)) return Result{End::kComplete, "", {}};
+  if (all_left || attempts.decided) return Result{End::kFailed, to_do_, {}};
+  return std::nullopt;
+}
+
+std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awaited,
+                                                      const client::Reply& reply) {
+  const auto& members = std::get<protocol::MembersOk>(reply.typed.body);
+  const bool knows = members.changed_at.value() >= *accepted_at_;
+  // A node that is cut off learns nothing new.
+  ChooseNext(reply.endpoint, knows && !members.leader.empty());
+  if (!knows) return std::nullopt;
+  MemberProgress progress = ProgressOf(awaited.change, members);
+  to_do_ = std::move(progress.text);
+  switch (progress.state) {
+    case MemberProgress::State::kGoesOn:
+      changing_ = true;
+      return std::nullopt;
+    case MemberProgress::State::kComplete:
+      return Result{End::kComplete, "", reply};
+    case MemberProgress::State::kUndone:
+      return Result{.end = End::kFailed,
+                    .text = Concat("another change has undone this one: ", to_do_),
+                    .members = {},
+                    .undone = true};
+  }
+  return std::nullopt;
+}
+
+void MembersWait::ChooseNext(size_t answered, bool same) {
+  const auto at = std::find(endpoints_.begin(), endpoints_.end(), answered);
+  std::rotate(endpoints_.begin(), same ? at : at + 1, endpoints_.end());
+}
+
+// The same is told again when the wait has doubled, so that a user sees that it goes on.
+void MembersWait::ReportNodeEvents() {
+  const Time now = caller_->Now();
+  if (to_do_.empty() || now < reported_at_ + kBetweenWords) return;
+  if (to_do_ == told_ && now - begun_at_ < (reported_at_ - begun_at_) * 2) return;
+  told_ = to_do_;
+  reported_at_ = now;
+  tell_(now - begun_at_, to_do_);
+}
+
+}  // namespace tidemark::cli
