@@ -15,6 +15,22 @@
 
 namespace tidemark::cli {
 
+using OnSlowCall = std::function<void(const std::vector<size_t>& endpoints)>;
+
+// Replaces a callback for slow calls as long as this object lives.
+class [[nodiscard]] SlowCallScope {
+ public:
+  SlowCallScope(OnSlowCall* callback, OnSlowCall replacement)
+      : callback_(callback), before_(std::exchange(*callback, std::move(replacement))) {}
+  ~SlowCallScope() { *callback_ = std::move(before_); }
+  SlowCallScope(const SlowCallScope&) = delete;
+  SlowCallScope& operator=(const SlowCallScope&) = delete;
+
+ private:
+  OnSlowCall* const callback_;
+  OnSlowCall before_;
+};
+
 class WaitingCaller final : public Caller {
  public:
   WaitingCaller(Calls* calls, Pump* pump) : calls_(calls), pump_(pump) {}
@@ -22,8 +38,11 @@ class WaitingCaller final : public Caller {
   // Sets a callback that is called once for each call that takes longer than a second, with the
   // endpoints that it is waiting for. It is called from within Await, and may itself carry out
   // calls. These are cancelled when the slow call ends.
-  void set_on_slow(std::function<void(const std::vector<size_t>& endpoints)> on_slow) {
-    on_slow_ = std::move(on_slow);
+  void set_on_slow(OnSlowCall on_slow) { on_slow_ = std::move(on_slow); }
+  SlowCallScope ReplaceOnSlow(OnSlowCall on_slow) { return {&on_slow_, std::move(on_slow)}; }
+  // For a command that asks nodes to wait, or shows its own progress: no call is reported as slow.
+  SlowCallScope ExpectSlowCalls() {
+    return ReplaceOnSlow([](const std::vector<size_t>&) {});
   }
 
   // For that callback: waits up to this time, and returns whether the slow call is still awaited.
@@ -77,7 +96,7 @@ class WaitingCaller final : public Caller {
 
   Calls* const calls_;
   Pump* const pump_;
-  std::function<void(const std::vector<size_t>& endpoints)> on_slow_;
+  OnSlowCall on_slow_;
   std::optional<uint64_t> slow_call_;  // while on_slow_ runs
   // A signal came while on_slow_ ran. It ends the wait from which on_slow_ was called.
   bool interrupted_ = false;

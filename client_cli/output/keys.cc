@@ -58,4 +58,8 @@ std::string RenderChange(const protocol::Change& change, bool bare) {
 
 std::string SoManyKeys(uint64_t count) { return Concat(count, count == 1 ? " key" : " keys"); }
 
+void AddLine(const std::string& line, std::string* lines) {
+  ConcatTo(lines, lines->empty() ? "" : "\n", line);
+}
+
 }  // namespace tidemark::cli

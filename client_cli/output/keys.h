@@ -26,6 +26,9 @@ std::string RenderChange(const protocol::Change& change, bool bare);
 // Returns "1 key" or "2 keys".
 std::string SoManyKeys(uint64_t count);
 
+// Appends a line, after a newline unless it is the first.
+void AddLine(const std::string& line, std::string* lines);
+
 }  // namespace tidemark::cli
 
 #endif  // TIDEMARK_CLIENT_CLI_OUTPUT_KEYS_H_

@@ -12,6 +12,7 @@
 #include "common/base/status_text.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
+#include "common/text/streams.h"
 
 namespace tidemark::cli {
 
@@ -79,6 +80,8 @@ void PrintError(std::string_view text) {
   PutLine(Concat(NameOf(Program::kClient), ": ", ManyLines(text)), Tone::kError, stderr);
 }
 
+bool StdoutHasReader() { return std::ferror(stdout) == 0; }
+
 void Printer::set_buffers(bool buffers) {
   if (std::exchange(buffers_, buffers) && !buffers) std::fflush(stdout);
 }
@@ -128,6 +131,34 @@ void Printer::Fail(std::string_view reason, const absl::Status& status) {
 std::string Printer::Where() const {
   if (terminal_ || line_number_ == 0) return "";  // 0: before the first line
   return Concat("line ", line_number_, ": ");
+}
+
+bool Printer::ClaimOutput(const std::string& path, bool is_backup) {
+  if (!SharesStdout(path) || (!IsStdoutReserved() && isatty(STDOUT_FILENO) != 0)) return true;
+  const bool has_lines = printed() > 0 && !IsStdoutReserved();
+  if (has_lines || stdout_has_ == Streamed::kBackup ||
+      (is_backup && stdout_has_ != Streamed::kNothing)) {
+    RefuseStdout();
+    return false;
+  }
+  ReserveStdoutFor(path);
+  stdout_has_ = is_backup ? Streamed::kBackup : Streamed::kText;
+  return true;
+}
+
+bool Printer::ShareStdout() {
+  if (stdout_has_ == Streamed::kBackup) {
+    RefuseStdout();
+    return false;
+  }
+  stdout_has_ = Streamed::kText;
+  return true;
+}
+
+void Printer::RefuseStdout() {
+  Fail("cannot_write",
+       "stdout has the output of an earlier command, and the two would spoil each other: name "
+       "a file, or run this command alone");
 }
 
 }  // namespace tidemark::cli

@@ -31,6 +31,9 @@ json::Json::Member TextMember(std::string name, std::string text);
 // Prints to stderr, after the name of the program.
 void PrintError(std::string_view text);
 
+// Returns false once a write to stdout has failed, as when a pipe was closed.
+bool StdoutHasReader();
+
 class Printer {
  public:
   using Members = std::vector<json::Json::Member>;
@@ -68,15 +71,31 @@ class Printer {
   // Prints a failure, which need not be that of the command.
   void ReportError(std::string_view reason, const std::string& text, Members more) const;
 
+  // A command is about to write a file. If `path` is stdout, nothing else is printed there from now
+  // on. Returns false if earlier output would spoil the file, which is reported.
+  bool ClaimOutput(const std::string& path, bool is_backup);
+  // The same for lines that a command writes to stdout itself, among the results of other commands.
+  bool ShareStdout();
+
   void RaiseExitStatus(ExitStatus status) { status_ = std::max(status_, status); }
   ExitStatus status() const { return status_; }
+  // A command has changed something in the cluster, so a script cannot simply be repeated.
+  void NoteChange() { has_changed_ = true; }
+  bool has_changed() const { return has_changed_; }
 
  private:
+  // What commands have written to stdout, beside the printer's lines.
+  enum class Streamed { kNothing, kText, kBackup };
+
+  void RefuseStdout();
+
   OutputFormat format_;
   bool raw_ = false;
   bool buffers_ = false;
   const bool terminal_;
   ExitStatus status_ = kOk;
+  bool has_changed_ = false;
+  Streamed stdout_has_ = Streamed::kNothing;
   int line_number_ = 0;
   mutable size_t printed_ = 0;
 };

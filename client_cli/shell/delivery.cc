@@ -6,14 +6,11 @@
 #include "client/reply.h"
 #include "client/request_text.h"
 #include "client_cli/output/advice.h"
-#include "client_cli/output/render.h"
 #include "common/base/concat.h"
 #include "protocol/error_phrases.h"
 
 namespace tidemark::cli {
 namespace {
-
-constexpr size_t kMaxLines = 100;
 
 // The endpoint that was asked last may be the one that cannot answer, so the next one is asked
 // first.
@@ -63,23 +60,33 @@ std::string_view ReasonOf(const client::AttemptsResult& attempts) {
 }
 
 Delivery::Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
-                   const client::EndpointWords* words, Duration timeout)
-    : caller_(caller), session_(session), reporter_(reporter), words_(*words), timeout_(timeout) {}
+                   const client::EndpointWords* words, Duration timeout, NodeKind* kind,
+                   UnsettledWrites* unsettled)
+    : caller_(caller),
+      session_(session),
+      reporter_(reporter),
+      words_(*words),
+      timeout_(timeout),
+      kind_(kind),
+      unsettled_(unsettled),
+      since_(caller->Now()) {}
 
 ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest& write,
                              std::vector<size_t> endpoints, bool is_routed,
                              std::optional<size_t> opens_at) {
   since_ = caller_->Now();
   reads_ = Reads(write);
-  if (has_plain_nodes()) return DeliverWithoutId(write, endpoints);
+  if (kind_->is_plain()) return DeliverWithoutId(write, endpoints);
   client::Call call = client::CallOf(write, session_);
   call.plan = caller_->PlanFor(endpoints, timeout_);
   call.plan.then_all = true;
   call.plan.is_routed = is_routed;
   call.opens_at = opens_at;
   const client::CallResult result = caller_->Run(std::move(call));
-  has_plain_nodes_ = allows_plain_nodes_ && LacksOpen(result);
-  if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);
+  if (kind_->may_be_plain() && LacksOpen(result)) {
+    kind_->ConfirmPlain();
+    return DeliverWithoutId(write, endpoints);
+  }
   once_ = result.once;
   return Conclude(line, result, std::move(endpoints));
 }
@@ -137,8 +144,7 @@ ExitStatus Delivery::Conclude(const std::string& line, const client::CallResult&
     if (client::IsForgotten(reply)) return kUnknown;
     return client::IsError(reply) ? kFailed : kOk;
   }
-  lines_[result.call] = line;
-  if (lines_.size() > kMaxLines) lines_.erase(lines_.begin());
+  unsettled_->Add(result.call, line);
   ReportUnsettled(*result.write, attempts);
   if (attempts.cancelled) return kUnknown;
   BeginAfterLastAsked(attempts, &endpoints);
@@ -215,15 +221,8 @@ void Delivery::ReportAnswer(const client::AttemptsResult& attempts, Request requ
   asked.of_write = request == Request::kFate;
   asked.lacks_result = asked.of_write && (reads_ || FateIn(attempts.reply->typed) !=
                                                         protocol::Fated::Kind::kCommitted);
+  commit_index_ = client::CommitIndexIn(attempts.reply->typed);
   reporter_->ReportReply(asked, *attempts.reply);
-}
-
-std::string Delivery::Describe(const client::LateReply& late) {
-  const auto line = lines_.extract(late.call);
-  const std::string what =
-      line.empty() ? Concat("write ", late.write.writer, " ", late.write.seq) : line.mapped();
-  const Asked asked{words_.names.at(late.reply.endpoint), 0, late.took.ToMillis()};
-  return Concat("late answer to ", what, ": ", RenderReply(asked, late.reply.typed));
 }
 
 }  // namespace tidemark::cli

@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +17,8 @@
 #include "client_cli/caller.h"
 #include "client_cli/exit_status.h"
 #include "client_cli/output/asked.h"
+#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/unsettled_writes.h"
 #include "common/base/time.h"
 
 namespace tidemark::cli {
@@ -34,12 +35,14 @@ class Reporter {
                              const std::optional<client::WriteId>& unsettled) = 0;
 };
 
+// Lives for one command.
 class Delivery {
  public:
   // `timeout`: how long to wait for a write's outcome, and after that again for its fate. All
   // pointers must outlive this object. `words` may grow.
   Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
-           const client::EndpointWords* words, Duration timeout);
+           const client::EndpointWords* words, Duration timeout, NodeKind* kind,
+           UnsettledWrites* unsettled);
 
   // Sends `write` to `endpoints`, in this order, and reports its outcome to the reporter. `line` is
   // what the user typed. Returns kOk if the write took effect, and what it has read is known.
@@ -48,15 +51,8 @@ class Delivery {
                      std::vector<size_t> endpoints, bool is_routed = false,
                      std::optional<size_t> opens_at = {});
 
-  // Plain nodes have no `open`, so they cannot recognise a write that is sent twice.
-  bool has_plain_nodes() const {
-    return has_plain_nodes_ || (suspects_plain_nodes_ && !session_->seen());
-  }
-  void ExpectPlainNodes() { has_plain_nodes_ = true; }
-  // The same until a reply has a session token, because Tidemark's nodes may just have been slow.
-  void SuspectPlainNodes() { suspects_plain_nodes_ = true; }
-  // From now on, nodes that refuse `open` as unknown are taken for plain ones.
-  void AllowPlainNodes() { allows_plain_nodes_ = true; }
+  // Where the write took effect; 0 if no reply has said so.
+  uint64_t commit_index() const { return commit_index_; }
 
   // Returns a call that sends `change`, the last write, again under the same id, and has the node
   // wait until it is carried out. The first request does not wait, so that the user learns at once
@@ -65,9 +61,6 @@ class Delivery {
 
   // Reports a write that has ended before it got an id.
   ExitStatus ReportNotSent(const client::CallResult& result);
-
-  // Returns what to tell the user about a reply to a write that was left unsettled.
-  std::string Describe(const client::LateReply& late);
 
  private:
   enum class Request { kOpen, kWrite, kFate };
@@ -86,13 +79,12 @@ class Delivery {
   Reporter* const reporter_;
   const client::EndpointWords& words_;
   const Duration timeout_;
-  bool allows_plain_nodes_ = false;
-  bool suspects_plain_nodes_ = false;
-  bool has_plain_nodes_ = false;
-  Time since_;                             // when the current write was typed
-  std::string once_;                       // its id
-  bool reads_ = false;                     // it is a transaction that reads
-  std::map<uint64_t, std::string> lines_;  // of writes that were left unsettled, by call
+  NodeKind* const kind_;
+  UnsettledWrites* const unsettled_;
+  Time since_;          // when the write was typed
+  std::string once_;    // its id
+  bool reads_ = false;  // it is a transaction that reads
+  uint64_t commit_index_ = 0;
 };
 
 // Codes for programs that say why there is no answer: "no_answer", "denied", "disconnected",

@@ -53,7 +53,10 @@ class DeliveryTest : public ::testing::Test, private Reporter {
   client::FakeEndpoints& nodes_ = caller_.played;
   client::SessionState session_;
   const client::EndpointWords words_ = {{"n1", "n2", "n3"}, "is not running", "ended"};
-  Delivery delivery_{&caller_, &session_, this, &words_, Duration::Millis(900)};
+  NodeKind kind_{&session_};
+  UnsettledWrites unsettled_writes_;
+  Delivery delivery_{&caller_, &session_,         this, &words_, Duration::Millis(900),
+                     &kind_,   &unsettled_writes_};
   Lines told_;
   std::optional<client::WriteId> unsettled_;  // the write named by the last failure
 
@@ -249,7 +252,8 @@ TEST_F(DeliveryTest, AnInterruptionLeavesItUnsettled) {
   nodes_.Pass();
   const std::vector<client::LateReply> late = nodes_.TakeLateReplies();
   ASSERT_EQ(late.size(), 1u);
-  EXPECT_EQ(delivery_.Describe(late[0]), "late answer to write x 1: ok at index 7 (n1, 60 ms)");
+  EXPECT_EQ(unsettled_writes_.Describe(late[0], words_),
+            "late answer to write x 1: ok at index 7 (n1, 60 ms)");
 }
 
 TEST_F(DeliveryTest, AnInterruptedQuestionForTheFateNamesTheAwaitedNode) {

@@ -8,8 +8,13 @@
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/text/streams.h"
 
 namespace tidemark::cli {
+
+bool IsStdin(const std::string& file) {
+  return file.empty() || DescriptorNamed(file, STDIN_FILENO) == STDIN_FILENO;
+}
 
 ssize_t ReadStdinNow(char* bytes, size_t size) {
   // The flag is set only for this read: it also holds for stdout, and for the user's shell.

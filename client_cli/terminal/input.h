@@ -48,6 +48,9 @@ class LineSource {
   virtual std::string failure() const { return ""; }
 };
 
+// Whether a file that the user has named is stdin. An empty name means stdin too.
+bool IsStdin(const std::string& file);
+
 // Like read() on stdin, but fails with EAGAIN instead of waiting. What poll() has seen in a
 // terminal may be gone, because Ctrl-C discards it, and a read that waited would not notice the
 // signal.

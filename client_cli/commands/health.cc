@@ -1,16 +1,28 @@
-// The shell: asks all members for the reports of the read replicas below them.
+#include "client_cli/commands/health.h"
+
 #include <algorithm>
+#include <cstddef>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "client/core.h"
 #include "client/reply.h"
+#include "client_cli/output/health.h"
 #include "client_cli/output/replicas.h"
-#include "client_cli/shell/shell.h"
+#include "client_cli/shell/roll_call.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {
 namespace {
+
+// Returns an empty text if the node has looked at its state, or has told its status.
+std::string WhyUnanswered(const client::AttemptsResult& attempts,
+                          const client::EndpointWords& words) {
+  if (!attempts.reply) return client::DescribeProblems(attempts, words);
+  if (client::HasSeenTheState(attempts.reply->typed)) return "";
+  return client::ErrorTextIn(attempts.reply->typed);
+}
 
 std::string WhyNoReports(const client::AttemptsResult& attempts,
                          const client::EndpointWords& words) {
@@ -40,22 +52,33 @@ std::vector<Probe> MembersWithoutReports(const std::vector<Probe>& probes) {
 
 }  // namespace
 
-void Shell::Do(const ShowReplicas& /*replicas*/) {
-  Round round = AskMembers(R"({"type": "feed", "kind": "replicas"})");
-  if (round.interrupted) return out_.Fail("interrupted", "interrupted");
+void RunHealth(const NodeFinder& finder, const client::EndpointWords& words, Printer* out) {
+  Round round = finder.AskMembers(kReadOfNoKey);
+  if (round.interrupted) return out->Fail("interrupted", "interrupted");
+  for (size_t i = 0; i < round.probes.size(); ++i) {
+    round.probes[i].problem = WhyUnanswered(round.answers[i], words);
+  }
+  const Health health = JudgeHealth(round.probes);
+  out->Print(RenderHealth(health), HealthAsJson(health));
+  if (!health.healthy) out->RaiseExitStatus(round.reached ? kFailed : kUnreachable);
+}
+
+void RunReplicas(const NodeFinder& finder, const client::EndpointWords& words, Printer* out) {
+  Round round = finder.AskMembers(R"({"type": "feed", "kind": "replicas"})");
+  if (round.interrupted) return out->Fail("interrupted", "interrupted");
   std::vector<Probe>& probes = round.probes;
   std::vector<protocol::ReplicaReport> reports;
   for (size_t i = 0; i < probes.size(); ++i) {
     if (const auto* const ok = ReplyAs<protocol::FreshnessOk>(round.answers[i])) {
       reports.insert(reports.end(), ok->replicas.begin(), ok->replicas.end());
     } else {
-      probes[i].problem = WhyNoReports(round.answers[i], cluster_->words());
+      probes[i].problem = WhyNoReports(round.answers[i], words);
     }
   }
   if (std::ranges::none_of(probes, [](const Probe& one) { return one.problem.empty(); })) {
-    out_.Fail("no_reports",
+    out->Fail("no_reports",
               Concat("no reports from ", probes.front().name, ": ", probes.front().problem));
-    return out_.RaiseExitStatus(round.reached ? kFailed : kUnreachable);
+    return out->RaiseExitStatus(round.reached ? kFailed : kUnreachable);
   }
 
   const std::vector<Probe> missing = MembersWithoutReports(probes);
@@ -64,10 +87,10 @@ void Shell::Do(const ShowReplicas& /*replicas*/) {
   const protocol::ReplicaTree tree = protocol::ArrangeReplicas(std::move(reports));
   Printer::Members json = protocol::ReplicasAsJson(tree, unanswered);
   json.insert(json.begin(), TypeMember("replicas"));
-  out_.Print(RenderReplicas(tree), std::move(json));
+  out->Print(RenderReplicas(tree), std::move(json));
   for (const Probe& member : missing) {
-    out_.PrintNote(Concat("no reports from ", member.name, ": ", member.problem));
-    out_.RaiseExitStatus(kFailed);
+    out->PrintNote(Concat("no reports from ", member.name, ": ", member.problem));
+    out->RaiseExitStatus(kFailed);
   }
 }
 

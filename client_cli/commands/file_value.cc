@@ -1,17 +1,19 @@
-// The shell: takes a value from a file, and a request as it was pasted.
+#include "client_cli/commands/file_value.h"
+
 #include <fcntl.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstddef>
 #include <cstring>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
-#include "client/reply.h"
-#include "client_cli/parse/pasted.h"
-#include "client_cli/shell/shell.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client_cli/terminal/input.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/text_file.h"
@@ -60,54 +62,25 @@ absl::StatusOr<client::Json> AsJsonValue(const std::string& bytes) {
 
 }  // namespace
 
-void Shell::Do(const WriteFromFile& command) {
+void RunWriteFromFile(const WriteFromFile& command, const ShellOptions& options,
+                      WaitingCaller* caller, WriteSender* writes, Printer* out) {
   const bool from_stdin = IsStdin(command.file);
-  if (from_stdin && options_.commands_from_stdin) {
-    return out_.Fail("syntax", "the commands come from stdin, so the value needs a file");
+  if (from_stdin && options.commands_from_stdin) {
+    return out->Fail("syntax", "the commands come from stdin, so the value needs a file");
   }
   const auto fail = [&](const absl::Status& status) {
-    out_.Fail("cannot_read",
+    out->Fail("cannot_read",
               Concat("cannot take the value from ", from_stdin ? "stdin" : command.file, ": ",
                      MessageOf(status), "; nothing was written"));
   };
-  const absl::StatusOr<std::string> bytes = ReadValue(from_stdin ? "" : command.file, caller_);
+  const absl::StatusOr<std::string> bytes = ReadValue(from_stdin ? "" : command.file, caller);
   if (!bytes.ok()) return fail(bytes.status());
   absl::StatusOr<client::Json> value =
       command.is_json ? AsJsonValue(*bytes) : AsStringValue(*bytes);
   if (!value.ok()) return fail(value.status());
   Write write = command.write;
   write.value = *std::move(value);
-  Deliver(write);
-}
-
-void Shell::Do(const Pasted& request) {
-  out_.set_format(OutputFormat::kJson);
-  if (!OnlyReads(request) && request.node.empty()) ChooseCluster();
-  const std::optional<size_t> node =
-      request.node.empty() ? Endpoints().front() : Find(request.node);
-  if (!node) return;
-  client::Call call = PlannedRead(CallOfPasted(request, session_), options_.timeout);
-  if (cluster_->IsHeld(nodes()[*node]) && IsWriteWithoutId(request) &&
-      !delivery_.has_plain_nodes()) {
-    // A held node cannot number the write itself (see WhereToOpen), so the client does.
-    call.is_write = true;
-    call.opens_at = WhereToOpen(*node);
-    call.plan.endpoints = EndpointsFrom(*node);
-  } else if (!OnlyReads(request) || !request.node.empty()) {
-    // A write has no id here, so it must not go to a second node.
-    call.plan.endpoints = {*node};
-    call.plan.then_all = call.plan.is_routed = false;
-  }
-  const bool needs_id = call.is_write;
-  const absl::StatusOr<json::Json> sent = json::ParseJson(call.body);
-  const uint64_t need = sent.ok() ? client::UintOf(*sent, "last_write_index").value_or(0) : 0;
-  const client::CallResult result = caller_->Run(std::move(call));
-  if (needs_id && !result.write) return out_.RaiseExitStatus(delivery_.ReportNotSent(result));
-  const client::AttemptsResult& attempts = result.attempts;
-  // Also if the request had a token of its own: the next `get` must show what it has written.
-  if (attempts.decided) session_->Observe(attempts.reply->typed, std::nullopt);
-  if (OnlyReads(request)) return Report(attempts, need);
-  ReportChange(attempts, "the request may still take effect");
+  writes->Send(write);
 }
 
 }  // namespace tidemark::cli

@@ -1,21 +1,28 @@
-// The shell: takes a backup, and checks one.
+#include "client_cli/commands/backup.h"
+
 #include <unistd.h>
 
 #include <chrono>
+#include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <string>
 #include <system_error>
 #include <utility>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/core.h"
 #include "client/request_text.h"
 #include "client_cli/backup/check.h"
 #include "client_cli/backup/further_pieces.h"
 #include "client_cli/backup/rotation.h"
 #include "client_cli/output/progress_bar.h"
-#include "client_cli/shell/shell.h"
+#include "client_cli/shell/pages.h"
+#include "client_cli/terminal/input.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/base/time.h"
 #include "common/text/atomic_file.h"
 #include "common/text/one_line.h"
 #include "common/text/streams.h"
@@ -88,46 +95,50 @@ void FinishRotation(const RotateBackups& command, const protocol::BackupOk& back
   }
 }
 
-}  // namespace
-
-std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path,
-                                                        absl::Status* out_of_space) {
+// Reports a failure, and returns nullopt then. If `out_of_space` is given, the error of a full
+// volume goes there instead.
+std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
+                                                 const ShellOptions& options, const Sender& sender,
+                                                 client::SessionState* session,
+                                                 ReplyPrinter* replies,
+                                                 absl::Status* out_of_space = nullptr) {
+  Printer* const out = replies->out();
   // The request `backup` takes no session, so a read has it judged. Otherwise the backup of another
   // cluster, or of one that has lost data, would replace a good one.
   std::optional<uint32_t> cluster;
-  const auto note_cluster = [&cluster](const Page& page, client::Scan*) {
+  const auto note_cluster = [&cluster](const ScanPage& page, client::Scan*) {
     cluster = page.ok.since.cluster;
     return false;
   };
-  if (session_->index() > 0 &&
-      !ForEachPage({.limit = 1, .keys_only = true}, /*counts=*/false, note_cluster)) {
-    out_.PrintNote(kNoBackup);
+  if (session->index() > 0 && !ForEachPage({.limit = 1, .keys_only = true}, /*counts=*/false,
+                                           note_cluster, sender, session, replies)) {
+    out->PrintNote(kNoBackup);
     return std::nullopt;
   }
   AtomicFile file(path, 0600);  // values may be secrets
   if (file.status().ok() && isatty(file.fd()) != 0) {
-    out_.Fail(
+    out->Fail(
         "cannot_write",
         "a backup is binary, so it is not written to a terminal: name a file, or redirect stdout");
     return std::nullopt;
   }
   protocol::BackupPieces pieces;
   const auto fetch_first = [&] {
-    client::Call call = PlannedRead({.body = protocol::RequestText(pieces.request())},
-                                    options_.change_timeout.value_or(kSnapshotTimeout));
-    call.plan.attempt_timeout = options_.timeout;
+    client::Call call = sender.PlannedRead({.body = protocol::RequestText(pieces.request())},
+                                           options.change_timeout.value_or(kSnapshotTimeout));
+    call.plan.attempt_timeout = options.timeout;
     call.level = 2;  // passes over nodes of earlier releases
-    return RunAtMember(std::move(call));
+    return sender.RunAtMember(std::move(call));
   };
   std::optional<FurtherPieces> further;
   std::optional<ProgressBar> bar;
   protocol::BackupOk last;
   while (file.status().ok() && !pieces.complete()) {
     // If the file is slower than the link, no piece has to be waited for.
-    if (further && !caller_->PauseUntil(caller_->Now())) {
+    if (further && !sender.caller()->PauseUntil(sender.Now())) {
       bar.reset();
-      ReportFailure("interrupted", Concat("interrupted; ", kNoBackup), std::nullopt);
-      out_.RaiseExitStatus(kFailed);
+      replies->ReportFailure("interrupted", Concat("interrupted; ", kNoBackup), std::nullopt);
+      out->RaiseExitStatus(kFailed);
       return std::nullopt;
     }
     const client::AttemptsResult attempts =
@@ -136,34 +147,33 @@ std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path,
     if (piece == nullptr) {
       bar.reset();
       if (!attempts.reply) {
-        ReportNoReply(attempts, kNoBackup);
+        replies->ReportNoReply(attempts, kNoBackup);
         return std::nullopt;
       }
-      Report(attempts, 0);
-      out_.PrintNote(kNoBackup);
+      replies->Report(attempts);
+      out->PrintNote(kNoBackup);
       return std::nullopt;
     }
     if (cluster && piece->covers.cluster != *cluster) {
       bar.reset();
-      out_.Fail("token_other_cluster",
-                Concat(nodes()[attempts.reply->endpoint],
+      out->Fail("token_other_cluster",
+                Concat(sender.nodes()[attempts.reply->endpoint],
                        " belongs to another cluster than the session; ", kNoBackup));
       return std::nullopt;
     }
     const absl::StatusOr<std::string> bytes = pieces.Take(*piece);
     if (!bytes.ok()) {
       bar.reset();
-      out_.Fail("bad_backup", bytes.status());
+      out->Fail("bad_backup", bytes.status());
       return std::nullopt;
     }
     file.Write(*bytes);
     if (!further) {
-      bar.emplace(options_.watched, piece->bytes);
-      further.emplace(caller_, attempts.reply->endpoint, piece->bytes, bytes->size(),
-                      options_.timeout);
+      bar.emplace(options.watched, piece->bytes);
+      further.emplace(sender.caller(), attempts.reply->endpoint, piece->bytes, bytes->size(),
+                      options.timeout);
     }
-    bar->Show(pieces.request().offset, Concat(pieces.request().offset >> 20, " MiB"),
-              caller_->Now());
+    bar->Show(pieces.request().offset, Concat(pieces.request().offset >> 20, " MiB"), sender.Now());
     last = {piece->covers, piece->bytes};
   }
   bar.reset();
@@ -173,77 +183,93 @@ std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path,
     return std::nullopt;
   }
   if (!file.status().ok()) {
-    out_.Fail("cannot_write", file.status());
+    out->Fail("cannot_write", file.status());
     return std::nullopt;
   }
   return last;
 }
 
-bool Shell::ClusterContains(const protocol::Session& history) {
+// Returns true only if a linearizable read has confirmed it.
+bool ClusterContains(const protocol::Session& history, const Sender& sender) {
   client::SessionState session;
   session.TakeOver(history);
   const client::Scan scan{
       .limit = 1, .keys_only = true, .max_staleness = std::chrono::milliseconds(0)};
   const client::AttemptsResult attempts =
-      caller_->Run(PlannedRead(client::CallOf(scan, &session), options_.timeout)).attempts;
+      sender.Run(sender.PlannedRead(client::CallOf(scan, &session)));
   return ReplyAs<protocol::ScanOk>(attempts) != nullptr;
 }
 
-std::optional<protocol::BackupOk> Shell::DownloadDraft(BackupRotation* rotation) {
+// Like DownloadBackup, but prunes old backups and tries again if the volume is full.
+std::optional<protocol::BackupOk> DownloadDraft(BackupRotation* rotation,
+                                                const ShellOptions& options, const Sender& sender,
+                                                client::SessionState* session,
+                                                ReplyPrinter* replies) {
+  Printer* const out = replies->out();
   absl::Status out_of_space;
-  std::optional<protocol::BackupOk> backup = DownloadBackup(rotation->draft(), &out_of_space);
+  std::optional<protocol::BackupOk> backup =
+      DownloadBackup(rotation->draft(), options, sender, session, replies, &out_of_space);
   if (out_of_space.ok()) return backup;
   const absl::Status pruned = rotation->PruneEarly(
-      [this](const protocol::Session& history) { return ClusterContains(history); });
-  if (!pruned.ok()) out_.Hint(Concat("warning: ", MessageOf(pruned)));
+      [&sender](const protocol::Session& history) { return ClusterContains(history, sender); });
+  if (!pruned.ok()) out->Hint(Concat("warning: ", MessageOf(pruned)));
   if (rotation->pruned() > 0) {
-    out_.Hint(Concat("warning: the volume is full; pruned ", rotation->pruned(), " to make room"));
+    out->Hint(Concat("warning: the volume is full; pruned ", rotation->pruned(), " to make room"));
     out_of_space = absl::OkStatus();
-    backup = DownloadBackup(rotation->draft(), &out_of_space);
+    backup = DownloadBackup(rotation->draft(), options, sender, session, replies, &out_of_space);
     if (out_of_space.ok()) return backup;
   }
-  out_.Fail("cannot_write",
+  out->Fail("cannot_write",
             Concat(MessageOf(out_of_space), "; ", kNoBackup,
                    ". The volume needs room for one more backup than it keeps: lower --keep, "
                    "enlarge the volume, or move foreign and damaged backups away"));
   return std::nullopt;
 }
 
-void Shell::Do(const TakeBackup& command) {
-  if (!ClaimOutput(command.file, /*is_backup=*/true)) return;
+}  // namespace
+
+void RunTakeBackup(const TakeBackup& command, const ShellOptions& options, const Sender& sender,
+                   client::SessionState* session, ReplyPrinter* replies) {
+  Printer* const out = replies->out();
+  if (!out->ClaimOutput(command.file, /*is_backup=*/true)) return;
   if (std::error_code error;
       command.file != "-" && std::filesystem::is_directory(command.file, error)) {
-    return out_.Fail("cannot_write", Concat("cannot write ", command.file,
+    return out->Fail("cannot_write", Concat("cannot write ", command.file,
                                             ": Is a directory. Name a file, or add --keep N"));
   }
-  const std::optional<protocol::BackupOk> backup = DownloadBackup(command.file);
+  const std::optional<protocol::BackupOk> backup =
+      DownloadBackup(command.file, options, sender, session, replies);
   if (!backup || SharesStderr(command.file)) return;
   const std::string text = BackupSummary(command.file, *backup);
-  if (out_.format() == OutputFormat::kBare) return out_.PrintNote(text);
-  out_.Print(text, BackupMembers(*backup));
+  if (out->format() == OutputFormat::kBare) return out->PrintNote(text);
+  out->Print(text, BackupMembers(*backup));
 }
 
-void Shell::Do(const RotateBackups& command) {
-  BackupRotation rotation(command.directory, command.keep, options_.node_program);
+void RunRotateBackups(const RotateBackups& command, const ShellOptions& options,
+                      const Sender& sender, client::SessionState* session, ReplyPrinter* replies) {
+  Printer* const out = replies->out();
+  BackupRotation rotation(command.directory, command.keep, options.node_program);
   if (const absl::Status opened = rotation.Open(); !opened.ok())
-    return out_.Fail("cannot_write", opened);
-  const Time deadline = caller_->Now() + options_.change_timeout.value_or(kSnapshotTimeout);
+    return out->Fail("cannot_write", opened);
+  const Time deadline = sender.Now() + options.change_timeout.value_or(kSnapshotTimeout);
   for (bool first = true; !rotation.TryLock(); first = false) {
-    if (first) out_.PrintNote(Concat("waiting for another backup to ", command.directory));
-    if (caller_->Now() >= deadline || !caller_->PauseUntil(caller_->Now() + Duration::Millis(50))) {
-      return out_.Fail("cannot_write",
+    if (first) out->PrintNote(Concat("waiting for another backup to ", command.directory));
+    if (sender.Now() >= deadline ||
+        !sender.caller()->PauseUntil(sender.Now() + Duration::Millis(50))) {
+      return out->Fail("cannot_write",
                        Concat("another backup still uses ", command.directory, "; ", kNoBackup));
     }
   }
-  const std::optional<protocol::BackupOk> backup = DownloadDraft(&rotation);
-  if (backup) FinishRotation(command, *backup, &rotation, &out_);
+  const std::optional<protocol::BackupOk> backup =
+      DownloadDraft(&rotation, options, sender, session, replies);
+  if (backup) FinishRotation(command, *backup, &rotation, out);
 }
 
-void Shell::Do(const CheckBackup& command) {
-  if (IsStdin(command.file) && options_.commands_from_stdin) {
-    return out_.Fail("syntax", "the commands come from stdin, so backup check needs a file");
+void RunCheckBackup(const CheckBackup& command, const ShellOptions& options, Printer* out) {
+  if (IsStdin(command.file) && options.commands_from_stdin) {
+    return out->Fail("syntax", "the commands come from stdin, so backup check needs a file");
   }
-  RunBackupCheck(command, options_.node_program, &out_);
+  RunBackupCheck(command, options.node_program, out);
 }
 
 }  // namespace tidemark::cli

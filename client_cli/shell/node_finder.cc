@@ -1,15 +1,14 @@
-// The shell: finds a node by its name or its role.
+#include "client_cli/shell/node_finder.h"
+
 #include <algorithm>
-#include <map>
-#include <optional>
-#include <set>
-#include <string>
-#include <vector>
+#include <cstdint>
 
 #include "absl/strings/str_join.h"
+#include "client/core.h"
 #include "client/request_text.h"
-#include "client_cli/shell/shell.h"
+#include "client_cli/output/health.h"
 #include "common/base/concat.h"
+#include "common/base/time.h"
 
 namespace tidemark::cli {
 namespace {
@@ -57,35 +56,15 @@ std::string FollowerIn(const MemberViews& views, const std::vector<std::string>&
 
 }  // namespace
 
-void Shell::Do(const Use& use) {
-  const std::optional<size_t> endpoint = FindByNameOrRole(use.node);
-  if (!endpoint) return;
-  if (const std::string& node = nodes()[*endpoint]; !cluster_->Runs(node)) {
-    return out_.Fail("not_running",
-                     Concat(node, " is not running: `restart ", node, "` brings it back"));
-  }
-  in_use_ = *endpoint;
-  chosen_ = true;
-  // Lets the caller notice connections that have ended since the last command.
-  if (caller_->is_remote()) caller_->PauseUntil(caller_->Now() + Duration::Millis(1));
-  const auto is_unconnected = [&] {
-    return caller_->is_remote() && caller_->ConnectedAt(*endpoint) == Time::Never();
-  };
-  // The client connects only when it has a request. The node may come back, so `use` succeeds.
-  const bool is_unreachable = is_unconnected() && AskForViews({*endpoint}) && is_unconnected();
-  out_.Print(Concat("using ", in_use(), is_unreachable ? ", which cannot be reached now" : ""),
-             {TypeMember("use_ok"), TextMember("node", in_use())});
-}
-
-std::optional<size_t> Shell::Find(const std::string& node) {
+std::optional<size_t> NodeFinder::Find(const std::string& node) const {
   const std::vector<std::string> known = EndpointNamed(node, nodes()) ? nodes() : LearnNames(node);
   if (const std::optional<size_t> endpoint = EndpointNamed(node, nodes())) return endpoint;
-  out_.Fail("unknown_node",
-            Concat("there is no node ", node, "; the nodes are ", absl::StrJoin(known, ", ")));
+  out_->Fail("unknown_node",
+             Concat("there is no node ", node, "; the nodes are ", absl::StrJoin(known, ", ")));
   return std::nullopt;
 }
 
-std::vector<std::string> Shell::LearnNames(const std::string& wanted) {
+std::vector<std::string> NodeFinder::LearnNames(const std::string& wanted) const {
   if (!caller_->is_remote()) return nodes();
   Round round = RollCall(caller_, cluster_, "", std::nullopt).Finish();
   const Probe* informed = NewestMembersView(round.probes);
@@ -107,25 +86,25 @@ std::vector<std::string> Shell::LearnNames(const std::string& wanted) {
   return names;
 }
 
-bool Shell::IsRole(const std::string& word) {
+bool NodeFinder::IsRole(const std::string& word) const {
   if (word != "leader" && word != "follower") return false;
   return !EndpointNamed(word, nodes()) && std::ranges::count(LearnNames(word), word) == 0;
 }
 
-std::optional<size_t> Shell::FindByNameOrRole(const std::string& word) {
+std::optional<size_t> NodeFinder::FindByNameOrRole(const std::string& word) const {
   return IsRole(word) ? FindByRole(word) : Find(word);
 }
 
-std::optional<size_t> Shell::FindByRole(const std::string& role,
-                                        const std::set<std::string>& others) {
-  if (delivery_.has_plain_nodes()) {
-    out_.Fail("not_possible", Concat("these nodes do not tell their roles: name one of ",
-                                     absl::StrJoin(nodes(), ", ")));
+std::optional<size_t> NodeFinder::FindByRole(const std::string& role,
+                                             const std::set<std::string>& others) const {
+  if (kind_.is_plain()) {
+    out_->Fail("not_possible", Concat("these nodes do not tell their roles: name one of ",
+                                      absl::StrJoin(nodes(), ", ")));
     return std::nullopt;
   }
   // An election may be under way, and any follower may win it.
   const Time deadline = caller_->Now() + options_.timeout / 4;
-  while (const std::optional<MemberViews> views = AskForViews(EndpointsFrom(0))) {
+  while (const std::optional<MemberViews> views = AskForViews(sender_.EndpointsFrom(0))) {
     const std::string leader = LeaderIn(*views, nodes());
     if (leader.empty() && !views->empty() && caller_->Now() < deadline) {
       if (!caller_->PauseUntil(caller_->Now() + Duration::Millis(100))) break;
@@ -134,9 +113,9 @@ std::optional<size_t> Shell::FindByRole(const std::string& role,
     const std::string node =
         role == "leader" ? leader : FollowerIn(*views, nodes(), leader, others);
     if (node.empty()) {
-      out_.Fail("unknown_node",
-                Concat("no ", others.empty() || role == "leader" ? "" : "other ", role,
-                       " was found", cluster_->WhatIsWrong(), "; `status` shows each node's role"));
+      out_->Fail("unknown_node", Concat("no ", others.empty() || role == "leader" ? "" : "other ",
+                                        role, " was found", cluster_->WhatIsWrong(),
+                                        "; `status` shows each node's role"));
       return std::nullopt;
     }
     const bool has_answered = EndpointNamed(node, nodes()).has_value();
@@ -144,13 +123,13 @@ std::optional<size_t> Shell::FindByRole(const std::string& role,
     if (has_answered || !endpoint) return endpoint;
     // The members have endpoints now, so the next round hears from the node itself.
   }
-  out_.Fail("interrupted", "interrupted");
+  out_->Fail("interrupted", "interrupted");
   return std::nullopt;
 }
 
 // `status` would tell the roles too. But its reply has the release's version, so a recorded session
 // would fail after an upgrade.
-std::optional<MemberViews> Shell::AskForViews(const std::vector<size_t>& endpoints) {
+std::optional<MemberViews> NodeFinder::AskForViews(const std::vector<size_t>& endpoints) const {
   const Duration timeout = std::max(kStatusTimeout, options_.timeout / 4);
   std::map<size_t, uint64_t> calls;
   for (const size_t endpoint : endpoints) {
@@ -171,12 +150,11 @@ std::optional<MemberViews> Shell::AskForViews(const std::vector<size_t>& endpoin
 
 // A node forwards a write without an id, such as `open`, only after it has applied its own
 // registration. A held node never gets that entry, but does forward writes that have a client id.
-std::optional<size_t> Shell::WhereToOpen(size_t endpoint) {
-  if (!cluster_->IsHeld(nodes()[endpoint]) || caller_->has_client_id() ||
-      delivery_.has_plain_nodes()) {
+std::optional<size_t> NodeFinder::WhereToOpen(size_t endpoint) const {
+  if (!cluster_->IsHeld(nodes()[endpoint]) || caller_->has_client_id() || kind_.is_plain()) {
     return std::nullopt;
   }
-  const MemberViews views = AskForViews(EndpointsFrom(0)).value_or(MemberViews());
+  const MemberViews views = AskForViews(sender_.EndpointsFrom(0)).value_or(MemberViews());
   if (const auto leader = EndpointNamed(LeaderIn(views, nodes()), nodes())) return leader;
   for (const auto& [other, view] : views) {
     if (!cluster_->IsHeld(nodes()[other])) return other;
@@ -184,25 +162,10 @@ std::optional<size_t> Shell::WhereToOpen(size_t endpoint) {
   return std::nullopt;
 }
 
-std::string Shell::RemarkOnHold(size_t endpoint) {
-  if (out_.format() != OutputFormat::kText || delivery_.has_plain_nodes()) return "";
-  const std::optional<MemberViews> views = AskForViews({endpoint});
-  if (!views || views->empty()) return "";
-  const protocol::MembersOk& view = views->at(endpoint);
-  if (view.leader == nodes()[endpoint]) {
-    return Concat(view.leader,
-                  " leads, so the hold has no effect unless it steps down: try `hold follower`");
-  }
-  size_t voters = 0;
-  size_t storing = 0;
-  for (const protocol::MemberState& member : view.members) {
-    if (member.role != MemberRole::kVoter) continue;
-    ++voters;
-    const bool is_held = member.node != view.leader && cluster_->IsHeld(member.node);
-    if (!is_held && cluster_->Runs(member.node)) ++storing;
-  }
-  if (view.leader.empty() || voters == 0 || 2 * storing > voters) return "";
-  return "no majority gets entries now, so writes must wait";
+Round NodeFinder::AskMembers(const std::string& request) const {
+  RollCall roll_call(caller_, cluster_, request, options_.change_timeout);
+  roll_call.ReachMembers();
+  return roll_call.Finish();
 }
 
 }  // namespace tidemark::cli

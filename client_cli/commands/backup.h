@@ -1,0 +1,23 @@
+// `backup`: takes a backup, keeps a directory of backups, or checks one. Its parts are in
+// client_cli/backup.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_BACKUP_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_BACKUP_H_
+
+#include "client/session_state.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/options.h"
+#include "client_cli/shell/reply_printer.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+void RunTakeBackup(const TakeBackup& command, const ShellOptions& options, const Sender& sender,
+                   client::SessionState* session, ReplyPrinter* replies);
+void RunRotateBackups(const RotateBackups& command, const ShellOptions& options,
+                      const Sender& sender, client::SessionState* session, ReplyPrinter* replies);
+void RunCheckBackup(const CheckBackup& command, const ShellOptions& options, Printer* out);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_BACKUP_H_

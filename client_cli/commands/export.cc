@@ -1,0 +1,175 @@
+#include "client_cli/commands/export.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
+#include "client_cli/export/importer.h"
+#include "client_cli/export/key_line.h"
+#include "client_cli/export/key_reader.h"
+#include "client_cli/output/keys.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/output/progress_bar.h"
+#include "client_cli/shell/pages.h"
+#include "client_cli/terminal/input.h"
+#include "client_cli/waiting_caller.h"
+#include "common/base/concat.h"
+#include "common/text/atomic_file.h"
+#include "common/text/streams.h"
+#include "protocol/limits.h"
+
+namespace tidemark::cli {
+namespace {
+
+// An export may write a byte as \u007f.
+constexpr size_t kMaxObjectBytes = 6 * (kMaxLimits.key + kMaxLimits.value);
+
+// Returns 0 if that is not known.
+uint64_t BytesOfFile(int fd) {
+  struct stat file = {};
+  return fstat(fd, &file) == 0 && S_ISREG(file.st_mode) ? static_cast<uint64_t>(file.st_size) : 0;
+}
+
+bool IsPausing(int fd) {
+  constexpr int kPauseMs = 5;
+  pollfd input = {fd, POLLIN, 0};
+  return poll(&input, 1, kPauseMs) == 0;
+}
+
+void ImportFrom(int fd, const ShellOptions& options, WaitingCaller* caller, Importer* importer) {
+  ProgressBar bar(options.watched && isatty(fd) == 0, BytesOfFile(fd));
+  KeyReader stream(kMaxObjectBytes);
+  const KeyReader::Handler take = [importer](const KeyText& object) { importer->Take(object); };
+  std::vector<char> bytes(size_t{1} << 16);
+  const SlowCallScope quiet = caller->ExpectSlowCalls();
+  for (uint64_t done = 0; !importer->failed();) {
+    // What a slow writer has sent so far must not wait for its next line.
+    if (IsPausing(fd)) importer->Finish();
+    importer->SendIfDue();
+    if (importer->failed()) break;
+    if (!caller->AwaitReadable(fd)) {
+      importer->Stop("interrupted", "interrupted");
+      break;
+    }
+    const ssize_t got = fd == STDIN_FILENO ? ReadStdinNow(bytes.data(), bytes.size())
+                                           : read(fd, bytes.data(), bytes.size());
+    if (got == 0) {
+      stream.End(take);
+      break;
+    }
+    if (got > 0) {
+      stream.Take({bytes.data(), static_cast<size_t>(got)}, take);
+      done += static_cast<uint64_t>(got);
+      bar.Show(done, SoManyKeys(importer->imported() + importer->kept()), caller->Now());
+    } else if (errno != EINTR && errno != EAGAIN) {
+      const std::string why = Concat("cannot read it: ", std::strerror(errno));
+      importer->Finish();
+      importer->Stop("cannot_read", why);
+    }
+  }
+  importer->Finish();
+}
+
+}  // namespace
+
+void RunExport(const Export& command, const ShellOptions& options, const Sender& sender,
+               client::SessionState* session, ReplyPrinter* replies) {
+  Printer* const out = replies->out();
+  // Without a file, the lines are the command's result, among those of other commands.
+  const std::string path = command.file.empty() ? "-" : command.file;
+  const bool may_write =
+      command.file.empty() ? out->ShareStdout() : out->ClaimOutput(path, /*is_backup=*/false);
+  if (!may_write) return;
+  AtomicFile file(path, 0600);  // values may be secrets
+  if (!file.status().ok()) return out->Fail("cannot_write", file.status());
+  // With a bound of zero, each page has all writes that were acknowledged.
+  const client::Scan scan{.prefix = command.prefix,
+                          .limit = 10'000,
+                          .meta = true,
+                          .max_staleness = std::chrono::milliseconds(0)};
+  const bool shows_bar = options.watched && isatty(file.fd()) == 0;
+  uint64_t total = 0;
+  const auto add = [&total](const ScanPage& part, client::Scan* /*next*/) {
+    total += part.ok.page.count;
+    return true;
+  };
+  if (shows_bar && !ForEachPage(scan, /*counts=*/true, add, sender, session, replies)) return;
+  ProgressBar bar(shows_bar, total);
+  const SlowCallScope quiet = sender.caller()->ExpectSlowCalls();
+  uint64_t count = 0;
+  const auto write = [&](const ScanPage& page, client::Scan* /*next*/) {
+    std::string lines;
+    for (const protocol::PageItem& item : page.ok.page.items)
+      ConcatTo(&lines, ToKeyLine(item), "\n");
+    file.Write(lines);
+    count += page.ok.page.items.size();
+    bar.Show(count, SoManyKeys(count), sender.Now());
+    return file.status().ok();
+  };
+  if (!ForEachPage(scan, /*counts=*/false, write, sender, session, replies, &bar)) return;
+  bar.Erase();
+  file.Complete();
+  if (!file.status().ok()) return out->Fail("cannot_write", file.status());
+  if (command.file.empty() || SharesStderr(path)) return;
+  const std::string text = Concat("exported ", SoManyKeys(count), " to ", command.file);
+  if (out->format() == OutputFormat::kBare) return out->PrintNote(text);
+  out->Print(text, {TypeMember("export_ok"), {"count", json::Json::Number(count)}});
+}
+
+void RunImport(const Import& command, const ShellOptions& options, const Sender& sender,
+               client::SessionState* session, ReplyPrinter* replies) {
+  Printer* const out = replies->out();
+  const bool from_stdin = IsStdin(command.file);
+  if (from_stdin && options.commands_from_stdin) {
+    return out->Fail("syntax", "the commands come from stdin, so import needs a file");
+  }
+  const std::string name = from_stdin ? "stdin" : command.file;
+  const int fd = from_stdin ? STDIN_FILENO : open(name.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+  if (fd < 0) {
+    return out->Fail("cannot_read", Concat("cannot read ", name, ": ", std::strerror(errno)));
+  }
+  const absl::Cleanup closes = [fd, from_stdin] {
+    if (!from_stdin) close(fd);
+  };
+  Importer importer(sender.caller(), session, &sender.words(), sender.Endpoints(), options.timeout,
+                    command.if_missing);
+  importer.set_routed(sender.IsRouted());
+  ImportFrom(fd, options, sender.caller(), &importer);
+  if (importer.imported() > 0) out->NoteChange();
+  replies->SaveSession();
+  out->RaiseExitStatus(importer.status());
+  std::vector<json::Json::Member> members = {{"count", json::Json::Number(importer.imported())}};
+  if (command.if_missing) members.emplace_back("kept", json::Json::Number(importer.kept()));
+  if (importer.failed()) {
+    members.emplace(members.begin(), "file_line",
+                    json::Json::Number(uint64_t{importer.failed_line()}));
+    return out->ReportError(importer.reason(), Concat(name, ", ", importer.Describe()),
+                            std::move(members));
+  }
+  std::string text = Concat("imported ", SoManyKeys(importer.imported()));
+  if (command.if_missing)
+    ConcatTo(&text, ", and kept ", SoManyKeys(importer.kept()), " that existed");
+  const std::optional<client::Seen> seen = session->seen();
+  const std::string token = seen ? client::ToText(*seen) : "";
+  if (out->format() != OutputFormat::kBare) {
+    members.insert(members.begin(), TypeMember("import_ok"));
+    members.push_back(TextMember("token", token));
+    return out->Print(text, std::move(members));
+  }
+  out->PrintNote(text);
+  out->PrintLine(token);
+}
+
+}  // namespace tidemark::cli

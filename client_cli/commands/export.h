@@ -1,0 +1,20 @@
+// `export` and `import`: move keys to and from files. The formats are in client_cli/export.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_EXPORT_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_EXPORT_H_
+
+#include "client/session_state.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/options.h"
+#include "client_cli/shell/reply_printer.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+void RunExport(const Export& command, const ShellOptions& options, const Sender& sender,
+               client::SessionState* session, ReplyPrinter* replies);
+void RunImport(const Import& command, const ShellOptions& options, const Sender& sender,
+               client::SessionState* session, ReplyPrinter* replies);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_EXPORT_H_

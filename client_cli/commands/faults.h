@@ -1,0 +1,28 @@
+// The faults of a cluster that the client has started itself: `kill`, `restart`, `partition`,
+// `lag`, `hold` and `heal`.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_FAULTS_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_FAULTS_H_
+
+#include "client_cli/cluster_control.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/node_finder.h"
+#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+void RunKill(const Kill& kill, const NodeKind& kind, const NodeFinder& finder, Sender* sender,
+             ClusterControl* cluster, Printer* out);
+void RunRestart(const Restart& restart, const NodeKind& kind, const NodeFinder& finder,
+                Sender* sender, ClusterControl* cluster, Printer* out);
+void RunPartition(const Partition& partition, const NodeFinder& finder, ClusterControl* cluster,
+                  Printer* out);
+void RunLag(const Lag& lag, const NodeFinder& finder, ClusterControl* cluster, Printer* out);
+void RunHold(const Hold& hold, const NodeKind& kind, const NodeFinder& finder,
+             ClusterControl* cluster, Printer* out);
+void RunHeal(ClusterControl* cluster, Printer* out);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_FAULTS_H_

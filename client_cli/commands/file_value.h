@@ -1,0 +1,18 @@
+// `write` with a value from a file or from stdin.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_FILE_VALUE_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_FILE_VALUE_H_
+
+#include "client_cli/output/printer.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/options.h"
+#include "client_cli/shell/write_sender.h"
+#include "client_cli/waiting_caller.h"
+
+namespace tidemark::cli {
+
+void RunWriteFromFile(const WriteFromFile& command, const ShellOptions& options,
+                      WaitingCaller* caller, WriteSender* writes, Printer* out);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_FILE_VALUE_H_

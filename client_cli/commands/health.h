@@ -1,0 +1,17 @@
+// `health` and `replicas`, which ask all members, also those that are not among the endpoints.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_HEALTH_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_HEALTH_H_
+
+#include "client/describe.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/node_finder.h"
+
+namespace tidemark::cli {
+
+void RunHealth(const NodeFinder& finder, const client::EndpointWords& words, Printer* out);
+void RunReplicas(const NodeFinder& finder, const client::EndpointWords& words, Printer* out);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_HEALTH_H_

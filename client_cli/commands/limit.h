@@ -1,0 +1,15 @@
+// `limit`: shows or sets the limit for the size of the cluster's data.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_LIMIT_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_LIMIT_H_
+
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/reply_printer.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+void RunLimit(const DataLimit& limit, const Sender& sender, ReplyPrinter* replies);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_LIMIT_H_

@@ -1,0 +1,21 @@
+// A request that the user has pasted as JSON.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_PASTED_REQUEST_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_PASTED_REQUEST_H_
+
+#include "client/session_state.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/delivery.h"
+#include "client_cli/shell/node_finder.h"
+#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/reply_printer.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+void RunPasted(const Pasted& request, const NodeKind& kind, const Sender& sender,
+               const NodeFinder& finder, client::SessionState* session, Delivery* delivery,
+               ReplyPrinter* replies);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_PASTED_REQUEST_H_

@@ -1,0 +1,55 @@
+// `write` and `get`. This is how a read at any node comes to see the session's last write:
+//
+// 1. The reply to a write has a `commit_index`, which is the write's place in the log.
+// 2. Before the call ends, SessionState::Observe (client/session_state.cc) keeps the largest such
+//    index as the session's `last_write_index`. It also keeps the reply's session token.
+// 3. client::CallOf (client/request_text.cc) copies `last_write_index` into the next `ryw_read`.
+// 4. The node serves the read if it has got that far. Otherwise it waits, or lets the leader answer
+//    (node/server/reads/ryw_decision.cc).
+//
+// If a node answers from an earlier index all the same, the answer is printed as STALE.
+#include "client_cli/commands/read_write.h"
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "client/core.h"
+#include "client/request_text.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+
+// `writes` gives the write an id, repeats it at other nodes if necessary, and prints its outcome.
+void RunWrite(const client::WriteRequest& request, WriteSender* writes) { writes->Send(request); }
+
+void RunRead(const client::ReadRequest& request, client::SessionState* session, ReadSender* reads,
+             ReplyPrinter* replies) {
+  if (const absl::Status valid = reads->Check(request); !valid.ok()) {
+    return replies->out()->Fail("syntax", valid);
+  }
+  // Taken first, because the answer moves the session on.
+  const uint64_t need = client::NeedOf(request, *session);
+  replies->Report(reads->Send(request, session), need);
+}
+
+// Nodes reveal a fate only to a client that knows the write's tag, so without it the request would
+// be useless.
+void RunFate(const Fate& fate, const Sender& sender, client::SessionState* session,
+             ReplyPrinter* replies) {
+  std::optional<client::WriteId> write = sender.caller()->FindWrite(fate.writer, fate.seq);
+  if (fate.tag) write = client::WriteId{fate.writer, fate.seq, *fate.tag};
+  if (!write) {
+    return replies->out()->Fail(
+        "no_tag",
+        Concat(
+            "writer ", fate.writer,
+            " is not this session's: use `fate WRITER SEQ TAG`, with the tag from the write_id"));
+  }
+  client::Call call = sender.PlannedRead(client::CallOf(client::Fate{*write}, session));
+  replies->ReportChange(sender.RunAtMember(std::move(call)),
+                        "the question may still cancel the write: ask again");
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,23 @@
+// `write` and `get`, and their relatives `cas`, `delete`, `txn`, `increment`, `take`, `read` and
+// `fate`.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_READ_WRITE_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_READ_WRITE_H_
+
+#include "client/session_state.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/read_sender.h"
+#include "client_cli/shell/reply_printer.h"
+#include "client_cli/shell/sender.h"
+#include "client_cli/shell/write_sender.h"
+
+namespace tidemark::cli {
+
+void RunWrite(const client::WriteRequest& request, WriteSender* writes);
+void RunRead(const client::ReadRequest& request, client::SessionState* session, ReadSender* reads,
+             ReplyPrinter* replies);
+void RunFate(const Fate& fate, const Sender& sender, client::SessionState* session,
+             ReplyPrinter* replies);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_READ_WRITE_H_

@@ -1,0 +1,17 @@
+// `help` and `clear`, which ask no node.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SCREEN_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_SCREEN_H_
+
+#include "client_cli/output/printer.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/options.h"
+
+namespace tidemark::cli {
+
+void RunHelp(const Help& help, const ShellOptions& options, const NodeKind& kind, Printer* out);
+void RunClear(const ShellOptions& options);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_SCREEN_H_

@@ -1,0 +1,21 @@
+// `session` and `use`: what the session has seen, and which node it asks.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SESSION_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_SESSION_H_
+
+#include "client/session_state.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/node_finder.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+void RunShowSession(const Sender& sender, const client::SessionState& session, Printer* out);
+void RunSetSession(const SetSession& command, const Sender& sender, client::SessionState* session,
+                   Printer* out);
+void RunResetSession(const Sender& sender, client::SessionState* session, Printer* out);
+void RunUse(const Use& use, const NodeFinder& finder, Sender* sender, Printer* out);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_SESSION_H_

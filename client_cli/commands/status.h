@@ -1,0 +1,20 @@
+// `status` and `ping`: what the endpoints say about themselves.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_STATUS_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_STATUS_H_
+
+#include "client_cli/cluster_control.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/node_finder.h"
+#include "client_cli/shell/reply_printer.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+void RunStatus(const ShowStatus& status, const Sender& sender, const NodeFinder& finder,
+               ClusterControl* cluster, Printer* out);
+void RunPing(const Sender& sender, ReplyPrinter* replies);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_STATUS_H_

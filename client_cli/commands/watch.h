@@ -1,0 +1,23 @@
+// `watch`: prints the changes of keys as they happen.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_WATCH_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_WATCH_H_
+
+#include <functional>
+
+#include "client/session_state.h"
+#include "client_cli/parse/commands.h"
+#include "client_cli/shell/options.h"
+#include "client_cli/shell/reply_printer.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+// `print_events` is called between requests, so that the user learns of late answers and of nodes
+// that have ended.
+void RunWatch(const WatchKeys& watch, const ShellOptions& options, const Sender& sender,
+              client::SessionState* session, ReplyPrinter* replies,
+              const std::function<void()>& print_events);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_WATCH_H_

@@ -1,0 +1,22 @@
+// Asks single nodes for their status.
+#ifndef TIDEMARK_CLIENT_CLI_SHELL_NODE_STATUS_H_
+#define TIDEMARK_CLIENT_CLI_SHELL_NODE_STATUS_H_
+
+#include <cstddef>
+
+#include "client/core.h"
+#include "client_cli/cluster_control.h"
+#include "client_cli/shell/node_kind.h"
+#include "client_cli/waiting_caller.h"
+#include "common/base/time.h"
+
+namespace tidemark::cli {
+
+client::Call StatusCall(size_t endpoint, const Caller& caller, Duration timeout);
+
+// Tells `cluster` which of the wiped nodes have become members again.
+void UpdateWiped(const NodeKind& kind, WaitingCaller* caller, ClusterControl* cluster);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_SHELL_NODE_STATUS_H_

@@ -1,0 +1,48 @@
+// Sends the read of one command, together with the reads in the script's next lines. ReadAhead
+// keeps their answers until it is their turn.
+//
+// Those answers are matched to lines by their position. So a read may be refused only by Check,
+// which is also applied to the next lines. Otherwise a later line would print another key's value.
+#ifndef TIDEMARK_CLIENT_CLI_SHELL_READ_SENDER_H_
+#define TIDEMARK_CLIENT_CLI_SHELL_READ_SENDER_H_
+
+#include <vector>
+
+#include "absl/status/status.h"
+#include "client/core.h"
+#include "client/session_state.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/shell/options.h"
+#include "client_cli/shell/read_ahead.h"
+#include "client_cli/shell/sender.h"
+#include "client_cli/terminal/input.h"
+
+namespace tidemark::cli {
+
+class ReadSender {
+ public:
+  // `input` has the next lines. If it is null, the read is sent alone.
+  ReadSender(const LineSource* input, const ShellOptions& options, const Sender& sender,
+             ReadAhead* ahead, Printer* out)
+      : input_(input), options_(options), sender_(sender), ahead_(ahead), out_(out) {}
+
+  // Returns an error if the read must not be sent.
+  absl::Status Check(const client::ReadRequest& request) const;
+  // The read carries what `session` has seen, and `session` takes in the answer.
+  client::AttemptsResult Send(const client::ReadRequest& request, client::SessionState* session);
+
+ private:
+  // Returns the calls for this read, and for those of the next lines that can go with it.
+  std::vector<client::Call> CallsFrom(const client::ReadRequest& request,
+                                      client::SessionState* session) const;
+
+  const LineSource* const input_;
+  const ShellOptions& options_;
+  const Sender& sender_;
+  ReadAhead* const ahead_;
+  Printer* const out_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_SHELL_READ_SENDER_H_

@@ -1,0 +1,203 @@
+#include "client_cli/shell/reply_printer.h"
+
+#include <utility>
+#include <variant>
+
+#include "client/describe.h"
+#include "client/reply.h"
+#include "client_cli/output/render.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+using json::Json;
+
+Json ToJson(const client::WriteId& id) {
+  std::string tag;
+  AppendHex(id.tag, 16, &tag);
+  return Json::Object(
+      {{"writer", Json::Number(id.writer)}, {"seq", Json::Number(id.seq)}, TextMember("tag", tag)});
+}
+
+bool BoundsStaleness(const Command& command) {
+  if (const auto* const list = std::get_if<ListKeys>(&command))
+    return list->scan.max_staleness.has_value();
+  if (const auto* const count = std::get_if<CountKeys>(&command))
+    return count->scan.max_staleness.has_value();
+  if (const auto* const batch = std::get_if<client::BatchRead>(&command))
+    return batch->max_staleness.has_value();
+  const auto* const read = std::get_if<RywRead>(std::get_if<client::ReadRequest>(&command));
+  return read != nullptr && read->max_staleness;
+}
+
+bool HasIfBehind(const Command& command) {
+  const auto* const read = std::get_if<RywRead>(std::get_if<client::ReadRequest>(&command));
+  return read != nullptr && read->if_behind;
+}
+
+bool AwaitsItsChange(const Command& command) {
+  const auto* const add = std::get_if<AddIfMissing>(&command);
+  return std::holds_alternative<CompleteChange>(command) || (add != nullptr && add->wait);
+}
+
+}  // namespace
+
+// The user may not have typed that request.
+std::string WhatIsUnanswered(const ClusterControl& cluster) {
+  const std::string requests = cluster.UnansweredRequests();
+  return requests.empty() ? "" : Concat("; no answer came to ", requests);
+}
+
+void ReplyPrinter::Report(const client::AttemptsResult& attempts, uint64_t need) {
+  if (!attempts.reply) return ReportNoReply(attempts);
+  const protocol::Error* error = client::ErrorIn(attempts.reply->typed);
+  // A read that finds no key has succeeded, unless the user says otherwise.
+  const bool missing = error != nullptr && error->code == protocol::ErrorCode::kKeyMissing;
+  if (error != nullptr && (!missing || fails_on_missing())) out_->RaiseExitStatus(kFailed);
+  ReportReply({sender_.nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis(),
+               client::SummarizeProblems(attempts, sender_.words())},
+              *attempts.reply);
+  if (missing) HintAtSemicolon();
+}
+
+void ReplyPrinter::ReportChange(const client::AttemptsResult& attempts, const std::string& doubt) {
+  const bool succeeded = attempts.reply && !client::IsError(attempts.reply->typed);
+  if (succeeded) out_->NoteChange();
+  if (!succeeded) out_->RaiseExitStatus(kFailed);
+  if (succeeded || !attempts.uncertain) return Report(attempts);
+  out_->RaiseExitStatus(kUnknown);
+  if (!attempts.reply) return ReportNoReply(attempts, doubt);
+  Report(attempts);
+  // The refusal of one node says nothing about an earlier attempt at another one.
+  if (client::CertaintyOf(attempts.reply->typed) != client::Certainty::kUnknown) {
+    out_->ReportError("outcome_not_known", doubt, {});
+  }
+}
+
+void ReplyPrinter::ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt) {
+  std::string text = client::DescribeProblems(attempts, sender_.words());
+  if (!doubt.empty()) ConcatTo(&text, "; ", doubt);
+  const std::string_view reason = ReasonOf(attempts);
+  out_->RaiseExitStatus(reason == "unreachable" ? kUnreachable : kFailed);
+  if (reason == "no_answer" && !sender_.cluster().IsLost()) {
+    const std::string recovery_hint = sender_.cluster().RecoveryHint();
+    if (!recovery_hint.empty()) {
+      ConcatTo(&text, "; ", recovery_hint);
+    } else if (sender_.cluster()
+                   .UnansweredRequests()
+                   .empty()) {  // other programs may have no `status`
+      text += "; `status` shows which nodes run and which one leads";
+    }
+  }
+  if (reason == "disconnected") text += sender_.WhatToDo();
+  ReportFailure(reason, text, std::nullopt);
+}
+
+void ReplyPrinter::ReportReply(const Asked& asked, const client::Reply& reply) {
+  SaveSession();
+  const bool error = client::IsError(reply.typed);
+  const uint64_t commit_index = client::CommitIndexIn(reply.typed);
+  NoteStaleness(reply.typed);
+  const std::optional<uint64_t> stale_at =
+      client::HasSeenTheState(reply.typed) ? IndexOfStaleRead(asked, reply.body) : std::nullopt;
+  if (stale_at && out_->format() != OutputFormat::kText) {
+    out_->Hint(Concat(out_->Where(), "warning: this answer is stale: it was served at index ",
+                      *stale_at, ", but the read asked for index ", asked.need));
+  }
+  const auto* const txn = std::get_if<protocol::TxnOk>(&reply.typed.body);
+  if (std::holds_alternative<Exchange>(*line_.command) && txn != nullptr && !txn->ops.empty())
+    return ReportExchange(asked, *txn, reply.body);
+  const bool failed = error || asked.lacks_result;
+  if (out_->format() == OutputFormat::kBare && !failed) {
+    const std::optional<client::Seen> seen = session_.seen();
+    const std::string index = kind_.is_plain() ? Concat(commit_index) : "";
+    return out_->PrintLine(RenderBare(asked, reply.typed, seen ? client::ToText(*seen) : index));
+  }
+  Asked reported = WithContext(asked, reply);
+  reported.is_stale = stale_at.has_value();
+  const std::string text = Concat(error ? out_->Where() : "", RenderReply(reported, reply.typed));
+  if (out_->format() == OutputFormat::kText) {
+    const bool is_table = std::holds_alternative<protocol::MembersOk>(reply.typed.body);
+    out_->PrintLine(text, error || stale_at ? Tone::kError
+                          : is_table        ? Tone::kPlain
+                                            : Tone::kAnswer);
+    // Another client can go on from there.
+    const std::optional<client::Seen> seen = session_.seen();
+    const bool wrote = commit_index > 0;
+    if (options_.one_command && wrote && seen) out_->PrintLine("session " + client::ToText(*seen));
+    return;
+  }
+  if (out_->format() == OutputFormat::kJson) out_->PrintLine(reply.as_sent().Spaced());
+  if (failed && (!options_.terminal || out_->format() == OutputFormat::kBare)) PrintError(text);
+}
+
+void ReplyPrinter::ReportExchange(const Asked& asked, const protocol::TxnOk& ok,
+                                  const json::Json& body) {
+  const protocol::TxnOp& result = ok.ops.front();
+  const bool missing = result.value.empty();
+  if (missing && fails_on_missing()) out_->RaiseExitStatus(kFailed);
+  if (out_->format() == OutputFormat::kJson) return out_->PrintLine(body.Spaced());
+  const std::string text = missing
+                               ? Concat(out_->Where(), "key ", Shown(result.key), " does not exist")
+                               : Shown(result.value);
+  if (out_->format() == OutputFormat::kBare)
+    return missing ? PrintError(text) : out_->PrintLine(text);
+  out_->PrintLine(RenderCommitted(text, asked, ok.commit_index),
+                  missing ? Tone::kError : Tone::kAnswer);
+}
+
+void ReplyPrinter::ReportFailure(std::string_view reason, const std::string& text,
+                                 const std::optional<client::WriteId>& unsettled) {
+  if (options_.terminal && reason == "interrupted") {
+    out_->PrintLine("");  // the cursor stands after the echoed ^C
+  }
+  Printer::Members more;
+  if (unsettled) more.emplace_back("write_id", ToJson(*unsettled));
+  if (reason == "unreachable")
+    return out_->ReportError(reason, text + sender_.WhatToDo(), std::move(more));
+  out_->ReportError(
+      reason,
+      Concat(text, reason == "no_answer" ? WhatIsUnanswered(sender_.cluster()) : "",
+             sender_.cluster().IsLost() ? "; " + sender_.cluster().RecoveryHint() : ""),
+      std::move(more));
+}
+
+void ReplyPrinter::NoteStaleness(const protocol::Reply& reply) {
+  const std::optional<protocol::Staleness> mark = client::StalenessIn(reply);
+  if (!mark || std::exchange(was_stale_, true)) return;
+  out_->Hint(
+      Concat(out_->Where(),
+             "warning: this answer is stale, because the node has no contact with a majority; ",
+             mark->age ? Concat("it is at most ", mark->age->ToMillis(), " ms old")
+                       : "its age is unknown"));
+}
+
+void ReplyPrinter::HintAtSemicolon() const {
+  if (!options_.has_prompt || line_.with_semicolon.empty()) return;
+  out_->Hint(
+      Concat("the ; is part of \"", line_.with_semicolon, "\": a command needs none at its end"));
+}
+
+Asked ReplyPrinter::WithContext(Asked asked, const client::Reply& reply) const {
+  asked.role_is_unknown = kind_.is_plain() && reply.body.Find("reason") == nullptr;
+  asked.plain_nodes = kind_.is_plain();
+  asked.bounds_staleness = BoundsStaleness(*line_.command);
+  asked.has_if_behind = HasIfBehind(*line_.command);
+  asked.session_index = session_.index();
+  asked.completes = AwaitsItsChange(*line_.command);
+  asked.recovery_hint = sender_.cluster().RecoveryHint();
+  asked.own_cluster = options_.mode != Mode::kRemote;
+  asked.one_command = options_.one_command;
+  asked.explained_by_replica = reply.typed.explanation && sender_.IsReadReplica(reply.endpoint);
+  return asked;
+}
+
+Asked ReplyPrinter::HowAsked(const client::AttemptsResult& attempts, uint64_t need) const {
+  return {.node = sender_.nodes()[attempts.reply->endpoint],
+          .need = need,
+          .took_ms = attempts.took.ToMillis(),
+          .bounds_staleness = BoundsStaleness(*line_.command)};
+}
+
+}  // namespace tidemark::cli

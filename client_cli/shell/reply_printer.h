@@ -1,0 +1,78 @@
+// Prints the replies to one command, or why none came, in the form that the command's line asks
+// for.
+#ifndef TIDEMARK_CLIENT_CLI_SHELL_REPLY_PRINTER_H_
+#define TIDEMARK_CLIENT_CLI_SHELL_REPLY_PRINTER_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "client/core.h"
+#include "client/session_state.h"
+#include "client_cli/cluster_control.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/parse/line.h"
+#include "client_cli/shell/delivery.h"
+#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/options.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+class ReplyPrinter final : public Reporter {
+ public:
+  // REQUIRES: `line` has a command.
+  ReplyPrinter(const Line& line, const ShellOptions& options, const NodeKind& kind,
+               const Sender& sender, const client::SessionState& session, Printer* out)
+      : line_(line),
+        options_(options),
+        kind_(kind),
+        sender_(sender),
+        session_(session),
+        out_(out) {}
+
+  // These three also raise the exit status if the request has failed. `need`: see Asked.
+  void Report(const client::AttemptsResult& attempts, uint64_t need = 0);
+  // For a request that changes something, but is no write. `doubt` says what may still happen if
+  // its outcome is not known.
+  void ReportChange(const client::AttemptsResult& attempts, const std::string& doubt);
+  void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
+
+  void ReportReply(const Asked& asked, const client::Reply& reply) override;
+  void ReportFailure(std::string_view reason, const std::string& text,
+                     const std::optional<client::WriteId>& unsettled) override;
+
+  // --- For commands that print a result in their own way ---
+
+  Printer* out() const { return out_; }
+  // To be called before the result is printed, because its reader may start another client at once.
+  void SaveSession() const { options_.on_answer(); }
+  // Warns if a reply is stale, but only once.
+  void NoteStaleness(const protocol::Reply& reply);
+  // Tells a user who has ended the line with a semicolon that it has become part of a key or value.
+  void HintAtSemicolon() const;
+  // Says how a read of many keys was answered. REQUIRES: `attempts` have a reply.
+  Asked HowAsked(const client::AttemptsResult& attempts, uint64_t need) const;
+  bool fails_on_missing() const { return options_.fail_on_missing || line_.fail_on_missing; }
+
+ private:
+  // Adds what the command and the session contribute to the reply's text.
+  Asked WithContext(Asked asked, const client::Reply& reply) const;
+  void ReportExchange(const Asked& asked, const protocol::TxnOk& ok, const json::Json& body);
+
+  const Line& line_;
+  const ShellOptions& options_;
+  const NodeKind& kind_;
+  const Sender& sender_;
+  const client::SessionState& session_;
+  Printer* const out_;
+  bool was_stale_ = false;
+};
+
+// Returns, for example, "; no answer came to the request `open`"; may be empty.
+std::string WhatIsUnanswered(const ClusterControl& cluster);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_SHELL_REPLY_PRINTER_H_

@@ -1,0 +1,40 @@
+// Tells the user what a node is waiting for when a call takes more than a second.
+#ifndef TIDEMARK_CLIENT_CLI_SHELL_SLOW_CALLS_H_
+#define TIDEMARK_CLIENT_CLI_SHELL_SLOW_CALLS_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "client/core.h"
+#include "client_cli/cluster_control.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/options.h"
+#include "client_cli/waiting_caller.h"
+
+namespace tidemark::cli {
+
+class SlowCalls {
+ public:
+  SlowCalls(const ShellOptions& options, const NodeKind& kind, WaitingCaller* caller,
+            ClusterControl* cluster, const Printer& out)
+      : options_(options), kind_(kind), caller_(caller), cluster_(cluster), out_(out) {}
+
+  // For WaitingCaller::set_on_slow. Nodes that `may_be_plain` are not asked for their status.
+  void Explain(const std::vector<size_t>& endpoints, bool may_be_plain) const;
+
+ private:
+  // `attempts` are those to get the endpoint's status.
+  std::string WhatItWaitsFor(const client::AttemptsResult& attempts) const;
+
+  const ShellOptions& options_;
+  const NodeKind& kind_;
+  WaitingCaller* const caller_;
+  ClusterControl* const cluster_;
+  const Printer& out_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_SHELL_SLOW_CALLS_H_

@@ -1,0 +1,36 @@
+// Sends the write of one command, first to the node in use, and sets the exit status. Delivery
+// finds out what became of the write.
+#ifndef TIDEMARK_CLIENT_CLI_SHELL_WRITE_SENDER_H_
+#define TIDEMARK_CLIENT_CLI_SHELL_WRITE_SENDER_H_
+
+#include <string_view>
+
+#include "client_cli/shell/delivery.h"
+#include "client_cli/shell/node_finder.h"
+#include "client_cli/shell/reply_printer.h"
+#include "client_cli/shell/sender.h"
+
+namespace tidemark::cli {
+
+class WriteSender {
+ public:
+  // `typed` is the command as the user has typed it.
+  WriteSender(std::string_view typed, const Sender& sender, const NodeFinder& finder,
+              Delivery* delivery, ReplyPrinter* replies)
+      : typed_(typed), sender_(sender), finder_(finder), delivery_(delivery), replies_(replies) {}
+
+  // Prints the outcome, and returns whether the write has taken effect.
+  bool Send(const client::WriteRequest& request);
+  const Delivery& delivery() const { return *delivery_; }
+
+ private:
+  const std::string_view typed_;
+  const Sender& sender_;
+  const NodeFinder& finder_;
+  Delivery* const delivery_;
+  ReplyPrinter* const replies_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_SHELL_WRITE_SENDER_H_
