@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_join.h"
@@ -124,6 +125,17 @@ bool CannotReturn(const Probe* probe) {
                              &protocol::CertificateStatus::blocks_start);
 }
 
+// Whether the member of this name runs on another machine. Two endpoints may also lead to one node.
+bool IsReplaced(const Probe& probe, const std::vector<Probe>& probes, const Probe* informed) {
+  if (informed == nullptr || !probe.status) return false;
+  const auto& members = informed->members->members;
+  const auto member = std::ranges::find(members, probe.name, &protocol::MemberState::node);
+  const Probe* const current = member == members.end() ? nullptr : ProbeOf(*member, probes);
+  if (current == nullptr) return false;
+  return HasOutdatedAddress(probe, *member) != HasOutdatedAddress(*current, *member) ||
+         (current->status && current->status->node != probe.status->node);
+}
+
 // The clients of a sidecar often have no credentials for the members, or no route to them.
 // REQUIRES: `health` has a node for each member, and no others.
 void JudgeThroughReplica(const std::vector<Probe>& probes, const Probe& informed, Health* health) {
@@ -162,18 +174,29 @@ const Probe* NewestMembersView(const std::vector<Probe>& probes) {
   return best;
 }
 
+bool HasOutdatedAddress(const Probe& probe, const protocol::MemberState& member) {
+  if (!probe.members) return false;
+  const auto& listed = probe.members->members;
+  const auto own = std::ranges::find(listed, member.node, &protocol::MemberState::node);
+  return own != listed.end() && !own->peer_address.empty() &&
+         own->peer_address != member.peer_address;
+}
+
 const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes) {
   const Probe* const informed = NewestMembersView(probes);
-  const Probe* silent = nullptr;
+  // A replaced machine that returns still has the member's name, but no leader talks to it.
+  const auto rank = [&](const Probe& one) {
+    return std::tuple(!HasOutdatedAddress(one, member), one.status.has_value(),
+                      one.status && !one.status->leader.empty(),
+                      one.status && !one.status->unlisted);
+  };
+  const Probe* best = nullptr;
   for (const Probe& probe : probes) {
-    if (IsReplica(probe)) continue;  // it may have any name
-    if (probe.status) {
-      if (probe.name == member.node && !IsOfAnotherCluster(probe, informed)) return &probe;
-    } else if (probe.name == member.node || IsAddressOf(member, probe.name)) {
-      silent = &probe;
-    }
+    if (IsReplica(probe) || IsOfAnotherCluster(probe, informed)) continue;  // may have any name
+    if (probe.name != member.node && (probe.status || !IsAddressOf(member, probe.name))) continue;
+    if (best == nullptr || rank(probe) > rank(*best)) best = &probe;
   }
-  return silent;
+  return best;
 }
 
 Health JudgeHealth(const std::vector<Probe>& probes) {
@@ -210,6 +233,10 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
     if (foreign) health.healthy = false;
     if (IsReplica(probe)) {
       health.nodes.push_back({probe.name, std::nullopt, ProblemOf(probe, informed), true});
+      continue;
+    }
+    if (!foreign && IsReplaced(probe, probes, informed)) {
+      health.nodes.push_back({probe.name, std::nullopt, "another machine has taken its place"});
       continue;
     }
     if (!foreign && !reported.insert(probe.name).second) continue;

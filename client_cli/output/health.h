@@ -24,6 +24,8 @@ struct Probe {
 
 // Returns the newest list of members in the cluster of the first node that has one; may be null.
 const Probe* NewestMembersView(const std::vector<Probe>& probes);
+// Whether this node lists itself at another address than the member has, as a replaced one does.
+bool HasOutdatedAddress(const Probe& probe, const protocol::MemberState& member);
 // Returns the endpoint that leads to this member, or is meant to; null if there is none.
 const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes);
 

@@ -62,6 +62,38 @@ TEST(Health, ANamesakeInAnotherClusterIsNoMember) {
   EXPECT_THAT(RenderHealth(health), ::testing::HasSubstr("it belongs to another cluster"));
 }
 
+// What the former machine of n3 answers when it returns.
+Probe ReplacedN3(const std::string& peer_address) {
+  Probe probe = ProbesOf(3)[2];
+  probe.status->node.incarnation = Incarnation(99);
+  probe.status->leader = "";
+  probe.members->members[2].peer_address = peer_address;
+  probe.problem = "no answer";
+  return probe;
+}
+
+TEST(Health, AReplacedMachineAmongTheEndpointsLeavesTheClusterHealthy) {
+  for (const char* former_address : {"", "former:7412"}) {
+    for (int position = 0; position <= 3; ++position) {
+      std::vector<Probe> probes = ProbesOf(3);
+      probes[0].status->applied_index = Index(5);
+      probes.insert(probes.begin() + position, ReplacedN3(former_address));
+      EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+                  ::testing::HasSubstr("n3  voter  ready\nn3  -      not ready: another machine "
+                                       "has taken its place\nhealthy: 3 of 3"));
+    }
+  }
+}
+
+TEST(Health, AReplacedMachineDoesNotStandInForASilentMember) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes[2] = ReplacedN3("former:7412");
+  probes.push_back({.name = "db3", .problem = "db3 cannot be reached"});
+  const Health health = JudgeHealth(probes);
+  EXPECT_FALSE(health.may_stop());
+  EXPECT_EQ(health.nodes[2].problem, "db3 cannot be reached");
+}
+
 TEST(Health, ASilentEndpointIsKnownByItsAddress) {
   std::vector<Probe> probes = ProbesOf(3);
   probes[2] = {.name = "db3", .problem = "db3 cannot be reached"};

@@ -36,7 +36,8 @@ void RollCall::ReachMembers() {
   size_t expected = cluster_->nodes().size();
   for (const protocol::MemberState& member : informed->members->members) {
     auto address = net::ParseAddress(member.client_address, net::kClientPort);
-    if (ProbeOf(member, round_.probes) != nullptr || !address.ok()) continue;
+    const Probe* const probe = ProbeOf(member, round_.probes);
+    if ((probe != nullptr && !HasOutdatedAddress(*probe, member)) || !address.ok()) continue;
     caller_->AddAddress(*std::move(address));
     ++expected;
   }
