@@ -45,6 +45,13 @@ FILES = glob(
     "//packaging/helm:files",
 ]
 
+filegroup(
+    name = "files",
+    testonly = True,
+    srcs = FILES,
+    visibility = ["//tests/hosts:__pkg__"],
+)
+
 python_test(
     name = "package_test",
     timeout = "long",
@@ -52,15 +59,6 @@ python_test(
     tags = [
         "extended",
         "no-sanitizers",  # tools/package refuses programs that need a sanitizer's library
-    ],
-)
-
-python_test(
-    name = "manual_test",
-    data = FILES,
-    tags = [
-        "extended",
-        "no-sanitizers",
     ],
 )
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/backup.md on real processes, and gives them bad input."""
+"""Runs the commands of docs/backup.md on loopback without TLS, and gives them bad input. tests/hosts types them as printed."""
 import gzip
 import json
 import os
@@ -73,7 +73,7 @@ class Manual(unittest.TestCase):
     def test_a_deleted_prefix_comes_back(self):
         (node,) = self.serve("n1")
         self.sh(f"tidemark --connect {node.client} -c 'write shop/a 1; write shop/b 2 --ttl 1h; backup {self.file}; delete-prefix shop/'")
-        self.sh(BRING_BACK.replace("db1:7411", node.client))
+        self.sh(f"export TIDEMARK_CONNECT={node.client}\n{BRING_BACK}")
         self.assertEqual(self.sh(f"tidemark --connect {node.client} export"), '{"key": "shop/a", "value": 1}')
 
     def test_back_up_check_restore(self):
@@ -81,11 +81,12 @@ class Manual(unittest.TestCase):
         self.fill(old[0], 1)
         self.sh(f"tidemark --connect {old[0].client} -c 'write lease 1 --ttl 1h; limit 123456789'")
         kept = self.sh(f"tidemark --connect {old[0].client} --session-file session write x kept")
-        self.assertIn("is intact", self.sh(TAKE.replace("db1:7411", old[2].client)))
+        self.assertIn("is intact", self.sh(f"export TIDEMARK_CONNECT={old[2].client}\n{TAKE}"))
         self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
-        self.assertIn("is intact", self.sh(PIPED.replace("db1:7411", old[2].client)))
+        self.assertIn("is intact", self.sh(f"export TIDEMARK_CONNECT={old[2].client}\n{PIPED}"))
         self.assertEqual((self.dir / "tidemark.backup.gz").stat().st_mode & 0o777, 0o600)
-        self.sh(OVER_HTTP.replace("db1:7410", old[1].http))
+        without_access = re.sub(r'--cacert .*"', "", OVER_HTTP)
+        self.sh(without_access.replace("https://10.0.0.1:7410", f"http://{old[1].http}"))
         self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
         items = old[0].ask(type="scan", meta=True)["items"]
         etag = old[0].get("/v1/keys/x")[1]["ETag"]
@@ -99,8 +100,9 @@ class Manual(unittest.TestCase):
 
         a, b = self.nodes("a", "b")
         for node in a, b:
-            commands = RESTORE.replace("/var/lib/tidemark", "new").replace("--id a", f"--id {node.name}")
-            restore, serve = commands.replace("db1:7412", a.peer).replace("db2:7412", b.peer).splitlines()
+            (self.dir / f"{node.name}.toml").write_text(f'id = "{node.name}"\ndata-dir = "new"\ncluster = "{loopback.members([a, b])}"\n')
+            commands = RESTORE.replace("/var/lib/tidemark", "new").replace("--id n1", f"--id {node.name}")
+            restore, serve = commands.replace("/etc/tidemark/tidemark", node.name).splitlines()
             self.sh(restore.removesuffix("&&"))
             self.assertIn("a restored backup", self.sh(f"tidemark-node check new/{node.name}"))
             node.start_in_shell(serve, **self.options)
@@ -209,6 +211,7 @@ class Manual(unittest.TestCase):
     def test_each_block_stops_at_its_first_failure(self):
         stand_ins = ["tidemark", "tidemark-node", "sudo", "curl", "gzip", "mv", "cat"]
         for block in TAKE, PIPED, OVER_HTTP, RESTORE, SERVICE:
+            block = block.replace("\\\n", "")
             # A step is a line. Each fails once, in a shell without -e.
             steps = [line for line in block.splitlines() if set(re.findall(r"[\w-]+", line)) & set(stand_ins)]
             self.assertGreater(len(steps), 1)
