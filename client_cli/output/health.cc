@@ -132,7 +132,7 @@ bool IsReplaced(const Probe& probe, const std::vector<Probe>& probes, const Prob
   const auto member = std::ranges::find(members, probe.name, &protocol::MemberState::node);
   const Probe* const current = member == members.end() ? nullptr : ProbeOf(*member, probes);
   if (current == nullptr) return false;
-  return HasOutdatedAddress(probe, *member) != HasOutdatedAddress(*current, *member) ||
+  return IsFormerMachine(probe, *member) != IsFormerMachine(*current, *member) ||
          (current->status && current->status->node != probe.status->node);
 }
 
@@ -174,8 +174,8 @@ const Probe* NewestMembersView(const std::vector<Probe>& probes) {
   return best;
 }
 
-bool HasOutdatedAddress(const Probe& probe, const protocol::MemberState& member) {
-  if (!probe.members) return false;
+bool IsFormerMachine(const Probe& probe, const protocol::MemberState& member) {
+  if (!probe.members) return probe.removed;
   const auto& listed = probe.members->members;
   const auto own = std::ranges::find(listed, member.node, &protocol::MemberState::node);
   return own != listed.end() && !own->peer_address.empty() &&
@@ -186,7 +186,7 @@ const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Prob
   const Probe* const informed = NewestMembersView(probes);
   // A replaced machine that returns still has the member's name, but no leader talks to it.
   const auto rank = [&](const Probe& one) {
-    return std::tuple(!HasOutdatedAddress(one, member), one.status.has_value(),
+    return std::tuple(!IsFormerMachine(one, member), one.status.has_value(),
                       one.status && !one.status->leader.empty(),
                       one.status && !one.status->unlisted);
   };

@@ -20,12 +20,13 @@ struct Probe {
   std::optional<protocol::MembersOk> members = {};
   std::string problem = {};  // why it has not served a linearizable read; empty if it has
   bool refuses = false;      // it runs, but wants TLS or an access token that this client lacks
+  bool removed = false;      // the node knows that the cluster has removed or replaced it
 };
 
 // Returns the newest list of members in the cluster of the first node that has one; may be null.
 const Probe* NewestMembersView(const std::vector<Probe>& probes);
-// Whether this node lists itself at another address than the member has, as a replaced one does.
-bool HasOutdatedAddress(const Probe& probe, const protocol::MemberState& member);
+// Whether a node with the member's name was removed, or lists itself at another address.
+bool IsFormerMachine(const Probe& probe, const protocol::MemberState& member);
 // Returns the endpoint that leads to this member, or is meant to; null if there is none.
 const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes);
 

@@ -86,12 +86,17 @@ TEST(Health, AReplacedMachineAmongTheEndpointsLeavesTheClusterHealthy) {
 }
 
 TEST(Health, AReplacedMachineDoesNotStandInForASilentMember) {
-  std::vector<Probe> probes = ProbesOf(3);
-  probes[2] = ReplacedN3("former:7412");
-  probes.push_back({.name = "db3", .problem = "db3 cannot be reached"});
-  const Health health = JudgeHealth(probes);
-  EXPECT_FALSE(health.may_stop());
-  EXPECT_EQ(health.nodes[2].problem, "db3 cannot be reached");
+  Probe told = ReplacedN3("");
+  told.members.reset();
+  told.removed = true;
+  for (const Probe& replaced : {ReplacedN3("former:7412"), told}) {
+    std::vector<Probe> probes = ProbesOf(3);
+    probes[2] = replaced;
+    probes.push_back({.name = "db3", .problem = "db3 cannot be reached"});
+    const Health health = JudgeHealth(probes);
+    EXPECT_FALSE(health.may_stop());
+    EXPECT_EQ(health.nodes[2].problem, "db3 cannot be reached");
+  }
 }
 
 TEST(Health, ASilentEndpointIsKnownByItsAddress) {

@@ -37,7 +37,7 @@ void RollCall::ReachMembers() {
   for (const protocol::MemberState& member : informed->members->members) {
     auto address = net::ParseAddress(member.client_address, net::kClientPort);
     const Probe* const probe = ProbeOf(member, round_.probes);
-    if ((probe != nullptr && !HasOutdatedAddress(*probe, member)) || !address.ok()) continue;
+    if ((probe != nullptr && !IsFormerMachine(*probe, member)) || !address.ok()) continue;
     caller_->AddAddress(*std::move(address));
     ++expected;
   }
@@ -100,6 +100,8 @@ void RollCall::TakeProbe(size_t endpoint) {
   const std::string_view reason = ReasonOf(status);
   probe.refuses = !probe.status && (status.reply || reason == "denied" || reason == "disconnected");
   if (const auto* ok = ReplyAs<protocol::MembersOk>(members)) probe.members = *ok;
+  const auto* const error = ReplyAs<protocol::Error>(members);
+  probe.removed = error != nullptr && error->reason == protocol::Reason::kRemoved;
   round_.probes[endpoint] = std::move(probe);
 }
 
