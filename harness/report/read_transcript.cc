@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "cluster/fault_log.h"
+#include "cluster/plain_reply.h"
 #include "cluster/service.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
@@ -193,7 +194,7 @@ class Reader {
     } else if (IsNode(to) && !cluster::IsServiceName(from)) {
       Ask(event, {from, to, NumberAt(*body, "msg_id")}, *body);
     } else if (body->Find("in_reply_to") != nullptr) {
-      Answer(event, {to, from, NumberAt(*body, "in_reply_to")}, *body);
+      Answer(event, {to, from, NumberAt(*body, "in_reply_to")}, cluster::NormalizeReply(*body));
     }
     EndHoldAfterRead(event, {from, to}, *body);
     run_.events.push_back(std::move(event));

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/plain_reply.h"
 #include "common/base/concat.h"
 #include "harness/report/words.h"
 
@@ -54,9 +55,10 @@ class PictureBuilder {
     if (!call.reply) return;
     op.returned_us = call.ended.us;
     op.outcome = call.ok ? report::Operation::Outcome::kOk : report::Operation::Outcome::kFailed;
-    op.answered = report::AnsweredText(*call.reply);
-    op.index = op.writes ? report::NumberAt(*call.reply, "commit_index") : judged.index;
-    const auto server = lanes_.find(report::TextAt(*call.reply, "served_by"));
+    const json::Json reply = cluster::NormalizeReply(*call.reply);
+    op.answered = report::AnsweredText(reply);
+    op.index = op.writes ? report::NumberAt(reply, "commit_index") : judged.index;
+    const auto server = lanes_.find(report::TextAt(reply, "served_by"));
     if (server != lanes_.end()) op.served_by = server->second;
   }
 

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "cluster/bad_line.h"
+#include "cluster/plain_reply.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
@@ -191,6 +192,10 @@ void Testbed::Hear(const cluster::Line& line) {
   if (!options_.like_maelstrom && (request == nullptr || !request->is_number())) {
     return Fail(Concat(line.node, " sent ", line.to, " ", OneLine(body->Spaced(), kShownBytes),
                        "\nA reply needs the msg_id of its request as in_reply_to."));
+  }
+  if (const std::string advice = cluster::AdviceOnInReplyTo(*body); !advice.empty()) {
+    return Fail(Concat(line.node, " sent ", line.to, " ", OneLine(body->Spaced(), kShownBytes),
+                       "\n", advice));
   }
   on_reply({line.to, line.node, *body, line.at});
 }

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "cluster/plain_reply.h"
 #include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/operation.h"
@@ -19,11 +20,12 @@ bool Reads(Function function) {
   return function == Function::kRead || function == Function::kRywRead;
 }
 
-// Maelstrom's errors that promise that nothing has happened.
-bool IsDefinite(std::optional<int64_t> code) {
-  constexpr int64_t kDefinite[] = {1, 10, 11, 12, 14, 20, 21, 22, 30};
-  return code &&
-         std::find(std::begin(kDefinite), std::end(kDefinite), *code) != std::end(kDefinite);
+// Returns what a field of the reply means; null if the field is not set.
+Json MeantField(const std::optional<Json>& reply, const char* name) {
+  const Json* const value = reply ? reply->Find(name) : nullptr;
+  if (value == nullptr) return Json();
+  const Json meant = cluster::NormalizeReply(Json::Object({{name, *value}}));
+  return meant.members().empty() ? Json() : meant.members()[0].second;
 }
 
 bool HasText(const Json& body, const char* member, const std::string& text) {
@@ -51,25 +53,29 @@ Json BodyOf(const Request& request, const Client& client, int64_t msg_id) {
 
 }  // namespace
 
+bool IsDefinite(std::optional<int64_t> code) {
+  constexpr int64_t kDefinite[] = {1, 10, 11, 12, 14, 20, 21, 22, 30};
+  return code &&
+         std::find(std::begin(kDefinite), std::end(kDefinite), *code) != std::end(kDefinite);
+}
+
 bool Call::IsRead() const { return Reads(function); }
 
 bool Call::Redirected() const {
   if (!reply) return false;
-  const Json* const server = reply->Find("served_by");
-  const Json* const reason = reply->Find("reason");
-  return replier != node ||
-         (server != nullptr && server->is_string() && server->string_value() != node) ||
-         (reason != nullptr && reason->Canonical().find("leader") != std::string::npos);
+  const std::string server = Text("served_by");
+  return replier != node || (!server.empty() && server != node) ||
+         MeantField(reply, "reason").Canonical().find("leader") != std::string::npos;
 }
 
 std::string Call::Text(const char* member) const {
-  const Json* const value = reply ? reply->Find(member) : nullptr;
-  return value != nullptr && value->is_string() ? value->string_value() : "";
+  const Json value = MeantField(reply, member);
+  return value.is_string() ? value.string_value() : "";
 }
 
 std::optional<int64_t> Call::Integer(const char* member) const {
-  const Json* const value = reply ? reply->Find(member) : nullptr;
-  return value != nullptr && value->is_number() ? value->AsInt64() : std::nullopt;
+  const Json value = MeantField(reply, member);
+  return value.is_number() ? value.AsInt64() : std::nullopt;
 }
 
 std::optional<int64_t> Call::ErrorCode() const {
@@ -197,13 +203,11 @@ void Clients::TakeAnswer(Client* client, size_t number) {
   if (!call->ok) return;
 
   // Nobody writes null or "", which typed languages answer for a missing key.
-  call->found = Reads(op->function) && acknowledged && value != nullptr && !value->is_null() &&
-                *value != Json::String("");
+  call->found = Reads(op->function) && acknowledged && value != nullptr && cluster::HasValue(reply);
   if (call->found) op->value = history_.Intern(value->Canonical());
-  const Json* const token = reply.Find("session");
-  const bool new_token =
-      client->token && token != nullptr && !token->is_null() && *token != *client->token;
-  if (new_token) client->token = *token;
+  const Json token = MeantField(call->reply, "session");
+  const bool new_token = client->token && !token.is_null() && token != *client->token;
+  if (new_token) client->token = token;
   if (op->function == Function::kRywRead) {
     TakeFollowersIndex(*call, op);
     op->carried = new_token;  // only then has the node promised monotonic reads

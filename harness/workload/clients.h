@@ -26,6 +26,9 @@ constexpr int64_t kMalformed = 12;
 constexpr int64_t kKeyDoesNotExist = 20;
 constexpr int64_t kPreconditionFailed = 22;
 
+// Returns whether the error promises that nothing has happened.
+bool IsDefinite(std::optional<int64_t> code);
+
 // A request and what came of it.
 struct Call {
   check::Function function = check::Function::kRead;
@@ -52,7 +55,7 @@ struct Call {
   bool Redirected() const;
   // Returns the member of the reply if it is a string, and otherwise an empty text.
   std::string Text(const char* member) const;
-  // Returns the member of the reply if it is an integer.
+  // Returns the member of the reply if it means an integer (see cluster::NormalizeReply).
   std::optional<int64_t> Integer(const char* member) const;
   std::optional<int64_t> ErrorCode() const;
 };

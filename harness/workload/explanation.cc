@@ -61,8 +61,9 @@ std::string Cause(const Result& result, const Call& write, const Call& read) {
                : Concat("The reply came after ", ms, " ms, and says that another node served the ",
                         "read, but no message of ", read.node, " shows the key.");
   }
-  const std::optional<int64_t> applied =
+  std::optional<int64_t> applied =
       std::max(read.Integer("follower_applied_index"), read.Integer("proved_index"));
+  if (applied == 0 && read.found) applied.reset();  // typed languages print 0 for an unset field
   const std::optional<int64_t> given = write.Integer("commit_index");
   if (applied && given && applied >= given) {
     return Concat(read.node, " says that it had applied index ", *applied,
