@@ -85,7 +85,7 @@ int RunNodes(const RunArguments& arguments) {
     }
     options.command.insert(options.command.begin(), *program);
   }
-  if (!options.like_maelstrom) options.command = NodeCommand(options.command);
+  options.command = NodeCommand(options.command);
   for (const std::string& name : arguments.workloads) {
     options.workloads.push_back(name == "ryw" ? run::Workload::kRyw : run::Workload::kLinKv);
   }

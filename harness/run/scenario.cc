@@ -223,7 +223,7 @@ class RequestAdapter {
         value = Json::String("read");
       if (name == "key") value = Key(value);
       if (!dialect_.strings && (name == "value" || name == "from" || name == "to"))
-        value = Json::Number(NumberOf(value, &values_));
+        value = IntegerFor(value);
     }
   }
 
@@ -232,6 +232,11 @@ class RequestAdapter {
 
   static int64_t NumberOf(const Json& value, Numbers* numbers) {
     return numbers->try_emplace(value.Canonical(), std::ssize(*numbers) + 1).first->second;
+  }
+
+  // Maelstrom writes 0 too, which some nodes take for a missing value.
+  Json IntegerFor(const Json& value) {
+    return Json::Number(value == Json::String("0") ? int64_t{0} : NumberOf(value, &values_));
   }
 
   Json Key(const Json& key) {

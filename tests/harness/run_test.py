@@ -372,6 +372,40 @@ class Scenarios(Case):
         super().look_at_reads()""")
         self.fails(node, "--workload=ryw", "--only=lost_reply", FEW, shows="lost_reply +failed.*refused")
 
+    def test_a_follower_must_tell_two_clients_with_one_msg_id_apart(self) -> None:
+        node = self.variant("""
+    clients = {}
+    def handle(self, src, body):
+        if body["type"] == "ryw_read" and self.name != self.leader:
+            self.clients[body["msg_id"]] = src
+        if body["type"] == "relay":
+            body["client"] = self.clients.get(body["reply"]["in_reply_to"], body["client"])
+        super().handle(src, body)
+    wait = 0
+    def may_serve(self, read):
+        return self.name == self.leader""")
+        self.fails(node, "--workload=ryw", "--only=same_msg_id", FEW, shows='c2 read "0"')
+
+    def test_a_node_for_lin_kv_must_not_take_zero_for_a_missing_key(self) -> None:
+        node = self.variant("""
+    def handle(self, src, body):
+        if body["type"] != "read":
+            return super().handle(src, body)
+        body = {"client": src, "asked": self.name, **body}
+        if self.name != self.leader:
+            return self.send(self.leader, body)
+        value = self.values.get(json.dumps(body["key"]))
+        self.reply(body, **dict(type="read_ok", value=value) if value else dict(type="error", code=20))""")
+        self.fails(node, "--workload=lin-kv", "--only=same_msg_id", FEW, shows="c1 wrote 0 ")
+
+    def test_like_maelstrom_starts_a_script_by_a_relative_path_or_a_command(self) -> None:
+        command = self.variant("""
+    def reply(self, request, commit_index=None, **body):
+        super().reply(request, **body)""")
+        for node in "./node.py", command:
+            self.harness(0, "run", "--like-maelstrom", "--nodes=1", "--nemesis=none", "--time-limit=0.1",
+                         "--init-seconds=60", "--bin", node)
+
     def test_lost_reply_needs_only_one_of_the_workloads(self) -> None:
         node = self.variant("""
     def handle(self, src, body):
