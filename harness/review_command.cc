@@ -55,11 +55,15 @@ int NothingNamed(const std::string& name) {
     std::printf("no changes are pending\n");
     return name.empty() ? kDone : kWrongUse;
   }
+  const bool is_part = std::ranges::any_of(all, [&](const Pending& pending) {
+    return pending.transcript.find(name) != std::string::npos;
+  });
   std::error_code error;
   const std::string path = transcript::PathNamed(name);
+  const bool is_path = std::filesystem::exists(path, error);
   std::string known =
-      std::filesystem::exists(path, error)
-          ? Concat("no changes are pending in ", path)
+      is_path || is_part
+          ? Concat("no changes are pending in ", is_path ? path : name)
           : Concat("no pending changes are in a transcript with \"", name, "\" in its path");
   known += "; there are some in:";
   for (const Pending& pending : all) ConcatTo(&known, "\n  ", OneLine(pending.transcript));

@@ -29,11 +29,17 @@ test_suite(
     tests = ["//testdata/%s:transcripts" % topic for topic in TOPICS],
 )
 
+filegroup(
+    name = "transcripts_files",
+    srcs = ["//testdata/%s:transcripts_files" % topic for topic in TOPICS],
+    visibility = ["//tests/harness:__pkg__"],
+)
+
 cc_test(
     name = "covered_test",
     size = "small",
     srcs = ["covered_test.cc"],
-    data = ["//testdata/%s:transcripts_files" % topic for topic in TOPICS],
+    data = [":transcripts_files"],
     deps = [
         "//common/base",
         "//common/json",

@@ -105,7 +105,7 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   }
   if (absl::IsCancelled(played.run)) return std::nullopt;
   outcome.crashed = played.ended_at_init || !CrashIn(played).empty();
-  if (!scenario.built_in && played.not_carried_out.empty()) {
+  if (!scenario.built_in && !played.mismatch && played.run.ok() && played.not_carried_out.empty()) {
     for (const std::string& warning : played.warnings) {
       if (!warning.starts_with("0:"))
         outcome.warnings.push_back(ScenarioWarning(scenario.name, warning));

@@ -5,7 +5,9 @@
 #include <variant>
 
 #include "cluster/envelope.h"
+#include "cluster/plain_reply.h"
 #include "common/json/json.h"
+#include "harness/transcript/lines.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -37,7 +39,8 @@ void Conversation::Send(Time now, const std::string& bytes, bool is_message) {
   if (recording_ != nullptr && is_message) recording_->Message(now, bytes);
 }
 
-size_t Conversation::Ask(Request request) {
+size_t Conversation::Ask(Request request, std::string bytes) {
+  round_trips_.push_back({request.line, std::move(bytes), exchanges_.count() - 1});
   clients_.insert(request.name.src);
   return requests_.Add(std::move(request));
 }
@@ -51,8 +54,8 @@ size_t Conversation::Hear(cluster::World* world, size_t line,
         [&](const auto& one) {
           std::string text = TextOf(one);
           const size_t number = Remember(one.at, Exchange::Kind::kFromNode, text);
-          Follow(one, *world);
           waiting_.push_back({std::move(text), one.node, one.at, line, number});
+          Follow(one, *world);
         },
         seen);
     const auto* const message = std::get_if<cluster::Line>(&seen);
@@ -78,10 +81,16 @@ void Conversation::Follow(const cluster::Line& line, const cluster::World& world
   // A name that has asked nothing is a peer.
   peer_spoken_to_ |= leaves && !clients_.contains(line.to);
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line.text);
-  if (!envelope) return;
-  if (const std::optional<int64_t> id = envelope->Integer("in_reply_to")) {
-    requests_.Answer({line.to, line.node, *id});
-  }
+  const std::optional<int64_t> id = envelope ? envelope->Integer("in_reply_to") : std::nullopt;
+  if (envelope && !id && leaves && spelling_advice_.empty())
+    spelling_advice_ = cluster::AdviceOnInReplyTo(ParseLines({envelope->body})[0]);
+  const std::optional<size_t> number =
+      id ? requests_.Answer({line.to, line.node, *id}) : std::nullopt;
+  if (!number) return;
+  RoundTrip& trip = round_trips_[*number];
+  trip.reply = line.text;
+  trip.answered = waiting_.back().number;
+  waiting_.back().request = trip.line;
 }
 
 void Conversation::Follow(const cluster::Exit& exit, const cluster::World& /*world*/) {

@@ -10,6 +10,8 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "cluster/world.h"
 #include "common/base/time.h"
@@ -24,8 +26,9 @@ struct Arrival {
   std::string text;
   std::string node;
   Time at;
-  size_t line = 0;    // index of the script's line at which it arrived
-  size_t number = 0;  // its position among all exchanges
+  size_t line = 0;                     // index of the script's line at which it arrived
+  size_t number = 0;                   // its position among all exchanges
+  std::optional<size_t> request = {};  // index of the line whose request it answers
 };
 
 class Conversation {
@@ -40,8 +43,8 @@ class Conversation {
   // To be called for what is sent to a node. `is_message` is false for a `raw`, which can be
   // anything.
   void Send(Time now, const std::string& bytes, bool is_message);
-  // To be called for a request. Returns its number in requests().
-  size_t Ask(Request request);
+  // To be called after Send for a request. Returns its number in requests().
+  size_t Ask(Request request, std::string bytes);
   // To be called when a node is killed: it answers no request any more.
   void Lose(const std::string& node) { requests_.Lose(node); }
 
@@ -57,9 +60,13 @@ class Conversation {
   const OpenRequests& requests() const { return requests_; }
   // Returns whether a node has sent something to a peer that the transcript plays.
   bool peer_spoken_to() const { return peer_spoken_to_; }
+  // Empty unless a reply has had an in_reply_to such as 1.0, which answers no request.
+  const std::string& spelling_advice() const { return spelling_advice_; }
+  std::vector<RoundTrip> TakeRoundTrips() { return std::move(round_trips_); }
   Exchanges& exchanges() { return exchanges_; }
 
  private:
+  // These are called for the newest of waiting().
   void Follow(const cluster::Line& line, const cluster::World& world);
   void Follow(const cluster::Exit& exit, const cluster::World& world);
   // Stores an exchange and returns its position.
@@ -70,8 +77,10 @@ class Conversation {
   Exchanges exchanges_;
   std::deque<Arrival> waiting_;
   OpenRequests requests_;
-  std::set<std::string> clients_;  // senders of requests
+  std::vector<RoundTrip> round_trips_;  // by the number of the request
+  std::set<std::string> clients_;       // senders of requests
   bool peer_spoken_to_ = false;
+  std::string spelling_advice_;
 };
 
 }  // namespace tidemark::transcript

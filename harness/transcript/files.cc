@@ -20,21 +20,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Returns whether the first line of the file is a message or a directive.
-bool BeginsLikeTranscript(const fs::path& path) {
-  std::string begin(size_t{1} << 16, '\0');
-  std::ifstream file(path, std::ios::binary);
-  file.read(begin.data(), static_cast<std::streamsize>(begin.size()));
-  begin.resize(static_cast<size_t>(file.gcount()));
-  for (const std::string_view line : SplitLines(begin)) {
-    if (line.empty()) continue;
-    const json::Json json = ParseLines({line})[0];
-    if (json.Find("src") != nullptr) return json.Find("body") != nullptr;
-    return json.is_object() && ParseDirective(json).ok();
-  }
-  return false;
-}
-
 // Returns why the user may miss this file among the transcripts; empty if there is no such reason.
 std::string WhyMissed(const fs::path& path, const fs::file_status& status) {
   const std::string name = absl::AsciiStrToLower(path.filename().string());
@@ -73,6 +58,20 @@ absl::Status AddFolder(const std::string& folder, std::vector<std::string>* file
 }
 
 }  // namespace
+
+bool BeginsLikeTranscript(const std::string& path) {
+  std::string begin(size_t{1} << 16, '\0');
+  std::ifstream file(path, std::ios::binary);
+  file.read(begin.data(), static_cast<std::streamsize>(begin.size()));
+  begin.resize(static_cast<size_t>(file.gcount()));
+  for (const std::string_view line : SplitLines(begin)) {
+    if (line.empty()) continue;
+    const json::Json json = ParseLines({line})[0];
+    if (json.Find("src") != nullptr) return json.Find("body") != nullptr;
+    return json.is_object() && ParseDirective(json).ok();
+  }
+  return false;
+}
 
 std::string PathNamed(const std::string& name) {
   std::error_code error;

@@ -15,6 +15,9 @@ namespace tidemark::transcript {
 // Returns the path of the file or folder that the user has named. The name may lack ".jsonl".
 std::string PathNamed(const std::string& name);
 
+// Returns whether the first line of the file is a message or a directive.
+bool BeginsLikeTranscript(const std::string& path);
+
 struct LeftOut {
   std::string path;
   std::string why;  // with a remedy

@@ -79,6 +79,7 @@ std::string BestHint(const Script& script, const Played& played, const PlayOptio
            "without a virtual clock, use --clock real.\n";
   }
   if (!played.run.ok() || !played.mismatch) return otherwise;
+  if (!played.spelling_advice.empty()) return played.spelling_advice + "\n";
   const Mismatch& mismatch = *played.mismatch;
   const bool is_unanswered = mismatch.kind == Mismatch::Kind::kUnanswered;
   if (is_unanswered && !otherwise.empty()) return otherwise;

@@ -54,11 +54,9 @@ class Player {
     played.stopped_at = play_.stopped() ? play_.line() : script_.lines.size();
     if (!play_.stopped()) End();
     checked_.Finish();
-    if (play_.stopped() || played.mismatch || !play_.has_world()) {
-      played.warnings.clear();
-    } else {
-      Warn();
-    }
+    if (played.run.ok() && play_.has_world()) Warn();
+    played.spelling_advice = play_.conversation().spelling_advice();
+    played.round_trips = play_.conversation().TakeRoundTrips();
     played.last_captures = play_.comparer().captures();
     played.captures = play_.comparer().TakeKnown();
     if (play_.options().trace) played.trace = play_.conversation().exchanges().TakeAll();
@@ -189,6 +187,10 @@ class Player {
   // own.
   void Warn() {
     Played& played = play_.played();
+    if (played.mismatch && played.mismatch->kind != Mismatch::Kind::kUnanswered) {
+      if (!checked_.skips()) played.warnings = play_.faults().Finish(/*is_cut_short=*/true);
+      return;
+    }
     checked_.Warn();
     if (checked_.skips()) return;
     for (const auto& [number, request] : play_.conversation().requests().all()) {
@@ -196,7 +198,8 @@ class Player {
       play_.prohibitions().NoteSilence(request.name, message ? message->type() : "");
     }
     std::ranges::copy(play_.prohibitions().Warnings(), std::back_inserter(played.warnings));
-    std::ranges::copy(play_.faults().Finish(), std::back_inserter(played.warnings));
+    std::ranges::copy(play_.faults().Finish(/*is_cut_short=*/false),
+                      std::back_inserter(played.warnings));
   }
 
   // Prepares for a directive, and returns whether to carry it out. This function does not record

@@ -53,6 +53,8 @@ struct PlayOptions {
   // With `tolerant` in virtual time: also continue after a line that has waited in vain, although
   // everything then happens later than it will without that line.
   bool skips_missing_lines = false;
+  // With `tolerant`: a line whose request has been deleted (Pairing::orphans) lets no time pass.
+  bool skips_orphans = false;
   bool trace = false;  // return the whole conversation
   // If it is not null, everything that happens is recorded there.
   Recording* recording = nullptr;
@@ -84,6 +86,8 @@ struct Mismatch {
 struct Actual {
   std::string text;
   size_t arrived = 0;  // index of the script's line at which it arrived
+  std::optional<size_t> expected =
+      {};  // the line for the same request, which may be in a later block
 };
 
 // Consecutive expected lines, and the actual ones in their place. At the end, both should be equal.
@@ -114,11 +118,13 @@ struct Played {
   std::vector<std::string> not_carried_out = {};  // "LINE: why" for each such step
   int raced_line =
       0;  // the first request that was sent before its client's previous one was answered
-  // The lines that turned out to check nothing, in the form of Script::warnings. Empty unless the
-  // script has passed.
+  // The lines that turned out to check nothing, in the form of Script::warnings. If the replay
+  // ended early, only those that no later line could have made useful.
   std::vector<std::string> warnings = {};
-  Captures last_captures = {};            // their values at the end
-  std::vector<Overtaken> overtaken = {};  // only with PlayOptions::tolerant
+  Captures last_captures = {};              // their values at the end
+  std::vector<Overtaken> overtaken = {};    // only with PlayOptions::tolerant
+  std::vector<RoundTrip> round_trips = {};  // of the requests that are not checked, in their order
+  std::string spelling_advice = {};         // see Conversation
 };
 
 // Plays the script. Reads and prints nothing. The nodes that it has started have ended when it

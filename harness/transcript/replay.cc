@@ -1,11 +1,9 @@
 #include "harness/transcript/replay.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
-#include <iterator>
-#include <map>
 #include <optional>
+#include <set>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -28,6 +26,8 @@
 #include "harness/transcript/update/line_diff.h"
 #include "harness/transcript/update/pending.h"
 #include "harness/transcript/update/settle.h"
+#include "harness/transcript/update/weakening.h"
+#include "harness/transcript/warning_list.h"
 #include "harness/workload/explanation.h"
 
 namespace tidemark::transcript {
@@ -35,35 +35,10 @@ namespace {
 
 std::string Paragraph(const std::string& lines) { return lines.empty() ? "" : "\n" + lines; }
 
-int LineOfWarning(const std::string& warning) {
-  return static_cast<int>(std::strtol(warning.c_str(), nullptr, 10));
-}
-
 std::vector<std::string> Appended(std::vector<std::string> all,
                                   const std::vector<std::string>& more) {
   all.insert(all.end(), more.begin(), more.end());
   return all;
-}
-
-// Gives warnings about one version of a transcript the line numbers of another version. A line that
-// has no counterpart counts as the line above it.
-std::vector<std::string> Renumbered(std::vector<std::string> warnings, std::string_view from,
-                                    std::string_view to) {
-  if (warnings.empty() || from == to) return warnings;
-  std::map<size_t, size_t> numbers = {{0, 1}};
-  for (const auto& [old, now] : CommonLines(SplitLines(from), SplitLines(to)))
-    numbers[old + 1] = now + 1;
-  for (std::string& warning : warnings) {
-    const size_t number = std::prev(numbers.upper_bound(LineOfWarning(warning)))->second;
-    warning.replace(0, warning.find(':'), Concat(number));
-  }
-  return warnings;
-}
-
-// Returns the warnings about what an update would write, by the lines of
-// `settled.script`.
-std::vector<std::string> DoubtsAbout(const std::vector<Change>& changes, const Settled& settled) {
-  return Appended(settled.warnings, OvertakenRequests(settled.script, settled.played, changes));
 }
 
 // Plays one transcript, and, for an update, rewrites it until it matches.
@@ -83,7 +58,7 @@ class Replay {
   struct Outlook {
     std::string report;
     std::string advice;
-    std::vector<std::string> warnings;
+    std::optional<std::vector<std::string>> warnings;  // replace those of the first run
   };
 
   Replayed PlayText(const std::string& text) {
@@ -101,7 +76,7 @@ class Replay {
     } else if (played.mismatch) {
       Outlook outlook = PlayOn(*script, played);
       replayed.text += outlook.report;
-      warnings = Appended(std::move(warnings), outlook.warnings);
+      if (outlook.warnings) warnings = *std::move(outlook.warnings);
       advice = std::move(outlook.advice);
     }
     replayed.text += Hint(*script, played, advice);
@@ -122,20 +97,38 @@ class Replay {
       return outlook;
     }
     const std::vector<Change> changes = FindChanges(script.bytes, settled->text);
-    std::vector<std::string> doubts = DoubtsAbout(changes, *settled);
-    const std::vector<std::string> early_writes = EarlyWrites(changes, *settled);
+    const std::vector<std::string> warnings = Renumbered(
+        WarningsOfUpdate(script, changes, *settled), settled->script.bytes, script.bytes);
+    const bool is_early = !EarlyWrites(changes, *settled).empty();
+    const bool failed_early = is_early && IsError(first.actual);  // a warning has the remedy
+    // A late election in a further run says nothing about this failure.
+    if (!is_early || failed_early) outlook.warnings = warnings;
     outlook.advice = WhyNotAcceptable(script, first, *settled, changes);
-    if (!early_writes.empty() && IsError(first.actual)) {
-      doubts = Appended(std::move(doubts), early_writes);  // this warning has the remedy
-    } else if (outlook.advice.empty() && !changes.empty()) {
+    if (!failed_early && outlook.advice.empty() && !changes.empty()) {
       outlook.advice = HowToAccept(script, first, *settled, changes);
-      if (early_writes.empty()) outlook.report = Paragraph(Keep(script.bytes, *settled));
+      if (!is_early) outlook.report = Paragraph(Keep(script.bytes, *settled, warnings));
     }
-    outlook.warnings = Renumbered(std::move(doubts), settled->script.bytes, script.bytes);
     // In real time, each run may go differently, so the report shows no reply of a further run.
     outlook.report.insert(0, real_clock ? Paragraph(NotCompared(script, played.stopped_at))
                                         : Rest(script, first, changes, &*settled));
     return outlook;
+  }
+
+  // Returns the warnings that a failed replay, an update and a review show, by the lines of
+  // `settled.script`.
+  std::vector<std::string> WarningsOfUpdate(const Script& before,
+                                            const std::vector<Change>& changes,
+                                            const Settled& settled) const {
+    std::vector<std::string> doubts =
+        Appended(Appended(settled.warnings, EarlyWrites(changes, settled)),
+                 WeakenedReplies(before, settled));
+    std::set<int> requests;  // each keeps only its first warning, which is the most specific
+    std::erase_if(doubts, [&](const std::string& doubt) {
+      return !requests.insert(LineOfWarning(doubt)).second;
+    });
+    return Appended(
+        Appended(settled.script.warnings, settled.played.warnings),
+        Appended(std::move(doubts), OvertakenRequests(settled.script, settled.played, changes)));
   }
 
   std::vector<std::string> EarlyWrites(const std::vector<Change>& changes,
@@ -232,9 +225,10 @@ class Replay {
   }
 
   // Keeps the changes for a review. Returns why that has failed, or an empty text.
-  std::string Keep(const std::string& before, const Settled& settled) const {
+  std::string Keep(const std::string& before, const Settled& settled,
+                   const std::vector<std::string>& warnings) const {
     if (!options_.keep_pending) return "";
-    const absl::Status status = KeepPending(path_, before, settled.text).status();
+    const absl::Status status = KeepPending(path_, before, settled.text, warnings).status();
     return status.ok() ? "" : Concat(OneLine(MessageOf(status)), "\n");
   }
 
@@ -244,6 +238,8 @@ class Replay {
   }
 
   Replayed Update(const std::string& before) {
+    const absl::StatusOr<Script> original = ParseScript(before);
+    if (!original.ok()) return Unreadable(original.status());
     const absl::StatusOr<Settled> settled = Settle(before, options_.play, options_.confirmations);
     if (absl::IsUnavailable(settled.status())) {
       return {Verdict::kMismatch, About(": ", settled.status())};
@@ -251,9 +247,7 @@ class Replay {
     if (!settled.ok()) return Unreadable(settled.status());
     const Script& script = settled->script;
     const std::vector<Change> changes = FindChanges(before, settled->text);
-    const std::vector<std::string> warnings =
-        Appended(Appended(script.warnings, settled->played.warnings),
-                 Appended(DoubtsAbout(changes, *settled), EarlyWrites(changes, *settled)));
+    const std::vector<std::string> warnings = WarningsOfUpdate(*original, changes, *settled);
     const bool refuses = options_.fail_on_warning && !warnings.empty() && settled->text != before;
     if (!settled->finished || refuses) {
       Replayed replayed = Judge(script, settled->played);
@@ -309,15 +303,9 @@ class Replay {
   }
 
   void AddWarnings(std::vector<std::string> warnings, Replayed* replayed) const {
-    constexpr size_t kMaxWarnings = 20;
     if (warnings.empty()) return;
-    std::ranges::stable_sort(warnings, {}, LineOfWarning);
-    std::string text;
-    for (size_t i = 0; i < std::min(warnings.size(), kMaxWarnings); ++i)
-      ConcatTo(&text, OneLine(Concat(path_, ":", warnings[i])), "\n");
-    if (warnings.size() > kMaxWarnings)
-      ConcatTo(&text, "… and ", warnings.size() - kMaxWarnings, " more warnings\n");
     replayed->warnings = warnings.size();
+    const std::string text = WarningsText(path_, std::move(warnings));
     if (options_.fail_on_warning && replayed->verdict == Verdict::kPassed) {
       replayed->verdict = Verdict::kMismatch;
       replayed->text =

@@ -14,21 +14,35 @@ size_t OpenRequests::Add(Request request) {
   return count_++;
 }
 
-std::optional<Request> OpenRequests::Remove(const RequestName& name) {
+std::optional<size_t> OpenRequests::NumberOf(const RequestName& name) const {
   const auto key = keys_.lower_bound({name.src, name.msg_id, name.dest, 0});
   if (key == keys_.end() || open_.at(std::get<size_t>(*key)).name != name) return std::nullopt;
-  return std::move(open_.extract(std::get<size_t>(keys_.extract(key).value())).mapped());
+  return std::get<size_t>(*key);
 }
 
-void OpenRequests::Answer(const RequestName& name) {
-  if (Remove(name) || asked_.contains(name)) return;
+std::optional<Request> OpenRequests::Remove(const RequestName& name) {
+  const std::optional<size_t> number = NumberOf(name);
+  if (!number) return std::nullopt;
+  keys_.erase({name.src, name.msg_id, name.dest, *number});
+  return std::move(open_.extract(*number).mapped());
+}
+
+std::optional<size_t> OpenRequests::Answer(const RequestName& name) {
+  const std::optional<size_t> number = asked_.contains(name) ? NumberOf(name) : PassedOn(name);
+  if (!number) return std::nullopt;
+  const Request request = open_.at(*number);
+  Remove(request.name);
+  return request.lost ? std::nullopt : number;
+}
+
+std::optional<size_t> OpenRequests::PassedOn(const RequestName& name) const {
   size_t passed_on = count_;
   for (auto key = keys_.lower_bound({name.src, name.msg_id, "", 0}); key != keys_.end(); ++key) {
     const auto& [src, msg_id, dest, number] = *key;
     if (src != name.src || msg_id != name.msg_id) break;
     passed_on = std::min(passed_on, number);
   }
-  if (passed_on != count_) Remove(RequestName(open_.at(passed_on).name));
+  return passed_on == count_ ? std::nullopt : std::optional(passed_on);
 }
 
 void OpenRequests::Lose(const std::string& node) {

@@ -23,6 +23,17 @@ struct Request {
   bool lost = false;  // its node has ended since, so no answer can come
 };
 
+// A request as it was sent, and its reply. Positions count the exchanged messages.
+struct RoundTrip {
+  static constexpr size_t kNever = SIZE_MAX;
+
+  size_t line = 0;  // index in the script
+  std::string request;
+  size_t sent = 0;
+  std::string reply = {};  // empty if none came
+  size_t answered = kNever;
+};
+
 // Requests are numbered from 0, in the order in which they were sent.
 class OpenRequests {
  public:
@@ -31,8 +42,9 @@ class OpenRequests {
   // Removes the first request with that name, and returns it if there is one.
   std::optional<Request> Remove(const RequestName& name);
   // To be called with the node that answers. If it was not asked itself, another node has passed
-  // the request on to it, as a follower of Maelstrom's tutorial does.
-  void Answer(const RequestName& name);
+  // the request on to it, as a follower of Maelstrom's tutorial does. Returns the request's number,
+  // if the request was open and not lost.
+  std::optional<size_t> Answer(const RequestName& name);
   // To be called when a node ends: what it was asked will not be answered.
   void Lose(const std::string& node);
   // Returns whether the request is open, and not lost.
@@ -42,6 +54,10 @@ class OpenRequests {
   size_t count() const { return count_; }                         // also of the answered ones
 
  private:
+  std::optional<size_t> NumberOf(const RequestName& name) const;
+  // Returns the oldest open request with this client and msg_id, whichever node was asked.
+  std::optional<size_t> PassedOn(const RequestName& name) const;
+
   using Key = std::tuple<std::string, int64_t, std::string, size_t>;  // src, msg_id, dest, number
 
   std::map<size_t, Request> open_;

@@ -45,6 +45,10 @@ script_tests(
             "timeout": "long",
         },
         command_line_test = {"data": FAKE_NODE},
+        edited_testdata_test = {
+            "data": ["//testdata:transcripts_files"],
+            "tags": ["slow"],
+        },
         end_of_input_test = {"data": CLIENT},
         flags_test = {"data": CLIENT + ["//:tools/token"]},
         # It also limits the time for drawing.

@@ -2,25 +2,10 @@
 """Writes, updates and reviews the first transcripts for a node of one's own, and reads what a failure reports."""
 import json
 import re
-import sys
 import unittest
 
-from harness_case import HarnessCase
-from rig.pages import TOP
+from golden_case import ONE, REAL_TIME, THREE, VARIANT, GoldenCase, ask, reply
 
-ONE = {"start": ["n1"]}
-THREE = {"start": ["n1", "n2", "n3"]}
-OPEN = {"...": "<any>"}
-
-# The example node, with some of its methods replaced.
-VARIANT = f"""
-import sys
-sys.path.insert(0, {str(TOP / "examples/ryw_nodes")!r})
-from virtual_clock import Node, VirtualClock
-class Variant(VirtualClock if "--clock=virtual" in sys.argv else Node):
-    %s
-Variant().run()
-"""
 # Another node leads in each run, and the leader answers a redirected read itself.
 ROTATES = """def handle(self, src, body):
         if body["type"] == "init":
@@ -45,27 +30,9 @@ for message in map(json.loads, sys.stdin):
     body["in_reply_to"] = message["body"]["msg_id"]
     print(json.dumps({"src": "n1", "dest": message["src"], "body": body}), flush=True)
 """
-REAL_TIME = "--clock=real", "--timeout-ms=60000"
 
 
-def ask(kind, msg_id=1, node="n1", **body):
-    return {"src": "c1", "dest": node, "body": {"type": kind, "msg_id": msg_id, **body}}
-
-
-def reply(node="n1", **body):
-    return {"src": node, "dest": "c1", "body": {**body, **OPEN}}
-
-
-class FirstGoldens(HarnessCase):
-    def replay(self, status, lines, *flags, name="t.jsonl"):
-        (self.folder / name).parent.mkdir(exist_ok=True)
-        (self.folder / name).write_text("".join(json.dumps(line) + "\n" for line in lines))
-        return self.harness(status, "replay", *flags, name)
-
-    def node(self, source, arguments=""):
-        (self.folder / "node.py").write_text(source)
-        return f"--node='{sys.executable}' -B -S '{self.folder}/node.py' {arguments}"
-
+class FirstGoldens(GoldenCase):
     def scripted(self, runs):
         (self.folder / "runs").write_text("")
         return *REAL_TIME, self.node(SCRIPTED, runs)
@@ -155,7 +122,17 @@ class Reviews(FirstGoldens):
         (self.folder / "first.jsonl").unlink()
         self.assertEqual(self.accepted("first.jsonl"), ["a/first", "b/first"])
         self.assertEqual(self.accepted("a"), ["a/other"])
-        self.assertEqual(self.accepted("first"), ["dies_first"])
+        self.harness(2, "review", "--accept", "first")
+        self.assertIn("no changes are pending in first", self.errors)
+        self.assertEqual(self.accepted("s_fir"), ["dies_first"])
+
+    def test_a_program_or_a_folder_of_sources_does_not_hide_a_transcript(self):
+        self.fail_in("raft", "tests/raft", "tests/kv", "tests/log")
+        for name in "raft/main.go", "log/log.go", "kv":
+            (self.folder / name).parent.mkdir(exist_ok=True)
+            (self.folder / name).write_text("package main")
+        for name, meant in ("raft", "raft"), ("kv", "tests/kv"), ("log", "tests/log"):
+            self.assertEqual(self.accepted(name), [meant])
 
     def test_a_second_name_is_an_error_and_changes_nothing(self):
         self.fail_in("one", "two")
@@ -203,7 +180,7 @@ class Reports(FirstGoldens):
 
     def test_a_difference_comes_with_one_command_and_without_the_writes_of_roles(self):
         said = self.replay(1, [THREE, {"roles": ["$L"]}, {"hold": "n3"}, ask("echo", echo=1), reply(echo=2)])
-        self.assertRegex(said, r'Before that:\n.*"echo".*\n\nIf what came is right.*\n\n0 passed')
+        self.assertRegex(said, r'Before that:\n.*"echo".*\n\nIf what came is right.*\n.*"hold" touched.*\n\n0 passed')
 
     def test_routine_log_lines_are_shown_only_after_a_crash_or_a_silence(self):
         said = self.replay(1, self.WRITES, *self.scripted("12"))

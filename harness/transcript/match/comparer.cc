@@ -76,6 +76,10 @@ void Comparer::Learn(const std::vector<size_t>& lines, const std::vector<std::st
   }
 }
 
+void Comparer::LearnFromReply(size_t line, const std::string& reply) {
+  WithPatterns(JsonOf(line), ParseLines({reply})[0], &captures_);
+}
+
 absl::StatusOr<std::string> Comparer::NodeNamed(const std::string& name) const {
   if (CaptureName(name).empty()) return name;
   const std::optional<Json> value = ValueOf(name, captures_);

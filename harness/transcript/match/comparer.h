@@ -32,6 +32,8 @@ class Comparer {
   // Takes the values of these lines' captures from messages that may replace the lines
   // (SameExchange).
   void Learn(const std::vector<size_t>& lines, const std::vector<std::string>& actual);
+  // The same for a message that is known to answer the line's request.
+  void LearnFromReply(size_t line, const std::string& reply);
   // Returns the node that `name` names, directly or as a capture. Errors: NotFound if that has no
   // value or no string.
   absl::StatusOr<std::string> NodeNamed(const std::string& name) const;

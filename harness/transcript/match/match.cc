@@ -142,6 +142,15 @@ bool SameExchange(const Json& expected, const Json& actual) {
   return body->Find("in_reply_to") != nullptr || SameMember(body, other, "type");
 }
 
+bool IsOfExpectedType(const Json& expected, const Json& actual) {
+  if (const Json* const type = expected.Find("type"))
+    return actual.Find("type") != nullptr && SameJson(*type, *actual.Find("type"), nullptr);
+  return !IsOpen(expected) ||
+         std::ranges::all_of(expected.members(), [&](const Json::Member& member) {
+           return member.first == "..." || actual.Find(member.first) != nullptr;
+         });
+}
+
 Json WithPatterns(const Json& expected, Json actual, Captures* captures) {
   if (expected.is_string() && IsPattern(expected.string_value()) &&
       Fits(expected.string_value(), actual, captures)) {

@@ -33,6 +33,10 @@ bool Matches(std::string_view expected, const json::Json& json, std::string_view
 // type between the same two, or the end of the same node.
 bool SameExchange(const json::Json& expected, const json::Json& actual);
 
+// Returns whether the body that came is of the expected type. If the expected body names no type,
+// its other fields have to tell.
+bool IsOfExpectedType(const json::Json& expected, const json::Json& actual);
+
 // Returns `actual` as a transcript expects it, with the patterns of `expected` wherever they fit.
 json::Json WithPatterns(const json::Json& expected, json::Json actual, Captures* captures);
 

@@ -4,6 +4,7 @@
 #include <set>
 #include <variant>
 
+#include "cluster/hold_bypasses.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "harness/transcript/lines.h"
@@ -67,7 +68,8 @@ absl::Status FaultEffects::Inject(const cluster::Fault& fault, const ScriptLine*
   const std::optional<Kind> kind = KindToFollow(fault);
   if (line == nullptr || !kind) return absl::OkStatus();
   const std::vector<Target> targets = TargetsOf(*kind, fault);
-  for (const Target& target : targets) watches_[target].push_back({effects_.size(), Count(target)});
+  for (const Target& target : targets)
+    watches_[target].push_back({effects_.size(), Count(target), Bypasses(target)});
   effects_.push_back({line, *kind, actions_, !targets.empty()});
   return absl::OkStatus();
 }
@@ -127,12 +129,18 @@ uint64_t FaultEffects::Count(const Target& target) const {
   return kind == Kind::kEntries ? network.entry_holds().Kept(link.first) : network.Traffic(link);
 }
 
+uint64_t FaultEffects::Bypasses(const Target& target) const {
+  const auto& [kind, link] = target;
+  return kind == Kind::kEntries ? world_.network().entry_holds().bypasses().Count(link.first) : 0;
+}
+
 void FaultEffects::EndWatches(const std::function<bool(const Target&)>& has_ended) {
   std::erase_if(watches_, [&](const auto& watched) {
     if (!has_ended(watched.first)) return false;
     for (const Watch& watch : watched.second) {
       Effect& effect = effects_[watch.effect];
       effect.touched |= Count(watched.first) > watch.count;
+      effect.bypassed |= Bypasses(watched.first) > watch.bypasses;
       effect.saw_action |= actions_ > effect.began;
     }
     return true;
@@ -142,6 +150,7 @@ void FaultEffects::EndWatches(const std::function<bool(const Target&)>& has_ende
 // Returns why the fault had no effect, and a remedy; empty if it had one.
 std::string FaultEffects::WhyIdle(const Effect& effect, bool needs_message) const {
   if (effect.touched) return "";
+  if (effect.bypassed) return std::string(cluster::kBypassAdvice);
   if (!effect.has_targets && effect.kind == Kind::kOvertake)
     return R"(no message is held there. Write a "hold" above it)";
   if (!effect.has_targets)
@@ -151,8 +160,10 @@ std::string FaultEffects::WhyIdle(const Effect& effect, bool needs_message) cons
            R"(Write a request or {"advance_ms": 1000} below it)";
   }
   if (effect.kind == Kind::kEntries) {
-    return R"(no message to this node had log entries in a list named "entries". Hold a follower )"
-           R"(before a write, and use "hold" instead if your node has another name for that list)";
+    const bool knows_list = world_.network().entry_holds().bypasses().has_seen_entries();
+    return Concat(R"(no message to this node had log entries in a list named "entries". )",
+                  "Hold a follower before a write",
+                  knows_list ? "" : ", and rename that list if your node has another name for it");
   }
   if (!needs_message || effect.kind == Kind::kPause || effect.kind == Kind::kKill) return "";
   return "no message used its links while it lasted. Check its nodes and their order (from, to), "
@@ -160,7 +171,12 @@ std::string FaultEffects::WhyIdle(const Effect& effect, bool needs_message) cons
          R"(write {"advance_ms": 1000} below it)";
 }
 
-std::vector<std::string> FaultEffects::Finish() {
+std::vector<std::string> FaultEffects::Finish(bool is_cut_short) {
+  std::set<const Effect*> lasting;
+  for (const auto& [target, watches] : watches_) {
+    if (!is_cut_short || !InForce(target)) continue;
+    for (const Watch& watch : watches) lasting.insert(&effects_[watch.effect]);
+  }
   EndWatches([](const Target&) { return true; });
   // Cuts that begin together count as one, because it takes several to cut a node off.
   const auto is_cut = [](const Effect& effect) {
@@ -169,7 +185,8 @@ std::vector<std::string> FaultEffects::Finish() {
   };
   std::set<size_t> effective_cuts;
   for (const Effect& effect : effects_) {
-    if (is_cut(effect) && effect.touched) effective_cuts.insert(effect.began);
+    if (is_cut(effect) && (effect.touched || lasting.contains(&effect)))
+      effective_cuts.insert(effect.began);
   }
   const bool steers = SteersElections(script_);
   const bool expects_silence = std::ranges::any_of(script_.lines, [](const ScriptLine& line) {
@@ -178,6 +195,7 @@ std::vector<std::string> FaultEffects::Finish() {
   std::vector<std::string> warnings;
   for (const Effect& effect : effects_) {
     if (effect.kind == Kind::kKill && expects_silence) continue;  // it may have ended a request
+    if (lasting.contains(&effect) && !effect.bypassed) continue;
     const std::string why =
         WhyIdle(effect, !steers && !(is_cut(effect) && effective_cuts.contains(effect.began)));
     if (why.empty()) continue;

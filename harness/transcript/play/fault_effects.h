@@ -27,8 +27,9 @@ class FaultEffects {
   absl::Status Inject(const cluster::Fault& fault, const ScriptLine* line);
   // To be called after each line that sends something or lets time pass.
   void NoteAction() { ++actions_; }
-  // To be called once, after the last line.
-  std::vector<std::string> Finish();
+  // To be called once, at the end. If the replay `is_cut_short`, a fault that still lasts might
+  // have touched something later, and gets a warning only if a write has passed it.
+  std::vector<std::string> Finish(bool is_cut_short);
 
  private:
   enum class Kind : uint8_t {
@@ -50,18 +51,21 @@ class FaultEffects {
     size_t began = 0;  // `actions_` at that time
     bool has_targets = false;
     bool saw_action = false;
-    bool touched = false;  // a message
+    bool touched = false;   // a message
+    bool bypassed = false;  // a write was replicated past this `hold_entries`
   };
-  // An effect that applies to a target, and the target's Count when it began.
+  // An effect that applies to a target, and the target's counts when it began.
   struct Watch {
     size_t effect = 0;
     uint64_t count = 0;
+    uint64_t bypasses = 0;
   };
 
   static std::optional<Kind> KindToFollow(const cluster::Fault& fault);
   std::vector<Target> TargetsOf(Kind kind, const cluster::Fault& fault) const;
   bool InForce(const Target& target) const;
   uint64_t Count(const Target& target) const;
+  uint64_t Bypasses(const Target& target) const;
   void EndWatches(const std::function<bool(const Target&)>& has_ended);
   std::string WhyIdle(const Effect& effect, bool needs_message) const;
 

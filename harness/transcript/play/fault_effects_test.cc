@@ -123,10 +123,16 @@ TEST_F(FaultEffectsTest, AnImmediateSilenceChecksNothingIfTheNodeHasPeers) {
   EXPECT_EQ(Warned({kRemind, kAdvance49, kRemindUnanswered}), Lines{});
 }
 
-TEST_F(FaultEffectsTest, ATranscriptThatFailsGetsNoSuchWarning) {
+TEST_F(FaultEffectsTest, ATranscriptThatFailsAtItsEndGetsAllWarnings) {
   const Played played = PlayAfter(kThree, {kOtherDrop, kRemind, kAsk, kRemindUnanswered});
   EXPECT_TRUE(played.mismatch);
-  EXPECT_EQ(played.warnings, Lines{});
+  EXPECT_EQ(played.warnings.size(), 2u);
+}
+
+TEST_F(FaultEffectsTest, ATranscriptThatFailsEarlyGetsWarningsOnlyForFaultsThatHaveEnded) {
+  const Played played = PlayAfter(kThree, {kOtherDrop, kHeal, kDrop, kEcho, kAskOk, To("n2")});
+  ASSERT_EQ(played.warnings.size(), 1u);
+  EXPECT_TRUE(played.warnings[0].starts_with("2:"));
 }
 
 TEST_F(FaultEffectsTest, ACancelledTranscriptGetsNoSuchWarning) {

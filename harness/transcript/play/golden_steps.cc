@@ -1,6 +1,7 @@
 #include "harness/transcript/play/golden_steps.h"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 #include <variant>
 
@@ -38,7 +39,9 @@ GoldenSteps::GoldenSteps(Playback* playback)
       options_(playback->options()),
       conversation_(playback->conversation()),
       in_turn_(script_.check.has_value()),
-      wait_(options_.wait) {}
+      wait_(options_.wait) {
+  if (options_.tolerant) own_replies_.emplace(script_);
+}
 
 // --- Inputs ---
 
@@ -85,8 +88,8 @@ void GoldenSteps::Send() {
   conversation_.Send(play_.world().Now(), sent_.bytes, sent_.is_message);
   if (sent_.request) {
     const RequestName name = {sent_.request->src, sent_.node, sent_.request->msg_id};
-    last_request_[name.src] = {sent_.line,
-                               conversation_.Ask({sent_.line, name, play_.world().Now()})};
+    last_request_[name.src] = {
+        sent_.line, conversation_.Ask({sent_.line, name, play_.world().Now()}, sent_.bytes)};
   }
   play_.Check(play_.world().Send(sent_.node, sent_.bytes));
 }
@@ -116,24 +119,46 @@ void GoldenSteps::Do(const Expected& expected) {
 
 // Compares a group of expected lines with the same number of messages, in any order.
 void GoldenSteps::CompareGroup(const std::vector<size_t>& group) {
-  std::vector<Arrival> taken;
-  while (taken.size() < group.size()) {
-    std::optional<Arrival> next = Next();
+  std::vector<size_t> lines = group;
+  std::erase_if(lines, [this](size_t line) { return !NeedsMessage(line); });
+  if (own_replies_) own_replies_->Await(lines);
+  std::vector<Arrival> taken, others;
+  while (taken.size() < lines.size()) {
+    std::optional<Arrival> next = Next(&others);
+    // Other replies stay above the group if they came before all of the group's replies.
+    if (taken.empty()) {
+      for (const Arrival& other : std::exchange(others, {})) Unexpected(other);
+    }
     if (play_.stopped()) return;
     if (!next) break;
     if (group.size() > 1 || !Retries(group[0], *next)) taken.push_back(*std::move(next));
   }
-  const std::vector<size_t> partners = PairUp(group, taken);
-  for (size_t i = 0; i < group.size() && !play_.stopped(); ++i) {
-    play_.block().expected.push_back(group[i]);
-    if (partners[i] == kNoPartner) {
-      Missing(group[i]);
+  const std::vector<size_t> partners = PairUp(lines, taken);
+  auto next_partner = partners.begin();
+  for (const size_t line : group) {
+    if (play_.stopped()) return;
+    play_.block().expected.push_back(line);
+    if (!std::ranges::binary_search(lines, line)) continue;
+    const size_t partner = *next_partner++;
+    if (partner == kNoPartner) {
+      Missing(line);
       continue;
     }
-    const Arrival& one = taken[partners[i]];
-    if (!play_.comparer().Same(group[i], one.text)) Differ(Mismatch::Kind::kDiffers, group[i], one);
-    play_.block().actual.push_back({one.text, one.line});
+    const Arrival& one = taken[partner];
+    if (!play_.comparer().Same(line, one.text)) Differ(Mismatch::Kind::kDiffers, line, one);
+    play_.block().actual.push_back(own_replies_ ? own_replies_->Take(one)
+                                                : Actual{one.text, one.line});
   }
+  for (const Arrival& other : others) Unexpected(other);
+}
+
+// In an update, a line does not wait if its reply has come already, or if its request is gone.
+bool GoldenSteps::NeedsMessage(size_t line) {
+  if (!own_replies_) return true;
+  const std::string* const reply = own_replies_->EarlyReply(line);
+  if (reply == nullptr) return !(options_.skips_orphans && own_replies_->IsOrphan(line));
+  play_.comparer().Same(line, *reply);  // for its captures
+  return false;
 }
 
 std::vector<size_t> GoldenSteps::PairUp(const std::vector<size_t>& group,
@@ -145,15 +170,24 @@ std::vector<size_t> GoldenSteps::PairUp(const std::vector<size_t>& group,
   return play_.comparer().PairUp(group, texts);
 }
 
-// Returns the oldest output that has not been compared yet. Waits for output if there is none.
-std::optional<Arrival> GoldenSteps::Next() {
+// Waits for the oldest output that has not been compared yet. In an update, the replies to other
+// requests do not count, and those that came before the result are moved to `others`.
+std::optional<Arrival> GoldenSteps::Next(std::vector<Arrival>* others) {
   cluster::World& world = play_.world();
   play_.Listen();
   const Time limit = world.Now() + wait_;
-  while (conversation_.waiting().empty() && world.AnyRuns() && world.Now() < limit &&
-         !play_.stopped()) {
+  const std::deque<Arrival>& waiting = conversation_.waiting();
+  size_t skipped = 0;
+  const auto has_come = [&] {
+    while (own_replies_ && skipped < waiting.size() && !own_replies_->EndsWait(waiting[skipped]))
+      ++skipped;
+    return skipped < waiting.size();
+  };
+  while (!has_come()) {
+    if (!world.AnyRuns() || world.Now() >= limit || play_.stopped()) return std::nullopt;
     if (play_.Check(world.Poll(limit - world.Now()))) play_.Listen();
   }
+  for (; skipped > 0; --skipped) others->push_back(conversation_.Take().value_or(Arrival()));
   return conversation_.Take();
 }
 
@@ -180,9 +214,14 @@ void GoldenSteps::TakeUnexpected() {
   while (!play_.stopped()) {
     const std::optional<Arrival> next = conversation_.Take();
     if (!next) return;
-    Differ(Mismatch::Kind::kUnexpected, play_.line(), *next);
-    play_.block().actual.push_back({next->text, next->line});
+    Unexpected(*next);
   }
+}
+
+void GoldenSteps::Unexpected(const Arrival& arrival) {
+  Differ(Mismatch::Kind::kUnexpected, play_.line(), arrival);
+  play_.block().actual.push_back(own_replies_ ? own_replies_->PassOver(arrival)
+                                              : Actual{arrival.text, arrival.line});
 }
 
 // Reports the message `arrival` as a mismatch. While a transcript is being updated, the message

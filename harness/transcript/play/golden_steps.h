@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/transcript/play/own_replies.h"
 #include "harness/transcript/play/playback.h"
 
 namespace tidemark::transcript {
@@ -54,7 +55,9 @@ class GoldenSteps {
 
   void CompareGroup(const std::vector<size_t>& group);
   std::vector<size_t> PairUp(const std::vector<size_t>& group, const std::vector<Arrival>& taken);
-  std::optional<Arrival> Next();
+  bool NeedsMessage(size_t line);
+  std::optional<Arrival> Next(std::vector<Arrival>* others);
+  void Unexpected(const Arrival& arrival);
   void Missing(size_t line);
   void Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival);
   void CheckAnswers();
@@ -64,7 +67,8 @@ class GoldenSteps {
   const Script& script_;
   const PlayOptions& options_;
   Conversation& conversation_;
-  Duration retry_for_;  // how long to retry the next input; set by `retry_ms`
+  std::optional<OwnReplies> own_replies_;  // only during an update
+  Duration retry_for_;                     // how long to retry the next input; set by `retry_ms`
   Sent sent_;
   bool after_request_ = false;
   bool in_turn_;

@@ -112,13 +112,17 @@ std::string Playback::Filled(const std::string& bytes) {
 
 // Recovers the values of transcript variables such as $L after a mismatch. A mismatch may have
 // paired expected lines with the wrong messages, which leaves variables unset. So this function
-// tries each expected line against every message that was received for the same input line.
+// tries each expected line against the reply to its request, and then against every message that
+// was received for the same input line.
 void Playback::LearnCaptures() {
   for (size_t i = learned_blocks_; i < played_.blocks.size(); ++i) {
     const Block& block = played_.blocks[i];
     std::vector<std::string> texts;
     texts.reserve(block.actual.size());
     for (const Actual& actual : block.actual) texts.push_back(actual.text);
+    for (const Actual& actual : block.actual) {
+      if (actual.expected) comparer_.LearnFromReply(*actual.expected, actual.text);
+    }
     comparer_.Learn(block.expected, texts);
   }
   learned_blocks_ = played_.blocks.size() - 1;

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "cluster/envelope.h"
+#include "cluster/plain_reply.h"
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
 #include "harness/transcript/lines.h"
@@ -27,11 +28,19 @@ std::optional<ClientAndId> AnsweredBy(const std::string& line) {
   return ClientAndId(message->dest, *id);
 }
 
+// A typed language may print a code in every reply, or print it as 11.0.
+std::optional<int64_t> CodeOfError(const cluster::Envelope& message) {
+  if (message.type().ends_with("_ok")) return std::nullopt;
+  const Json body = cluster::NormalizeReply(ParseLines({message.body})[0]);
+  const Json* const code = body.Find("code");
+  return code != nullptr && code->is_number() ? code->AsInt64() : std::nullopt;
+}
+
 // Returns whether the line is an error that a fault may have caused.
 bool IsRefusal(const std::optional<std::string>& line) {
   const auto message = line ? cluster::ParseEnvelope(*line) : std::nullopt;
   if (!message || message->type() != "error") return false;
-  const std::optional<int64_t> code = message->Integer("code");
+  const std::optional<int64_t> code = CodeOfError(*message);
   return code != workload::kNotSupported && code != workload::kMalformed &&
          code != workload::kKeyDoesNotExist && code != workload::kPreconditionFailed;
 }
@@ -45,7 +54,7 @@ std::string TypeOfMessage(const std::string& line) {
 std::optional<ClientAndId> UnavailableFor(const std::optional<std::string>& line) {
   constexpr int64_t kUnavailable = 11;
   const auto message = line ? cluster::ParseEnvelope(*line) : std::nullopt;
-  return message && message->Integer("code") == kUnavailable ? AnsweredBy(*line) : std::nullopt;
+  return message && CodeOfError(*message) == kUnavailable ? AnsweredBy(*line) : std::nullopt;
 }
 
 // Numbers the messages that have the same client and msg_id.
@@ -78,7 +87,7 @@ void VaryingReads::Add(const Script& script, const Played& played, bool changed)
       const std::optional<cluster::Envelope> reply = cluster::ParseEnvelope(actual.text);
       if (!request || !reply) continue;
       const Id id = replies.Next(*request);
-      if (reply->type() != "ryw_read_ok" && reply->Integer("code") != workload::kKeyDoesNotExist)
+      if (reply->type() != "ryw_read_ok" && CodeOfError(*reply) != workload::kKeyDoesNotExist)
         continue;
       const std::vector<Json> body = ParseLines({reply->body});
       const Json* const found = body[0].Find("value");

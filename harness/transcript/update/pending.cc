@@ -13,10 +13,14 @@
 
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "common/process/workspace_path.h"
 #include "common/text/text_file.h"
 #include "common/text/whole_file.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/lines.h"
+#include "harness/transcript/match/pairing.h"
+#include "harness/transcript/script/pattern.h"
+#include "harness/transcript/warning_list.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -81,6 +85,8 @@ std::optional<Pending> ReadPending(const std::string& file) {
     if (member == nullptr || !member->is_string()) return std::nullopt;
     *value = member->string_value();
   }
+  if (const Json* const warnings = json->Find("warnings"))
+    ForEachString(*warnings, [&](const std::string& one) { pending.warnings.push_back(one); });
   // What lies beside its transcript may have been moved together with it.
   if (!IsInPendingFolder(file)) {
     pending.transcript = file.substr(0, file.size() - kExtension.size());
@@ -88,14 +94,22 @@ std::optional<Pending> ReadPending(const std::string& file) {
   return pending;
 }
 
-void AddBelow(const std::string& folder, std::vector<Pending>* found) {
-  std::error_code error;
+// Does not enter linked folders, such as those of Bazel.
+std::vector<std::string> FilesBelow(const std::string& folder, std::string_view extension) {
+  std::vector<std::string> files;
+  std::error_code error, ignored;
   fs::recursive_directory_iterator it(folder, fs::directory_options::skip_permission_denied, error);
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
     if (it->path().filename() == ".git") it.disable_recursion_pending();
-    if (it->path().extension() != kExtension || !it->is_regular_file(error)) continue;
-    std::optional<Pending> pending = ReadPending(it->path().lexically_normal());
-    if (pending) found->push_back(*std::move(pending));
+    if (it->path().extension() == extension && it->is_regular_file(ignored))
+      files.push_back(it->path().lexically_normal());
+  }
+  return files;
+}
+
+void AddBelow(const std::string& folder, std::vector<Pending>* found) {
+  for (const std::string& file : FilesBelow(folder, kExtension)) {
+    if (std::optional<Pending> pending = ReadPending(file)) found->push_back(*std::move(pending));
   }
 }
 
@@ -113,12 +127,16 @@ bool IsNewer(const Pending& one, const Pending& other) {
 }
 
 absl::Status WritePending(const std::string& file, const std::string& transcript,
-                          std::string_view before, std::string_view after) {
+                          std::string_view before, std::string_view after,
+                          const std::vector<std::string>& warnings) {
+  Json list = Json::Array();
+  for (const std::string& warning : warnings) list.mutable_items().push_back(Json::String(warning));
   // JSON cannot hold a path that is not UTF-8. Beside its transcript, the file does not need it.
   const bool fits = json::ParseJson(Json::String(transcript).Spaced()).ok();
   std::string text = Json::Object({{"transcript", Json::String(fits ? transcript : "")},
                                    {"before", Json::String(std::string(before))},
-                                   {"after", Json::String(std::string(after))}})
+                                   {"after", Json::String(std::string(after))},
+                                   {"warnings", std::move(list)}})
                          .Spaced();
   return WriteFileAtomically(file, text + "\n");
 }
@@ -131,16 +149,48 @@ absl::Status Discard(const Pending& pending) {
   return absl::OkStatus();
 }
 
-// Like a replay, this follows the links in the folder.
-std::vector<Pending> PendingInFolder(const std::string& folder) {
-  std::vector<Pending> found = FindPending({folder});
+// Adds the changes of these transcripts, which may be links, unless `found` has them.
+std::vector<Pending> WithPendingOf(const std::vector<std::string>& files,
+                                   std::vector<Pending> found) {
   std::set<fs::path> known;
   for (const Pending& pending : found) known.insert(WholePath(pending.transcript));
-  for (const std::string& file : FindTranscripts({folder}).value_or(std::vector<std::string>())) {
+  for (const std::string& file : files) {
     if (!known.insert(WholePath(file)).second) continue;
     if (std::optional<Pending> pending = PendingOf(file)) found.push_back(*std::move(pending));
   }
   return found;
+}
+
+// Returns nullopt if the path is neither a transcript nor a folder with transcripts. The node's
+// program, or the folder of its sources, often has the name of a transcript.
+std::optional<std::vector<Pending>> PendingAt(const std::string& path) {
+  if (std::optional<Pending> pending = PendingOf(path)) return std::vector{*std::move(pending)};
+  std::error_code error;
+  std::vector<std::string> files = FindTranscripts({path}).value_or(std::vector<std::string>());
+  std::erase_if(files, [&](const std::string& file) {
+    return !file.ends_with(".jsonl") &&
+           !(fs::is_regular_file(file, error) && BeginsLikeTranscript(file));
+  });
+  std::vector<Pending> found = WithPendingOf(files, FindPending({path}));
+  if (files.empty() && found.empty()) return std::nullopt;
+  return found;
+}
+
+// Returns the warnings without those about requests whose changes have been decided. `skipped` is
+// `pending.before` with the changes that have not.
+std::vector<std::string> UndecidedWarnings(const Pending& pending, const std::string& skipped) {
+  std::vector<std::string> warnings = pending.warnings;
+  const absl::StatusOr<Script> before = ParseScript(pending.before),
+                               after = ParseScript(pending.after), left = ParseScript(skipped);
+  if (!before.ok() || !after.ok() || !left.ok()) return warnings;
+  std::set<int> decided;
+  for (const ChangedReply& reply : ChangedReplies(*before, *after))
+    decided.insert(reply.request->number);
+  for (const ChangedReply& reply : ChangedReplies(*before, *left))
+    decided.erase(reply.request->number);
+  std::erase_if(warnings,
+                [&](const std::string& one) { return decided.contains(LineOfWarning(one)); });
+  return warnings;
 }
 
 }  // namespace
@@ -151,15 +201,17 @@ std::string PendingFolder() {
 }
 
 absl::StatusOr<std::string> KeepPending(const std::string& transcript, std::string_view before,
-                                        std::string_view after) {
+                                        std::string_view after,
+                                        const std::vector<std::string>& warnings) {
   std::error_code error;
   const std::string absolute = fs::canonical(transcript, error);
   std::string beside = Beside(transcript);
   const bool is_foreign = fs::exists(fs::symlink_status(beside, error)) && !ReadPending(beside);
-  if (!is_foreign && WritePending(beside, absolute, before, after).ok()) return beside;
+  if (!is_foreign && WritePending(beside, absolute, before, after, warnings).ok()) return beside;
   if (absl::Status status = MakePendingFolder(); !status.ok()) return status;
   std::string outside = Outside(transcript);
-  if (absl::Status status = WritePending(outside, absolute, before, after); !status.ok()) {
+  if (absl::Status status = WritePending(outside, absolute, before, after, warnings);
+      !status.ok()) {
     return status;
   }
   return outside;
@@ -198,24 +250,29 @@ std::optional<Pending> PendingOf(const std::string& transcript) {
 
 std::vector<Pending> PendingNamed(const std::string& name, const std::string& top) {
   if (name.empty()) return FindPending({top});
-  std::error_code error;
-  const std::string path = PathNamed(name);
-  if (fs::exists(path, error)) {
-    if (std::optional<Pending> pending = PendingOf(path)) return {*std::move(pending)};
-    return fs::is_directory(path, error) ? PendingInFolder(path) : std::vector<Pending>();
-  }
   const std::string file = name.ends_with(".jsonl") ? name : name + ".jsonl";
+  for (const std::string& path : {PathNamed(name), TranscriptPath(file)}) {
+    if (std::optional<std::vector<Pending>> found = PendingAt(path)) return *std::move(found);
+  }
+  if (name.find_first_not_of("./") == name.npos) return {};  // every path has such a part
+  const auto has_name = [&](const std::string& below) {
+    return ("/" + below).ends_with("/" + file);
+  };
+  std::vector<std::string> named = FilesBelow(top, ".jsonl");
+  std::erase_if(named, [&](const std::string& path) {
+    return !has_name(fs::path(path).lexically_relative(top));
+  });
   std::vector<Pending> exact, partial;
   for (Pending& pending : FindPending({top})) {
     const fs::path whole = WholePath(pending.transcript);
     const std::string below = whole.lexically_relative(WholePath(top));
-    if (("/" + below).ends_with("/" + file) || whole == WholePath(file)) {
+    if (has_name(below) || whole == WholePath(file)) {
       exact.push_back(std::move(pending));
     } else if (below.find(name) != std::string::npos) {
       partial.push_back(std::move(pending));
     }
   }
-  return exact.empty() ? partial : exact;
+  return exact.empty() && named.empty() ? partial : WithPendingOf(named, std::move(exact));
 }
 
 absl::StatusOr<std::string> ReadUnchanged(const Pending& pending) {
@@ -238,9 +295,10 @@ absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisio
   const absl::StatusOr<std::string> now = ReadUnchanged(pending);
   if (!now.ok()) return now.status();
   const std::vector<Change> changes = FindChanges(pending.before, pending.after);
-  std::vector<Change> accepted, kept;
+  std::vector<Change> accepted, skipped, kept;
   for (size_t i = 0; i < changes.size() && i < decisions.size(); ++i) {
     if (decisions[i] == Decision::kAccept) accepted.push_back(changes[i]);
+    if (decisions[i] == Decision::kSkip) skipped.push_back(changes[i]);
     if (decisions[i] != Decision::kRefuse) kept.push_back(changes[i]);
   }
   const std::string text = ApplyChanges(*now, accepted);
@@ -248,8 +306,10 @@ absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisio
     absl::Status status = WriteFileAtomically(pending.transcript, text);
     if (!status.ok()) return status;
   }
-  if (kept.size() > accepted.size()) {
-    return WritePending(pending.file, pending.transcript, text, ApplyChanges(*now, kept));
+  if (!skipped.empty()) {
+    return WritePending(
+        pending.file, pending.transcript, text, ApplyChanges(*now, kept),
+        Renumbered(UndecidedWarnings(pending, ApplyChanges(*now, skipped)), *now, text));
   }
   return Discard(pending);
 }

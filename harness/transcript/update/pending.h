@@ -16,10 +16,11 @@
 namespace tidemark::transcript {
 
 struct Pending {
-  std::string file;        // where the changes are kept
-  std::string transcript;  // the path of the transcript
-  std::string before;      // its text when it was replayed
-  std::string after;       // the text with all changes
+  std::string file;                        // where the changes are kept
+  std::string transcript;                  // the path of the transcript
+  std::string before;                      // its text when it was replayed
+  std::string after;                       // the text with all changes
+  std::vector<std::string> warnings = {};  // of the replay, by the lines of `before`
 };
 
 // Returns $HARNESS_PENDING_DIR, or a folder of this user in /tmp.
@@ -27,7 +28,8 @@ std::string PendingFolder();
 
 // Keeps changes for later, and returns the path of their file. Errors: what the system reports.
 absl::StatusOr<std::string> KeepPending(const std::string& transcript, std::string_view before,
-                                        std::string_view after);
+                                        std::string_view after,
+                                        const std::vector<std::string>& warnings = {});
 // Removes the changes of a transcript, if there are any.
 void ForgetPending(const std::string& transcript);
 
@@ -39,9 +41,10 @@ std::vector<Pending> FindPending(const std::vector<std::string>& folders);
 // Returns the pending changes of this transcript; nullopt if it has none.
 std::optional<Pending> PendingOf(const std::string& transcript);
 
-// Returns the pending changes that `name` means: those of the file or folder that a replay would
-// take. Failing that, those of the transcripts below `top` with exactly this file name, and only
-// then those with the name in their path below `top`. An empty name means all below `top`.
+// Returns the pending changes of the transcripts that `name` means. It is the path of a transcript
+// or of a folder with transcripts, or else the file name of transcripts below `top`, or else a part
+// of their path below `top`. Transcripts without changes count too, so a name means the same after
+// its changes have been accepted. An empty name means all below `top`.
 std::vector<Pending> PendingNamed(const std::string& name, const std::string& top);
 
 // Returns the text of the transcript if the changes still fit it. Errors: FailedPrecondition if

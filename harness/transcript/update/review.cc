@@ -13,6 +13,7 @@
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/more_mismatches.h"
 #include "harness/transcript/update/changes.h"
+#include "harness/transcript/warning_list.h"
 #include "harness/transcript/wrap.h"
 
 namespace tidemark::transcript {
@@ -116,6 +117,7 @@ class OneReview {
 
   // Returns false if the user ends the review.
   bool Ask() {
+    print_(WarningsText(pending_.transcript, pending_.warnings));
     for (at_ = 0; at_ < decisions_.size();) {
       print_(Concat("\nchange ", at_ + 1, " of ", decisions_.size(), "\n",
                     Described(pending_, changes_, at_, view_), kKeys));
@@ -175,7 +177,7 @@ std::string DescribePending(const Pending& pending, const View& view) {
   for (size_t group = 0; group < all.groups.size(); ++group) {
     ConcatTo(&text, text.empty() ? "" : "\n", Described(pending, all, group, view));
   }
-  return text;
+  return text + WarningsText(pending.transcript, pending.warnings);
 }
 
 Reviewed Review(const std::vector<Pending>& all, const View& view, const NextKey& next_key,
@@ -204,7 +206,11 @@ Reviewed DecideAll(const std::vector<Pending>& all, Decision decision, const Pri
   Reviewed reviewed;
   for (const Pending& pending : all) {
     const size_t count = GroupedChanges(pending).groups.size();
+    const size_t accepted = reviewed.accepted;
     CarryOut(pending, std::vector<Decision>(count, decision), print, &reviewed);
+    if (reviewed.accepted > accepted)
+      print(WarningsText(pending.transcript,
+                         Renumbered(pending.warnings, pending.before, pending.after)));
   }
   return reviewed;
 }

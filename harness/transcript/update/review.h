@@ -16,8 +16,8 @@ struct View {
   size_t columns = 80;
 };
 
-// Returns all changes of one transcript as text: what differs, and which request was answered.
-// If they no longer fit the transcript, the text says only that.
+// Returns all changes of one transcript as text: what differs, and which request was answered. The
+// warnings follow. If they no longer fit the transcript, the text says only that.
 std::string DescribePending(const Pending& pending, const View& view);
 
 // Returns the next key that the user presses; 'q' if there will be none.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <variant>
@@ -10,23 +11,13 @@
 #include "common/json/nested_limits.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/common.h"
+#include "harness/transcript/match/member_index.h"
 #include "harness/transcript/update/roles.h"
 
 namespace tidemark::transcript {
 namespace {
 
 using json::Json;
-
-// Returns whether the body that came is of the expected type. If the expected body names no type,
-// its other fields have to tell.
-bool IsOfExpectedType(const Json& expected, const Json& actual) {
-  if (const Json* const type = expected.Find("type"))
-    return actual.Find("type") != nullptr && SameJson(*type, *actual.Find("type"), nullptr);
-  return !IsOpen(expected) ||
-         std::ranges::all_of(expected.members(), [&](const Json::Member& member) {
-           return member.first == "..." || actual.Find(member.first) != nullptr;
-         });
-}
 
 // Returns `expected` with null in the place of all values but captures.
 Json OnlyCaptures(Json expected) {
@@ -53,6 +44,19 @@ Json InheritedPatterns(Json expected, const Json& actual) {
     }
   }
   return expected;
+}
+
+// Returns `with_roles`, but with the user's own spelling of each field that still fits what `came`.
+Json KeepTyped(const Json& typed, const Json& came, Json with_roles) {
+  if (typed == came) return came;
+  if (!typed.is_object() || !came.is_object()) return with_roles;
+  const MemberIndex typed_members(typed), came_members(came);
+  for (auto& [key, value] : with_roles.mutable_members()) {
+    const Json* const old = typed_members.Find(key);
+    const Json* const now = came_members.Find(key);
+    if (old != nullptr && now != nullptr) value = KeepTyped(*old, *now, std::move(value));
+  }
+  return with_roles;
 }
 
 // Collects the replacement of each expected line, and the texts that are inserted after lines.
@@ -122,9 +126,16 @@ class Editor {
     const std::vector<Json> jsons = ActualJsons(block, actual, actual_end);
     std::vector<Json> lines;
     for (size_t i = expected; i < expected_end; ++i) lines.push_back(JsonOf(block.expected[i]));
+    // A line without in_reply_to would also pair with the reply to an inserted request.
+    std::set<std::optional<size_t>> answered;
+    for (size_t j = actual; j < actual_end; ++j) answered.insert(block.actual[j].expected);
     const Pairs pairs = LongCommon(
         lines.size(), jsons.size(),
-        [&](size_t i, size_t j) { return SameExchange(lines[i], jsons[j]); },
+        [&](size_t i, size_t j) {
+          const size_t line = block.expected[expected + i];
+          return SameExchange(lines[i], jsons[j]) &&
+                 (!answered.contains(line) || block.actual[actual + j].expected == line);
+        },
         [&] { return FindExchangeCandidates(lines, jsons); });
     size_t from_expected = expected, from_actual = actual;
     for (const auto& [same_expected, same_actual] : pairs) {
@@ -144,7 +155,7 @@ class Editor {
     for (; expected < expected_end; ++expected) removed_.insert(block.expected[expected]);
     for (; actual < actual_end; ++actual) {
       at_ = std::max(at_, CauseOf(block, block.actual[actual].arrived));
-      inserted_[at_].push_back(Insertion(block.actual[actual].text));
+      inserted_[at_].push_back(&block.actual[actual]);
     }
   }
 
@@ -180,13 +191,14 @@ class Editor {
     absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
     if (!json.ok()) return actual;
     Captures captures = CapturesAt(line);
-    Json expected = WithPatterns(InheritedPatterns(JsonOf(line), *json), *json, &captures);
-    return Written(actual, roles_.Apply(std::move(expected), actual, line), *json);
+    const Json expected = WithPatterns(InheritedPatterns(JsonOf(line), *json), *json, &captures);
+    return Written(actual, KeepTyped(JsonOf(line), expected, roles_.Apply(expected, actual, line)),
+                   *json);
   }
 
-  std::string Insertion(const std::string& actual) const {
+  std::string Insertion(const std::string& actual, size_t line) const {
     absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
-    return json.ok() ? Written(actual, roles_.Apply(EscapeLiteral(*json), actual, at_), *json)
+    return json.ok() ? Written(actual, roles_.Apply(EscapeLiteral(*json), actual, line), *json)
                      : actual;
   }
 
@@ -209,7 +221,10 @@ class Editor {
     }
     auto inserted = inserted_.find(i);
     if (inserted == inserted_.end()) return;
-    for (const std::string& text : inserted->second) Add(text);
+    for (const Actual* actual : inserted->second) {
+      const bool has_moved = actual->expected && removed_.contains(*actual->expected);
+      Add(has_moved ? Replacement(*actual->expected, actual->text) : Insertion(actual->text, i));
+    }
   }
 
   void Add(const std::string& text) {
@@ -228,7 +243,7 @@ class Editor {
   size_t last_ = 0;    // the last line that the blocks so far concern
   std::map<size_t, std::string> replaced_;
   std::set<size_t> removed_;
-  std::map<size_t, std::vector<std::string>> inserted_;
+  std::map<size_t, std::vector<const Actual*>> inserted_;
   Rewritten out_;
 };
 

@@ -20,9 +20,9 @@ struct Rewritten {
 // Within each block, as many expected lines as possible that match what came, in order, stay as
 // they are. Of the others, a line is replaced by another answer to the same request (see
 // SameExchange) if there is one, and removed otherwise. Whatever else came is inserted after the
-// line that caused it. A line that is replaced keeps its patterns where they fit the new values,
-// but a reply of another type inherits no wildcards. New lines have the file's redactions and
-// roles. `captures` are those with which the lines were compared.
+// line that caused it. A line that is replaced or moved keeps its patterns where they fit the new
+// values, but a reply of another type inherits no wildcards. New lines have the file's redactions
+// and roles. `captures` are those with which the lines were compared.
 Rewritten Rewrite(const Script& script, const std::vector<Block>& blocks, MatchMode mode,
                   const KnownCaptures& captures = {});
 

@@ -101,7 +101,7 @@ std::vector<std::string> MessagesOf(const Played& played) {
 }  // namespace
 
 absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confirmations) {
-  options.tolerant = true;
+  options.tolerant = options.skips_orphans = true;
   const std::string original = text;
   bool seen = false;
   std::string last;
@@ -132,6 +132,7 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
       seen = rewritten.removed <= rewritten.added;
     }
     removals += played.mismatch && played.mismatch->kind == Mismatch::Kind::kNothing ? 1 : 0;
+    options.skips_orphans = false;  // such a line now stands for a message that has come
     options.skips_missing_lines = removals >= kSingleRemovals;
     passed = changed ? 0 : passed + 1;
     rounds -= changed ? 1 : 0;

@@ -13,6 +13,7 @@
 #include "harness/transcript/match/assign.h"
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/match/member_index.h"
+#include "harness/transcript/match/pairing.h"
 #include "harness/transcript/script/pattern.h"
 
 namespace tidemark::transcript {
@@ -177,6 +178,10 @@ std::string LeaveNumbersOpen(const Script& before, const Script& after) {
   Edits edits(after);
   std::set<std::string_view> old;
   for (const ScriptLine& line : before.lines) old.insert(line.text);
+  std::map<const ScriptLine*, const Json*> old_bodies;
+  for (const ChangedReply& reply : ChangedReplies(before, after)) {
+    if (reply.before != nullptr) old_bodies[reply.after] = JsonOf(reply.before).Find("body");
+  }
   const bool talks_to_others = TalksToOthers(after);
   bool has_roles = false;
   const auto varies = [&](const std::string& field) {
@@ -188,8 +193,10 @@ std::string LeaveNumbersOpen(const Script& before, const Script& after) {
     if (!std::holds_alternative<Expected>(line.step) || old.contains(line.text)) continue;
     const Json* const body = JsonOf(&line).Find("body");
     if (body == nullptr || body->Find("in_reply_to") == nullptr) continue;
+    const Json* const old_body = old_bodies[&line];
     std::vector<Redaction> numbers;
     for (const auto& [field, value] : body->members()) {
+      if (old_body != nullptr && SameMember(*old_body, *body, field)) continue;
       if (value.is_number() && varies(field)) numbers.push_back({{"body", field}, "<any>"});
     }
     if (!numbers.empty()) edits.Replace(&line, Redacted(JsonOf(&line), numbers).Spaced());

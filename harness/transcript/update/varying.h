@@ -24,7 +24,8 @@ std::string InCommon(const Script& before, const Script& after);
 // Returns `after` with "<any>" as the `msg_id` of each new answer, if the nodes can talk to others.
 // Most nodes count all their messages, so it depends on how much gossip there has been, even if two
 // runs agree. Below `roles`, the same holds for indexes, terms and `waited_ms`, because they
-// depend on how long the election has taken.
+// depend on how long the election has taken. A number that `before` expects in the same reply
+// stays.
 std::string LeaveNumbersOpen(const Script& before, const Script& after);
 
 // Returns a value with patterns that matches both. Only `before` may have patterns of its own,

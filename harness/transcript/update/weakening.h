@@ -1,0 +1,19 @@
+// Finds the changes with which an update would let a broken node pass.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_WEAKENING_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_WEAKENING_H_
+
+#include <string>
+#include <vector>
+
+#include "harness/transcript/script/script.h"
+#include "harness/transcript/update/settle.h"
+
+namespace tidemark::transcript {
+
+// Warns of each request whose expected line changes, if the new line records a stale read or
+// demands less than the old line. The line numbers are those of `settled.script`.
+std::vector<std::string> WeakenedReplies(const Script& before, const Settled& settled);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_WEAKENING_H_

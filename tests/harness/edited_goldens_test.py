@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""Updates and reviews transcripts after an edit, or while the node is broken."""
+import re
+import unittest
+
+from golden_case import ONE, REAL_TIME, THREE, VARIANT, GoldenCase, ask, reply
+from rig.programs import HARNESS
+from rig.terminal import Terminal
+
+STRICT_UPDATE = "--update", "--fail-on-warning"
+WAIT = {"advance_ms": 600}
+OLD = ask("write", 1, key="x", value="old")
+NEW = ask("write", 2, key="x", value="new")
+ECHO = ask("echo", 9, echo=1)
+
+
+class Edits(GoldenCase):
+    CUT = {"partition": [["n1"]]}, WAIT
+
+    def test_a_write_still_ends_before_the_fault_below_its_line(self):
+        done = reply(type="write_ok", in_reply_to=1)
+        for name, lines in {
+            "an echo above": [ECHO, OLD, done],
+            "an echo between": [OLD, ECHO, done],
+            "an echo in turn": [{"in_turn": True}, OLD, ECHO, done],
+            "a reused msg_id": [ask("echo", 1, echo=1), OLD, done],
+            "no in_reply_to": [OLD, ECHO, reply(type="write_ok")],
+            "no type": [ECHO, OLD, reply(commit_index=99)],
+            "any order": [ECHO, OLD, NEW, {"any_order": True}, reply(type="write_ok", in_reply_to=2), done],
+            "an edited msg_id": [NEW, done],
+            "an edited node": [ECHO, {**OLD, "dest": "n2"}, done],
+        }.items():
+            with self.subTest(name):
+                self.replay(0, [THREE, *lines, *self.CUT], *STRICT_UPDATE)
+                self.assertEqual(self.lines()[-2:], [*self.CUT])
+                self.harness(0, "replay", "t")
+
+    def test_the_line_of_a_deleted_request_lets_no_time_pass(self):
+        lines = [THREE, {"never": reply(type="error")}, OLD, reply(type="write_ok"), self.CUT[0], NEW,
+                 {"advance_ms": 1}, {"heal": True}, reply(type="write_ok", in_reply_to=2)]
+        self.replay(0, [*lines[:6], reply(type="echo_ok", in_reply_to=9), *lines[6:]], *STRICT_UPDATE)
+        self.assertEqual(self.lines(), lines)
+
+    def test_a_line_that_moves_keeps_its_captures(self):
+        done = reply(type="write_ok", commit_index="$index")
+        self.replay(0, [THREE, OLD, WAIT, ECHO, done, ask("ryw_read", 2, key="x", last_write_index="$index")],
+                    *STRICT_UPDATE)
+        self.assertEqual(self.lines()[3:5], [done, ECHO])
+
+    def test_numbers_and_names_that_still_match_stay_as_typed(self):
+        node = self.node(VARIANT % "def reply(self, request, **body): super().reply(request, **body, waited_ms=0)")
+        lines = [ONE, {"roles": ["$L"]}, NEW, reply(type="write_ok"), ask("ryw_read", 3, "$L", key="x")]
+        typed = {"in_reply_to": 3, "served_by": "n1", "waited_ms": 0}
+        self.replay(0, [*lines, reply(value="nwe", **typed)], *STRICT_UPDATE, *REAL_TIME, node)
+        self.assertEqual(self.lines()[-1], reply(value="new", **typed))
+
+
+class BrokenNodes(GoldenCase):
+    WRITES = (THREE, OLD, reply(type="write_ok"), WAIT, {"hold_entries": "n2"}, NEW, reply(type="write_ok"))
+    READ = ask("ryw_read", 3, "n2", key="x", last_write_index=2)
+    SERVED = reply("n2", type="ryw_read_ok", value="new", served_by="n1")
+
+    def answering(self, fields):
+        return self.node(VARIANT % f"def stop_waiting(self, read, _): self.reply(read, {fields})")
+
+    def assert_all_warn(self, lines, node, words):
+        def warnings(said):
+            return re.findall(r"t.jsonl:\d+: warning: .*", said)
+
+        (warning,) = warnings(self.replay(1, lines, node, *STRICT_UPDATE))
+        self.assertRegex(warning, f":8: .*{words}")
+        self.assertEqual(self.lines(), lines)
+        for status, *command in (1, "replay", node), (0, "diff"), (0, "review", "--accept"):
+            self.assertEqual(warnings(self.harness(status, *command, "t")), [warning], command)
+        self.assertEqual(warnings(self.replay(0, lines, node, "--update")), [warning])
+        self.harness(0, "replay", "t", node, *STRICT_UPDATE)
+
+    def test_a_stale_read_gets_a_warning_until_it_is_recorded(self):
+        for fields in ("type='ryw_read_ok', value='old'", "type='ryw_read_ok'", "type='error', code=20.0",
+                       "type='ryw_read_ok', value='new', served_by='n2', follower_applied_index=1.0"):
+            with self.subTest(fields):
+                self.assert_all_warn([*self.WRITES, self.READ], self.answering(fields), "stale read")
+
+    def test_a_change_that_demands_less_gets_a_warning(self):
+        for fields, words in ("type='error', code=11", "an error"), ("type='ryw_read_ok', value='new'", "served_by"):
+            with self.subTest(fields):
+                self.assert_all_warn([*self.WRITES, self.READ, self.SERVED], self.answering(fields), words)
+
+    def test_the_reply_of_a_silent_node_is_not_removed_without_a_warning(self):
+        lines = [ONE, {"check": "ryw"}, OLD, ask("ryw_read", 2, key="x"), ask("ryw_read", 3, key="y"), reply()]
+        node = self.node(VARIANT % "def serve(self, read, waited): read['key'] == 'y' or super().serve(read, waited)")
+        self.assertIn(":5: warning: this request got no reply", self.replay(1, lines, node, *STRICT_UPDATE))
+        self.assertEqual(self.lines(), lines)
+
+    def test_an_old_value_is_not_stale_if_the_read_allows_it_or_it_is_written_again(self):
+        node = self.answering("type='ryw_read_ok', value='old', served_by='n2', follower_applied_index=0")
+        for lines in ([ask("ryw_read", 3, "n2", key="x", last_write_index=1)],
+                      [self.READ, ask("write", 4, key="x", value="old")]):
+            self.replay(0, [*self.WRITES, *lines], node, *STRICT_UPDATE)
+
+    def test_a_key_that_was_deleted_or_has_expired_is_not_stale(self):
+        for removal in (ask("delete", 2, key="x"), ask("txn", 2, txn=[["w", "x", None]]),
+                        ask("write", 2, key="x", value=1, ttl_ms=1)):
+            self.replay(0, [ONE, OLD, WAIT, removal, WAIT, ask("read", 3, key="x")], *STRICT_UPDATE)
+
+    def test_a_review_warns_before_it_asks_and_until_the_change_is_decided(self):
+        node = self.answering("type='ryw_read_ok', value='old'")
+        for keys, stays in ("as", True), ("sr", False):
+            self.replay(1, [THREE, ECHO, *self.WRITES[1:], self.READ], node)
+            with Terminal([HARNESS, "review"], cwd=self.folder) as terminal:
+                self.assertIn("t.jsonl:9: warning", terminal.until("q quit"))
+                terminal.press(keys[0])
+                terminal.until("q quit")
+                terminal.press(keys[1])
+                terminal.until_closed()
+            self.assertEqual(re.findall(r":(\d+): warning", self.harness(0, "diff")), ["10"] if stays else [])
+
+
+if __name__ == "__main__":
+    unittest.main()
