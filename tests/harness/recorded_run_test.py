@@ -139,6 +139,20 @@ class OwnNodes(InFolder):
         self.assertIn("reproduces 32 of the 32 answers", self.errors)
         self.harness("replay", "--match", "bytes", "--repeat", "3", "merged.jsonl")
 
+    def test_a_golden_gives_its_last_request_time(self) -> None:
+        self.record([], [{"delay_ms": 5}, message("c1", "n1", "write", msg_id=1, key="x", value=1), {"advance_ms": 500},
+                         message("c1", "n1", "write", msg_id=2, key="x", value=2),
+                         {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [2]}}])
+        self.assertEqual(len(answers(self.merge("--golden", "recorded/"))), 2)
+        self.harness("replay", "--fail-on-warning", "merged.jsonl")
+
+    def test_a_golden_has_no_cut_that_touches_nothing(self) -> None:
+        first: Line = {"partition": [["n1", "n2"], ["n3"]]}
+        self.record([], [message("c1", "n1", "write", msg_id=1, key="x", value=1), {"advance_ms": 500},
+                         first, {"advance_ms": 1000}, {"partition": [["n2"]]}, {"advance_ms": 1000}])
+        self.assertEqual(faults(self.merge("--golden", "recorded/")), [first, {"heal": True}])
+        self.harness("replay", "--fail-on-warning", "merged.jsonl")
+
     def test_an_update_completes_requests_of_which_a_kill_took_one(self) -> None:
         self.record([], [message("c1", "n1", "write", msg_id=1, key="x", value=1), {"advance_ms": 200},
                          {"partition": [["n3"]]}, message("c1", "n3", "read", msg_id=2, key="x"),

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "harness/recording/directive_text.h"
 #include "harness/recording/golden/effect_order.h"
 #include "harness/recording/golden/golden.h"
+#include "harness/recording/golden/idle_faults.h"
 #include "harness/recording/golden/stage.h"
 #include "harness/transcript/script/fill_in.h"
 #include "harness/transcript/script/pattern.h"
@@ -37,7 +39,9 @@ class Take {
       stage_.Pass(due - stage_.Now());
       Do(action, due);
     }
-    stage_.Pass(Duration());
+    // The recording may end during a request, and a silence without any time would check nothing.
+    const Time end = stage_.Now() + kAnswerTimeout;
+    for (const size_t index : sent_at_[stage_.Now()]) stage_.Await(index, end - stage_.Now());
     CatchUp();
     if (!stage_.status().ok()) return stage_.status();
     for (const auto& [index, request] : sent_) {
@@ -84,6 +88,7 @@ class Take {
     Write(transcript::KeepFromFilling(InputLine(request, body)));
     stage_.Send(index, request, body);
     sent_.emplace_back(index, request);
+    if (request.msg_id) sent_at_[stage_.Now()].push_back(index);
   }
 
   // Chance decides elections, and what a fault does depends on whether it hits the leader.
@@ -130,6 +135,7 @@ class Take {
   Time stated_;
   bool caught_up_ = false;  // nothing was done since the last CatchUp
   std::vector<std::pair<size_t, Asked>> sent_;
+  std::map<Time, std::vector<size_t>> sent_at_;  // the requests that need an answer
   int64_t hand_overs_ = 0;
   Golden golden_;
 };
@@ -165,7 +171,7 @@ absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::Pl
   if (!script.ok()) return script.status();
   const transcript::Played played = transcript::Play(*script, options);
   if (!played.run.ok()) return played.run;
-  if (!played.mismatch) return *std::move(best);
+  if (!played.mismatch) return WithoutIdleFaults(*std::move(best), played.warnings);
   return absl::UnavailableError(Concat(
       "the nodes do not answer in the same way twice in virtual time: ", played.mismatch->actual));
 }

@@ -11,6 +11,7 @@
 #include "harness/recording/directive_text.h"
 #include "harness/recording/golden/effect_order.h"
 #include "harness/recording/golden/golden.h"
+#include "harness/recording/golden/idle_faults.h"
 #include "harness/recording/golden/stage.h"
 #include "harness/recording/message_text.h"
 #include "harness/transcript/lines.h"
@@ -106,7 +107,7 @@ class Serializer {
       if (!passes.ok()) return passes.status();
       if (!*passes) passed = -1;
     }
-    return Result();
+    return WithoutIdleFaults(Result(), warnings_);
   }
 
  private:
@@ -186,6 +187,7 @@ class Serializer {
   // Lets each request copy its fields from earlier answers. An expected line can capture only a
   // field that its answer has had in every run, so each further run may change the choice.
   void ChooseCaptures() {
+    for (Learned& one : learned_) one.gives.clear();
     std::set<size_t> earlier;
     for (const Action& action : order_) {
       if (action.kind == Action::Kind::kFault || learned_[action.request].left_out) continue;
@@ -275,7 +277,10 @@ class Serializer {
     if (!script.ok()) return script.status();
     const transcript::Played played = transcript::Play(*script, options_);
     if (!played.run.ok()) return played.run;
-    if (!played.mismatch) return true;
+    if (!played.mismatch) {
+      warnings_ = played.warnings;
+      return true;
+    }
     const transcript::Mismatch& mismatch = *played.mismatch;
     const auto index = expecting.find(mismatch.line);
     const absl::StatusOr<Json> actual = json::ParseJson(mismatch.actual, json::kNestedLimits);
@@ -331,10 +336,11 @@ class Serializer {
   const transcript::PlayOptions& options_;
   const Duration quiet_;  // until the nodes have told each other what they know
   std::vector<Action> order_;
-  std::vector<Learned> learned_;  // by request
-  std::set<std::string> sets_;    // fields whose lists come in any order
-  bool may_refuse_ = false;       // some node has said that it is not ready
-  bool passes_on_ = false;        // another node has answered than the one that was asked
+  std::vector<Learned> learned_;       // by request
+  std::set<std::string> sets_;         // fields whose lists come in any order
+  bool may_refuse_ = false;            // some node has said that it is not ready
+  bool passes_on_ = false;             // another node has answered than the one that was asked
+  std::vector<std::string> warnings_;  // of the last replay that passed
   int runs_ = 0;
   int backtracks_ = 0;
 };
