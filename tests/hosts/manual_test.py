@@ -50,6 +50,8 @@ class Running(Deployment):
         self.rotate_the_token(replica)
         self.renew_the_certificates()
         self.upgrade(replica)
+        replica.power_off()
+        self.change_the_cas()
         self.finish()
 
     def monitor_and_balance(self):
@@ -129,6 +131,19 @@ class Running(Deployment):
         for renew in block("install#certificates-and-access-tokens", "certs certs"), block("operations#tls-and-access", "certs certs"):
             self.own.type(renew)
         self.assertEqual(self.own.type("cat tokens"), tokens)
+        self.install_certificates()
+
+    def change_the_cas(self):
+        self.own.type("cp certs/client-ca.pem former-ca.pem")
+        for step in (block("operations#changing-a-ca", "certs new"), block("operations#changing-a-ca", "find"),
+                     block("operations#changing-a-ca", "rm ")):
+            self.own.type(step)
+            self.install_certificates()
+            self.own.copy("certs/client-ca.pem", self.shop.host)
+        self.nodes["n1"].type(inline("install#the-service", "restart"))  # open connections would hide a wrong CA
+        self.assertFalse(self.own.succeeds("tidemark --ca former-ca.pem members"))
+
+    def install_certificates(self):
         for node, host in self.nodes.items():
             self.own.copy(f"certs/peer-ca.pem certs/{node}.* certs/{node}-client.*", host)
             host.type(filled(block("operations#renewing-and-revoking", "certs/"), {"id=n1": f"id={node}"}))
@@ -183,6 +198,7 @@ class Members(Deployment):
     def move_with_the_data(self):
         old, new = self.nodes["n3"], self.prepare_machine_for_n3("db6", "10.0.0.6")
         old.type(block("members#move-a-node-with-its-data", "umask"))
+        self.assertFalse(new.succeeds(block("members#move-a-node-with-its-data", "enable")))  # the copy was forgotten
         old.copy("n3.tar", new)
         new.type(block("members#move-a-node-with-its-data", "enable"))
         self.await_health()
@@ -224,10 +240,10 @@ class Backups(Deployment):
         self.nodes["n3"].type(inline("backup#restore-it", "disable"))
         self.nodes["n3"].type(filled(linked("backup#restore-it", "move its data"), {"id=n1": "id=n3"}))
         self.dist = dist()
-        new = {f"n{number}": self.host(f"new{number}", f"10.0.0.{number}") for number in "12"}
+        self.nodes |= {f"n{number}": self.host(f"new{number}", f"10.0.0.{number}") for number in "12"}
         of_old_cluster = self.shop.written()
-        for node, host in new.items():
-            self.configure(node, host, linked("backup#restore-it", "configure"))
+        for node, host in self.nodes.items():
+            self.configure(node, host, linked("backup#restore-it", "Configure"))
             self.assertFalse(host.succeeds("sudo systemctl is-active tidemark"), "a node runs before its restore")
         for node, host in self.nodes.items():
             vault.copy("tidemark.backup", host)
@@ -318,7 +334,7 @@ class Recovery(Deployment):
         self.assertIn("File exists", host.type(block("recover#putting-a-directory-back"), status=1))
         host.type(linked("recover#putting-a-directory-back", "move the existing"))
         host.type(block("recover#putting-a-directory-back"))
-        host.type(inline("install#the-service", "systemctl start"))
+        host.type(inline("recover#putting-a-directory-back", "systemctl start"))
         self.await_health()
 
     def empty_a_node(self):

@@ -1,6 +1,6 @@
 """Separate hosts on one machine. Each has its own address, name, users, files and systemd.
 
-A test calls `isolate`, which starts the test again in namespaces where the machine's files are read-only and no route
+A test calls `isolate`, which starts the test again in namespaces where the machine's root is read-only and no route
 leads out. The hosts are nested in these namespaces, so the kernel ends the hosts and frees their files with the test.
 """
 
@@ -44,6 +44,7 @@ def skip(reason: str) -> NoReturn:
 def isolate(*programs: str) -> None:
     """Returns only in the isolated copy of the test. `programs` are those that the test runs on hosts."""
     if "HOSTS_CGROUP" in os.environ:
+        assert os.getppid() == 1, "HOSTS_CGROUP is set outside the test's namespaces"
         try:
             Host("probe", "10.0.0.254").destroy()
         except (OSError, HostError) as error:
