@@ -154,5 +154,6 @@ python_test(
         ("rolling_316dc22c_test", "316dc22c"),
         ("rolling_e8bb32c7_test", "e8bb32c7"),
         ("rolling_fbb5706c_test", "fbb5706c"),
+        ("rolling_79f7e9b0_test", "79f7e9b0"),
     ]
 ]

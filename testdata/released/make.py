@@ -509,8 +509,10 @@ SAMPLES_OF_0_7 = {**SAMPLES_OF_0_6, "kept_reads": limited_reads, "far": far_foll
 SAMPLES_OF_0_8 = {**SAMPLES_OF_0_7, "moving": moving_sessions, "compressed": compressed_load, "lists": growing_lists}
 SAMPLES_OF_0_9 = {**SAMPLES_OF_0_8, "moving": expiring_markers,
                   "compact": functools.partial(web_sessions, sites=("express", "fastify"), compact=True)}
+SAMPLES_OF_0_10 = {**SAMPLES_OF_0_9, "deletions": waiting_deletions, "lagging": lagging_follower}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
-    "fbb5706c": {**SAMPLES_OF_0_9, "deletions": waiting_deletions, "lagging": lagging_follower},
+    "79f7e9b0": SAMPLES_OF_0_10,
+    "fbb5706c": SAMPLES_OF_0_10,
     "e8bb32c7": {**SAMPLES_OF_0_9, "deletions": functools.partial(waiting_deletions, refuses_reads=True),
                  "lagging": functools.partial(lagging_follower, overfills=True)},
     "316dc22c": SAMPLES_OF_0_8,
