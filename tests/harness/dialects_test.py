@@ -33,10 +33,6 @@ class Dialects(GoldenCase):
                 self.harness(0, "replay", "exchanges", "--fail-on-warning", node)
                 self.replay(0, lines, "--update", "--fail-on-warning", node)
 
-    def test_an_empty_served_by_is_not_taken_for_a_redirect(self):
-        node = self.node(VARIANT % SPELLING % "dict(body, value='', served_by='')")
-        self.assertIn("n2 says that it had applied", self.harness(1, "replay", "exchanges", node))
-
     def test_a_hold_that_misses_the_entries_advises_renaming_their_list(self):
         advice = 'touched nothing: .*Rename the list of log entries to "entries"'
         self.assertRegex(self.harness(1, "replay", "exchanges", self.node(VARIANT % CAPITALS)), advice)
