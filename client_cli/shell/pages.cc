@@ -68,9 +68,10 @@ std::optional<KeyPage> KeysToComplete(const std::string& prefix, const ShellOpti
   const client::AttemptsResult attempts =
       sender.Run(sender.PlannedRead(client::CallOf(scan, session), kMax));
   const auto* const ok = ReplyAs<protocol::ScanOk>(attempts);
-  if (ok == nullptr)
+  if (ok == nullptr) {
     return attempts.reply ? AllowedKeysWith(prefix, attempts.reply->body, options, sender, session)
                           : std::nullopt;
+  }
   options.on_answer();
   KeyPage page{.more = !ok->page.next.empty()};
   for (const protocol::PageItem& item : ok->page.items) {

@@ -5,6 +5,7 @@
 
 #include "client/describe.h"
 #include "client/reply.h"
+#include "client_cli/output/keys.h"
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
 
