@@ -31,9 +31,10 @@ Golden WithoutIdleFaults(Golden golden, const std::vector<std::string>& warnings
       ConcatTo(&golden.text, line.text, "\n");
     }
   }
-  if (removed > 0)
+  if (removed > 0) {
     golden.remarks.push_back(
         Concat("Faults left out, because they touched nothing: ", removed, "."));
+  }
   return golden;
 }
 

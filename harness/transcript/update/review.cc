@@ -208,9 +208,10 @@ Reviewed DecideAll(const std::vector<Pending>& all, Decision decision, const Pri
     const size_t count = GroupedChanges(pending).groups.size();
     const size_t accepted = reviewed.accepted;
     CarryOut(pending, std::vector<Decision>(count, decision), print, &reviewed);
-    if (reviewed.accepted > accepted)
+    if (reviewed.accepted > accepted) {
       print(WarningsText(pending.transcript,
                          Renumbered(pending.warnings, pending.before, pending.after)));
+    }
   }
   return reviewed;
 }

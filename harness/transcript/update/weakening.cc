@@ -47,9 +47,10 @@ std::string HowItDemandsLess(const ChangedReply& reply) {
   if (reply.after == nullptr)
     return "this request got no reply, so the change removes its expected line";
   const bool is_error = IsError(reply.after->text);
-  if (is_error != IsError(reply.before->text))
+  if (is_error != IsError(reply.before->text)) {
     return is_error ? "the change expects an error for this request, which had to succeed before"
                     : "";
+  }
   std::vector<std::string> paths;
   AddOpenedFields(std::get<Expected>(reply.before->step).json,
                   std::get<Expected>(reply.after->step).json, "", &paths);
@@ -74,10 +75,11 @@ std::vector<std::string> WeakenedReplies(const Script& before, const Settled& se
     const std::string what = stale.contains(line) && reply.after != nullptr
                                  ? "the change records a stale read: " + stale.at(line)
                                  : HowItDemandsLess(reply);
-    if (!what.empty())
+    if (!what.empty()) {
       warnings.push_back(
           WarningAt(settled.script.lines[line],
                     what + ". If you do not mean that, fix the node and leave this change out"));
+    }
   }
   return warnings;
 }
