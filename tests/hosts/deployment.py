@@ -41,6 +41,7 @@ def earlier_dist() -> pathlib.Path:
 def copy_dist(folder: pathlib.Path, host: Host) -> None:
     (target := host.files / HOME / "dist").mkdir(exist_ok=True)
     for file in folder.iterdir():
+        (target / file.name).unlink(missing_ok=True)
         # Links spare the memory that holds the hosts' files.
         (os.link if file.stat().st_dev == target.stat().st_dev else shutil.copy)(file, target / file.name)
 
