@@ -33,6 +33,14 @@ class Dialects(GoldenCase):
                 self.harness(0, "replay", "exchanges", "--fail-on-warning", node)
                 self.replay(0, lines, "--update", "--fail-on-warning", node)
 
+    def test_an_update_warns_if_a_checked_field_becomes_unset(self):
+        expected = {"src": "n1", "dest": "c1", "body": {"in_reply_to": 1, "served_by": "n1", "...": "<any>"}}
+        for name, spelling in DIALECTS.items():
+            with self.subTest(name):
+                said = self.replay(1, [THREE, ask("write", key="x", value="new"), expected], "--update",
+                                   "--fail-on-warning", self.node(VARIANT % SPELLING % spelling))
+                self.assertIn("no longer checks body.served_by", said)
+
     def test_a_hold_that_misses_the_entries_advises_renaming_their_list(self):
         advice = 'touched nothing: .*Rename the list of log entries to "entries"'
         self.assertRegex(self.harness(1, "replay", "exchanges", self.node(VARIANT % CAPITALS)), advice)

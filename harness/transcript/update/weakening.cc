@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_join.h"
+#include "cluster/plain_reply.h"
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
 #include "harness/transcript/match/member_index.h"
@@ -41,6 +42,15 @@ void AddOpenedFields(const Json& before, const Json& after, const std::string& p
   }
 }
 
+// Returns the line's message without the fields that are unset, such as Go's `"served_by": ""`.
+Json WithoutUnsetFields(const ScriptLine& line) {
+  Json message = std::get<Expected>(line.step).json;
+  for (auto& [name, field] : message.mutable_members()) {
+    if (name == "body") field = cluster::NormalizeReply(field);
+  }
+  return message;
+}
+
 std::string HowItDemandsLess(const ChangedReply& reply) {
   constexpr size_t kMaxBytes = 200;
   if (reply.before == nullptr) return "";
@@ -52,8 +62,7 @@ std::string HowItDemandsLess(const ChangedReply& reply) {
                     : "";
   }
   std::vector<std::string> paths;
-  AddOpenedFields(std::get<Expected>(reply.before->step).json,
-                  std::get<Expected>(reply.after->step).json, "", &paths);
+  AddOpenedFields(WithoutUnsetFields(*reply.before), WithoutUnsetFields(*reply.after), "", &paths);
   if (paths.empty()) return "";
   return Concat("with the change, the test no longer checks ",
                 json::Shortened(absl::StrJoin(paths, ", "), kMaxBytes),
