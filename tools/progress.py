@@ -19,6 +19,7 @@ PROGRESS = re.compile(
     rb"\[[\d,]+ / [\d,]+\] |(Loading|Analyzing|Computing main repo mapping):|Starting local Bazel server"
     rb"|Extracting Bazel installation|\.\.\. still trying to connect|INFO: Build completed successfully")
 DETAIL = re.compile(rb"    (currently loading:|Fetching) ")
+TESTS_TO_RUN = re.compile(rb"INFO: Found (?:.* and )?(\d+) test target")
 BAZELS_TEST_COUNT = re.compile(rb"[\d,]+ / [\d,]+ tests[^;]*; +")
 
 
@@ -49,6 +50,7 @@ class TestCounts:
 class Progress:
     def __init__(self, events_path: str = os.devnull) -> None:
         self._tests = TestCounts(events_path)
+        self._tests_to_run = 0  # The events also name the tests that --nobuild_tests_only builds and a filter leaves out.
         self.due_s: float = INTERVAL_S
         self._latest = b"starting Bazel"
         self._latest_s = 0.0
@@ -59,6 +61,8 @@ class Progress:
         *lines, self.incomplete_line = (self.incomplete_line + received).split(b"\n")
         shown = []
         for line in lines:
+            if found := TESTS_TO_RUN.match(line):
+                self._tests_to_run = int(found[1])
             if PROGRESS.match(line):
                 self._latest, self._latest_s = re.sub(rb"; \d+s .*", b"", line), elapsed_s
             elif not DETAIL.match(line):
@@ -78,7 +82,7 @@ class Progress:
             return age + self._latest
         failures = b" (%d failed)" % tests.failed if tests.failed else b""
         report = b"" if is_old else b"; " + BAZELS_TEST_COUNT.sub(b"", self._latest)
-        return b"%d of %d tests finished%s%s" % (tests.finished, tests.selected, failures, report)
+        return b"%d of %d tests finished%s%s" % (tests.finished, self._tests_to_run or tests.selected, failures, report)
 
 
 def main() -> None:

@@ -55,6 +55,11 @@ class WithoutATerminal(InFolder):
             events.write(written.encode())
             self.assertEqual(progress.feed(said, second), shown)
 
+    def test_tests_that_are_only_built_are_left_out_of_the_total(self):
+        (self.dir / "events").write_text(THREE_TESTS_AND_A_LIBRARY + finished("PASSED"))
+        shown = Progress(self.dir / "events").feed(b"INFO: Found 12 targets and 2 test targets...\n", 30)
+        self.assertIn(b"0:30 1 of 2 tests finished", shown)
+
     def test_the_tests_are_counted_in_the_file_that_bazel_is_given(self):
         (self.dir / "events").write_text(THREE_TESTS_AND_A_LIBRARY + finished("PASSED"))
         self.write("bin/bazel", "#!/bin/sh\necho '[7 / 9] Testing //a' >&2")
