@@ -7,6 +7,7 @@ BOOTS_HOSTS = [
     "no-sandbox",  # Bazel's sandbox has one user, and read-only cgroups
     "no-sanitizers",  # tools/package refuses programs that need a sanitizer's library
     "slow",
+    "supports-graceful-termination",  # after Ctrl-C, Bazel lets the test remove its cgroup
 ]
 
 script_tests(

@@ -59,7 +59,9 @@ def isolate(*programs: str) -> None:
     roots = [place for _, place, kind, *_ in mounts if kind == "cgroup2" and os.access(place, os.W_OK)]
     if os.geteuid() != 0 or not roots:
         skip("hosts cannot boot here: they need root and a writable cgroup2")
-    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    # Bazel kills whatever outlives this process, so even an interrupted test waits for the cgroup's removal.
+    for number in signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, lambda received, _: sys.exit(128 + received))
     cgroup = tempfile.mkdtemp(prefix="tidemark-hosts-", dir=roots[0])
     with subprocess.Popen(["sh", "-c", REMOVE_CGROUP, cgroup], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
                           stderr=subprocess.DEVNULL, start_new_session=True):
