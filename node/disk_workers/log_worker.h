@@ -69,9 +69,7 @@ class LogWorker {
   // Writes the latest hint. Returns false as Do does.
   bool WriteHint();
   bool Fail(absl::Status status);
-  bool Idle() const TM_REQUIRES(mutex_) {
-    return work_.batches.empty() && work_.first == dropped_ && !more_room_;
-  }
+  bool Idle() const TM_REQUIRES(mutex_) { return work_.batches.empty() && work_.first == dropped_; }
   // Returns false after a failure, which has then been posted to the inbox.
   bool Do(const Work& work);
   absl::Status Sync(const Work& work);

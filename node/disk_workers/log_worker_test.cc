@@ -122,6 +122,26 @@ TEST_F(WorkersTest, RoomIsMadeWithoutBeingAsked) {
   CollectUntil("room 1300 behind 0");
 }
 
+// A slow machine only makes the pauses longer.
+TEST_F(WorkersTest, TheDiskGetsPausesBetweenPartsWhileThereIsEnoughRoom) {
+  log_.parts_to_make = 11;
+  const auto began = std::chrono::steady_clock::now();
+  Make(Runs::kInThread);
+  CollectUntil("room 2100 behind 0");
+  EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(200));
+}
+
+// With pauses, these parts would take half an hour.
+TEST_F(WorkersTest, MissingRoomIsMadeWithoutPauses) {
+  Make(Runs::kInThread, /*enough_room=*/10'001'000);
+  log_.gate.Close();
+  Submit(WithRecords(1, 1));
+  log_.gate.AwaitSomebody();
+  log_.parts_to_make = 100'000;
+  log_.gate.Open();
+  CollectUntil("room 10001000 behind 1");
+}
+
 // Only then are writes refused at once, and the operator is told.
 TEST_F(WorkersTest, AFullDiskIsToldAndSoIsItsEnd) {
   log_.disk_full = true;

@@ -5,8 +5,13 @@
 namespace tidemark::storage {
 namespace {
 
-// If a large file were synced in one go, the log's fdatasync would have to wait for all of it.
-constexpr uint64_t kSyncEveryBytes = uint64_t{4} << 20;
+// The log's fdatasync may have to wait for this many bytes. With fewer, the syncs of a slow disk
+// would take up most of a snapshot's time.
+constexpr uint64_t kSyncEveryBytes = uint64_t{2} << 20;
+// The disk writes each part while the next part is encoded.
+constexpr uint64_t kPartBytes = uint64_t{256} << 10;
+
+uint64_t WholeParts(uint64_t bytes) { return bytes - bytes % kPartBytes; }
 
 }  // namespace
 
@@ -19,7 +24,9 @@ absl::StatusOr<SnapshotDraft> SnapshotDraft::Create(FileSystem* file_system,
 
 absl::Status SnapshotDraft::Append(std::string_view bytes) {
   if (absl::Status put = file_->WriteAt(bytes_, bytes); !put.ok()) return put;
+  const uint64_t started = WholeParts(bytes_);
   bytes_ += bytes.size();
+  if (WholeParts(bytes_) > started) file_->StartWriting(started, WholeParts(bytes_) - started);
   checksum_.Add(bytes);
   unsynced_ += bytes.size();
   if (unsynced_ < kSyncEveryBytes) return absl::OkStatus();

@@ -1,0 +1,28 @@
+#include "node/storage/snapshot/snapshot_draft.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "gtest/gtest.h"
+#include "node/storage/testing/simulated_file_system.h"
+
+namespace tidemark::storage {
+namespace {
+
+// Fewer syncs would delay the log's syncs, and more would slow the snapshot down.
+TEST(SnapshotDraftTest, IsSyncedAfterEveryTwoMebibytes) {
+  SimulatedFileSystem files;
+  ASSERT_TRUE(files.MakeDirectories("/data").ok());
+  absl::StatusOr<SnapshotDraft> draft = SnapshotDraft::Create(&files, "/data/draft");
+  ASSERT_TRUE(draft.ok()) << draft.status();
+  const uint64_t earlier_syncs = files.syncs();
+  while (draft->bytes() < uint64_t{5} << 20) {
+    ASSERT_TRUE(draft->Append(std::string(size_t{64} << 10, 'x')).ok());
+    ASSERT_EQ(files.syncs() - earlier_syncs, draft->bytes() / (uint64_t{2} << 20));
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::storage
