@@ -19,6 +19,8 @@ class DecayingMax {
   Duration At(Time now) const;
 
  private:
+  friend struct StateView;  // raft.h
+
   Duration peak_;
   Time at_;
 };
@@ -60,6 +62,8 @@ class Timeouts {
   std::optional<Event> TakeEvent(Time now);
 
  private:
+  friend struct StateView;  // raft.h
+
   void Measure(Time now, Duration took, DecayingMax* peak) const;
   Duration SlowestSync(Time now) const;
   Duration NeededForDurableReply(Time now) const;

@@ -83,6 +83,17 @@ cc_test(
     ],
 )
 
+cc_test(
+    name = "node_test",
+    size = "small",
+    srcs = ["node_test.cc"],
+    deps = [
+        ":explorer",
+        "//common/base",
+        "//third_party:gtest_main",
+    ],
+)
+
 cc_library(
     name = "searches",
     testonly = True,

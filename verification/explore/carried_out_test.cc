@@ -64,8 +64,9 @@ class HostedNode final : private host::Ports {
 
   void Start() {
     unsynced_.clear();
+    now_ = Time();
     options_.raft.max_entries_per_message = ExploredWorld().entries_per_message;
-    options_.raft.behavior = raft::Behavior::kRelease02;  // as in the explorer
+    options_.raft.any_probe_counts = true;  // as with `serve`
     server::StartParameters parameters;
     parameters.identity.self = MemberOf(number_);
     for (size_t n = 0; n < kNodes; ++n) parameters.identity.node_ids.push_back(NameOf(n));
@@ -76,13 +77,8 @@ class HostedNode final : private host::Ports {
     host_->Step(now_, {});
   }
   void Give(server::Input input) { host_->Step(now_, absl::MakeSpan(&input, 1)); }
-  void TimeOut() {
-    const Time deadline = std::max(now_, raft().deadline());
-    now_ = raft().leads() ? now_ + options_.raft.election_timeout_max : deadline;
-    Give(server::DeadlinePassed{});
-  }
-  void Heartbeat() {
-    now_ = std::max(now_, raft().deadline());
+  void PassDeadlines(Time now) {
+    now_ = now;
     Give(server::DeadlinePassed{});
   }
   void Sync() {
@@ -131,10 +127,11 @@ class HostedNode final : private host::Ports {
   uint64_t starts_ = 0;
 };
 
-std::string StateOf(const raft::Raft& raft) {
+std::string StateOf(const raft::Raft& raft, Time now) {
   return Concat("role ", static_cast<int>(raft.role()), ", term ", raft.term().value(), ", log to ",
                 raft.log().last_index().value(), ", on disk to ", raft.durable_index().value(),
-                ", committed to ", raft.commit_index().value());
+                ", committed to ", raft.commit_index().value(), ", shortest timeout ",
+                raft.RetryInterval(now).us);
 }
 
 class NodePair {
@@ -163,6 +160,7 @@ class NodePair {
     return highest;
   }
   uint64_t held() const { return held_; }
+  bool lengthened() const { return lengthened_; }
 
  private:
   struct InFlight {
@@ -208,15 +206,17 @@ class NodePair {
 
   void TimeOut(size_t n) {
     StepOutput out;
+    // The twins draw different timeouts, but must measure the same round trips and syncs.
+    if (!hosted_[n]->raft().leads()) explored_[n]->WaitUntil(hosted_[n]->raft().deadline());
     explored_[n]->TimeOut(&out);
-    hosted_[n]->TimeOut();
+    hosted_[n]->PassDeadlines(explored_[n]->now());
     Compare(n, "times out", std::move(out));
   }
 
   void Heartbeat(size_t n) {
     StepOutput out;
     explored_[n]->Heartbeat(&out);
-    hosted_[n]->Heartbeat();
+    hosted_[n]->PassDeadlines(explored_[n]->now());
     Compare(n, "sends a heartbeat", std::move(out));
   }
 
@@ -247,15 +247,17 @@ class NodePair {
 
   void Compare(size_t n, const std::string& event, StepOutput explored) {
     std::vector<server::PeerMessage> hosted = hosted_[n]->TakeSent();
+    const Time now = explored_[n]->now();
+    lengthened_ |= explored_[n]->raft().RetryInterval(now) > raft::Options().election_timeout_min;
     std::string here, there;
     for (const raft::Message& message : explored.messages) here += "    " + TextOf(message) + '\n';
     for (const server::PeerMessage& message : hosted) {
       const raft::Message sent{message.header, raft::Body(std::get<raft::Body>(message.body))};
       there += "    " + TextOf(sent) + '\n';
     }
-    here += Concat("    ", StateOf(explored_[n]->raft()),
+    here += Concat("    ", StateOf(explored_[n]->raft(), now),
                    ", steps that wait for the disk: ", explored_[n]->pending_steps(), "\n");
-    there += Concat("    ", StateOf(hosted_[n]->raft()),
+    there += Concat("    ", StateOf(hosted_[n]->raft(), now),
                     ", steps that wait for the disk: ", hosted_[n]->pending_steps(), "\n");
     story_ += Concat(NameOf(n), " ", event, "\n");
     if (here != there) {
@@ -273,6 +275,7 @@ class NodePair {
   std::vector<InFlight> in_flight_;
   uint64_t writes_ = 0;
   uint64_t held_ = 0;  // messages that left when a disk had finished
+  bool lengthened_ = false;
   std::string story_;
   std::string difference_;
 };
@@ -282,14 +285,17 @@ TEST(CarriedOut, ByTheExplorerAsByTheHost) {
   const uint64_t runs = given != nullptr ? std::strtoull(given, nullptr, 10) : 2'000;
   uint64_t committed = 0;
   uint64_t held = 0;
+  uint64_t lengthened = 0;
   for (uint64_t seed = 1; seed <= runs; ++seed) {
     NodePair pair(seed);
     ASSERT_EQ(pair.Run(), "") << "in run " << seed;
     committed += pair.committed() > 2;
     held += pair.held();
+    lengthened += pair.lengthened();
   }
   EXPECT_GT(committed, runs / 4) << "runs in which a leader committed entries of its own";
   EXPECT_GT(held, runs) << "messages that waited for a disk";
+  EXPECT_GT(lengthened, runs / 100) << "runs in which a node lengthened its timeouts";
 }
 
 }  // namespace

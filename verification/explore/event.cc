@@ -113,8 +113,14 @@ Texts Describe(const raft::Removed& body) {
   return {"Removed", Concat(" at index ", body.index.value())};
 }
 
-Texts Describe(const raft::Ping& body) { return {"Ping", Concat(" term ", body.term.value())}; }
-Texts Describe(const raft::Pong& body) { return {"Pong", Concat(" term ", body.term.value())}; }
+Texts Describe(const raft::Ping& body) {
+  return {"Ping", Concat(" term ", body.term.value(), ", sent at ", body.sent_at.us / 1000,
+                         " ms, round trip ", body.round_trip.us / 1000, " ms")};
+}
+Texts Describe(const raft::Pong& body) {
+  return {"Pong", Concat(" term ", body.term.value(), ", for the Ping at ", body.sent_at.us / 1000,
+                         " ms, sync ", body.sync.us / 1000, " ms")};
+}
 
 }  // namespace
 

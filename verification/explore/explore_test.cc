@@ -46,8 +46,8 @@ TEST(Explore, FindsNothingAndAsMuchWithOneThreadAsWithTwo) {
     const Report report = ToDepth(Bootstrapped(), 7, jobs);
     EXPECT_EQ(report.end, Report::End::kDepth);
     EXPECT_EQ(report.depth, 7);
-    EXPECT_EQ(report.states, 118'038u);
-    EXPECT_EQ(report.transitions, 372'733u);
+    EXPECT_EQ(report.states, 135'825u);
+    EXPECT_EQ(report.transitions, 412'706u);
   }
 }
 
@@ -66,7 +66,7 @@ TEST(Explore, EveryElectionWithOneTimeout) {
   options.budgets.Set(Budget::kCrashes, 0);
   const Report report = ToDepth(options, 1000);
   EXPECT_EQ(report.end, Report::End::kComplete);
-  EXPECT_EQ(report.states, 21'451u);
+  EXPECT_EQ(report.states, 43'237u);
 }
 
 TEST(Explore, ADiskThatForgetsAnEntryHasNoMajorityForIt) {

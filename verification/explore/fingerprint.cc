@@ -34,11 +34,24 @@ struct raft::StateView {
     return copy;
   }
 
+  // A leader's next deadline also counts the round trips that the leader has only noted so far.
+  static Duration LeaderTimeout(const Raft& raft, Time now) {
+    Timeouts timeouts = raft.timeouts_;
+    for (const Progress& peer : raft.peers()) {
+      timeouts.RoundTripTook(now, peer.pings().round_trip_before);
+    }
+    return timeouts.ForSilence(now).max;
+  }
+
   void Add(const Raft& raft);
 
  private:
   void Add(const Log& log) const;
   void Add(const Room& room) const;
+  void Add(Duration duration) const { digest->Add(static_cast<uint64_t>(duration.us)); }
+  void Add(const Timeouts& timeouts) const;
+  void Add(const DecayingMax& measured) const;
+  void Add(const OwnElection& election) const;
   void Add(const IncomingSnapshot& incoming) const;
   void Add(const Follower& role) const;
   void Add(const Candidate& role) const;
@@ -47,12 +60,13 @@ struct raft::StateView {
   void Add(const Rounds& rounds) const;
   void Add(const DiskWatch& disk) const;
   void Add(const Progress& progress) const;
+  void Add(const Pings& pings) const;
   void Add(const SnapshotTransfer& transfer) const;
   void Add(const ReceiverWatch& receiver_watch) const;
 };
 
 // The omitted fields follow from the others, are empty after CollectReady, or are only for the
-// operator. The timeouts do not adapt here, and nobody is pinged.
+// operator.
 void raft::StateView::Add(const Raft& raft) {
   const auto& [identity, options, random, hard_state, hard_state_changed, incarnation_changed, log,
                commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,
@@ -91,6 +105,9 @@ void raft::StateView::Add(const Raft& raft) {
   digest->Add(uint64_t{installing.has_value()});
   if (installing) digest->Add(*installing);
   Add(room);
+  Add(timeouts);
+  Add(own_election);
+  digest->Add(yielded_in);
   // Only a Server sets these fields. The explorer runs Raft without a Server, so it does not hash
   // them.
   TM_ASSERT(command_filter == nullptr && !loading && !backpressure);
@@ -113,6 +130,26 @@ void raft::StateView::Add(const Room& room) const {
   if (!known) return;
   digest->Add(sequence - persisted).Add(bytes).Add(uint64_t{steps.size()});
   for (const auto& [step, used_by_step] : steps) digest->Add(step - persisted).Add(used_by_step);
+}
+
+void raft::StateView::Add(const Timeouts& timeouts) const {
+  const auto& [min, adapts, round_trip, sync, peers_sync, failed_elections, reported] = timeouts;
+  Add(round_trip);
+  Add(sync);
+  Add(peers_sync);
+  digest->Add(uint64_t{failed_elections});
+}
+
+void raft::StateView::Add(const DecayingMax& measured) const {
+  const auto& [peak, at] = measured;
+  Add(peak);
+  if (peak > Duration()) digest->Add(Distance(now, at));
+}
+
+void raft::StateView::Add(const OwnElection& election) const {
+  const auto& [term, began, asked] = election;
+  digest->Add(term);
+  if (term) digest->Add(Distance(now, began)).Add(Distance(now, asked));
 }
 
 void raft::StateView::Add(const IncomingSnapshot& incoming) const {
@@ -147,6 +184,7 @@ void raft::StateView::Add(const Leader& role) const {
   if (may_overlap_at > now) digest->Add(Distance(now, may_overlap_at));
   if (members_change) AddChanges(role);
   digest->Add(no_op_index).Add(DistanceAhead(now, heartbeat_deadline));
+  Add(timeout);
   Add(rounds);
   for (const Progress& peer : peers) Add(peer);
   digest->Add(uint64_t{reads.size()});
@@ -194,6 +232,7 @@ void raft::StateView::Add(const DiskWatch& disk) const {
   if (watched) digest->Add(Distance(now, since)).Add(Distance(now, others_have));
 }
 
+// An open probe matters only for long entries, and the cursor only for a log that has left memory.
 void raft::StateView::Add(const Progress& progress) const {
   const auto& [peer, state, probe_unanswered, round_due, notice_due, entries_sent, probed,
                match_index, acknowledged, acknowledged_round, lost, is_sent_rollback,
@@ -221,9 +260,20 @@ void raft::StateView::Add(const Progress& progress) const {
       .Add(Distance(now, last_answered))
       .Add(uint64_t{inflight.size()});
   for (const auto& [last, bytes] : inflight) digest->Add(last);  // the log determines the bytes
+  Add(pings);
   if (transfer) Add(*transfer);
   digest->Add(uint64_t{receiver_watch.has_value()});
   if (receiver_watch) Add(*receiver_watch);
+}
+
+void raft::StateView::Add(const Pings& pings) const {
+  const auto& [awaited_round, answered_round, due, round_trip, round_trip_before, ack_timeout] =
+      pings;
+  TM_ASSERT(!due);
+  digest->Add(awaited_round).Add(answered_round);
+  Add(round_trip);
+  Add(round_trip_before);
+  Add(ack_timeout);
 }
 
 void raft::StateView::Add(const SnapshotTransfer& transfer) const {
@@ -250,6 +300,10 @@ namespace tidemark::explore {
 
 raft::Raft CopyOf(const raft::Raft& raft, Random* random) {
   return raft::StateView::Copy(raft, random);
+}
+
+Duration LeaderTimeoutOf(const raft::Raft& raft, Time now) {
+  return raft::StateView::LeaderTimeout(raft, now);
 }
 
 uint64_t FingerprintOf(const raft::Raft& raft, Time now, bool members_change) {

@@ -28,6 +28,8 @@ using raft::kN1;
 using raft::kN2;
 using raft::Options;
 using raft::Payload;
+using raft::Ping;
+using raft::Pong;
 using raft::Raft;
 using raft::Ready;
 using raft::RequestVote;
@@ -80,6 +82,19 @@ class Subject {
   void HearOfTerm(uint64_t term) {
     Hear(kN2, RequestVote{Ballot::kElection, Term(term), {Term(1), Index(1)}});
   }
+  void Lead() {
+    TimeOut();
+    Hear(kN2, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+    Persist();
+    Hear(kN2, Vote{Term(2), Ballot::kElection, Term(2), true});
+    Persist();
+  }
+  void SyncTook(Duration took) {
+    raft_.SyncTook(now_, took);
+    Take();
+  }
+  void Wait(Duration time) { now_ = now_ + time; }
+  Time now() const { return now_; }
   uint64_t Fingerprint() const { return FingerprintOf(raft_, now_, false); }
 
  private:
@@ -134,6 +149,51 @@ TEST(Fingerprint, CountsStepsFromTheLastOneOnDisk) {
   more.HearOfTerm(3);
   more.Persist();
   EXPECT_EQ(few.Fingerprint(), more.Fingerprint());
+}
+
+// Returns whether two copies of `node` differ after `measure` has given them different durations.
+// The durations are too short to change a deadline.
+template <typename Measure>
+bool DependsOn(const Subject& node, Measure measure) {
+  Subject quick(node);
+  Subject slow(node);
+  measure(quick, Duration::Millis(1));
+  measure(slow, Duration::Millis(2));
+  return quick.Fingerprint() != slow.Fingerprint();
+}
+
+TEST(Fingerprint, DependsOnWhatAFollowerHasMeasured) {
+  const Subject follower(0);
+  EXPECT_TRUE(DependsOn(follower, [](Subject& node, Duration took) { node.SyncTook(took); }));
+  EXPECT_TRUE(DependsOn(follower, [](Subject& node, Duration took) {
+    node.Hear(kN2, Ping{Term(1), kBootId, Time(), took});
+  }));
+  EXPECT_TRUE(DependsOn(follower, [](Subject& node, Duration age) {
+    node.Wait(Duration::Millis(10) - age);
+    node.SyncTook(Duration::Millis(1));
+    node.Wait(age);
+  }));
+}
+
+TEST(Fingerprint, DependsOnWhatALeaderHasMeasured) {
+  Subject leader(0);
+  leader.Lead();
+  EXPECT_TRUE(DependsOn(leader, [](Subject& node, Duration took) {
+    node.Hear(kN2, Pong{Term(2), kBootId, node.now(), took});
+  }));
+  EXPECT_TRUE(DependsOn(leader, [](Subject& node, Duration took) {
+    node.Hear(kN2, Pong{Term(2), kBootId, node.now() - took, Duration()});
+  }));
+}
+
+TEST(Fingerprint, DependsOnWhenTheNodeLastAskedForVotes) {
+  EXPECT_TRUE(DependsOn(Subject(0), [](Subject& node, Duration ago) {
+    node.TimeOut();
+    node.Hear(kN2, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+    node.Persist();
+    node.Wait(ago);
+    node.HearOfTerm(3);
+  }));
 }
 
 TEST(Copy, GoesOnByItself) {

@@ -64,7 +64,7 @@ KnownNode Know(std::unique_ptr<const Node> node, uint64_t fingerprint, bool memb
 bool AnswersLeader(const raft::Body& body) {
   return std::holds_alternative<raft::AppendReply>(body) ||
          std::holds_alternative<raft::InstallReply>(body) ||
-         std::holds_alternative<raft::NewerTerm>(body);
+         std::holds_alternative<raft::Pong>(body) || std::holds_alternative<raft::NewerTerm>(body);
 }
 
 bool Delivers(Action action) {

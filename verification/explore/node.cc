@@ -22,9 +22,7 @@ raft::Options RaftOptions(size_t number, const WorldOptions& options) {
   // Waiting longer would only need more steps.
   out.heartbeats_to_catch_up = 1;
   out.readmit_interval = Duration();
-  // A timeout may pass at any moment here, so its length makes no difference. No disk is ever
-  // full either. The rules that later releases have added are left to the simulator.
-  out.behavior = raft::Behavior::kRelease02;
+  out.any_probe_counts = true;  // as with `serve`
   return out;
 }
 
@@ -92,6 +90,8 @@ Node::Node(const Node& other)
 
 void Node::Reseed() { random_ = Random(SeedOf(number_, start_counts_)); }
 
+void Node::WaitUntil(Time moment) { now_ = std::max(now_, moment); }
+
 void Node::Bootstrap(StepOutput* out) {
   Reseed();
   raft_.Bootstrap(now_);
@@ -107,12 +107,14 @@ void Node::Deliver(const raft::Message& message, StepOutput* out) {
 }
 
 void Node::DeliverAfterSilence(const raft::Message& message, StepOutput* out) {
-  now_ = now_ + options_.election_timeout_min;
+  do {
+    now_ = now_ + options_.election_timeout_min;
+  } while (!raft_.leads() && Sticky());
   Deliver(message, out);
 }
 
 void Node::DeliverTooLate(const raft::Message& message, StepOutput* out) {
-  now_ = now_ + options_.election_timeout_max;
+  now_ = now_ + LeaderTimeoutOf(raft_, now_);
   Deliver(message, out);
   raft_.PassDeadlines(now_);
   Finish(out);
@@ -120,7 +122,7 @@ void Node::DeliverTooLate(const raft::Message& message, StepOutput* out) {
 
 void Node::TimeOut(StepOutput* out) {
   Reseed();
-  now_ = raft_.leads() ? now_ + options_.election_timeout_max : std::max(now_, raft_.deadline());
+  WaitUntil(raft_.leads() ? now_ + LeaderTimeoutOf(raft_, now_) : raft_.deadline());
   raft_.PassDeadlines(now_);
   Finish(out);
 }
@@ -146,7 +148,7 @@ void Node::GrantPreVote(const raft::Message& request) {
 
 void Node::Heartbeat(StepOutput* out) {
   Reseed();
-  now_ = std::max(now_, raft_.deadline());
+  WaitUntil(raft_.deadline());
   raft_.PassDeadlines(now_);
   Finish(out);
 }
@@ -186,6 +188,7 @@ void Node::Sync(StepOutput* out) {
   for (const Record& record : step.records) disk_.Write(record);
   if (disk_kind_ == DiskKind::kAnswersTooSoon) return;
   Depart(&step.durable_messages, out);
+  if (step.began != Time::Never()) raft_.SyncTook(now_, now_ - step.began);
   raft_.Persisted(now_, raft_.persisted_sequence() + 1);
   Finish(out);
 }
@@ -214,12 +217,15 @@ size_t Node::pending_records() const {
 uint64_t Node::Fingerprint() const {
   Digest digest;
   digest.Add(FingerprintOf(raft_, now_, members_change_));
+  // A Pong that is under way has a time of this clock.
+  digest.Add(static_cast<uint64_t>(now_.us));
   digest.Add(disk_.new_incarnation).Add(disk_.hard_state);
   digest.Add(disk_.log);
   digest.Add(uint64_t{start_counts_.restarts}).Add(uint64_t{start_counts_.wipes});
   digest.Add(uint64_t{pending_.size()});
   for (const Pending& step : pending_) {
     digest.Add(uint64_t{step.records.size()}).Add(step.durable_messages);
+    digest.Add(static_cast<uint64_t>(step.began.us));
     for (const Record& record : step.records) {
       digest.Add(uint64_t{record.index()});
       std::visit([&digest](const auto& one) { digest.Add(one); }, record);
@@ -261,7 +267,12 @@ void Node::Hold(raft::Ready ready, StepOutput* out) {
   for (const raft::ConfirmedRead& read : ready.confirmed_reads) {
     out->confirmed_reads.push_back(read.read_index);
   }
-  if (!ready.records.empty()) pending_.push_back({std::move(ready.records), {}});
+  if (!ready.records.empty()) {
+    const bool another_is_timed =
+        std::any_of(pending_.begin(), pending_.end(),
+                    [](const Pending& step) { return step.began != Time::Never(); });
+    pending_.push_back({std::move(ready.records), {}, another_is_timed ? Time::Never() : now_});
+  }
   const bool at_once = pending_.empty() || disk_kind_ == DiskKind::kAnswersTooSoon;
   if (at_once) {
     Depart(&ready.send_durable, out);

@@ -50,6 +50,9 @@ class Node {
   Node(const Node& other);
   Node& operator=(const Node&) = delete;
 
+  // Moves the clock forward. The core notices that in the next event.
+  void WaitUntil(Time moment);
+
   // --- Events. Each is one step of the node; what it sends is added to `out` ---------------------
 
   void Start(StepOutput* out) { Finish(out); }
@@ -81,6 +84,7 @@ class Node {
   // --- State -------------------------------------------------------------------------------------
 
   size_t number() const { return number_; }
+  Time now() const { return now_; }
   StartCounts start_counts() const { return start_counts_; }
   const raft::Raft& raft() const { return raft_; }
   const DurableState& disk() const { return disk_; }
@@ -98,6 +102,8 @@ class Node {
   struct Pending {
     std::vector<Record> records;
     std::vector<raft::Message> durable_messages;
+    // Like a server, the node times one step at a time. The other steps have Time::Never().
+    Time began;
   };
 
   // Restarts the random numbers. This is done in each step, so what a node draws depends only on

@@ -1,5 +1,5 @@
 // Explorations that have a name because a test, a page of documentation or a mutant refers to them.
-// Each one looks for violations of one rule, takes only seconds, and finds none in the product.
+// Each one looks for violations of one rule, takes up to a minute, and finds none in the product.
 #ifndef TIDEMARK_VERIFICATION_EXPLORE_SEARCHES_H_
 #define TIDEMARK_VERIFICATION_EXPLORE_SEARCHES_H_
 

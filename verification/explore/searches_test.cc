@@ -51,7 +51,7 @@ TEST(Searches, Leaving) { FindsNothing("leaving"); }
 TEST(Searches, Readmitted) { FindsNothing("readmitted"); }
 TEST(Searches, AskedAgain) { FindsNothing("asked_again"); }
 
-// :searches_full_test runs these: 29 million states.
+// :searches_full_test runs these, because they take minutes.
 TEST(Searches, DISABLED_StaleReadAfterAnyElection) { FindsNothingFrom("heartbeats", "stale_read"); }
 TEST(Searches, DISABLED_RestartedLeaderAfterAnyElection) {
   FindsNothingFrom("restarted_leader", "restarted_leader");
