@@ -13,8 +13,7 @@ constexpr std::chrono::milliseconds kBetweenLooksForRoom(1'000);
 constexpr std::chrono::milliseconds kBetweenLooksAtLock(500);
 // A hint is written by itself if it has not changed for this time.
 constexpr std::chrono::milliseconds kHintSettles(100);
-// While there is enough room, the next segment grows by one part after each batch, and otherwise at
-// this interval. Without the pauses, all of its zeros would be queued ahead of the log's next sync.
+// Without pauses, all zeros of the next segment would be queued ahead of the log's next sync.
 constexpr std::chrono::milliseconds kBetweenParts(20);
 
 }  // namespace
@@ -121,7 +120,7 @@ void LogWorker::Await(MutexLock* lock) {
 }
 
 LogWorker::Clock::time_point LogWorker::NextDue() const {
-  if (more_room_ && log_->room() < enough_room_) return looked_at_;
+  if (more_room_ && (log_->room() < enough_room_ || !log_->may_pause())) return looked_at_;
   Clock::time_point due = Clock::time_point::max();
   if (hint_pending_) due = hint_since_ + kHintSettles;
   if (more_room_) due = std::min(due, looked_at_ + kBetweenParts);

@@ -142,6 +142,13 @@ TEST_F(WorkersTest, MissingRoomIsMadeWithoutPauses) {
   CollectUntil("room 10001000 behind 1");
 }
 
+TEST_F(WorkersTest, APreparationThatIsBehindGetsNoPauses) {
+  log_.ahead = false;
+  log_.parts_to_make = 100'000;
+  Make(Runs::kInThread);
+  CollectUntil("room 10001000 behind 0");
+}
+
 // Only then are writes refused at once, and the operator is told.
 TEST_F(WorkersTest, AFullDiskIsToldAndSoIsItsEnd) {
   log_.disk_full = true;

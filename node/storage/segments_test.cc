@@ -70,6 +70,41 @@ TEST_F(Segments, AreDroppedAFewAtATime) {
   EXPECT_EQ(node_.Segments().size(), 1u);
 }
 
+TEST_F(Segments, ArePreparedTwiceAsFastAsTheLogGrows) {
+  node_.segment_bytes = uint64_t{4} << 20;
+  Open();
+  Fill(2);
+  const auto parts_until_a_pause = [&] {
+    int parts = 0;
+    while (!storage_.log->may_pause() && *storage_.log->MakeRoom()) ++parts;
+    return parts;
+  };
+  parts_until_a_pause();
+  for (const int parts : {1, 3, 8}) {
+    Store(EntryOf(++last_, 1, std::string(parts * (size_t{64} << 10), '7')));
+    EXPECT_EQ(parts_until_a_pause(), 2 * parts);
+  }
+}
+
+TEST_F(Segments, ArePreparedWithoutPausesWhileSpaceIsScarce) {
+  node_.segment_bytes = uint64_t{4} << 20;
+  node_.files.set_capacity(uint64_t{12} << 20);
+  Open();
+  int parts = 1;
+  while (!storage_.log->may_pause() && *storage_.log->MakeRoom()) ++parts;
+  EXPECT_GE(parts, 64);
+}
+
+TEST_F(Segments, AreDroppedWithoutPauses) {
+  node_.segment_bytes = uint64_t{4} << 20;
+  Open();
+  while (node_.Segments().size() < 6) Store(EntryOf(++last_, 1, std::string(1'500'000, '7')));
+  while (*storage_.log->MakeRoom()) continue;
+  EXPECT_TRUE(storage_.log->may_pause());
+  DropBelow(last_);
+  EXPECT_FALSE(storage_.log->may_pause());
+}
+
 TEST_F(Segments, AreAllocatedInOneStepOnlyWhileBatchesAreLarge) {
   node_.segment_bytes = uint64_t{1} << 20;
   Open();

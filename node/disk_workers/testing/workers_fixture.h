@@ -103,6 +103,7 @@ class FakeLog final : public storage::LogStore {
     free += 100;
     return --parts_to_make > 0;
   }
+  bool may_pause() const override { return ahead; }
   // Waits until the worker looks for room once more, which it does whenever it wakes up.
   void AwaitLook() {
     std::unique_lock lock(mutex_);
@@ -117,6 +118,7 @@ class FakeLog final : public storage::LogStore {
   Gate gate;
   uint64_t free = 1'000;
   bool disk_full = false;
+  bool ahead = true;
   int parts_to_make = 0;
   absl::Status sync_status;
   size_t appended = 0;

@@ -49,6 +49,8 @@ class LogStore {
   // soon, for example after the next Sync. A full disk is no error: room() stays the same, and the
   // next call tries again.
   virtual absl::StatusOr<bool> MakeRoom() = 0;
+  // Whether the next MakeRoom can wait for a moment, because the preparation is ahead of the log.
+  virtual bool may_pause() const { return false; }
 
   // No entry below `first` is needed any more, because a snapshot that is on disk replaces them.
   // Segments without other entries are removed or reused; of very many, MakeRoom removes the rest.

@@ -24,6 +24,8 @@ class PreparedFile {
   const std::string& path() const { return file_->path(); }
   // How many zeros at the beginning of the file are on disk.
   uint64_t ready() const { return ready_; }
+  // The same, including the zeros that are not synced yet.
+  uint64_t written() const { return written_; }
   bool complete() const { return ready_ == size_; }
 
   // Zeros that are only allocated cost next to nothing, but then each sync of what replaces them

@@ -249,6 +249,12 @@ class SegmentedLog final : public LogStore {
     return MayDrop() || !reserve_ || !reserve_->complete() || !spare_ || !spare_->complete();
   }
 
+  // The spare must be complete when the active segment is half full. Claiming scarce space and
+  // freeing old segments never wait.
+  bool may_pause() const override {
+    return spare_ && spare_->written() >= 2 * written_ && !scarce_ && !MayDrop();
+  }
+
   absl::Status DropBelow(Index first) override {
     if (!status_.ok()) return status_;
     needed_ = std::max(needed_, first);
