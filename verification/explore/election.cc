@@ -13,7 +13,7 @@ namespace tidemark::explore {
 namespace {
 
 // Each message is delivered once and causes at most a few others, and there is one heartbeat in
-// each turn. A leader that nobody answers steps down after ten.
+// each turn. A leader that nobody answers steps down after ten, unless its timeouts have grown.
 constexpr int kMaxDeliveries = 500;
 constexpr int kTurns = 60;
 

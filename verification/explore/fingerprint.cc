@@ -219,11 +219,7 @@ void raft::StateView::AddChanges(const Leader& role) const {
 void raft::StateView::Add(const Rounds& rounds) const {
   const auto& [keep, grain, last, begun] = rounds;
   digest->Add(last);
-  for (const auto& [first, at] : begun) {
-    // This one proves nothing any more, and is dropped when the next round begins.
-    if (at + keep < now) continue;
-    digest->Add(first).Add(Distance(now, at));
-  }
+  for (const auto& [first, at] : begun) digest->Add(first).Add(Distance(now, at));
 }
 
 void raft::StateView::Add(const DiskWatch& disk) const {

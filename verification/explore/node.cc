@@ -131,6 +131,8 @@ void Node::Campaign(StepOutput* out) {
   if (raft_.leads()) TimeOut(out);
   StepOutput asked;
   TimeOut(&asked);
+  // A candidate whose timeouts have grown since its election began only extends its deadline.
+  if (asked.messages.empty() && raft_.role() == raft::Raft::Role::kCandidate) TimeOut(&asked);
   for (const raft::Message& message : asked.messages) GrantPreVote(message);
   Finish(out);
 }

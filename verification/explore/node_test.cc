@@ -1,4 +1,4 @@
-// The explorer's events keep their meaning after a slow link has lengthened a node's timeouts.
+// The explorer's events keep their meaning after a node has lengthened its timeouts.
 #include "verification/explore/node.h"
 
 #include <cstddef>
@@ -13,7 +13,7 @@ namespace tidemark::explore {
 namespace {
 
 // n1 leads, and has just heard of a round trip to n2 that took 400 ms.
-class SlowLink : public ::testing::Test {
+class LongerTimeouts : public ::testing::Test {
  protected:
   void SetUp() override {
     for (size_t n = 0; n < 3; ++n) {
@@ -47,23 +47,23 @@ class SlowLink : public ::testing::Test {
   StepOutput out_;
 };
 
-TEST_F(SlowLink, TheLeaderOutlastsTheConfiguredTimeout) {
+TEST_F(LongerTimeouts, TheLeaderOutlastsTheConfiguredTimeout) {
   n1().WaitUntil(n1().now() + raft::Options().election_timeout_max);
   n1().Heartbeat(&out_);
   EXPECT_TRUE(n1().raft().leads());
 }
 
-TEST_F(SlowLink, ALeaderThatTimesOutStepsDown) {
+TEST_F(LongerTimeouts, ALeaderThatTimesOutStepsDown) {
   n1().TimeOut(&out_);
   EXPECT_FALSE(n1().raft().leads());
 }
 
-TEST_F(SlowLink, APongThatComesTooLateDoesNotKeepTheLeader) {
+TEST_F(LongerTimeouts, APongThatComesTooLateDoesNotKeepTheLeader) {
   n1().DeliverTooLate(PongFor(n1().now()), &out_);
   EXPECT_FALSE(n1().raft().leads());
 }
 
-TEST_F(SlowLink, AFollowerVotesAfterASilence) {
+TEST_F(LongerTimeouts, AFollowerVotesAfterASilence) {
   n1().Heartbeat(&out_);
   for (const raft::Message& message : std::exchange(out_.messages, {})) {
     if (message.header.to.id == "n2") n2().Deliver(message, &out_);
@@ -74,6 +74,15 @@ TEST_F(SlowLink, AFollowerVotesAfterASilence) {
        raft::RequestVote{raft::Ballot::kPreVote, n3.term().Next(), n3.log().last()}},
       &out_);
   EXPECT_TRUE(std::get<raft::Vote>(out_.messages.back().body).granted);
+}
+
+TEST_F(LongerTimeouts, ACandidateCampaignsAgainAfterASlowSync) {
+  n2().Campaign(&out_);
+  const Term first = n2().raft().term();
+  n2().TimeOut(&out_);
+  n2().Sync(&out_);
+  n2().Campaign(&out_);
+  EXPECT_EQ(n2().raft().term(), first.Next());
 }
 
 TEST(NodeFingerprint, DependsOnTheClockBecausePongsCarryItsTimes) {
