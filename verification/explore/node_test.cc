@@ -76,13 +76,14 @@ TEST_F(LongerTimeouts, AFollowerVotesAfterASilence) {
   EXPECT_TRUE(std::get<raft::Vote>(out_.messages.back().body).granted);
 }
 
-TEST_F(LongerTimeouts, ACandidateCampaignsAgainAfterASlowSync) {
-  n2().Campaign(&out_);
-  const Term first = n2().raft().term();
-  n2().TimeOut(&out_);
-  n2().Sync(&out_);
-  n2().Campaign(&out_);
-  EXPECT_EQ(n2().raft().term(), first.Next());
+TEST_F(LongerTimeouts, ACandidateCampaignsAgainAfterALatePong) {
+  while (n1().raft().leads()) n1().TimeOut(&out_);
+  n1().Campaign(&out_);
+  n1().Sync(&out_);
+  const Term first = n1().raft().term();
+  n1().Deliver(PongFor(Time()), &out_);
+  n1().Campaign(&out_);
+  EXPECT_EQ(n1().raft().term(), first.Next());
 }
 
 TEST(NodeFingerprint, DependsOnTheClockBecausePongsCarryItsTimes) {
