@@ -131,22 +131,22 @@ TEST_F(WorkersTest, TheDiskGetsPausesBetweenPartsWhileThereIsEnoughRoom) {
   EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(200));
 }
 
-// With pauses, these parts would take half an hour.
+// With pauses, these parts would take longer than CollectUntil waits.
 TEST_F(WorkersTest, MissingRoomIsMadeWithoutPauses) {
-  Make(Runs::kInThread, /*enough_room=*/10'001'000);
+  Make(Runs::kInThread, /*enough_room=*/201'000);
   log_.gate.Close();
   Submit(WithRecords(1, 1));
   log_.gate.AwaitSomebody();
-  log_.parts_to_make = 100'000;
+  log_.parts_to_make = 2'000;
   log_.gate.Open();
-  CollectUntil("room 10001000 behind 1");
+  CollectUntil("room 201000 behind 1");
 }
 
 TEST_F(WorkersTest, APreparationThatIsBehindGetsNoPauses) {
   log_.ahead = false;
-  log_.parts_to_make = 100'000;
+  log_.parts_to_make = 2'000;
   Make(Runs::kInThread);
-  CollectUntil("room 10001000 behind 0");
+  CollectUntil("room 201000 behind 0");
 }
 
 // Only then are writes refused at once, and the operator is told.
