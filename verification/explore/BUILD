@@ -115,7 +115,7 @@ cc_test(
 
 cc_test(
     name = "searches_full_test",
-    size = "large",
+    size = "medium",
     args = ["--gtest_also_run_disabled_tests"],
     tags = ["full"],
     deps = [":searches"],

@@ -18,7 +18,7 @@
 namespace tidemark::mutants {
 namespace {
 
-constexpr unsigned kMaxSearch = 800;  // seconds; only ends a search that hangs
+constexpr unsigned kMaxSearch = 300;
 constexpr int kBroken = 1;
 
 // Prints the rule that is broken and how it was broken, each on a line.
