@@ -141,8 +141,7 @@ void TakeChanges(const std::vector<std::string>& texts, ExploreArguments* argume
 void AddExploreCommand(CLI::App* app, int* exit_status) {
   auto arguments = std::make_shared<ExploreArguments>();
   CLI::App* explore = app->add_subcommand(
-      "explore",
-      "Check every execution of a small cluster, with the consensus rules of release 0.2");
+      "explore", "Check every execution of a small cluster, with the current consensus rules");
   explore
       ->add_option(
           "--search", arguments->search,
