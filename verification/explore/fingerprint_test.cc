@@ -196,6 +196,29 @@ TEST(Fingerprint, DependsOnWhenTheNodeLastAskedForVotes) {
   }));
 }
 
+TEST(Fingerprint, DependsOnTheTermInWhichTheNodeYieldedToACandidate) {
+  const auto after_yielding_in = [](Term term) {
+    Subject node(0);
+    node.SyncTook(Duration::Millis(1'000));
+    node.Hear(kN2, RequestVote{Ballot::kPreVote, term, {Term(1), Index(1)}});
+    return node.Fingerprint();
+  };
+  EXPECT_NE(after_yielding_in(Term(2)), after_yielding_in(Term(3)));
+}
+
+TEST(Fingerprint, DependsOnHowManyElectionsHaveFailed) {
+  Subject failed(0);
+  failed.TimeOut();
+  failed.Hear(kN2, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+  failed.Persist();
+  Subject interrupted(failed);
+  failed.TimeOut();
+  interrupted.Wait(failed.now() - interrupted.now());
+  failed.HearOfTerm(3);
+  interrupted.HearOfTerm(3);
+  EXPECT_NE(failed.Fingerprint(), interrupted.Fingerprint());
+}
+
 TEST(Copy, GoesOnByItself) {
   Subject original(0);
   const Subject copy(original);
