@@ -24,5 +24,17 @@ TEST(SnapshotDraftTest, IsSyncedAfterEveryTwoMebibytes) {
   }
 }
 
+TEST(SnapshotDraftTest, StartsWritingEachPartOnceThePartIsComplete) {
+  constexpr uint64_t kPartBytes = uint64_t{256} << 10;
+  SimulatedFileSystem files;
+  ASSERT_TRUE(files.MakeDirectories("/data").ok());
+  absl::StatusOr<SnapshotDraft> draft = SnapshotDraft::Create(&files, "/data/draft");
+  ASSERT_TRUE(draft.ok()) << draft.status();
+  for (const uint64_t bytes : {kPartBytes - 1, uint64_t{1}, uint64_t{100}, 3 * kPartBytes}) {
+    ASSERT_TRUE(draft->Append(std::string(bytes, 'x')).ok());
+    EXPECT_EQ(files.started_bytes(), draft->bytes() / kPartBytes * kPartBytes);
+  }
+}
+
 }  // namespace
 }  // namespace tidemark::storage

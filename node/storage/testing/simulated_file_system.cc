@@ -60,6 +60,7 @@ struct SimulatedFileSystem::State {
   uint64_t next_file = 1;
   bool deferred = false;
   uint64_t syncs = 0;
+  uint64_t started_bytes = 0;
   uint64_t completed = 0;
   uint64_t operations = 0;
   std::optional<uint64_t> fail_at;
@@ -82,6 +83,7 @@ struct SimulatedFileSystem::State {
     clone->next_file = next_file;
     clone->deferred = deferred;
     clone->syncs = syncs;
+    clone->started_bytes = started_bytes;
     clone->completed = completed;
     clone->operations = operations;
     clone->unwritten = unwritten;
@@ -257,6 +259,11 @@ class SimulatedFileSystem::OpenFile final : public File {
     return WriteAt(0, std::string(size, '\0'));
   }
 
+  void StartWriting(uint64_t /*offset*/, uint64_t bytes) override {
+    const std::lock_guard<std::mutex> hold(state_->mutex);
+    state_->started_bytes += bytes;
+  }
+
   absl::Status Truncate(uint64_t size) override {
     const std::lock_guard<std::mutex> hold(state_->mutex);
     if (!writable_) return SystemError(EBADF, "change the length of", path());
@@ -422,6 +429,11 @@ void SimulatedFileSystem::set_deferred(bool deferred) {
 uint64_t SimulatedFileSystem::syncs() const {
   const std::lock_guard<std::mutex> hold(state_->mutex);
   return state_->syncs;
+}
+
+uint64_t SimulatedFileSystem::started_bytes() const {
+  const std::lock_guard<std::mutex> hold(state_->mutex);
+  return state_->started_bytes;
 }
 
 void SimulatedFileSystem::CompleteSyncs() { CompleteSyncs(syncs()); }

@@ -52,6 +52,8 @@ class SimulatedFileSystem final : public FileSystem {
   void set_deferred(bool deferred);
   // How many syncs (of files and directories) have been requested so far.
   uint64_t syncs() const;
+  // How many bytes File::StartWriting has been called for. The calls make nothing durable.
+  uint64_t started_bytes() const;
   // Completes all syncs, or all up to the `count`-th since the beginning.
   void CompleteSyncs();
   void CompleteSyncs(uint64_t count);
