@@ -62,6 +62,9 @@ class Subject {
 
   void TimeOut() {
     now_ = raft_.deadline();
+    PassDeadlines();
+  }
+  void PassDeadlines() {
     raft_.PassDeadlines(now_);
     Take();
   }
@@ -183,6 +186,18 @@ TEST(Fingerprint, DependsOnWhatALeaderHasMeasured) {
   }));
   EXPECT_TRUE(DependsOn(leader, [](Subject& node, Duration took) {
     node.Hear(kN2, Pong{Term(2), kBootId, node.now() - took, Duration()});
+  }));
+}
+
+// The measured round trip decays, so a timeout that is computed later is shorter.
+TEST(Fingerprint, DependsOnWhenALeaderLastAdaptedTheTimeout) {
+  Subject leader(0);
+  leader.Hear(kN2, Ping{Term(1), kBootId, Time(), Duration::Millis(1'000)});
+  leader.Lead();
+  EXPECT_TRUE(DependsOn(leader, [](Subject& node, Duration ago) {
+    node.Wait(Duration::Millis(10) - ago);
+    node.PassDeadlines();
+    node.Wait(ago);
   }));
 }
 
