@@ -186,13 +186,17 @@ class Warnings(Transcribing):
         if "served_by" in body:
             body.update(served_by=self.leader, reason="follower_behind_redirected_to_leader")
         super().reply(request, **body)""")
-        said = self.verdict(0, node, *CALM, "--junit=results.xml")
+        # A warning needs three reads during which the leader is silent. Heartbeats begin with the first write.
+        read = request("c1", "n2", "ryw_read", key="x")
+        path = self.transcript(read, read, read, write("x", "new"), read)
+        flags = *RYW, f"--scenario={path}", f"--only={path}"
+        said = self.verdict(0, node, *flags, "--junit=results.xml")
         self.assertRegex(said, r"warning: \d+ replies have a served_by .*\n.*for example.*\n.*ryw_read.*\n.*ryw_read_ok")
         self.assertRegex(said, r"warning: \d+ replies have a reason ")
         for line in 0, -1:
             self.assertIn(" 2 warnings.", said.splitlines()[line])
         self.assertIn("have a served_by", (self.folder / "results.xml").read_text())
-        self.assertIn("No answer was wrong", self.verdict(1, node, *CALM, "--fail-on-warning"))
+        self.assertIn("No answer was wrong", self.verdict(1, node, *flags, "--fail-on-warning"))
         self.assertFalse((self.folder / "harness-run/failure.jsonl").exists())
 
     def test_a_warning_about_a_scenario_counts(self):
