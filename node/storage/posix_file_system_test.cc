@@ -67,6 +67,22 @@ TEST_F(PosixFiles, LargeBatchesAreReadBackFromAllocatedSegments) {
   EXPECT_EQ(node->notices, std::vector<std::string>());
 }
 
+// Otherwise another program could fill the disk during a pause.
+TEST_F(PosixFiles, TheSpareHasAllItsDiskSpaceBeforeAnyPause) {
+  constexpr off_t kBytes = off_t{4} << 20;
+  for (const char* const origin : {"a new spare", "a sparse copy of a spare"}) {
+    absl::StatusOr<NodeStorage> node =
+        OpenNodeStorage(files_, dir_, {"n1", {"n1"}}, Incarnation(7), {.segment_bytes = kBytes});
+    ASSERT_TRUE(node.ok()) << node.status();
+    while (!node->log->may_pause() && *node->log->MakeRoom()) continue;
+    struct stat spare = {};
+    ASSERT_EQ(stat(PathOf("spare").c_str(), &spare), 0);
+    EXPECT_GE(spare.st_blocks * S_BLKSIZE, kBytes) << origin;
+    fs::resize_file(PathOf("spare"), 0);
+    fs::resize_file(PathOf("spare"), kBytes);
+  }
+}
+
 TEST_F(PosixFiles, ALargeRemovedFileIsShrunkUnlessOthersCanReadIt) {
   constexpr off_t kBytes = off_t{40} << 20;
   // Returns another descriptor of the file. One with O_PATH cannot read, so it does not count.

@@ -95,6 +95,16 @@ TEST_F(Segments, ArePreparedWithoutPausesWhileSpaceIsScarce) {
   EXPECT_GE(parts, 64);
 }
 
+TEST_F(Segments, ArePreparedWithoutPausesIfPreallocationFails) {
+  node_.segment_bytes = uint64_t{4} << 20;
+  Open();
+  node_.files.set_capacity(node_.files.used_bytes() + (uint64_t{1} << 20));
+  ASSERT_TRUE(*storage_.log->MakeRoom());
+  node_.files.set_capacity(uint64_t{1} << 30);
+  while (*storage_.log->MakeRoom()) ASSERT_FALSE(storage_.log->may_pause());
+  EXPECT_FALSE(storage_.log->scarce());
+}
+
 TEST_F(Segments, AreDroppedWithoutPauses) {
   node_.segment_bytes = uint64_t{4} << 20;
   Open();

@@ -98,6 +98,9 @@ class FileSystem {
   virtual absl::Status Remove(const std::string& path) = 0;
   // How much is free on the disk of `path`. Very much, if that is unknown.
   virtual uint64_t FreeBytes(const std::string& /*path*/) const { return ~uint64_t{0}; }
+  // Claims disk space for the first `size` bytes of a file, without changing the file's length or
+  // contents. Returns false if that fails for any reason.
+  virtual bool Preallocate(const std::string& /*path*/, uint64_t /*size*/) { return false; }
   // Locks the directory of `path`. Also excludes processes that find a new file at `path` because
   // somebody has replaced it. Creates the file if it is missing. Returns an error that IsInUse
   // recognizes if another holder, in this process or another, has the lock.

@@ -350,6 +350,15 @@ class Posix final : public FileSystem {
     return uint64_t{about.f_bavail} * about.f_frsize;
   }
 
+  bool Preallocate(const std::string& path, uint64_t size) override {
+    const absl::StatusOr<Descriptor> file = Descriptor::OpenFile(path, O_RDWR);
+    if (!file.ok()) return false;
+    const int result = RetryInterrupted([&] {
+      return fallocate(file->number(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size));
+    });
+    return result == 0;
+  }
+
   absl::StatusOr<std::unique_ptr<Lock>> TakeLock(const std::string& path) override {
     absl::StatusOr<Descriptor> file = Descriptor::OpenFile(path, O_RDWR | O_CREAT);
     if (!file.ok()) return file.status();

@@ -63,6 +63,10 @@ class SimulatedFileSystem final : public FileSystem {
   // what fits and returns ResourceExhausted. `bytes` may be below used_bytes().
   void set_capacity(uint64_t bytes);
   uint64_t FreeBytes(const std::string& path) const override;
+  // Succeeds if `size` bytes are free, but later writes can still find the disk full, as on ZFS.
+  bool Preallocate(const std::string& path, uint64_t size) override {
+    return FreeBytes(path) >= size;
+  }
   uint64_t used_bytes() const;
   // How many writes, truncations, syncs and changes of names there have been so far.
   uint64_t operations() const;

@@ -30,7 +30,7 @@ absl::StatusOr<PreparedFile> PreparedFile::Open(FileSystem* file_system, const s
       file_system->Exists(path) ? FileSystem::Mode::kReadWrite : FileSystem::Mode::kCreate;
   absl::StatusOr<std::unique_ptr<File>> file = file_system->Open(path, mode);
   if (!file.ok()) return file.status();
-  PreparedFile prepared(*std::move(file), size);
+  PreparedFile prepared(file_system, *std::move(file), size);
   absl::StatusOr<uint64_t> there = prepared.file_->Size();
   if (!there.ok()) return there.status();
   prepared.is_empty_ = *there == 0;
@@ -45,12 +45,14 @@ absl::Status PreparedFile::Prepare(Fill fill) {
   if (std::exchange(is_empty_, false) && fill == Fill::kAllocateIfPossible) {
     absl::Status allocated = file_->Allocate(size_);
     if (allocated.ok()) {
+      preallocated_ = true;
       written_ = size_;
       return Sync();
     }
     if (!absl::IsUnimplemented(allocated) && !absl::IsResourceExhausted(allocated))
       return allocated;
   }
+  if (written_ == 0) preallocated_ = file_system_->Preallocate(path(), size_);
   const uint64_t part = std::min(kPartBytes, size_ - written_);
   absl::Status put = file_->WriteAt(written_, Zeros(part));
   if (put.ok()) {

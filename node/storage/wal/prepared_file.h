@@ -27,6 +27,8 @@ class PreparedFile {
   // The same, including the zeros that are not synced yet.
   uint64_t written() const { return written_; }
   bool complete() const { return ready_ == size_; }
+  // Whether the remaining zeros have their disk space already.
+  bool preallocated() const { return preallocated_; }
 
   // Zeros that are only allocated cost next to nothing, but then each sync of what replaces them
   // has to write the file's metadata too.
@@ -40,15 +42,18 @@ class PreparedFile {
   std::unique_ptr<File> Take() && { return std::move(file_); }
 
  private:
-  PreparedFile(std::unique_ptr<File> file, uint64_t size) : file_(std::move(file)), size_(size) {}
+  PreparedFile(FileSystem* file_system, std::unique_ptr<File> file, uint64_t size)
+      : file_system_(file_system), file_(std::move(file)), size_(size) {}
 
   absl::Status Sync();
 
+  FileSystem* file_system_;
   std::unique_ptr<File> file_;
   uint64_t size_;
   uint64_t written_ = 0;
   uint64_t ready_ = 0;
   bool is_empty_ = false;  // only an empty file is allocated: fallocate keeps old contents
+  bool preallocated_ = false;
 };
 
 }  // namespace tidemark::storage

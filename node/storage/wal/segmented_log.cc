@@ -249,10 +249,12 @@ class SegmentedLog final : public LogStore {
     return MayDrop() || !reserve_ || !reserve_->complete() || !spare_ || !spare_->complete();
   }
 
-  // The spare must be complete when the active segment is half full. Claiming scarce space and
-  // freeing old segments never wait.
+  // The spare must be complete when the active segment is half full. Claiming space and freeing
+  // old segments never wait. Some file systems only pretend to preallocate, so scarce space is
+  // claimed by writing.
   bool may_pause() const override {
-    return spare_ && spare_->written() >= 2 * written_ && !scarce_ && !MayDrop();
+    const bool has_space = spare_ && spare_->preallocated() && !scarce_;
+    return has_space && spare_->written() >= 2 * written_ && !MayDrop();
   }
 
   absl::Status DropBelow(Index first) override {
