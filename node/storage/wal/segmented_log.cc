@@ -249,9 +249,9 @@ class SegmentedLog final : public LogStore {
     return MayDrop() || !reserve_ || !reserve_->complete() || !spare_ || !spare_->complete();
   }
 
-  // The spare must be complete when the active segment is half full. Claiming space and freeing
-  // old segments never wait. Some file systems only pretend to preallocate, so scarce space is
-  // claimed by writing.
+  // The spare must be complete when the active segment is half full. There is no pause unless the
+  // spare has its disk space, or while old segments wait to be removed. Some file systems only
+  // pretend to preallocate, so there is no pause on a nearly full disk either.
   bool may_pause() const override {
     const bool has_space = spare_ && spare_->preallocated() && !scarce_;
     return has_space && spare_->written() >= 2 * written_ && !MayDrop();
@@ -315,9 +315,11 @@ class SegmentedLog final : public LogStore {
       if (!made.ok()) return made;
     }
     if (!reserve_->complete()) return reserve_->Prepare();
-    if (absl::Status named = NameCluster(); !named.ok()) return named;
+    // Even if the disk is too full for the identity, the spare may have its space already.
+    absl::Status named = NameCluster();
+    if (!named.ok() && !absl::IsResourceExhausted(named)) return named;
     if (absl::Status made = FindSpare(); !made.ok()) return made;
-    return spare_->Prepare(fill_);
+    return spare_->complete() ? named : spare_->Prepare(fill_);
   }
 
   // Writes the log's cluster into the identity. The entry that names the cluster is on disk by now.
