@@ -191,9 +191,12 @@ TEST(Fingerprint, DependsOnWhatALeaderHasMeasured) {
 
 // The measured round trip decays, so a timeout that is computed later is shorter.
 TEST(Fingerprint, DependsOnWhenALeaderLastAdaptedTheTimeout) {
-  Subject leader(0);
-  leader.Hear(kN2, Ping{Term(1), kBootId, Time(), Duration::Millis(1'000)});
+  Subject leader(5'000);
   leader.Lead();
+  leader.Hear(kN2, Pong{Term(2), kBootId, leader.now() - Duration::Millis(1'000), Duration()});
+  // A round trip counts from the second deadline on.
+  leader.PassDeadlines();
+  leader.PassDeadlines();
   EXPECT_TRUE(DependsOn(leader, [](Subject& node, Duration ago) {
     node.Wait(Duration::Millis(10) - ago);
     node.PassDeadlines();
