@@ -23,6 +23,8 @@ from loopback import NODE, Node, Stack, members, wait_for
 
 HELD_LOAD = pathlib.Path("verification/crash/held_load.so").resolve()
 DROPS_KEYS = "in place. It is not ready until then"
+# A backup at the loading node waits for as long as a test holds the load.
+TIMEOUT_MS = "100000"
 NOISE = base64.b64encode(random.Random(1).randbytes(150_000)).decode()
 
 
@@ -54,7 +56,8 @@ class LoadInPlace(unittest.TestCase):
 
     def start(self, node):
         node.start("--cluster", members(self.nodes), "--bootstrap", "--io-threads", 2, "--data-dir", self.stack.dir,
-                   "--election-timeout-ms", 2000, 4000, program=["prlimit", f"--data={320 << 20}", NODE],
+                   "--election-timeout-ms", 2000, 4000, "--request-timeout-ms", TIMEOUT_MS,
+                   program=["prlimit", f"--data={320 << 20}", NODE],
                    env={"LD_PRELOAD": str(HELD_LOAD), "HOLD_LOCK": self.lock.name})
 
     def write(self, node, key, version):
@@ -72,7 +75,7 @@ class LoadInPlace(unittest.TestCase):
 
     def backup_command(self, node):
         file = self.stack.dir / f"{node.name}.backup"
-        return [CLIENT, "--connect", node.client, "--timeout-ms", "100000", "backup", file]
+        return [CLIENT, "--connect", node.client, "--timeout-ms", TIMEOUT_MS, "backup", file]
 
     def backup(self, node):
         subprocess.run(self.backup_command(node), check=True)
