@@ -1,4 +1,5 @@
 // Tests the text form of sessions.
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -9,7 +10,9 @@
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
 #include "common/base/random.h"
+#include "common/json/checked.h"
 #include "common/json/json.h"
+#include "common/json/view.h"
 #include "gtest/gtest.h"
 #include "protocol/session_codec.h"
 #include "protocol/session_text.h"
@@ -151,6 +154,67 @@ TEST(SessionText, WithAnyByteChangedIsRefusedOrMeansWhatItSays) {
       }
     }
   }
+}
+
+// Returns the session that the decoder of JSON makes of the four parts, or its error.
+std::string DecodedAsJson(const std::array<std::string, 4>& parts) {
+  const auto count = [](const std::string& part) {
+    const bool is_number = !part.empty() && part.find_first_not_of("0123456789") == part.npos &&
+                           (part == "0" || !part.starts_with('0'));
+    return is_number ? json::Json::NumberText(part) : json::Json::String(part);
+  };
+  const json::Json object = json::Json::Object({{"cluster", json::Json::String(parts[0])},
+                                                {"index", count(parts[1])},
+                                                {"term", count(parts[2])},
+                                                {"stamp", json::Json::String(parts[3])}});
+  const json::JsonViews views = json::ViewsOf(object);
+  json::Problem problem;
+  const Session session = DecodeSession(json::Checked(views.root(), &problem), kMaxSafeInteger);
+  if (!problem.found()) return TextOf(session);
+  return Concat("a session is written CLUSTER:INDEX:TERM:STAMP, as 9f3a1c20:12:2:5be1c09a; ",
+                problem.text);
+}
+
+TEST(SessionText, IsAcceptedAndRefusedExactlyAsTheSameSessionInJson) {
+  const std::vector<std::string> identities = {
+      "9f3a1c20", "00000000", "00000001",  "ffffffff",         "12345678",
+      "",         "9f3a1c2",  "09f3a1c20", "000000009f3a1c20", "9F3A1C20",
+      "9f3a1c2g", "9f3a1c2`", "9f3a1c2/",  "9f3a1c2\xb0"};
+  const std::vector<std::string> counts = {"1",
+                                           "12",
+                                           "999999999999999",
+                                           "1000000000000000",
+                                           "9007199254740991",
+                                           "9007199254740992",
+                                           "10000000000000000",
+                                           "18446744073709551617",
+                                           "",
+                                           "0",
+                                           "012",
+                                           "1a",
+                                           "1/",
+                                           "+1"};
+  const auto text_of = [](const absl::StatusOr<Session>& parsed) {
+    return parsed.ok() ? TextOf(*parsed) : std::string(parsed.status().message());
+  };
+  for (const std::string& cluster : identities) {
+    for (const std::string& index : counts) {
+      for (const std::string& term : counts) {
+        for (const std::string& stamp : identities) {
+          const std::string text = Concat(cluster, ":", index, ":", term, ":", stamp);
+          const std::string expected = DecodedAsJson({cluster, index, term, stamp});
+          uint64_t up_to = 0;
+          ASSERT_EQ(text_of(ParseSessionText(text)), expected) << text;
+          ASSERT_EQ(text_of(ParseSessionText(text, &up_to)), expected) << text;
+          ASSERT_EQ(up_to, 0u) << text;
+        }
+      }
+    }
+  }
+}
+
+TEST(SessionText, WithASecondIndexIsRefusedWhereOnlyOneIsExpected) {
+  EXPECT_FALSE(ParseSessionText("9f3a1c20:12-15:2:5be1c09a").ok());
 }
 
 TEST(SessionText, OfAnyLengthMakesNoLongError) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -30,6 +31,47 @@ using json::Shortened;
 using json::ViewsOf;
 
 namespace {
+
+// Parses the leading digits of `*text` into `*number`, but at most 16, so that it cannot overflow.
+// Removes the parsed digits from `*text`, and returns how many there were.
+template <uint64_t kBase>
+size_t TakeDigits(std::string_view* text, uint64_t* number) {
+  constexpr size_t kMaxDigits = 16;
+  const size_t most = std::min(text->size(), kMaxDigits);
+  uint64_t value = 0;
+  size_t count = 0;
+  for (; count < most; ++count) {
+    const uint64_t c = static_cast<uint8_t>((*text)[count]);
+    const bool is_letter = kBase == 16 && c - 'a' < 6;
+    if (c - '0' >= 10 && !is_letter) break;
+    value = value * kBase + (is_letter ? c - 'a' + 10 : c - '0');
+  }
+  text->remove_prefix(count);
+  *number = value;
+  return count;
+}
+
+// Parses CLUSTER:INDEX:TERM:STAMP. Every read in a session passes here, so it allocates nothing.
+std::optional<Session> WellFormedSession(std::string_view text) {
+  const auto colon = [&text] {
+    const bool found = text.starts_with(':');
+    text.remove_prefix(found ? 1 : 0);
+    return found;
+  };
+  const auto hex = [&text](uint64_t* number) { return TakeDigits<16>(&text, number) == 8; };
+  const auto decimal = [&text](uint64_t* number) {
+    return !text.starts_with('0') && TakeDigits<10>(&text, number) > 0 &&
+           *number <= uint64_t{kMaxSafeInteger};
+  };
+  uint64_t cluster = 0, index = 0, term = 0, stamp = 0;
+  const bool valid = hex(&cluster) && colon() && decimal(&index) && colon() && decimal(&term) &&
+                     colon() && hex(&stamp);
+  if (!valid || !text.empty() || cluster == 0) return std::nullopt;
+  return Session{.cluster = static_cast<uint32_t>(cluster),
+                 .index = index,
+                 .term = term,
+                 .stamp = static_cast<uint32_t>(stamp)};
+}
 
 std::vector<std::string_view> SplitAtColons(std::string_view text) {
   std::vector<std::string_view> parts;
@@ -66,6 +108,24 @@ absl::Status NotASession(std::string_view why) {
       Concat("a session is written CLUSTER:INDEX:TERM:STAMP, as 9f3a1c20:12:2:5be1c09a; ", why));
 }
 
+// Lets the decoder of JSON find the fault, so that both forms of a session get the same errors.
+absl::Status WhyNotASession(std::string_view text) {
+  const auto count = std::count(text.begin(), text.end(), ':') + 1;
+  if (count != 4) {
+    return NotASession(Concat("got ", count, count == 1 ? " part: " : " parts: ",
+                              Shortened(Json::String(std::string(text)).Canonical())));
+  }
+  const std::vector<std::string_view> parts = SplitAtColons(text);
+  const Json json = Json::Object({{"cluster", Json::String(std::string(parts[0]))},
+                                  {"index", NumberOrText(parts[1])},
+                                  {"term", NumberOrText(parts[2])},
+                                  {"stamp", Json::String(std::string(parts[3]))}});
+  const JsonViews views = ViewsOf(json);
+  Problem problem;
+  DecodeSession(Checked(views.root(), &problem), kMaxSafeInteger);
+  return NotASession(problem.text);
+}
+
 }  // namespace
 
 void AppendSessionText(const Session& session, std::string* out, uint64_t up_to) {
@@ -85,24 +145,12 @@ void AppendSessionText(const Session& session, std::string* out, uint64_t up_to)
 }
 
 absl::StatusOr<Session> ParseSessionText(std::string_view text) {
-  const auto count = std::count(text.begin(), text.end(), ':') + 1;
-  if (count != 4) {
-    return NotASession(Concat("got ", count, count == 1 ? " part: " : " parts: ",
-                              Shortened(Json::String(std::string(text)).Canonical())));
-  }
-  const std::vector<std::string_view> parts = SplitAtColons(text);
-  const Json json = Json::Object({{"cluster", Json::String(std::string(parts[0]))},
-                                  {"index", NumberOrText(parts[1])},
-                                  {"term", NumberOrText(parts[2])},
-                                  {"stamp", Json::String(std::string(parts[3]))}});
-  const JsonViews views = ViewsOf(json);
-  Problem problem;
-  const Session session = DecodeSession(Checked(views.root(), &problem), kMaxSafeInteger);
-  if (problem.found()) return NotASession(problem.text);
-  return session;
+  if (const std::optional<Session> session = WellFormedSession(text)) return *session;
+  return WhyNotASession(text);
 }
 
 absl::StatusOr<Session> ParseSessionText(std::string_view text, uint64_t* up_to) {
+  if (const std::optional<Session> session = WellFormedSession(text)) return *session;
   const size_t dash = EndOfNumber(text, text.find(':') + 1);
   if (!text.substr(dash).starts_with('-')) return ParseSessionText(text);
   const size_t end = std::min(text.find(':', dash), text.size());

@@ -1,14 +1,12 @@
 #include "common/json/checked.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <vector>
 
 #include "common/base/assert.h"
@@ -24,9 +22,11 @@ bool IsHexDigit(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'
 std::optional<uint64_t> ParseHex(std::string_view text, int digits) {
   TM_ASSERT(digits > 0 && digits <= 16);
   if (text.size() != static_cast<size_t>(digits)) return std::nullopt;
-  if (!std::all_of(text.begin(), text.end(), IsHexDigit)) return std::nullopt;
   uint64_t value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value, 16);
+  for (const char c : text) {
+    if (!IsHexDigit(c)) return std::nullopt;
+    value = value * 16 + static_cast<uint64_t>(c <= '9' ? c - '0' : c - 'a' + 10);
+  }
   return value;
 }
 

@@ -81,46 +81,6 @@ bool FitsIntoALine(Exchange* exchange) {
   return false;
 }
 
-// Parses the leading digits of `*text` into `*number`, but at most 15, so that it cannot overflow.
-// Removes the parsed digits from `*text`, and returns how many there were.
-template <uint64_t kBase>
-size_t TakeDigits(std::string_view* text, uint64_t* number) {
-  constexpr size_t kMaxDigits = 15;
-  const size_t most = std::min(text->size(), kMaxDigits);
-  uint64_t value = 0;
-  size_t count = 0;
-  for (; count < most; ++count) {
-    const uint64_t c = static_cast<uint8_t>((*text)[count]);
-    const bool is_letter = kBase == 16 && c - 'a' < 6;
-    if (c - '0' >= 10 && !is_letter) break;
-    value = value * kBase + (is_letter ? c - 'a' + 10 : c - '0');
-  }
-  text->remove_prefix(count);
-  *number = value;
-  return count;
-}
-
-// A fast path for a single session token in its usual form. Returns nullopt for any other text,
-// which is left to the slower ParseSessionText.
-std::optional<protocol::Session> PlainToken(std::string_view text) {
-  const auto colon = [&text] {
-    const bool found = text.starts_with(':');
-    text.remove_prefix(found ? 1 : 0);
-    return found;
-  };
-  const auto decimal = [&](uint64_t* number) {
-    return colon() && !text.starts_with('0') && TakeDigits<10>(&text, number) > 0;
-  };
-  uint64_t cluster = 0, index = 0, term = 0, stamp = 0;
-  const bool valid = TakeDigits<16>(&text, &cluster) == 8 && decimal(&index) && decimal(&term) &&
-                     colon() && TakeDigits<16>(&text, &stamp) == 8;
-  if (!valid || !text.empty() || cluster == 0) return std::nullopt;
-  return protocol::Session{.cluster = static_cast<uint32_t>(cluster),
-                           .index = index,
-                           .term = term,
-                           .stamp = static_cast<uint32_t>(stamp)};
-}
-
 struct Seen {
   bool in_session = false;
   std::optional<protocol::Session> token;
@@ -131,16 +91,16 @@ struct Seen {
 std::string ReadSession(std::string_view text, Seen* seen) {
   seen->in_session = true;
   if (text == "new") return "";
-  seen->token = PlainToken(text);
-  if (seen->token) return "";
+  const absl::StatusOr<protocol::Session> token = protocol::ParseSessionText(text, &seen->up_to);
+  if (token.ok()) {
+    seen->token = *token;
+    return "";
+  }
   if (!IsPrintable(text)) return Concat("expected a session token or new, got ", Excerpt(text));
   if (protocol::HasSeveralTokens(text)) {
     return "a request takes one session token: send each of these in a read, oldest first";
   }
-  const absl::StatusOr<protocol::Session> token = protocol::ParseSessionText(text, &seen->up_to);
-  if (!token.ok()) return Concat(std::string(token.status().message()), ". To begin one, send new");
-  seen->token = *token;
-  return "";
+  return Concat(std::string(token.status().message()), ". To begin one, send new");
 }
 
 // Returns false if the text has too few or too many parts.
