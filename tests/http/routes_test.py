@@ -419,6 +419,18 @@ class Routes(unittest.TestCase):
                 self.assert_problem(self.node.ask(method, target, body, headers), 400, 12, detail=detail)
         self.assertEqual(self.node.get("/v1/keys?prefix=bad").json["items"], [])
 
+    def test_the_line_protocols_session_fields_are_refused_with_the_header_to_use(self):
+        for name in "last_write_index", "session":
+            for unknown, method, target, body in [
+                    ("parameter", "GET", f"/v1/keys/x?{name}=5", None),
+                    ("parameter", "GET", f"/v1/keys?{name}=5", None),
+                    ("field", "POST", "/v1/batch-read", {"keys": ["x"], name: 5})]:
+                with self.subTest(target=target, body=body):
+                    response = self.node.ask(method, target, body, {})
+                    self.assert_problem(response, 400, 12, detail=f'unknown {unknown} "{name}"')
+                    self.assertIn("Tidemark-Session", response.json["detail"])
+        self.assertNotIn("Tidemark-Session", self.node.get("/v1/keys/x?colour=5").json["detail"])
+
     def test_the_deepest_value_reaches_all_nodes(self):
         deep = b"[" * 127 + b"]" * 127
         self.assertEqual(self.other.get("/v1/keys/deep", self.node.put("deep", deep).session).body, deep + b"\n")

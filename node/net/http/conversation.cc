@@ -348,6 +348,7 @@ bool Conversation::ReadParameters(const Route& route, std::string_view query) {
       if (route.path.ends_with(kRestOfPath) && exchange_.key_.empty()) {
         ConcatTo(&problem, ". This path names the empty key; a scan has no slash at its end");
       }
+      ConcatTo(&problem, AdviceForUnknown(name));
     } else if (exchange_.Find(name) != nullptr) {
       problem = Concat("the parameter ", name, " is given twice");
     } else {

@@ -212,8 +212,8 @@ bool RefuseOtherFields(const json::JsonView& body, std::string_view known, Excha
   for (size_t i = 0; i < body.member_count(); ++i) {
     const std::string_view name = body.key(i).string_value();
     if (!known.empty() && name == known) continue;
-    exchange->Fail(Malformed(Concat("unknown field ", Excerpt(name),
-                                    " in the body; known: ", known.empty() ? "none" : known)));
+    exchange->Fail(Malformed(Concat("unknown field ", Excerpt(name), " in the body; known: ",
+                                    known.empty() ? "none" : known, AdviceForUnknown(name))));
     return true;
   }
   return false;

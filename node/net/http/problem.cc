@@ -55,6 +55,13 @@ Problem Unsupported(int status, std::string text) {
 
 std::string Excerpt(std::string_view bytes) { return Concat("\"", json::Escaped(bytes, 60), "\""); }
 
+std::string_view AdviceForUnknown(std::string_view name) {
+  // These are the fields with which the line protocol reads its own writes.
+  if (name != "last_write_index" && name != "session") return "";
+  return ". To read your own writes, copy the header Tidemark-Session from the write's response "
+         "into this request";
+}
+
 std::string_view TitleOf(int status) {
   static constexpr std::pair<int, std::string_view> kTitles[] = {
       {200, "OK"},

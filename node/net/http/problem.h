@@ -23,6 +23,8 @@ Problem ProblemOf(protocol::Error error);
 Problem Malformed(std::string text, int status = 400);
 Problem Unsupported(int status, std::string text);
 std::string Excerpt(std::string_view bytes);
+// Returns advice to append to the error for an unknown parameter or field, or an empty text.
+std::string_view AdviceForUnknown(std::string_view name);
 
 // Returns "Not Found" for 404.
 std::string_view TitleOf(int status);
