@@ -37,8 +37,8 @@ struct AttemptsPlan {
   // If true, the router decides which endpoints to try, and learns which ones fail. In addition, a
   // refusal from one endpoint does not end the call while an earlier attempt may still succeed.
   bool is_routed = false;
-  // If an endpoint no longer has the changes that the request asks for, the others are tried for so
-  // long. Zero: each is tried once.
+  // If an endpoint no longer has the changes that the request asks for, the others are tried for
+  // this long. Zero: each is tried once.
   Duration history_timeout = {};
   // Normally a call limits its parallel attempts while nodes are overloaded. If true, the call
   // ignores that limit. Meant for rare requests that cannot wait, such as the renewal of a lock.
@@ -132,7 +132,8 @@ class Attempts {
     bool sent = false;
   };
 
-  // Until when one of so many endpoints may be silent.
+  // Returns until when an endpoint may stay silent, if `sharers` endpoints share the remaining
+  // time.
   Time EndOfShare(size_t sharers, Time now) const;
   // When the next endpoint is asked. REQUIRES: some have been asked, and have not answered.
   Time NextTurn() const;

@@ -1,4 +1,5 @@
-// Programs of release 3293cd5b take the library's structs apart with so many names.
+// Programs of release 3293cd5b unpack the library's structs with structured bindings, so the number
+// of fields must not change.
 #include <type_traits>
 #include <utility>
 

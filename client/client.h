@@ -55,7 +55,7 @@ struct Options {
 };
 
 struct LockOptions {
-  // The lock expires so long after its holder has died. At least 100 ms. Choose several times as
+  // The lock expires this long after its holder has died. At least 100 ms. Choose several times as
   // long as an election takes.
   std::chrono::milliseconds ttl{10'000};
   // How long to wait while another holds the lock. Zero tries once; nullopt waits for ever.

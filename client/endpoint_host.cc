@@ -11,7 +11,7 @@ namespace {
 
 // After this time, an endpoint uses its last address instead of waiting for the name server.
 constexpr Duration kLookupTimeout = Duration::Millis(500);
-// If no endpoint has served a request for so long, the name may lead to other nodes by now.
+// If no endpoint has served a request for this long, the name may lead to other nodes by now.
 constexpr Duration kDoubtAfter = Duration::Millis(1'000);
 // For how long no request is served before a name's IP families are separated. A client with
 // several endpoints first tries those, and each dead address would delay that.

@@ -344,7 +344,7 @@ struct Unsettled {
 
 // DeletePrefix has failed, but it has deleted some keys or may still do so. It can be repeated.
 struct PartlyDeleted {
-  uint64_t count = 0;  // at least so many
+  uint64_t count = 0;  // at least this many
   std::string text;
 };
 

@@ -14,12 +14,13 @@
 
 namespace tidemark::client {
 
-// Only Reset and SetIndex ever lower what a session has seen. A token is given up only for one that
-// certainly proves it, too; so there may be several. Several threads may use a session at once.
+// Only Reset and SetIndex ever lower what a session has seen. A token is dropped only when a newer
+// token is known to cover it, so a session may hold several tokens. Several threads may use a
+// session at once.
 class SessionState {
  public:
-  // The largest commit_index of all replies so far, or the index that was set. It goes with each
-  // ryw_read.
+  // The largest commit_index of all replies so far, or the index that was set. Each ryw_read sends
+  // it.
   uint64_t last_write_index() const;
   // The index that a node must have applied to serve a read of this session.
   uint64_t index() const;
@@ -27,31 +28,34 @@ class SessionState {
   // yet.
   std::optional<Seen> seen() const;
 
-  // Takes in a reply. Replies may come in any order: what was seen never becomes less. A refusal
-  // changes nothing, since a session that is refused must not adopt the history that refused it.
-  // `sent` is the token that the request contained, for which the reply's token now stands.
-  // If the request has accepted a restored cluster, that may be a token of another cluster.
+  // Updates the session from a reply. Replies may come in any order, because the session never
+  // moves back. A refusal changes nothing, since a refused session must not adopt the history that
+  // refused it. `sent` is the token that the request carried, which the reply's token now replaces.
+  // The reply's token may belong to another cluster only if `accepts_restored` is set, which means
+  // that the request accepted a restored cluster.
   void Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
                bool accepts_restored = false);
-  // Nodes have judged that these tokens, ordered by index, belong to one history.
+  // Adds `tokens`, which are ordered by index and which nodes have confirmed to belong to one
+  // history. The last token replaces the others.
   void MergeValidated(const std::vector<Token>& tokens, bool accepts_restored = false);
 
-  // Continues the session with what another one has seen, too. What this one has seen of other
-  // clusters is put aside until a token of theirs is taken over. Returns false if that adds
+  // Adds what another session has seen. If this session has tokens of unrelated clusters, they are
+  // set aside until a token of such a cluster is taken over again. Returns false if `other` adds
   // nothing.
   bool TakeOver(const Seen& other);
-  // Another process has gone on with the same session since both had seen `common`, and has seen
-  // `other`. A token of `common` that one of the two has given up is proved by a newer one.
-  // REQUIRES: neither has begun anew since.
+  // Merges the progress of another process that shares this session. Both started from `common`,
+  // and the other process has now seen `other`. A token of `common` that either process has dropped
+  // is covered by a newer token, and stays dropped.
+  // REQUIRES: neither process has reset the session since `common`.
   void Merge(const Seen& other, const std::optional<Seen>& common);
-  // Starts anew with a bare index. That is enough for reading one's own writes, but proves nothing
-  // to a node.
+  // Resets the session to an index without a token. That is enough for reading one's own writes,
+  // but does not prove to a node that the entry is committed.
   void SetIndex(uint64_t index);
   void Reset() { SetIndex(0); }
 
  private:
   struct Known {
-    std::vector<Token> tokens;  // as those of Seen
+    std::vector<Token> tokens;  // ordered by index, as in Seen
     uint64_t last_write_index = 0;
 
     uint64_t index() const;

@@ -113,7 +113,7 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
       ->envname("TIDEMARK_KEY")
       ->group(group);
   app->add_option("--key-password-file", flags->key_password_file,
-                  "Its first line is the password of --key, if that is encrypted")
+                  "A file whose first line is the password of an encrypted --key")
       ->type_name("FILE")
       ->envname("TIDEMARK_KEY_PASSWORD_FILE")
       ->group(group);
@@ -132,9 +132,9 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
          "How many nodes to start without --connect: n1, n2, … [3, or those in --data-dir]")
       ->check(CLI::Range(1, kMaxFounders))
       ->group(group);
-  app->add_option(
-         "--data-dir", flags->data_dir,
-         "Keep the cluster in DIR, and go on with the one that is there [deleted at the end]")
+  app->add_option("--data-dir", flags->data_dir,
+                  "Keep the cluster's data in DIR, and resume the cluster if DIR has one [deleted "
+                  "at the end]")
       ->type_name("DIR")
       ->group(group);
   app->add_option("--delay-ms", flags->delay_ms,
@@ -143,8 +143,8 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
       ->capture_default_str()
       ->group(group);
   app->add_option("--node", flags->node,
-                  "The node's program, which also verifies backups. A local cluster may have a "
-                  "command, such as \"python3 kv.py\" [the one that was built with this client]")
+                  "The node's program, which also verifies backups. For a local cluster, it may be "
+                  "a command, such as \"python3 kv.py\" [the one that was built with this client]")
       ->type_name("PROGRAM")
       ->group(group);
   app->add_option("--log", flags->log,
@@ -168,18 +168,16 @@ std::chrono::milliseconds MaxAgeIn(const std::string& text) {
 
 void DescribeSession(CLI::App* app, Flags* flags) {
   app->option_defaults()->group("Sessions and timeouts");
-  app->add_option(
-         "--timeout-ms", flags->timeout_ms,
-         "How long to wait for an answer. If a write has none by then, the client asks "
-         "for its outcome for the same time again [12000; more if messages take long]. "
-         "`members … --wait` waits for the end of the change as long, or without this flag "
-         "for ever")
+  app->add_option("--timeout-ms", flags->timeout_ms,
+                  "How long to wait for an answer. If a write has none by then, the client spends "
+                  "up to the same time asking for its outcome [12000; more if messages take long]. "
+                  "It also limits `members … --wait`, which otherwise waits for ever")
       ->check(CLI::Range(int64_t{1}, int64_t{86'400'000}));
   app->add_option_function<std::string>(
          "--stale-if-error-ms",
          [flags](const std::string& text) { flags->stale_if_error = MaxAgeIn(text); },
-         "While the cluster has no majority, reads with --max-staleness accept data that is up to "
-         "so old, and say so on stderr")
+         "While the cluster has no majority, reads with --max-staleness accept data up to this "
+         "age, with a warning on stderr")
       ->type_name("N|any");
   app->add_option("--session", flags->session,
                   "Continue the session with this token: read what it has seen, or something newer")
@@ -208,9 +206,10 @@ void DescribeScripts(CLI::App* app, Flags* flags) {
       ->excludes("--json")
       ->group(group);
   app->add_flag("--stop-on-error", flags->stop_on_error,
-                "Carry out no command of a script after one that has failed")
+                "Stop a script at the first command that fails")
       ->group(group);
-  app->add_flag("--fail-on-missing", flags->fail_on_missing, "A read that finds no key fails")
+  app->add_flag("--fail-on-missing", flags->fail_on_missing,
+                "Treat a read of a missing key as a failure")
       ->group(group);
 }
 

@@ -178,7 +178,7 @@ void AddCheckCommand(CLI::App* app, int* exit_status) {
   check
       ->add_option(
           "--budget", arguments->budget,
-          "The most steps that the search may take; it takes some 5,000,000 a second [10000000]")
+          "The limit on the search's steps, of which it makes about 5,000,000 a second [10000000]")
       ->check(AtLeast(1));
   check
       ->add_option("--checks", arguments->checks,

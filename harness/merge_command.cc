@@ -165,20 +165,21 @@ void AddMergeCommand(CLI::App* app, int* exit_status) {
       "sent. The command `report` draws it");
   merge
       ->add_option("recording", arguments->paths,
-                   "Those of `record` or of the node's --record, or their folder")
+                   "Recordings made by `record` or by the node's --record, or their folder")
       ->required()
       ->type_name("FILE…|DIR/");
   CLI::Option* const requests = merge->add_flag(
       "--requests", arguments->requests,
       "Print only the flags, the faults and what clients have sent, for `replay --update`");
   merge
-      ->add_flag("--golden", arguments->golden,
-                 "Print a transcript that tests this run: with its flags, its faults, and as many "
-                 "of its answers as possible. With the real clock, one request at a time")
+      ->add_flag(
+          "--golden", arguments->golden,
+          "Print a transcript that tests this run: with its flags, its faults, and as many of its "
+          "answers as possible. With the real clock, the transcript sends one request at a time")
       ->excludes(requests);
   merge
       ->add_option("--test", arguments->test,
-                   "Which of several recorded tests [all; the last for a transcript]")
+                   "Which test to use, if several were recorded [all; the last for a transcript]")
       ->check(AtLeast(1));
   merge
       ->add_option("--node,--bin", arguments->player.node,
@@ -188,7 +189,7 @@ void AddMergeCommand(CLI::App* app, int* exit_status) {
       ->envname("HARNESS_NODE");
   merge
       ->add_option("--clock", arguments->player.clock,
-                   "With --golden [virtual for Tidemark's node, otherwise real]")
+                   "With --golden: the nodes' clock [virtual for Tidemark's node, otherwise real]")
       ->check(CLI::IsMember({"virtual", "real"}))
       ->envname("HARNESS_CLOCK");
   merge

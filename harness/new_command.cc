@@ -96,7 +96,7 @@ int New(const NewArguments& arguments) {
 
 void AddNewCommand(CLI::App* app, int* exit_status) {
   auto arguments = std::make_shared<NewArguments>();
-  CLI::App* command = app->add_subcommand("new", "Write a first transcript, to be changed");
+  CLI::App* command = app->add_subcommand("new", "Write a first transcript that you can edit");
   command->add_option("name", arguments->name, "The path of the new file")->required();
   command->add_option("--template", arguments->template_name, KnownTemplates() + " [one-node]");
   command->callback([arguments, exit_status] { *exit_status = New(*arguments); });

@@ -26,7 +26,8 @@ void AddPlayerOptions(CLI::App* command, PlayerOptions* options) {
       ->check(CLI::IsMember({"json", "bytes"}));
   command
       ->add_option("--clock", options->clock,
-                   "virtual, or real for any other node that speaks Maelstrom's protocol [virtual]")
+                   "The nodes' clock: virtual, or real, which works with any node that speaks "
+                   "Maelstrom's protocol [virtual]")
       ->check(CLI::IsMember({"virtual", "real"}))
       ->envname("HARNESS_CLOCK");
   command

@@ -36,14 +36,15 @@ int Record(const RecordArguments& arguments) {
 
 void AddRecordCommand(CLI::App* app, int* exit_status) {
   auto arguments = std::make_shared<RecordArguments>();
-  CLI::App* record = app->add_subcommand(
-      "record",
-      "Run a Maelstrom node of any kind, and write down the lines that it receives and sends, with "
-      "their times. For the node and its parent nothing changes: `record -- PROGRAM --flag`");
+  CLI::App* record =
+      app->add_subcommand("record",
+                          "Run a Maelstrom node of any kind, and write down the lines that it "
+                          "receives and sends, with their times. Neither the node nor its parent "
+                          "process notices. Usage: `record -- PROGRAM --flag`");
   record
       ->add_option("--out", arguments->out,
                    "The file, or DIR/ for a file with the node's name [the folder that "
-                   "HARNESS_RECORD_DIR names, or this one]")
+                   "HARNESS_RECORD_DIR names, or the current folder]")
       ->type_name("FILE|DIR/");
   record->add_option("command", arguments->command, "The program and its arguments, after --")
       ->required()

@@ -176,11 +176,11 @@ void AddReplayCommand(CLI::App* app, int* exit_status) {
                    "Fail a transcript that gets a warning, for example because a fault touched "
                    "nothing. With --update: leave that transcript as it is");
   replay->add_flag("--trace", arguments->trace,
-                   "Print the whole conversation, also if everything is as expected");
+                   "Print the whole conversation, even if everything is as expected");
   replay
       ->add_option("--repeat", arguments->repeat,
-                   "Replay each transcript so many times; it passes if every run does. With "
-                   "--update: go on until so many runs in a row agree [1]")
+                   "Replay each transcript this many times; it passes if every run does. With "
+                   "--update: go on until this many runs in a row agree [1]")
       ->check(AtLeast(1));
   replay
       ->add_option("--junit", arguments->junit, "Also write the results to this file, as JUnit XML")

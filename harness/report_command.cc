@@ -110,9 +110,11 @@ void AddReportCommand(CLI::App* app, int* exit_status) {
                    "With --svg or --text, draw at most this many events: those around the first "
                    "violation, or else the last ones [400]")
       ->check(AtLeast(1));
-  command->add_option("--from-ms", arguments->from_ms, "Leave out what happened before [0]")
+  command
+      ->add_option("--from-ms", arguments->from_ms, "Leave out what happened before this time [0]")
       ->check(CLI::NonNegativeNumber);
-  command->add_option("--to-ms", arguments->to_ms, "Leave out what happened later [the end]")
+  command
+      ->add_option("--to-ms", arguments->to_ms, "Leave out what happened after this time [the end]")
       ->check(AtLeast(1));
   command
       ->add_option("--time-unit", arguments->time_unit,

@@ -70,17 +70,16 @@ int Rerun(const RerunArguments& arguments) {
 
 void AddRerunCommand(CLI::App* app, int* exit_status) {
   auto arguments = std::make_shared<RerunArguments>();
-  CLI::App* rerun = app->add_subcommand(
-      "rerun",
-      "Do again what a node did that ran with --record, and name the first step with another "
-      "output");
+  CLI::App* rerun = app->add_subcommand("rerun",
+                                        "Rerun a recording that a node made with --record, and "
+                                        "report the first step whose output differs");
   rerun
       ->add_option("recording", arguments->paths,
-                   "What --record was given; or the recording of one node in that folder, or one "
-                   "of its files")
+                   "The path that was given to --record; or the recording of one node in that "
+                   "folder, or one of its files")
       ->required()
       ->type_name("FILE|DIR/");
-  rerun->add_option("--repeat", arguments->repeat, "Run each recording so many times [1]")
+  rerun->add_option("--repeat", arguments->repeat, "Run each recording this many times [1]")
       ->check(AtLeast(1));
   rerun->callback([arguments, exit_status] { *exit_status = Rerun(*arguments); });
 }

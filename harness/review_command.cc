@@ -116,14 +116,14 @@ int Review(const ReviewArguments& arguments, bool accepts, bool refuses) {
 
 void AddReviewCommands(CLI::App* app, int* exit_status) {
   auto arguments = std::make_shared<ReviewArguments>();
-  CLI::App* diff =
-      app->add_subcommand("diff", "Show what replays found different, without changing anything");
+  CLI::App* diff = app->add_subcommand(
+      "diff", "Show the differences that replays have found, without changing anything");
   diff->add_option("name", arguments->name,
                    "A transcript or a folder, or else a part of a path [all]");
   diff->callback([arguments, exit_status] { *exit_status = Diff(*arguments); });
 
   CLI::App* review = app->add_subcommand(
-      "review", "Accept or refuse, one by one, the changes that replays have left");
+      "review", "Accept or refuse, one by one, the changes that replays have proposed");
   review->add_option("name", arguments->name,
                      "A transcript or a folder, or else a part of a path [all]");
   CLI::Option* accept = review

@@ -113,12 +113,15 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
   command->add_option("argument", options.command, "The node's arguments, after --");
   command
       ->add_option("-w,--workload", arguments->workloads,
-                   "[ryw, and then lin-kv if the node serves read and cas]")
+                   "The workloads to run [ryw, and then lin-kv if the node serves read and cas]")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->check(CLI::IsMember({"ryw", "lin-kv"}));
-  command->add_option("--nodes,--node-count", options.nodes, "[3]")->check(CLI::Range(1, 200));
-  command->add_option("--nemesis", arguments->faults, "The faults [partition,lag,pause,kill]")
+  command->add_option("--nodes,--node-count", options.nodes, "How many nodes to start [3]")
+      ->check(CLI::Range(1, 200));
+  command
+      ->add_option("--nemesis", arguments->faults,
+                   "The faults to inject [partition,lag,pause,kill]")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->check(CLI::IsMember({"partition", "lag", "pause", "kill", "restart", "none"}));
@@ -129,17 +132,20 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
   AddSpanOption(command, "--nemesis-interval", &options.fault_interval, kSecondUs,
                 "Seconds between random faults, on average [0.3]");
   AddSpanOption(command, "--hold", &options.hold, kSecondUs,
-                "Seconds for which a node is kept behind: more than it waits for an index. An "
-                "election may take 2.5 times as long [6]");
+                "Seconds for which a node is made to lag. Choose more than the node waits for a "
+                "missing index. An election may take 2.5 times as long [6]");
   AddSpanOption(command, "--init-seconds", &options.init_limit, kSecondUs,
                 "How long nodes may take to answer init, and then to acknowledge a write [10]");
   command->add_option("--rate", options.rate, "Random requests a second [200]")
       ->check(NumberFrom("0.001"));
   AddSpanOption(command, "--latency", &options.latency, 1000,
                 "Milliseconds that a message between nodes takes [0]");
-  command->add_option("--latency-dist", arguments->latency_dist, "[constant]")
+  command
+      ->add_option("--latency-dist", arguments->latency_dist,
+                   "The distribution of --latency [constant]")
       ->check(CLI::IsMember({"constant", "exponential"}));
-  command->add_option("--seed", options.seed, "Of the random requests and faults [a new one]");
+  command->add_option("--seed", options.seed,
+                      "The seed of the random requests and faults [a new one]");
   command
       ->add_option(
           "--store", options.store,
@@ -169,17 +175,18 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
       ->excludes("--list-scenarios");
   command->add_flag("--keep-going", options.keep_going,
                     "Play all scenarios and workloads, even after a failure");
-  command->add_flag("--strict", options.strict,
-                    "Do not pass if a scenario is played but cannot be carried out, as without "
-                    "elections. Scenarios that need more nodes or other options are still skipped");
+  command->add_flag(
+      "--strict", options.strict,
+      "Do not pass if a scenario is played but cannot be carried out, for example because the "
+      "nodes hold no elections. Scenarios that need more nodes or other options are still skipped");
   command->add_flag("--fail-on-warning", options.fail_on_warning,
                     "Exit with status 1 if there is a warning");
   command->add_option("--junit", options.junit, "Also write the results to this file, as JUnit XML")
       ->type_name("FILE");
   command
       ->add_flag("--like-maelstrom", options.like_maelstrom,
-                 "Only send lin-kv's requests as Maelstrom does, and say what it would not "
-                 "accept")
+                 "Only send lin-kv's requests as Maelstrom does, and report what Maelstrom would "
+                 "not accept")
       ->excludes("--only", "--keep-going", "--strict", "--fail-on-warning", "--junit");
   command->callback([arguments, exit_status] { *exit_status = RunNodes(*arguments); });
 }

@@ -161,9 +161,9 @@ void Describe(CLI::App* app, Flags* flags) {
   app->add_flag(
       "--maelstrom", flags->maelstrom,
       "everything that Maelstrom's tests need: --stock-replies, --request-timeout-ms 900, "
-      "--data-dir auto; the node with the smallest id bootstraps the cluster --bootstrap-delay-ms "
-      "(250) after its init, without waiting for a request; and init is answered when the node can "
-      "serve, after 2 s at the latest. You can override each of these flags");
+      "--data-dir auto; the node with the smallest id bootstraps the cluster 250 ms "
+      "(--bootstrap-delay-ms) after its init, even if no request arrives; and init is answered "
+      "when the node can serve, after 2 s at the latest. You can override each of these flags");
   app->add_option(
          "--data-dir", flags->node.data_dir,
          "keep this node's data in DIR/<node id>, so that it survives a restart. auto: a directory "

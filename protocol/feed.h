@@ -76,7 +76,7 @@ inline constexpr uint64_t kMaxFeedCredits = 1'024;
 // The default and the upper limit of FeedRequest::window.
 inline constexpr uint64_t kFeedWindow = uint64_t{1} << 20;
 inline constexpr uint64_t kMaxFeedWindow = uint64_t{16} << 20;
-// A subscriber must acknowledge its pages when they have so many bytes. No window is smaller.
+// A subscriber must acknowledge its pages when they have this many bytes. No window is smaller.
 inline constexpr uint64_t kMinFeedWindow = uint64_t{128} << 10;
 // An upstream pushes no more often than this while it has nothing left to send.
 inline constexpr Duration kFeedInterval{500};

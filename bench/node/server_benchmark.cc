@@ -206,7 +206,7 @@ struct Operation {
   size_t nodes = 1;
   size_t at = 0;  // which of them is asked
   std::string_view body;
-  size_t watches = 0;  // so many requests wait for changes of similar keys and prefixes
+  size_t watches = 0;  // this many requests wait for changes of similar keys and prefixes
 };
 
 constexpr std::string_view kWrite =

@@ -31,8 +31,8 @@ struct ModelNode {
   bool is_down = false;
   bool is_silent = false;
   std::string error = {};      // its answer to all but `status`
-  int64_t probe_waits_ms = 0;  // the read of a probe takes so much longer
-  int64_t forwards_ms = 0;     // if not zero, another node serves reads, in so much more time
+  int64_t probe_waits_ms = 0;  // the read of a probe takes this much longer
+  int64_t forwards_ms = 0;     // if not zero, another node serves reads, in this much more time
   int applied_index = 7;
   std::string cluster = {};      // if empty, the node reports no cluster id
   bool denies = false;           // refuses the access token, so no connection is made

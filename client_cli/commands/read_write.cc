@@ -4,10 +4,10 @@
 // 2. Before the call ends, SessionState::Observe (client/session_state.cc) keeps the largest such
 //    index as the session's `last_write_index`. It also keeps the reply's session token.
 // 3. client::CallOf (client/request_text.cc) copies `last_write_index` into the next `ryw_read`.
-// 4. The node serves the read if it has got that far. Otherwise it waits, or lets the leader answer
-//    (node/server/reads/ryw_decision.cc).
+// 4. The node serves the read if it has applied that index. Otherwise it waits, or lets the leader
+//    answer (node/server/reads/ryw_decision.cc).
 //
-// If a node answers from an earlier index all the same, the answer is printed as STALE.
+// If a faulty node answers from an earlier index anyway, the client marks the answer as STALE.
 #include "client_cli/commands/read_write.h"
 
 #include <cstdint>
@@ -29,13 +29,13 @@ void RunRead(const client::ReadRequest& request, client::SessionState* session, 
   if (const absl::Status valid = reads->Check(request); !valid.ok()) {
     return replies->out()->Fail("syntax", valid);
   }
-  // Taken first, because the answer moves the session on.
+  // Read this before sending, because the reply advances the session.
   const uint64_t need = client::NeedOf(request, *session);
   replies->Report(reads->Send(request, session), need);
 }
 
-// Nodes reveal a fate only to a client that knows the write's tag, so without it the request would
-// be useless.
+// Asks for the outcome of a write. Nodes reveal it only to a client that knows the write's tag, so
+// the command fails at once if the tag is unknown.
 void RunFate(const Fate& fate, const Sender& sender, client::SessionState* session,
              ReplyPrinter* replies) {
   std::optional<client::WriteId> write = sender.caller()->FindWrite(fate.writer, fate.seq);

@@ -46,7 +46,7 @@ class LocalNodes final : public NodeLinks {
   }
   // Starts a node that is to join the cluster. It is the next endpoint, even if it does not start.
   absl::Status StartNew(const std::string& name);
-  // Messages between this node and the others take so much longer.
+  // Messages between this node and the others take this much longer.
   void Lag(const std::string& name, Duration lag);
   Duration LagOf(const std::string& name) const;
   // Ends the partition, all lags and all holds.

@@ -74,7 +74,7 @@ struct CountKeys {
 };
 struct WatchKeys {
   client::Changes changes;
-  // It ends after so many changes, or after this time.
+  // It ends after this many changes, or after this time.
   std::optional<uint64_t> limit = {};
   std::optional<std::chrono::milliseconds> time = {};
   bool operator==(const WatchKeys&) const = default;

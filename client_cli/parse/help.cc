@@ -126,7 +126,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "    write x new    write x \"a b\"    write 1 2    write x {\"a\": [1, null]}\n"
        "  After the value:\n"
        "    --ttl TIME     delete the key after this time (500ms, 30s, 5m, 2h, 7d),\n"
-       "                   never earlier. A write without it ends the expiry\n"
+       "                   never earlier. A write without --ttl removes any expiry\n"
        "    --if-index N   write only if the key was last changed at this index, which\n"
        "                   get --meta shows; 0: only if it does not exist\n"
        "    --trace        show the JSON of the requests and of the replies\n"
@@ -145,10 +145,11 @@ const std::vector<CommandHelp>& AllCommands() {
        "get KEY [--leader] [--explain] …",
        "Read what this session has seen, or something newer",
        "  The node in use answers if it has applied what this session has seen (the\n"
-       "  index in the prompt), or if the session's token proves that its log's entries\n"
-       "  are committed. Otherwise it waits briefly, or forwards the read to the leader.\n"
+       "  index in the prompt), or if it has those entries in its log and the session's\n"
+       "  token proves that they are committed. Otherwise it waits briefly, or forwards\n"
+       "  the read to the leader.\n"
        "    --leader       let the leader answer (prefer_follower false)\n"
-       "    --explain      show how the node has decided that\n"
+       "    --explain      show why the node served, delayed or forwarded the read\n"
        "    --trace        show the JSON of the request and of the reply\n"
        "    --last-write-index N\n"
        "                   send only this last_write_index, without the session's\n"
@@ -158,14 +159,14 @@ const std::vector<CommandHelp>& AllCommands() {
        "                   forwards the read (100)\n"
        "    --meta         show the index of the key's last change, and when it expires\n"
        "    --max-staleness TIME\n"
-       "                   also see all writes that were acknowledged longer ago, or\n"
-       "                   fail; with 0 the read is linearizable\n"
+       "                   fail rather than miss any client's write that was\n"
+       "                   acknowledged more than TIME ago; 0 is linearizable\n"
        "    --if-behind wait|redirect|fail\n"
-       "                   what a follower does that lacks entries\n"},
+       "                   what a follower should do if it lacks the entries\n"},
       {"mget",
        {"batch_read"},
        "mget KEY … [--meta] …",
-       "Read up to 1000 keys from one state",
+       "Read up to 1000 keys atomically",
        "  Like get, it shows what this session has seen, or something newer. There is a\n"
        "  line for each key, in the order in which you name them.\n"
        "    --meta, --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
@@ -178,38 +179,38 @@ const std::vector<CommandHelp>& AllCommands() {
        {},
        "scan [PREFIX] [--limit N] …",
        "List keys with their values",
-       "  Strings come first, in the order of their bytes. Like get, it shows what this\n"
-       "  session has seen, or something newer. A long list comes in pages, and no\n"
-       "  later page is older.\n"
+       "  String keys come first, sorted by their bytes. Like get, it shows what this\n"
+       "  session has seen, or something newer. A long list is read in pages, and each\n"
+       "  page is at least as new as the one before.\n"
        "    --start KEY    in place of a prefix: from this key on\n"
        "    --end KEY      in place of a prefix: the keys before this one\n"
        "    --after KEY    go on after this key\n"
-       "    --limit N      at most so many keys\n"
+       "    --limit N      list at most N keys\n"
        "    --reverse      the last key first\n"
        "    --meta, --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
       {"count",
        {},
        "count [PREFIX] …",
        "Count the keys that begin with PREFIX, or all",
-       "  Very many keys are counted in parts, between which they may change.\n"
+       "  A large count is made in several steps, so it is not atomic.\n"
        "    --start KEY, --end KEY, --after KEY: as for scan\n"
        "    --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
       {"watch",
        {},
        "watch [PREFIX] [--since TOKEN] …",
        "Show changes as they happen, until Ctrl-C",
-       "  Each write, deletion and expiry comes once, in the order of the log. If a\n"
-       "  node fails or is cut off, the next one goes on. Nodes remember only the\n"
-       "  latest changes: if they no longer have the next one, the command fails with\n"
+       "  Each write, deletion and expiry is shown once, in the order of the log. If a\n"
+       "  node fails or is cut off, the watch continues at another node. Nodes keep only\n"
+       "  recent changes: if the next change is gone, the command fails with\n"
        "  `compacted`.\n"
        "    --key KEY      in place of a prefix: this key alone\n"
-       "    --since TOKEN  begin where a session, a scan or another watch was, and not\n"
-       "                   now. To follow a write, use a token from before it: its own\n"
-       "                   may be later\n"
-       "    --limit N      end after so many changes, and the rest of that transaction\n"
+       "    --since TOKEN  start at the token of a session, a scan or another watch,\n"
+       "                   instead of now. To see all changes after a write, use a token\n"
+       "                   from before it, because the write's own token may be later\n"
+       "    --limit N      end after N changes, but never within a transaction\n"
        "    --for TIME     end after this time\n"
        "    --keys-only    leave out the values\n"
-       "    --max-staleness TIME  leave a node that may be so far behind (6s)\n"
+       "    --max-staleness TIME  switch nodes if this one may be TIME behind (6s)\n"
        "    --if-behind CHOICE    as for get\n"},
       {"cas",
        {},
@@ -232,8 +233,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "increment KEY [N] [--ttl TIME]",
        "Add 1 or N to an integer, and show the sum",
        "  A missing key counts as 0, and N may be negative. The key keeps its lifetime.\n"
-       "    --ttl TIME     give the key this lifetime if it has none, as a rate limit\n"
-       "                   needs\n"},
+       "    --ttl TIME     give the key this lifetime if it has none yet, which is\n"
+       "                   useful for rate limits\n"},
       {"take",
        {},
        "take KEY",
@@ -253,7 +254,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "    delete KEY                delete the key, and show its value\n"
        "    set_ttl KEY TIME          give the key a lifetime; in JSON, a number of\n"
        "                              milliseconds\n"
-       "    set_ttl_if_none KEY TIME  the same, unless it has one\n"
+       "    set_ttl_if_none KEY TIME  the same, unless the key already has a lifetime\n"
        "  With if_index KEY N, they are executed only if that key was last changed at\n"
        "  index N, or, for 0, does not exist:\n"
        "    txn if_index lock 17 w x 1\n"},
@@ -265,8 +266,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "  ends. The program finds its fencing token in TIDEMARK_FENCING_TOKEN, and its\n"
        "  exit status becomes the client's. If the lock may have been lost, the program\n"
        "  and its descendants are ended, and the status is 4.\n"
-       "    --ttl TIME       the lock expires so long after this client has died (10s)\n"
-       "    --max-wait TIME  fail if another holds the lock for so long; 0 tries once\n"
+       "    --ttl TIME       the lock expires this long after the client dies (10s)\n"
+       "    --max-wait TIME  fail if the lock is not free within TIME; 0 tries once\n"
        "    --conflict-exit-code N  the exit status of that failure (1)\n"},
       {"fate",
        {},
@@ -282,11 +283,11 @@ const std::vector<CommandHelp>& AllCommands() {
        "backup [check] FILE",
        "Save the cluster's state in a file, or verify one",
        "  The backup has all writes that were acknowledged before it began, and needs\n"
-       "  the access admin. FILE is replaced when it is complete. The node's `restore`\n"
-       "  makes a new cluster of it. `backup check` needs no cluster. FILE may be - for\n"
-       "  stdout or stdin.\n"
-       "    --session TOKEN      with check: say whether that cluster will honour this\n"
-       "                         session\n"
+       "  the access admin. FILE is replaced only once the backup is complete. The\n"
+       "  node's `restore` makes a new cluster from it. `backup check` needs no cluster.\n"
+       "  FILE may be - for stdout or stdin.\n"
+       "    --session TOKEN      with check: say whether a cluster restored from FILE\n"
+       "                         would honour this session\n"
        "    --keep N             FILE is a directory: add a backup, and keep the newest\n"
        "                         N. Damaged backups and those of another history\n"
        "                         (foreign ones) always stay\n"
@@ -306,11 +307,11 @@ const std::vector<CommandHelp>& AllCommands() {
       {"import",
        {},
        "import [FILE] [--if-missing]",
-       "Write the keys that export has put into a file",
-       "  Without a file, a single command reads stdin. Keys that exist are\n"
-       "  overwritten, and lifetimes count from now. At a bad line the import ends, and\n"
-       "  says how far it got. The objects may also be indented, or stand in a JSON\n"
-       "  array.\n"
+       "Load keys from a file that export has written",
+       "  Without FILE, it reads stdin, unless the commands come from there. Existing\n"
+       "  keys are overwritten, and lifetimes count from now. At a bad line the import\n"
+       "  stops, and says how far it got. The objects may also be indented, or be in a\n"
+       "  JSON array.\n"
        "    --if-missing   keep the keys that exist, with their versions and lifetimes\n"},
       {"use",
        {},
@@ -334,17 +335,18 @@ const std::vector<CommandHelp>& AllCommands() {
        "Check all members, and whether one may be stopped",
        "  A member is ready if it answers a linearizable read. The command waits a few\n"
        "  seconds for each, and fails unless all are ready. Members that are not among\n"
-       "  the endpoints are asked at their addresses, which are endpoints from then on.\n"
-       "  If only a read replica lets this client in, it checks that a quorum serves\n"
-       "  that replica. It also warns of certificates that expire soon or have expired.\n"},
+       "  the endpoints are asked at their own addresses, and become endpoints.\n"
+       "  If the client has access only to a read replica, the command checks that the\n"
+       "  replica reaches a quorum. It also warns of certificates that expire soon or\n"
+       "  have expired.\n"},
       {"replicas",
        {},
        "replicas",
        "Show the tree of read replicas",
        "  It asks all members for what the replicas below them have reported, and fails\n"
-       "  if a member does not answer. LAG is in log entries behind the upstream, AGE\n"
-       "  is the most that the copy is out of date, and FORWARDED is the share of reads\n"
-       "  that went to the upstream.\n"},
+       "  if a member does not answer. LAG is how many log entries a replica is behind\n"
+       "  its upstream, AGE is an upper bound on how stale its copy is, and FORWARDED is\n"
+       "  the share of reads that went to the upstream.\n"},
       {"members",
        {},
        "members [CHANGE NODE …]",
@@ -353,17 +355,18 @@ const std::vector<CommandHelp>& AllCommands() {
        "    members replace n3 n4 HOST:PORT [CLIENTS:PORT]\n"
        "    members remove n3    members promote n3    members demote n3\n"
        "  The first address is where the other nodes reach the new one, the second\n"
-       "  where clients do; a node that runs says both itself. In a cluster that the\n"
-       "  client has started, add and replace also start the node, and there are no\n"
-       "  addresses.\n"
-       "  The answer says that the change will be made: a new node first gets all data.\n"
+       "  where clients do. A node that is already running reports both itself. In a\n"
+       "  cluster that the client has started, add and replace also start the node, and\n"
+       "  take no addresses.\n"
+       "  The answer comes before the change is done: a new node first gets all data.\n"
        "  `members` shows what is still to be done. A node that was removed can join\n"
        "  again only without its data. In a local cluster, use `restart NODE --wipe`.\n"
-       "    --wait       wait until the change is made, or alone: until all changes are\n"
+       "    --wait       wait until the change is made; without a change, wait for all\n"
+       "                 pending changes\n"
        "    --if-missing with add: change nothing, and succeed, if the node is a member\n"
        "                 already\n"
        "    --learner    the node gets all data, but has no vote\n"
-       "    --force      also if most of the voters that are left do not answer\n"},
+       "    --force      proceed even if most of the remaining voters do not answer\n"},
       {"transfer",
        {},
        "transfer [NODE]",
@@ -373,18 +376,19 @@ const std::vector<CommandHelp>& AllCommands() {
        {},
        "limit [BYTES|none]",
        "Show, set or remove the limit for the cluster's data",
-       "  Each key counts with its text, its value and 100 bytes. A write that would\n"
-       "  let the data grow beyond the limit is refused. Deletions and all other writes\n"
-       "  go on. BYTES may have a unit, such as 500MB or 2GiB.\n"},
+       "  Each key counts as its own size plus its value's size plus 100 bytes. A write\n"
+       "  that would take the data beyond the limit is refused. Deletions and all other\n"
+       "  writes still work. BYTES may have a unit, such as 500MB or 2GiB.\n"},
       {"session",
        {},
        "session [TOKEN|INDEX|reset]",
        "Show this session, or continue another one",
        "  A session is a token, CLUSTER:INDEX:TERM:STAMP. A read with this token\n"
        "  returns nothing older, and is refused if the cluster has lost what the\n"
-       "  session has seen. Each answer contains a token. Several are kept until a node\n"
-       "  has compared them.\n"
-       "    session TOKEN  add what another session has seen, or turn to its cluster\n"
+       "  session has seen. Each answer contains a token. The client may hold several\n"
+       "  tokens until a node confirms that they belong to one history.\n"
+       "    session TOKEN  add what another session has seen. A token of another cluster\n"
+       "                   switches the session to that cluster\n"
        "    session INDEX  begin a new session with an index only: reads see everything\n"
        "                   up to it, but do not notice if the cluster has lost it\n"
        "    session reset  begin a new session with the data that the cluster has now\n"},
@@ -415,10 +419,10 @@ const std::vector<CommandHelp>& AllCommands() {
       {"lag",
        {},
        "lag NODE MS",
-       "Make a node's messages late until heal",
+       "Delay a node's messages until heal",
        "  Messages between this node and the others take MS ms longer, in each\n"
-       "  direction: at most 5000, and 0 ends it. Those between the client and the node\n"
-       "  are not late. MS may have a unit, such as 2s.\n",
+       "  direction. MS is at most 5000, and 0 ends the lag. The client's own messages\n"
+       "  are not delayed. MS may have a unit, such as 2s.\n",
        Needs::kOwnCluster},
       {"hold",
        {},
@@ -427,7 +431,10 @@ const std::vector<CommandHelp>& AllCommands() {
        "  Tidemark's node still hears the leader, but falls behind. It forwards a get\n"
        "  that needs what it lacks; a read must wait. If no majority gets the entries,\n"
        "  writes must wait too. A hold has no effect on a leader.\n"
-       "  A node of your own is cut off if its leader repeats entries in heartbeats.\n"
+       "  With your own node program (--node), heartbeats that carry entries are held\n"
+       "  too, which cuts the follower off.\n"
+       "  In a transcript, this is the directive `hold_entries`. The directive `hold` is\n"
+       "  different: it keeps back all messages.\n"
        "    --until-read  the entries arrive 50 ms after the next get or read at this\n"
        "                  node, so it waits for them and then answers itself\n",
        Needs::kOwnCluster},

@@ -41,7 +41,7 @@ class LineSource {
   // Waits for the next line, and runs the network between the nodes meanwhile. Returns kEnd also
   // when a signal ends the session.
   virtual Input Next(Host* host) = 0;
-  // Returns a line that has arrived already, and comes after so many others; nullptr if there is
+  // Returns a line that has arrived already, and comes after this many others; nullptr if there is
   // none. Does not wait.
   virtual const std::string* Peek(size_t /*others*/) const { return nullptr; }
   // The reason why reading stopped before the end of the input; empty if it did not.

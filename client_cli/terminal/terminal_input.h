@@ -57,7 +57,7 @@ class TerminalInput final : public LineSource, private TypeAhead {
   Host* host_ = nullptr;      // only set during Next
   std::string prompt_;
   std::string keys_;           // as they were read, in the locale's encoding
-  size_t keys_taken_ = 0;      // so many of their bytes are processed
+  size_t keys_taken_ = 0;      // this many of their bytes are processed
   std::string escape_;         // the rest of a sequence for libedit, which comes before keys()
   std::string_view unusable_;  // what StandInFor has replaced in this line; empty if nothing
   BracketedPaste bracketed_paste_;

@@ -1,6 +1,6 @@
 // Lets a test control net::Now() in a program that the test has started. Two variables do that:
 //
-//   TEST_CLOCK_SLOWDOWN  the clock runs so many times slower than real time
+//   TEST_CLOCK_SLOWDOWN  the clock runs this many times slower than real time
 //   TEST_CLOCK_FILE      the clock is ahead by a millisecond for each byte of this file
 //
 // A program that sleeps notices a jump when the program wakes up for its next timer.

@@ -3,9 +3,9 @@
 //
 //   remind {ms, echo, as?}    answers remind_ok {echo, at_ms} after `ms`, or with the type `as`
 //   ask {peer, echo}          asks the peer and answers ask_ok {echo, answered_by, at_ms}
-//   gossip {every_ms}         answers gossip_ok, then sends a message to each peer every so often
+//   gossip {every_ms}         answers gossip_ok, then sends a message to each peer at that interval
 //   heard                     answers heard_ok {gossip}, the number of those messages received
-//   flood {lines, bytes}      sends so many flood_line {padding} of so many bytes, then flood_ok
+//   flood {lines, bytes}      sends `lines` flood_line {padding} of `bytes` bytes, then flood_ok
 //   start                     answers start_ok {seed, starts, args}; `starts`, the number of
 //                             starts, is kept in the data directory
 //   say {line}                prints the line as it is

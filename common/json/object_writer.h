@@ -91,7 +91,7 @@ class ObjectWriter {
   }
 
  private:
-  // Writes the name. Returns where the value begins, with room for so many bytes.
+  // Writes the name. Returns where the value begins, with room for the requested number of bytes.
   [[gnu::always_inline]] char* Key(std::string_view name, size_t room = 0) {
     TM_ASSERT(!name.empty());
     char* at = end_.Room(name.size() + 6 + room);

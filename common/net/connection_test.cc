@@ -63,7 +63,7 @@ class ConnectionTest : public ::testing::Test {
       sender_->Send(bytes);
     });
   }
-  // Returns when the system has asked for room so often. The pauses double from 200 ms.
+  // Returns when the system has asked for room `count` times. The pauses double from 200 ms.
   void AwaitQuestions(int count) {
     EXPECT_TRUE(Await([&] {
       tcp_info info = {};

@@ -86,7 +86,7 @@ struct Delivery {
   bool asked_once = false;
   Duration since_answer;
   // Twice the time after which it sends a packet again, as far as that follows from the round trips
-  // that it has measured. With a timeout that is so much longer, one lost packet ends no slow
+  // that it has measured. Add this to a timeout, so that one lost packet does not end a slow
   // connection.
   Duration allowance;
 };

@@ -30,7 +30,7 @@ using Endpoints = absl::StatusOr<std::vector<Endpoint>>;
 
 // Each costs a thread.
 constexpr size_t kMaxLookups = 128;
-// Tasks and timers run again after so many descriptors.
+// Tasks and timers run again after this many descriptors.
 constexpr size_t kMaxEvents = 128;
 constexpr Duration kMaxSleep = Duration::Millis(60'000);
 

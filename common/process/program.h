@@ -25,7 +25,7 @@ void BeginProgram(const char* program);
 // The line begins with the name that BeginProgram was given.
 void WarnOnStderr(const std::string& text);
 
-// Ends the process as for a lack of memory if the system would not map so many more bytes.
+// Ends the process as for a lack of memory if the system would not map this many more bytes.
 // Allocates nothing, so it may be called before main.
 void RequireAddressSpace(size_t bytes);
 

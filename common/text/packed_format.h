@@ -9,7 +9,7 @@
 
 namespace tidemark {
 
-// So many bytes are enough to recognize a format.
+// This many bytes are enough to recognize a format.
 inline constexpr size_t kFormatBytes = 512;
 
 // Returns "compressed with gzip: unpack it first, …" or the like, or an empty string.

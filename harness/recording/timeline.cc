@@ -17,7 +17,7 @@
 namespace tidemark::recording {
 namespace {
 
-// A node that misses its deadline by so much, while others go on, counts as killed.
+// A node that misses its deadline by this much, while others go on, counts as killed.
 constexpr int64_t kOverdueUs = 300'000;
 
 // `test` has the lives that began before `boot`.

@@ -62,8 +62,8 @@ class ClientPool {
   // The same for a read of the client's own key.
   const Call& ReadSomewhere(size_t who, Duration limit);
 
-  // Sends random requests to random nodes, for so long or until there are so many. `nemesis` may be
-  // null.
+  // Sends random requests to random nodes, until the time or the number of requests is used up.
+  // `nemesis` may be null.
   void SendRandomRequests(Duration span, size_t max, Nemesis* nemesis);
 
  private:

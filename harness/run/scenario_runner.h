@@ -21,7 +21,7 @@ struct Conditions {
   bool own_folder = true;
   size_t max_jobs = SIZE_MAX;
   bool shares_files = false;  // so clusters must take turns, and use different keys
-  Duration init_time;  // clusters start so far apart, because a start takes the most CPU time
+  Duration init_time;  // clusters start this far apart, because a start takes the most CPU time
 };
 
 struct PlayedScenario {

@@ -186,10 +186,13 @@ Commands::Commands(CLI::App* app)
                      "do nothing, with exit status 0, if --data-dir has the data of a cluster");
   restore_
       ->add_option("--bootstrap-until", bootstrap_until_,
-                   "do nothing, with exit status 0, after this time. Give `serve` the same one")
+                   "do nothing, with exit status 0, after this time. Give `serve` the same time")
       ->type_name("TIME")
       ->check(flags::ProblemWithTimestamp);
-  check_->add_option("--session", tokens_, "a session token; may be given several times")
+  check_
+      ->add_option("--session", tokens_,
+                   "check whether a restored cluster would honour this session token; may be given "
+                   "several times")
       ->type_name("TOKEN")
       ->allow_extra_args(false)
       ->check(ProblemWithToken);

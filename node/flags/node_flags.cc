@@ -76,8 +76,8 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
       ->capture_default_str();
   app->add_option("--snapshot-log-bytes", flags->snapshot_log_bytes,
                   "write a snapshot of the state whenever the log has grown by this many bytes, "
-                  "and drop the entries that it contains. By default: by the size of the state, "
-                  "and at least 16 MiB, or less if a server has little memory")
+                  "and drop the entries that it contains. The default is the size of the state, "
+                  "but at least 16 MiB (less on a server with little memory)")
       ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40));
   // Hidden. It lets tests of crashes take many snapshots in the default mode, with little data.
   app->add_option("--min-snapshot-log-bytes", flags->min_snapshot_log_bytes)
@@ -181,8 +181,9 @@ void DescribeLimits(CLI::App* app, NodeFlags* flags) {
           ->capture_default_str();
   app->add_option("--max-line-bytes", flags->max_line_bytes,
                   "the longest message that a new cluster accepts from a client. The log records "
-                  "this limit and the next three when the cluster is bootstrapped, and they never "
-                  "change: a node with other flags logs a warning and uses the cluster's")
+                  "this limit, --max-key-bytes, --max-value-bytes and --max-answer-bytes when the "
+                  "cluster is bootstrapped, and they never change: a node with other flags logs a "
+                  "warning and uses the cluster's")
       ->check(RangeOf(Limit::kLine))
       ->capture_default_str();
   app->add_option("--max-key-bytes", flags->max_key_bytes,
@@ -220,13 +221,14 @@ void DescribeLog(CLI::App* app, logging::Options* log) {
 void DescribeRecording(CLI::App* app, NodeFlags* flags) {
   app->add_option(
          "--record", flags->recording.path,
-         "record everything that determines what this node does, in FILE.1, FILE.2 and so "
-         "on: the harness's `rerun FILE` does the same again. In a directory, the files have "
-         "the node's name. They contain its clients' data and secrets")
+         "record everything that determines what this node does, in FILE.1, FILE.2 and so on: the "
+         "harness's `rerun FILE` repeats the run. If FILE is a directory, the files in it are "
+         "named after the node. They contain the clients' data and secrets")
       ->type_name("FILE|DIR/");
   app->add_option("--record-bytes", flags->recording.max_bytes,
-                  "how large a recording may become. Then its oldest file is removed, an eighth of "
-                  "it; what follows can be run again from the node's next start on")
+                  "the size limit of a recording. At the limit, the oldest file (an eighth of the "
+                  "recording) is removed. The rest can be rerun only from the first start of the "
+                  "node that it contains")
       ->type_name("BYTES")
       ->check(CLI::Range(uint64_t{1} << 20, uint64_t{1} << 50))
       ->capture_default_str();

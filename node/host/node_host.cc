@@ -13,7 +13,7 @@
 namespace tidemark::host {
 namespace {
 
-// So many durable messages may wait for the same records. A leader asks a silent follower some
+// This many durable messages may wait for the same records. A leader asks a silent follower some
 // thirty times a second, so these are those of the last half minute.
 constexpr size_t kMaxHeld = 1'000;
 

@@ -12,7 +12,7 @@
 
 namespace tidemark::kv {
 
-// A restore skips so many indexes after its backup, because the lost history has used them.
+// A restore skips this many indexes after its backup, because the lost history has used them.
 inline constexpr protocol::LogIndex kSkippedByRestore = protocol::LogIndex{1} << 32;
 
 class History {

@@ -16,7 +16,7 @@ using protocol::Page;
 
 namespace {
 
-// Counting so many keys takes about two milliseconds.
+// Counting this many keys takes about two milliseconds.
 constexpr size_t kMaxCounted = 250'000;
 
 // Items lie all over the memory, so they are fetched this far ahead.

@@ -148,7 +148,7 @@ class StateMachine : public Keyspace {
   protocol::Result Execute(const protocol::Tick& tick);
   protocol::Result Execute(const protocol::SetLimit& limit);
   protocol::Result Execute(const protocol::LimitKeptReads& limit);
-  // Whether the limit for the data forbids it to grow by so many bytes, or forbids that write.
+  // Whether the limit for the data forbids it to grow by this many bytes, or forbids that write.
   bool ExceedsDataLimit(int64_t growth) const;
   bool ExceedsDataLimit(std::string_view key, std::string_view value) const;
   void SetMembership(Membership membership);

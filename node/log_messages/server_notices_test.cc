@@ -23,7 +23,7 @@ struct Case {
   std::string_view text;  // the beginning of the text, or all of it if that names a node to replace
 };
 
-// Not an initializer list: for one of so many variants g++ needs gigabytes of memory.
+// Not an initializer list: for a list of this many variants, g++ needs gigabytes of memory.
 std::vector<Case> MakeCases() {
   std::vector<Case> cases;
   const auto add = [&cases](server::Event event, Level level, std::string_view text) {

@@ -49,7 +49,7 @@ struct Writer::State {
   std::condition_variable idle;     // notifies Finish
   struct Item {
     std::string line;
-    uint64_t lost = 0;  // not 0: this line reports that so many lines were dropped
+    uint64_t lost = 0;  // not 0: this line reports that this many lines were dropped
   };
   std::deque<Item> queue TM_GUARDED_BY(mutex);
   size_t bytes TM_GUARDED_BY(mutex) = 0;  // in the queue

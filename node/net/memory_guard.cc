@@ -22,7 +22,7 @@ constexpr uint64_t kMaxHistoryStepsDown = 2;
 constexpr uint64_t kBytesPerAside = 16;
 // A follower may store entries faster than it applies them. The reserve has room for this backlog.
 constexpr uint64_t kReservedBacklogBytes = uint64_t{8} << 20;
-// A short entry takes up to so many times its size in memory.
+// A short entry takes up to this many times its size in memory.
 constexpr uint64_t kMemoryPerLogByte = 4;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 

@@ -72,7 +72,7 @@ struct Options {
   // Whether the answer to any probe since a conflict ends the probing, and not only the answer to
   // the latest probe. Off on stdin, where users' transcripts observe the timing.
   bool any_probe_counts = false;
-  // No further entries are sent to a peer that has not acknowledged so many bytes. Otherwise long
+  // No further entries are sent to a peer that has not acknowledged this many bytes. Otherwise long
   // entries overflow the front end's queue for that peer, which drops them.
   std::optional<uint64_t> max_inflight_bytes;
 };

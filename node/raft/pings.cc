@@ -10,9 +10,10 @@
 namespace tidemark::raft {
 namespace {
 
-// A heartbeat behind so many bytes may be late, even before anything else has been.
+// A heartbeat behind this many bytes may be late, even before anything else has been.
 constexpr uint64_t kLongOnTheWire = uint64_t{64} << 10;
-// A peer that answers nothing but pings for so long no longer keeps its leader from stepping down.
+// A peer that answers nothing but pings for this long no longer keeps its leader from stepping
+// down.
 constexpr Duration kOnlyPongs = Duration::Millis(20'000);
 constexpr int64_t kFarQuicker = 10;
 
@@ -96,7 +97,7 @@ void Raft::HandlePong(Time now, const Header& header, const Pong& pong) {
   if (pong.boot_id != identity_.boot_id || pong.sent_at > now) return;
   if (AffectsTimeouts(header.from)) {
     timeouts_.PeersSyncTook(now, pong.sync);
-    // This node may have stepped down because the Pong took so long.
+    // This node may have stepped down because the Pong was late.
     if (leader().empty()) timeouts_.RoundTripTook(now, now - pong.sent_at);
   }
   if (!leads() || pong.term != hard_state_.term) return;

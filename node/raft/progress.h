@@ -122,7 +122,8 @@ class Progress {
       ++heartbeats_near_;
     }
   }
-  // So many heartbeats were answered since the peer is near.
+  // The number of heartbeats that the peer has answered since it became `near` (see
+  // CountHeartbeat).
   uint32_t heartbeats_near() const { return heartbeats_near_; }
   // The peer must be sent the current round.
   void SetRoundDue() { round_due_ = true; }

@@ -1,8 +1,8 @@
 // One node's part in consensus. Its behaviour depends only on its inputs: it does no I/O and has no
 // clock and no random numbers of its own. Section numbers without a name refer to the Raft paper.
 //
-// The owner calls the functions that describe what happened, then CollectReady, and does what that
-// returns, in its order.
+// The owner reports what happened through the input functions. It then calls CollectReady, and
+// carries out the returned Ready in the order that Ready describes.
 #ifndef TIDEMARK_NODE_RAFT_RAFT_H_
 #define TIDEMARK_NODE_RAFT_RAFT_H_
 
@@ -53,8 +53,8 @@ class Raft {
 
   // --- Inputs. Call CollectReady after each step ------------------------------------------------
 
-  // Checks the sender and the receiver of a message, their incarnations and clusters
-  // (docs/internals/consensus.md, who is in the cluster). Remembers the sender's incarnation.
+  // Checks that a message's sender and receiver have the expected incarnations and clusters
+  // (docs/internals/consensus.md, who is in the cluster), and remembers the sender's incarnation.
   // `body` is null if the message does not concern consensus. A refused message must be ignored.
   Admission Admit(Time now, const Header& header, const Body* body);
   // Handles a message that was admitted.
@@ -63,66 +63,69 @@ class Raft {
   void PassDeadlines(Time now);
   // The records of step `sequence`, and of all steps before, are on disk.
   void Persisted(Time now, uint64_t sequence);
-  // Some records were on disk so long after their step.
+  // Reports how long a log sync took, so that the timeouts can adapt to a slow disk.
   void SyncTook(Time now, Duration took);
 
   // Appends a command to the leader's log (§5.3) and returns its position. Requires leads(),
   // HasRoomFor(the entry) and TailHasRoomFor(the command), and that transfers() is false.
   LogPosition Propose(Payload command);
   // Starts a linearizable read (ReadIndex, dissertation §6.4) and returns its id. A later
-  // CollectReady names the id among the confirmed or the lost reads. Requires leads().
+  // CollectReady reports the read as confirmed or as lost. Requires leads().
   uint64_t StartRead(Time now);
-  // The same for a question of `peer`, which Admit has just admitted. The confirmation holds only
-  // for reads that had arrived at the peer when it was in `state`.
+  // Like StartRead, for a read index request from `peer` that Admit has just admitted. The
+  // confirmation covers only the reads that had reached the peer by the time it was in `state`.
   uint64_t StartReadFor(Time now, const NodeId& peer, const FollowerState& state);
-  // The read will be neither confirmed nor lost.
+  // Cancels a read. CollectReady will report it neither as confirmed nor as lost.
   void AbandonRead(uint64_t id);
   // Sends `peer` the entries that it lacks and the commit index, without waiting for a heartbeat.
   // Requires leads().
   void SendCatchUp(const NodeId& peer);
-  // Returns true if `peer` has the committed entry at `index` on disk. Then the next CollectReady,
-  // at the latest, tells it that the entry is committed. Requires leads().
+  // Returns true if `peer` has the committed entry at `index` on disk. In that case the peer is
+  // sent the commit index by the next CollectReady at the latest. Requires leads().
   bool NotifyCommitted(const NodeId& peer, Index index);
-  // Hands the leadership over to `to`, or, if that is empty, to the voter whose log is the most
-  // complete (dissertation §3.10). Until that node starts an election, or has not done so for an
-  // election timeout, transfers() is true. Returns false if there is no such voter, or none that
-  // has answered this leader within an election timeout. Returns true without an effect if a
-  // transfer is under way already, or if the node was asked within kBetweenTransfers and has not
-  // taken over: it may still do so. Requires leads().
+  // Transfers the leadership to `to`, or, if `to` is empty, to the voter whose log is the most
+  // complete (dissertation §3.10). transfers() is true until that node starts an election, or until
+  // an election timeout has passed. Returns false if there is no such voter, or none that has
+  // answered this leader within an election timeout. Returns true and does nothing if a transfer is
+  // already under way, or if the node was asked within kBetweenTransfers and may still take over.
+  // Requires leads().
   bool TransferLeadership(Time now, const NodeId& to);
-  // The state machine wants these members, after it has applied everything that is committed. The
-  // leader changes the configuration, one step after the other, until it agrees. Requires leads()
+  // Sets the target membership, which the state machine holds after applying all committed entries.
+  // The leader changes the configuration step by step until it matches `wanted`. Requires leads()
   // and term_has_begun().
   void SetMembership(Time now, const Membership& wanted);
-  // A connection to a node was opened, which has said this of itself. It replaces what the former
-  // one under this name has said.
+  // Reports a new connection to a peer. `peer` is the peer's description of itself, and replaces
+  // any earlier description under that name.
   void Connected(PeerInfo peer);
-  // That connection has ended.
+  // Reports that the connection to `peer` has ended.
   void Disconnected(const NodeId& peer);
-  // Somebody needs a leader. If there is no history, the founder bootstraps a cluster, and any
-  // other node asks the founder to do so. The founder does nothing if it has received a message
-  // from a node with a history.
+  // Call this when a request needs a leader. If no cluster exists yet, the founder (the voter with
+  // the smallest id) bootstraps one, and any other node asks the founder to do so. The founder does
+  // nothing if it has received a message from a node that already belongs to a cluster.
   void Bootstrap(Time now);
 
-  // `snapshot`, of committed entries, is on disk. From now on it is sent to peers that need one,
-  // and the log up to it may be truncated (§7). Has no effect if there is a newer one.
+  // Reports that `snapshot`, which covers only committed entries, is on disk. From now on it is
+  // sent to peers that need one, and the log up to it may be truncated (§7). Has no effect if there
+  // is a newer one.
   void AdoptSnapshot(Snapshot snapshot);
-  // The same for one that this node has written, which may replace a damaged file of that index.
+  // Like AdoptSnapshot, for a snapshot that this node has written. It also replaces a snapshot with
+  // the same last entry, whose file may be damaged.
   void SnapshotWritten(Snapshot snapshot);
-  // Has its effect with the next CollectReady.
+  // Sets how much of the log is kept. Takes effect at the next CollectReady.
   void SetRetention(const Retention& retention) { retention_ = retention; }
-  // Answers a SnapshotRead. No bytes: the file does not exist any more.
+  // Answers a SnapshotRead. An empty piece means that the file no longer exists.
   void SnapshotBytes(const SnapshotPiece& piece);
-  // Answers a LogRead. Returns false if a peer waits for entries, and these are none or not those
-  // of this log. Such a peer gets a new snapshot.
+  // Answers a LogRead. Returns false if a peer is waiting for the entries, but `entries` is empty
+  // or does not match this log. That peer is sent a new snapshot instead.
   bool EntriesRead(const LogRead& read, absl::Span<const EntryRef> entries);
-  // The pieces up to `end` are in the file. If not `had_room`, there was no room, and the disk has
-  // deleted everything that it had of this snapshot.
+  // Reports that the incoming snapshot is written up to offset `end`. If `had_room` is false, the
+  // disk was full and has deleted all that it had received of this snapshot.
   void PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_room);
-  // `snapshot` is complete, correct and on disk. The log stays if it contains the snapshot's last
-  // entry (§7, figure 13, steps 6 to 8). Returns true if this node did not know that so much is
-  // committed. The owner replaces its state machine if the snapshot is ahead of what that has
-  // applied, and belongs to the log's history. `hashes` are those of the snapshot's state.
+  // Reports that the received `snapshot` is complete, valid and on disk. The log is kept if it
+  // contains the snapshot's last entry (§7, figure 13, steps 6 to 8). Returns true if the snapshot
+  // advances this node's commit index. The owner replaces its state machine if the snapshot is
+  // ahead of the applied index and belongs to the log's history. `hashes` are the term hashes
+  // stored in the snapshot's state.
   bool SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashes& hashes = {});
   // `snapshot` is complete but damaged. It must be sent again.
   void SnapshotRefused(const Snapshot& snapshot);
@@ -135,29 +138,30 @@ class Raft {
   // While backpressure is on, this node appends no commands to its log, as leader or as follower.
   void SetBackpressure(bool on) { backpressure_ = on; }
   bool has_backpressure() const { return backpressure_; }
-  // After the records of step `sequence` the disk has room for `bytes` bytes of entries (RoomFor
-  // each). Until this is called there is always room. A node without room votes and answers, but
-  // does not start an election and appends no entries. If the disk is `full`, no more room is
-  // being made, and a leader hands over to a node that may have some.
+  // Reports that, once the records of step `sequence` are written, the disk has room for `bytes`
+  // bytes of entries, as counted by RoomFor. Until the first call, room is unlimited. A node
+  // without room still votes and answers, but starts no election and appends no entries. `full`
+  // means that the disk cannot make more room; a leader then hands over to another node.
   void SetRoom(uint64_t sequence, uint64_t bytes, bool full = false);
-  // While there is a filter, the disk has room only for the new commands that pass it.
+  // While a filter is set, a new command that fails it is treated as if the disk had no room.
   using CommandFilter = bool (*)(const Payload&);
   void SetCommandFilter(CommandFilter filter) { command_filter_ = filter; }
   bool filters_commands() const { return command_filter_ != nullptr; }
   bool PassesFilter(const Payload& command) const {
     return !filters_commands() || command_filter_(command);
   }
-  // This node's state differs from that of a majority. It steps down, and does not start
-  // an election until it is restarted. It still votes and acknowledges entries, because its log is
-  // not in doubt.
+  // Call this when the node's state differs from that of a majority. The node steps down, and does
+  // not start an election until it is restarted. It still votes and acknowledges entries, because
+  // its log is not in doubt.
   void Quarantine(Time now);
-  // This node's disk was rolled back: it lacks `lost`, which it had. The node may have forgotten
-  // promises. So from now on it says nothing, ignores all messages and does not lead.
+  // Call this when the node's disk was rolled back and lacks the entry `lost`, which it once had.
+  // The node may have forgotten votes and acknowledgements, so from now on it sends nothing,
+  // ignores all messages and does not lead.
   void MarkRolledBack(Time now, LogPosition lost);
 
-  // Returns everything that is to be done. Its records belong to step `sequence`. The caller takes
-  // it out of there before the next input, so that it is Ready() again. To be called again if there
-  // was anything and that was carried out.
+  // Returns all pending work. Its records belong to step `sequence`. The caller must move the work
+  // out before the next input, leaving an empty Ready. If there was any work, carry it out and call
+  // CollectReady again.
   Ready* CollectReady(uint64_t sequence);
 
   // --- State ------------------------------------------------------------------------------------
@@ -169,52 +173,52 @@ class Raft {
   const Identity& identity() const { return identity_; }
   Term term() const { return hard_state_.term; }
   const HardState& hard_state() const { return hard_state_; }
-  // The leader of the current term; empty if it is not known. Valid until this node is given more.
+  // The leader of the current term; empty if it is not known. Valid until the next input.
   const NodeId& leader() const;
   Index commit_index() const { return commit_index_; }
   Index durable_index() const { return durable_index_; }
   const Log& log() const { return log_; }
   // The newest snapshot on disk.
   const std::optional<Snapshot>& snapshot() const { return snapshot_; }
-  // Its last entry; zero if there is none.
+  // The index of that snapshot's last entry; zero if there is no snapshot.
   Index snapshot_index() const { return snapshot_ ? snapshot_->last_included.index : Index(); }
-  // A peer waits for a snapshot that reaches at least this far. Zero: none does.
+  // The lowest index that a new snapshot must cover for a waiting peer; zero if no peer is waiting.
   Index wanted_snapshot() const;
-  // The disk must keep the entries after this one, for the next start or for a peer.
+  // The disk must keep the entries after this index, for the next start or for a peer.
   Index disk_base() const { return std::min(SendableBase(), snapshot_index()); }
-  // Returns whether the disk has room for `bytes` bytes of entries (RoomFor each).
+  // Returns whether the disk has room for `bytes` bytes of entries (as counted by RoomFor).
   bool HasRoomFor(uint64_t bytes) const { return !loading_ && room_.Has(bytes); }
-  // The same for new commands, which must leave kReservedRoom free.
+  // Like HasRoomFor, for new commands, which must leave kReservedRoom free.
   bool HasRoomForCommands(uint64_t bytes) const {
     return !backpressure_ &&
            HasRoomFor(bytes + (options_.behavior >= Behavior::kRelease04 ? kReservedRoom : 0));
   }
-  // Returns whether a command of `bytes` bytes may be appended to the uncommitted entries. Options
-  // limits these, but one command is always allowed, and there is no limit for a node that is
-  // alone. Requires leads().
+  // Returns whether the uncommitted tail of the log can take a command of `bytes` bytes. Options
+  // limits the size of the tail, but one command is always allowed, and a node that is alone() has
+  // no limit. Requires leads().
   bool TailHasRoomFor(size_t bytes) const;
-  // Returns whether a majority of the other voters would answer if `voter` had no vote any more.
-  // Also if it has none now. Requires leads().
+  // Returns whether a majority of the remaining voters is responsive, so that the cluster can do
+  // without the vote of `voter`. `voter` need not have a vote now. Requires leads().
   bool CanLose(Time now, const NodeId& voter) const;
-  // Whether this node leads and hands its leadership over. It proposes nothing meanwhile, or the
-  // next leader's log would never be complete.
+  // Whether a leadership transfer from this node is under way. The leader proposes nothing
+  // meanwhile, so that its successor can catch up.
   bool transfers() const;
   // Whether this node leads because the previous leader handed over to it. Requires leads().
   bool took_over() const { return std::get<Leader>(role_).took_over; }
-  // What a question to the leader may say about this node, if it is sent in this step.
+  // The state that this follower may attach to a request that it sends to the leader in this step.
   std::optional<FollowerState> follower_state() const;
   // Whether this term's first entry is committed, and with it all entries of earlier terms. Until
   // then the leader does not know which of them are committed. Requires leads().
   bool term_has_begun() const { return commit_index_ >= std::get<Leader>(role_).no_op_index; }
   bool quarantined() const { return quarantined_; }
-  // The entry that MarkRolledBack has named.
+  // The lost entry that was passed to MarkRolledBack.
   const std::optional<LogPosition>& lost_entry() const { return lost_entry_; }
-  // The configuration that says that this incarnation is no member any more; zero if there is none.
-  // The node says nothing from then on and ignores all messages.
+  // The index of the configuration that removed this incarnation; zero if it was not removed. A
+  // removed node sends nothing and ignores all messages.
   Index removed_at() const { return removed_at_; }
-  // Whether, since its start and before any removal, this node has led or has known of every entry
-  // that its leader had committed. If a removed node has not, it was removed while it was away
-  // or still catching up.
+  // Whether this node has at some time led, or known of every entry that its leader had committed,
+  // between its start and its removal, if any. If this is false for a removed node, the node was
+  // removed while it was away or still catching up.
   bool was_up_to_date() const { return was_up_to_date_; }
   // The cluster to which this node belongs; zero if there is none. If its log does not name this
   // node as a member, it is the cluster from which the node has received messages.
@@ -222,25 +226,27 @@ class Raft {
   // Whether this node refuses to vote because it leads or has just heard from its leader
   // (dissertation §4.2.3).
   bool Sticky(Time now) const;
-  // Whether there is no history here, and none is known to exist elsewhere.
+  // Whether the log is empty, and this node knows of no existing cluster.
   bool unbootstrapped() const { return log_.empty() && !cluster(); }
-  // After Bootstrap, as long as the log is empty: the nodes that have not answered, or have
-  // refused. Empty if this node has agreed and the founder waits for others.
+  // The nodes that hold up a bootstrap, because they have not answered or have refused. Meaningful
+  // after Bootstrap, while the log is empty. Empty if this node has agreed and the founder is
+  // waiting for others.
   std::vector<NodeId> bootstrap_awaits() const;
-  // Whether the configuration does not name this incarnation. Then its votes and acknowledgements
-  // do not count.
+  // Whether this incarnation is missing from the configuration, so that its votes and
+  // acknowledgements do not count.
   bool unlisted() const;
-  // Whether the cluster counts this incarnation, or a bootstrap is about to. Not while it takes the
-  // place of a former one: until that change is committed, the cluster is one node short.
+  // Whether this incarnation is a member, or is about to become one by a bootstrap. False while it
+  // is replacing an earlier incarnation: until that change is committed, the cluster is one node
+  // short.
   bool IsCounted() const;
-  // Whether it is counted, and as a voter.
+  // Whether this node IsCounted, and is a voter.
   bool HasVote() const;
   // Returns whether another incarnation is known to run under the name of `member`.
   bool HasResetIncarnation(const Member& member) const;
   // How long to wait for another node before asking it again.
   Duration RetryInterval(Time now) const { return timeouts_.ForSilence(now).min; }
-  // Returns whether `id` is another node that this one talks to: one that the configuration in
-  // force names, or that this start was told of. The latter may be unlisted.
+  // Returns whether this node talks to the other node `id`: a node of the current configuration, of
+  // the leader's target membership, or of the list given at startup. A peer may thus be unlisted.
   bool IsPeer(const NodeId& id) const;
   // All peers, sorted.
   std::vector<NodeId> peer_ids() const;
@@ -255,8 +261,8 @@ class Raft {
   const std::vector<Progress>& peers() const;
   // Returns whether the answers of `peer` count: it has a vote, and its disk was not rolled back.
   bool Counts(const Progress& peer) const;
-  // Whether what needs this level of the cluster may be appended to its log: an old follower could
-  // not apply what it does not know (docs/internals/consensus.md, levels).
+  // Whether entries that need `level` may be appended to the log. An older follower could not apply
+  // them (docs/internals/consensus.md, levels).
   bool Allows(Level level) const;
   // The number of reads that are not confirmed yet.
   size_t open_reads() const;
@@ -264,7 +270,7 @@ class Raft {
   Time deadline() const;
   // Returns the header for a message to `peer` that does not concern consensus.
   Header HeaderFor(const NodeId& peer) const;
-  // The last step that Persisted has named.
+  // The last step that was reported to Persisted.
   uint64_t persisted_sequence() const { return persisted_sequence_; }
 
  private:
@@ -277,7 +283,7 @@ class Raft {
   bool Knows(const Header& header, const Body* body) const;
   bool RefusesRemoved(const Header& header, const Body* body) const;
   bool InstallsSnapshot() const { return installing_.has_value(); }
-  // Whether this node has no part of any cluster's history, and will not get one from its disk.
+  // Whether the log is empty, and no snapshot is being installed.
   bool HasNothing() const { return log_.empty() && !InstallsSnapshot(); }
   void Send(const Member& to, Body&& body, std::vector<Message>* out);
   ClusterId ClusterInHeaders() const;
@@ -396,7 +402,7 @@ class Raft {
   void PassLeaderDeadlines(Time now);
   Index HeldByOthers(Time now) const;
   void WatchOwnDisk(Time now);
-  // Returns how far `voter` has come. For this node that is `own`.
+  // Returns the progress of `voter`: `own` for this node, and the result of `reached` for a peer.
   template <typename T>
   T ReachedBy(const Member& voter, T own, T (Progress::*reached)() const) const {
     if (voter == self()) return own;
@@ -508,13 +514,13 @@ class Raft {
 
   HardState hard_state_;
   bool hard_state_changed_ = false;
-  bool incarnation_changed_ = false;  // since the last CollectReady, as the one above
+  bool incarnation_changed_ = false;  // both flags: since the last CollectReady
   Log log_;
   Index commit_index_;
-  ClusterId adopted_cluster_;  // from messages; counts while the log does not name this node
+  ClusterId adopted_cluster_;  // learned from messages; used until the log lists this node
   std::variant<Follower, Candidate, Leader> role_;
   std::map<NodeId, Incarnation> incarnations_;  // as in the last message of each node
-  // What each node has said of itself last. The level is zero if there is no connection to it.
+  // Each node's latest description of itself. Its level is zero while the node is not connected.
   std::map<NodeId, PeerInfo> peer_infos_;
 
   // A step that is not on disk yet, and how far the log will be on disk after it.
@@ -531,10 +537,10 @@ class Raft {
   std::optional<Snapshot> snapshot_;
   Retention retention_;
   Index readable_base_;          // peers are sent the entries after it; never beyond the log's base
-  bool log_unreadable_ = false;  // until the peers have caught up in another way
+  bool log_unreadable_ = false;  // a LogRead failed; set until the peers have caught up
   std::vector<Snapshot> kept_snapshots_;  // as last reported in Ready
   std::optional<IncomingSnapshot> incoming_;
-  // The last snapshot of which the disk has every piece, until the disk says what became of it.
+  // The last snapshot that was received completely, until the disk reports whether it is valid.
   std::optional<Snapshot> installing_;
   Room room_;
   bool loading_ = false;  // between BeginLoad and EndLoad
@@ -553,14 +559,14 @@ class Raft {
   };
   ReportedLeader reported_leader_;
   BootstrapAnswers bootstrap_answers_;
-  std::map<NodeId, Term> refused_terms_;  // the last one of each sender
+  std::map<NodeId, Term> refused_terms_;  // the last refused term of each sender
   LogPosition refused_entry_;
-  Term refuted_term_;  // in which this node refuted a rollback
+  Term refuted_term_;  // the term in which this node refuted a rollback
 
   Timeouts timeouts_;
   OwnElection own_election_;
   Term yielded_in_;  // see YieldToCandidate
-  // A candidate counts on this node's vote and cannot get it. Until there is a leader.
+  // A candidate needs this node's vote and cannot get it. Cleared when there is a leader.
   bool blocks_election_ = false;
 
   BootId leader_boot_id_;  // of the last AppendEntries; zero without Options::fast_reads

@@ -58,11 +58,11 @@ struct LeadershipTransfer {
   bool asked = false;  // `to` had the whole log, and was sent TimeoutNow
 };
 
-// A leader whose disk is full remains the leader for so long before it hands over, and before it
+// A leader whose disk is full remains the leader for this long before it hands over, and before it
 // tries again. All disks may be full.
 inline constexpr Duration kBetweenFullDisks = Duration::Millis(10'000);
-// A leader asks a node that has not taken over only once in so long, because no write is proposed
-// meanwhile.
+// A leader waits this long before it asks a node again that has failed to take over, because writes
+// pause during each attempt.
 inline constexpr Duration kBetweenTransfers = Duration::Millis(10'000);
 
 struct Leader {

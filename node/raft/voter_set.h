@@ -69,7 +69,7 @@ class Tally {
  private:
   struct Count {
     VoterSet::Members members;
-    size_t missing = 0;  // so many more are a majority
+    size_t missing = 0;  // how many more members make a majority
   };
   absl::InlinedVector<Count, 2> counts_;
 };

@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kProbation = Duration::Millis(9'000);
 constexpr Duration kProbationJitter = Duration::Millis(3'000);
 constexpr Duration kLongestProbation = Duration::Millis(36'000);
-// An upstream flaps if it needs another probation so soon after the last one.
+// An upstream flaps if it needs another probation this soon after the last one.
 constexpr Duration kFlapsWithin = Duration::Millis(30'000);
 constexpr Duration kBetweenQuestions = Duration::Millis(1'000);
 constexpr Duration kAnswerHoldsFor = Duration::Millis(3'000);

@@ -12,7 +12,7 @@ using protocol::Reply;
 
 class ReplicaFailover : public ReplicaFixture {
  protected:
-  // Sends reads of both default kinds for so long, while the key is written.
+  // Sends reads of both default kinds for this long, while the key is written.
   void ExpectNoReadFails(const NodeId& name, int64_t ms) {
     std::vector<int64_t> reads;
     for (; ms > 0; ms -= 50, fleet_.Advance(50)) {

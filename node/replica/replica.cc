@@ -27,7 +27,7 @@ namespace {
 // An upstream below level 3 is not used, and level 4 adds no request. So no field that a client may
 // send is lost on the way.
 constexpr uint32_t kKnownLevel = 4;
-// A step that is so late shows that this process was paused.
+// A step that is this late shows that this process was paused.
 constexpr Duration kPausedAfter = Duration::Millis(200);
 
 server::StoreView EmptyStore(const kv::Keyspace* nothing, Time now) {

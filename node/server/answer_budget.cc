@@ -6,10 +6,9 @@
 namespace tidemark::server {
 namespace {
 
-// While other classes are active, scans get one part in so many of the time, and so do changes and
-// feeds.
+// While other classes are active, scans get 1/kTimeParts of the time, and so do changes and feeds.
 constexpr int64_t kTimeParts = 3;
-// A class counts as active for so long after its last work.
+// A class counts as active for this long after its last work.
 constexpr Duration kActiveFor = Duration::Millis(100);
 // The time until the next step measures what a step has cost, unless the node was idle or paused
 // meanwhile. So the cost counts as no more than this rate implies.

@@ -28,7 +28,7 @@ namespace tidemark::server {
 
 // --- Inputs -------------------------------------------------------------------------------------
 //
-// What the disk reports answers a field of an earlier Output:
+// Each report from the disk answers a field of an earlier Output:
 //   records                      Persisted, then Room
 //   slice                        SliceAccepted; after the last slice also SnapshotTaken
 //   snapshot_pieces              PieceWritten for each; SnapshotReceived or SnapshotStored after
@@ -55,8 +55,8 @@ struct Room {
 };
 // The disk has accepted the last StateSlice and is ready for the next one.
 struct SliceAccepted {};
-// The snapshot that the slices made is on disk. `snapshot` is absent if the disk had no room for
-// it; the node should try again later.
+// The snapshot that was written from the slices is on disk. `snapshot` is absent if the disk had no
+// room for it; the node should try again later.
 struct SnapshotTaken {
   std::optional<raft::Snapshot> snapshot;
 };
@@ -67,22 +67,21 @@ struct SnapshotBytes {
   bool damaged = false;
 };
 // The answer to a LogRead. There are no entries if the disk does not have them, or does not know
-// yet that they are committed. `problem` says what has kept it from reading them, if anything.
+// yet that they are committed. `problem` describes the read error, if there was one.
 struct LogEntries {
   raft::LogRead read;
   raft::SentEntries entries;
   std::string problem;
 };
-// The received pieces up to `end` are written. If not `had_room`, there was no room for them, and
-// everything received of this snapshot was deleted.
+// The incoming snapshot is written up to offset `end`. If `had_room` is false, the disk was full
+// and has deleted all that it had received of this snapshot.
 struct PieceWritten {
   raft::Snapshot snapshot;
   uint64_t end = 0;
   bool had_room = true;
 };
-// A snapshot was received completely. Either it is installed on disk, and `machine` is its state.
-// Or `machine` is null, because the file is not a valid snapshot; `problem` says why, and the file
-// was deleted.
+// A snapshot was received completely. If it is valid, it is installed on disk and `machine` holds
+// its state. If not, `machine` is null, `problem` says what is wrong, and the file was deleted.
 struct SnapshotReceived {
   raft::Snapshot snapshot;
   std::shared_ptr<kv::StateMachine> machine;
@@ -94,12 +93,13 @@ struct SnapshotStored {
   raft::Snapshot snapshot;
 };
 
-// This node is to hand its leadership over, if it leads (dissertation §3.10).
+// Asks this node to transfer its leadership, if it leads (dissertation §3.10).
 struct TransferLeadership {
-  NodeId to;  // empty: to the node that has the most of the log
+  NodeId to;  // empty: the voter whose log is the most complete
 };
 
-// A connection to a peer was opened, or has ended. Front ends without connections never say so.
+// A connection to a peer was opened, or has ended. A front end that has no connections, such as
+// stdin, never sends these inputs.
 struct PeerConnected {
   raft::PeerInfo peer;
   raft::BootId boot_id;  // of the peer's process; zero if it is not known
@@ -108,17 +108,16 @@ struct PeerDisconnected {
   NodeId peer;
 };
 
-// A client that may wait for changes has closed its connection. TCP does not tell that from a
-// client that only sends no more, so it `may_read` until the connection has failed.
+// A client that may be waiting for changes has closed its connection. TCP cannot tell that from a
+// client that has only stopped sending, so `may_read` is true until the connection has failed.
 struct ClientLeft {
   std::string client;
   bool may_read = false;
 };
 
-// This node is about to stop, and has no more time for the requests of its clients. Each is
-// answered as if its time had passed.
+// This node is about to stop. Every open client request is answered as if it had timed out.
 struct Stopping {};
-// This node will stop when its clients are answered, so no request waits for a change any more.
+// This node will stop once its clients are answered, so requests no longer wait for changes.
 struct Draining {};
 
 // Sets a new size limit for the change history, overriding Options::change_history_bytes.
@@ -142,11 +141,11 @@ using Input =
 
 // The next part of the snapshot that this node takes of its own state.
 struct StateSlice {
-  raft::Snapshot snapshot;  // without bytes and checksum
+  raft::Snapshot snapshot;  // its size and checksum are not set yet
   bool first = false;
   bool last = false;                 // install the snapshot once this slice is written
-  bool abandoned = false;            // delete what was written of it; `parts` is empty
-  std::vector<kv::StatePart> parts;  // what they refer to is valid until the next Step
+  bool abandoned = false;            // delete the partial snapshot; `parts` is empty
+  std::vector<kv::StatePart> parts;  // point to data that is valid until the next Step
 };
 
 // The server's reply to SnapshotStored. It tells the disk to load or to delete the stored snapshot.
@@ -155,11 +154,11 @@ struct LoadDecision {
   bool load = false;
 };
 
-// The caller reports the events, gives the disk what concerns it, and then sends `send_now` and the
-// replies, for which it need not wait for the disk. `send_durable` must wait. host::NodeHost does
-// all this.
+// The caller reports the events, hands the disk its work, and then sends `send_now` and the replies
+// without waiting for the disk. Only `send_durable` must wait for the disk. host::NodeHost does all
+// this.
 struct Output {
-  // Defined in one source: where they are inline, the compiler needs half a second for them.
+  // Defined out of line, because inline they add half a second to each file's compile time.
   Output();
   Output(const Output&);
   Output(Output&&) noexcept;
@@ -187,14 +186,16 @@ struct Output {
   // The snapshots that are being sent to other nodes, if that has changed. Their files must stay
   // readable even if newer snapshots replace them.
   std::optional<std::vector<raft::Snapshot>> kept_snapshots;
-  // A state that a snapshot has replaced. To free a large one takes too long for the node's thread.
+  // The old state machine, after a snapshot has replaced it. The caller frees it elsewhere, because
+  // freeing a large one would block the node's thread.
   std::shared_ptr<kv::StateMachine> replaced_state;
   // To be handled after `replaced_state` is freed, and before `snapshot_pieces`.
   std::vector<LoadDecision> load_decisions;
   // The log may drop all entries before this one.
   Index log_first;
-  // The log up to here is committed and was on disk before this step's records. Storage keeps this
-  // as a CommitHint, so that the node can serve these entries right after its next start.
+  // The log up to this index is committed, and was on disk before this step's records. Storage
+  // keeps this as a CommitHint, so that the node can serve these entries right after its next
+  // start.
   Index committed;
   // For the operator.
   std::vector<Event> events;
@@ -202,8 +203,8 @@ struct Output {
   // disk, the node must be stopped. Messages that still wait for the disk, also those of earlier
   // outputs, must not be sent.
   bool rolled_back = false;
-  // The node has more to answer than fits into one step. Call Step again once this output is
-  // carried out, with what the disk has reported by then and no other inputs.
+  // The node has more replies than fit into one step. Carry out this output and call Step again,
+  // passing only the disk's reports as inputs.
   bool unfinished = false;
   // When the node must get DeadlinePassed, unless another step comes first.
   Time deadline = Time::Never();

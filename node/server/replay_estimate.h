@@ -15,7 +15,7 @@ class ReplayEstimate {
  public:
   // A command of `bytes` bytes was applied to the node's state.
   void Applied(const NodeView& node, size_t bytes);
-  // The start has replayed so many bytes of the log, and the next one would do so again.
+  // The start has replayed `bytes` bytes of the log, and the next one would do so again.
   void AppliedAtStart(const NodeView& node, Time now, uint64_t bytes);
   // A snapshot replaces the entries so far.
   void Reset() { replay_ns_ = 0; }

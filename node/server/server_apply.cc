@@ -18,7 +18,7 @@ bool Server::HasUnapplied() const {
 bool Server::ApplyCommitted() {
   if (!HasUnapplied()) return false;
   const Index before = node_.applied();
-  // At most so many clients are answered now. A vector that grows would move each reply several
+  // At most this many clients are answered now. A vector that grows would move each reply several
   // times.
   const uint64_t committed = raft_.commit_index().value() - before.value();
   const size_t writes = std::min<uint64_t>(committed, writes_.size());

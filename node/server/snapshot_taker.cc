@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kSliceBytes = size_t{64} << 10;
 // How long to wait before the state is copied again after the disk was full.
 constexpr Duration kAfterFailure = Duration::Millis(1'000);
-// So many bytes are copied in the time that one byte of ordinary entries takes to replay.
+// This many bytes are copied in the time that one byte of ordinary entries takes to replay.
 constexpr uint64_t kCopiedPerReplayed = 16;
 
 }  // namespace

@@ -23,9 +23,9 @@ class SnapshotTaker {
 
   // An entry of `bytes` bytes was applied.
   void Applied(size_t bytes) { applied_bytes_ += bytes; }
-  // That entry has also read or copied so many bytes, as each replay of it will.
+  // That entry has also read or copied this many bytes, as each replay of it will.
   void Worked(size_t bytes, uint64_t work);
-  // Storage has applied entries of so many bytes before the node began.
+  // Storage has applied entries of this many bytes before the node began.
   void AppliedAtStart(Time now, uint64_t bytes);
   // Call this after everything committed is applied, and at deadline(). Begins a snapshot if one is
   // due, or if a backup has `wanted` an index that the last one lacks.

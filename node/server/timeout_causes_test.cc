@@ -130,7 +130,7 @@ TEST_F(TimeoutCauseOfServe, IsNotTheLinkToAFormerLeader) {
   const std::vector scans{SendScan(token), SendScan(token), SendScan(token)};
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return HeldReads() == 1; }));
   loses_questions_ = true;
-  cluster_.Advance(710);  // a read that gets its turn so late is refused
+  cluster_.Advance(710);  // a read that gets its turn this late is refused
   ASSERT_EQ(HeldReads(), 1u);
   HandOverToN3();
   EXPECT_EQ(HeldReads(), 0u);

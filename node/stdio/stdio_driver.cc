@@ -33,8 +33,9 @@ namespace {
 // written earlier whenever the node would wait.
 constexpr size_t kFlushBytes = size_t{256} << 10;
 
-// The node takes at most so many requests in one step. A step takes much less time for each of them
-// than a step of its own would, but with more of them their memory no longer fits into the caches.
+// The node takes at most this many requests in one step. A step takes much less time for each of
+// them than a step of its own would, but with more of them their memory no longer fits into the
+// caches.
 constexpr size_t kMaxInStep = 128;
 
 // Kinds of notices whose texts others determine (logging::Repetitions).

@@ -288,7 +288,7 @@ TEST(CrashTest, AfterAFailureOfTheDiskNothingIsAcknowledgedAndNothingIsLost) {
   }
 }
 
-// Lets the n-th operation of a node's life fail. Returns false if there are not so many.
+// Lets the n-th operation of a node's life fail. Returns false if there are fewer than n.
 bool RunIntoFailure(SimulatedNode* node, uint64_t n, Random* random, Model* min, Model* max) {
   NodeRun run(node, 3);
   node->files.FailAt(n, random->Next());

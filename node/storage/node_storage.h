@@ -21,7 +21,7 @@ struct Options {
   // The size of each segment of the log. It is rounded up to 4 KiB, and is at least 16 KiB. A
   // record and what precedes it in a segment must fit into one segment.
   uint64_t segment_bytes = uint64_t{4} << 20;
-  // Of a longer log, a start applies the committed entries itself, except about so many bytes at
+  // Of a longer log, a start applies the committed entries itself, except about this many bytes at
   // the end (server::AppliedEarly). Zero: it leaves the whole log to the node.
   uint64_t resident_log_bytes = 0;
   // The memory for the latest changes of the entries that it applies.

@@ -24,14 +24,14 @@ Command::Command(CLI::App* app)
       ->check([](const std::string& dir) {
         return std::string(dir.empty() ? "DIR is empty: say which directory" : "");
       });
-  command_->add_flag("--accept-loss", options_.accept_loss,
-                     "go on although so many directories are missing that acknowledged writes may "
-                     "be lost");
+  command_->add_flag(
+      "--accept-loss", options_.accept_loss,
+      "continue even if so many directories are missing that acknowledged writes may be lost");
   const auto add = [this](const char* flag, Limit limit, std::optional<uint64_t>* value) {
     command_
         ->add_option(flag, *value,
-                     "this limit of the new cluster, which never changes (default: that of the "
-                     "node's --help, or more if the data needs it)")
+                     "sets this limit for the new cluster; it cannot be changed later (default: as "
+                     "in the node's --help, or more if the data needs it)")
         ->check(CLI::Range(kMinLimits.Of(limit), kMaxLimits.Of(limit)));
   };
   add("--max-line-bytes", Limit::kLine, &options_.max_line_bytes);

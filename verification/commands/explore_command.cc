@@ -124,7 +124,7 @@ void AddBudgets(CLI::App* explore, ExploreArguments* arguments) {
   AddBudget(explore, arguments, "--transfers", Budget::kTransfers, 0, 9,
             "The most times that a leader hands its leadership over [0]");
   AddBudget(explore, arguments, "--changes", Budget::kChanges, 0, 9,
-            "The most requests of operators that leaders get; each may come again [0]");
+            "The most membership requests that leaders get; the same request may be repeated [0]");
 }
 
 void TakeChanges(const std::vector<std::string>& texts, ExploreArguments* arguments) {
@@ -143,9 +143,9 @@ void AddExploreCommand(CLI::App* app, int* exit_status) {
   CLI::App* explore = app->add_subcommand(
       "explore", "Check every execution of a small cluster, with the current consensus rules");
   explore
-      ->add_option(
-          "--search", arguments->search,
-          "Run this search. It replaces all flags that say where to begin and what may happen")
+      ->add_option("--search", arguments->search,
+                   "Run this predefined search. It replaces all flags that say where to begin and "
+                   "what may happen")
       ->check(CLI::IsMember(SearchNames()));
   explore
       ->add_option("--start", arguments->world.start,

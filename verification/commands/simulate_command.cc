@@ -345,7 +345,7 @@ void AddWhatIsSimulated(CLI::App* simulate, SimulateArguments* arguments) {
   simulate
       ->add_flag_callback(
           "--no-serve-options", [settings] { settings->serve_options = false; },
-          "In every seed, draw the nodes' options")
+          "In every seed, choose the nodes' options at random")
       ->excludes("--serve-options");
   simulate->add_flag("--storm", settings->storm,
                      "In every seed, let short faults follow each other closely");
@@ -386,7 +386,7 @@ void AddWhatIsWritten(CLI::App* simulate, SimulateArguments* arguments) {
       "Print which situations were reached and which were not [from 100 seeds on, a summary]");
   simulate
       ->add_option("--reached-json", arguments->reached_json,
-                   "Write the same to this file, as one line of JSON")
+                   "Write what --reached prints to this file, as one line of JSON")
       ->type_name("FILE");
   simulate->add_option("--without-faults", arguments->without_faults,
                        "Omit these of the seed's faults, by number: 3-7,9");

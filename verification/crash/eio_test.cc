@@ -161,7 +161,7 @@ int Main(int argc, char** argv) {
   std::string given;
   ReadPlainFlags("fails each sync of a run of 500 operations in turn",
                  {{"--window", &window, "how many writes are under way at once"},
-                  {"--step", &step, "leave out syncs: fail each so many'th only"},
+                  {"--step", &step, "fail only every Nth sync"},
                   {"--node", &given, "the node's program"}},
                  argc, argv);
   const absl::StatusOr<std::string> program = FindNodeProgram(given);

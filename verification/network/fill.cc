@@ -11,7 +11,7 @@
 namespace tidemark::network {
 namespace {
 
-// A request contains as many keys as come to so many bytes, and at least one.
+// A request contains as many keys as come to this many bytes, and at least one.
 constexpr size_t kRequestBytes = 100'000;
 
 // Returns random characters that need no escapes in JSON. Each contains six bits.

@@ -7,8 +7,8 @@
 
 namespace tidemark::network {
 
-// Writes `keys` keys at the node with this port for clients. Each gets a random value of so many
-// characters, which compresses badly. Aborts if a write fails.
+// Writes `keys` keys at the node with this port for clients. Each gets a random value of the given
+// length, which compresses badly. Aborts if a write fails.
 void Fill(uint16_t port, uint64_t keys, size_t value_bytes);
 
 }  // namespace tidemark::network

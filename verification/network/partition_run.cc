@@ -26,7 +26,7 @@ namespace {
 
 constexpr int kNodes = 3;
 constexpr uint32_t kClients = 9;
-// Nothing that this run does to the cluster may keep it from accepting writes for so long.
+// Nothing that this run does to the cluster may keep it from accepting writes for this long.
 constexpr Duration kTimeout = Duration::Millis(30'000);
 
 std::string HostOf(int node) { return Concat("10.7.0.", node); }

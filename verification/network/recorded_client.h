@@ -29,7 +29,7 @@ class Recorder {
 
   // Sets the name of the fault that affects the cluster from now on.
   void SetFault(const std::string& fault);
-  // Waits until so many more writes are acknowledged. Returns false if that takes too long.
+  // Waits until this many more writes are acknowledged. Returns false if that takes too long.
   bool AwaitWrites(uint64_t writes, Duration timeout);
 
   // The following are for the time when all clients have ended.

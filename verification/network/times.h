@@ -21,7 +21,7 @@ class Times {
     std::sort(us_.begin(), us_.end());
   }
 
-  // So many percent of the times are not longer than this.
+  // Returns the given percentile of the times, in milliseconds.
   double Ms(size_t percent) const {
     return static_cast<double>(us_[(us_.size() - 1) * percent / 100]) / 1e3;
   }

@@ -76,7 +76,7 @@ struct SlowPlan {
   int64_t from_us = 0;
   Duration round_trip;           // at most, in addition to the usual delays
   Duration sync;                 // likewise
-  uint32_t disks = 0;            // a bit for each machine whose syncs take so long
+  uint32_t disks = 0;            // a bit for each machine whose syncs take this long
   int64_t bytes_per_second = 0;  // of each direction of each link; zero: no limit
   Duration largest;              // how long the largest value takes on a link
   bool healthy = false;          // there are no other faults

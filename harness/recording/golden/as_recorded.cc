@@ -19,7 +19,7 @@ namespace {
 
 using json::Json;
 
-// An election may end so much later than the recorded one.
+// An election may end this much later than the recorded one.
 constexpr Duration kAnswerTimeout = Duration::Millis(1'000);
 constexpr Duration kHandOverTimeout = Duration::Millis(100);
 

@@ -23,7 +23,7 @@ constexpr int64_t kInFlightUs = 20'000;
 constexpr int64_t kLateUs = 200'000;
 // How long after a start nodes may take to connect.
 constexpr int64_t kConnectingUs = 1'000'000;
-// A change is put so long before its first sign, if it can be: the request that led to the sign
+// A change is put this long before its first sign, if it can be: the request that led to the sign
 // must come after it.
 constexpr int64_t kBeforeSignUs = 5'000;
 
@@ -232,7 +232,7 @@ std::vector<NetworkChange> InferCuts(const Timeline& timeline) {
   for (const Window& one : windows) {
     moments.push_back(one.by_us - std::min(kBeforeSignUs, (one.by_us - one.after_us) / 2));
   }
-  // A period is the time after so many moments.
+  // Period n is the time after the first n moments.
   const auto period = [&](int64_t us) {
     return static_cast<size_t>(std::ranges::upper_bound(moments, us) - moments.begin());
   };

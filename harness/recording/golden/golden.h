@@ -25,7 +25,7 @@ struct Golden {
 absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::PlayOptions& options,
                                   int tries);
 // For the real clock, where requests that overlap would race: each waits for the answer to the one
-// before it. So many replays must pass in a row.
+// before it. This many replays must pass in a row.
 absl::StatusOr<Golden> OneAtATime(const Schedule& schedule, const transcript::PlayOptions& options,
                                   int confirmations);
 

@@ -145,7 +145,7 @@ class Serializer {
     }
     stage.Pass(quiet_);
     if (!stage.status().ok()) return stage.status();
-    // Nobody can say where in a transcript an answer comes that takes so long.
+    // An answer that takes this long has no predictable place in a transcript.
     for (const size_t index : open) {
       if (stage.answer(index) != nullptr || learned_[index].answer) unfit.insert(index);
       learned_[index].unanswered = true;

@@ -20,7 +20,7 @@ namespace {
 using json::Json;
 
 constexpr int64_t kLatelyUs = 150'000;
-// What a node sends so soon after it has heard something is a reaction to that.
+// What a node sends this soon after it has heard something is a reaction to that.
 constexpr int64_t kAtOnceUs = 1'000;
 
 // The fields of answers that clients bring back, and those of requests in which they do.

@@ -112,7 +112,7 @@ class Playback {
   Played played_;
   size_t line_ = 0;
   bool stopped_ = false;
-  size_t learned_blocks_ = 0;  // LearnCaptures has seen so many complete blocks
+  size_t learned_blocks_ = 0;  // LearnCaptures has seen this many complete blocks
   bool has_unchecked_request_ = false;
 };
 

@@ -72,7 +72,7 @@ struct Start {
 struct AdvanceMs {
   int64_t ms = 0;
 };
-// The request below is sent again after each answer that is not the expected one, for at most so
+// The request below is sent again after each answer that is not the expected one, for at most this
 // long.
 struct RetryMs {
   int64_t ms = 0;
@@ -113,12 +113,12 @@ struct CheckedRequest {
   bool has_expected_line = false;
   bool has_index = false;  // the line has a last_write_index, which is replaced
 };
-// Writes so many new keys at once, and does not wait for the replies.
+// Writes this many new keys at once, and does not wait for the replies.
 struct Burst {
   int64_t count = 0;
   std::string node;
 };
-// A drop that begins when the link has delivered so many writes of its sender's last burst.
+// A drop that begins when the link has delivered this many writes of its sender's last burst.
 struct DropAfterWrites {
   cluster::Drop drop;
   int64_t writes = 0;

@@ -33,12 +33,12 @@ bool CanBeWritten(const Played& played) {
 // the round.
 constexpr int kRoundsInRealTime = 6;
 
-// So many messages at one place, beside one for each line, are no answers. To compare them all with
-// one another would take minutes.
+// If one place has this many more messages than the script has lines, they are a flood rather than
+// answers. Comparing them all with one another would take minutes.
 constexpr size_t kFlood = 1000;
 
-// A line that waits in vain ends its round. After so many rounds, the remaining lines of that kind
-// are removed together.
+// A line that waits in vain ends its round. After this many rounds, the remaining lines of that
+// kind are removed together.
 constexpr int kSingleRemovals = 10;
 
 // Every round but one removes a line.

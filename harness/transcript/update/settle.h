@@ -24,10 +24,10 @@ struct Settled {
 
 // Plays the transcript until nothing changes any more: if a line waits in vain, everything after it
 // happens later than it will once that line is gone. In real time, no two runs are quite the same,
-// so the text has patterns where they differ (varying.h), and so many runs must then pass in a row.
-// If `confirmations` is 0, which is for the real clock, it ends as soon as the new lines come from
-// two runs. Errors: Unavailable if the nodes gave different answers each time, or flooded their
-// clients.
+// so the text has patterns where they differ (varying.h), and this many runs must then pass in a
+// row. If `confirmations` is 0, which is for the real clock, it ends as soon as the new lines come
+// from two runs. Errors: Unavailable if the nodes gave different answers each time, or flooded
+// their clients.
 absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confirmations);
 
 }  // namespace tidemark::transcript

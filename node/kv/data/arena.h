@@ -56,7 +56,7 @@ class Arena {
   // Changes whenever items have moved.
   uint64_t moves() const { return moves_; }
 
-  // Whether a move to a new region has begun, or is worth its cost with so many keys left.
+  // Whether a move to a new region has begun, or is worth its cost with this many keys left.
   bool WantsToReindex(size_t keys) const;
   // Moves the next keys, in less than a millisecond.
   void ReindexSome();

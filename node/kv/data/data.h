@@ -26,7 +26,7 @@ namespace tidemark::kv {
 class Slice;
 class Arena;
 
-// Gaps and the second copy of a moving pool take at most one byte for so many bytes of items.
+// Gaps and the second copy of a moving pool take at most 1/kBytesPerGap of the items' bytes.
 inline constexpr size_t kBytesPerGap = 6;
 
 // The memory of the keys with their values and indexes, without gaps.

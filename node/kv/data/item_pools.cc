@@ -9,7 +9,8 @@ namespace tidemark::kv {
 namespace {
 
 constexpr size_t kMinGapsOfPool = size_t{256} << 10;
-// A slice of a move takes about as long as copying so many bytes, and an item as so many more.
+// A slice of a move takes about as long as copying kBytesPerMove bytes. Each item counts as
+// kWorkOfItem more bytes.
 constexpr size_t kBytesPerMove = size_t{1} << 20;
 constexpr size_t kWorkOfItem = 1'024;
 // A pool moves when it has fewer used bytes than this for each byte of gaps.

@@ -31,7 +31,7 @@ struct ClientOptions {
   bool certificates = false;       // clients may show certificates
   bool authenticates() const { return tokens != nullptr || certificates; }
   size_t max_connections = 10'000;
-  // Each connection beyond the reserved ones needs so many bytes of SharedLimits::free_memory.
+  // Each connection beyond the reserved ones needs this many bytes of SharedLimits::free_memory.
   size_t reserved_connections = 0;
   size_t bytes_per_connection = 0;
   size_t ConnectionLimit(uint64_t free_memory) const {
@@ -42,7 +42,7 @@ struct ClientOptions {
   size_t max_admitted_spares() const { return std::min<size_t>(max_connections / 2, 64); }
   // How far the sockets may exceed max_connections while idle connections give way.
   size_t max_replaced_sockets() const { return std::clamp<size_t>(max_connections / 2, 8, 128); }
-  // Limits for one connection. While it has so many unanswered requests, or requests of so many
+  // Limits for one connection. While it has this many unanswered requests, or requests of this many
   // bytes, nothing more is read from it.
   size_t first_requests = 16;  // before the first answer
   size_t max_requests = 1'024;

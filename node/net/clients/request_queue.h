@@ -57,7 +57,8 @@ class RequestQueue {
  private:
   static constexpr size_t kFewest = 16;
   static constexpr size_t kMax = 1'024;
-  // A step takes no further request once it has so many bytes, each of which it copies and hashes.
+  // A step takes no further request once it has this many bytes, each of which it copies and
+  // hashes.
   static constexpr size_t kMaxBytes = size_t{512} << 10;
 
   std::vector<server::Input> requests_;

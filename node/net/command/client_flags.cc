@@ -85,8 +85,8 @@ void DescribeClientPorts(CLI::App* app, ClientFlags* flags) {
       ->type_name("HOST:PORT")
       ->capture_default_str();
   app->add_option("--http-listen", flags->http_listen,
-                  Concat("where to listen for HTTP, with the TLS and access of clients; the port "
-                         "is ",
+                  Concat("where to listen for HTTP, with the same TLS and access rules as "
+                         "--client-listen; the port is ",
                          kHttpPort, " unless named. Without this the node speaks no HTTP"))
       ->type_name("HOST:PORT");
   app->add_option("--monitor-listen", flags->monitor_listen,
@@ -99,8 +99,8 @@ void DescribeClientPorts(CLI::App* app, ClientFlags* flags) {
 void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
   app->add_option("--http-hosts", flags->http_hosts,
                   "further names by which clients may call this node over HTTP without TLS, such "
-                  "as that of a load balancer; * allows all. Other names are refused, so that no "
-                  "web page can reach the node under a name of its own")
+                  "as that of a load balancer; * allows all. Other names are refused, to protect "
+                  "the node from DNS rebinding")
       ->delimiter(',')
       ->type_name("NAME,…");
   app->add_option("--http-max-staleness-ms", flags->http_max_staleness_ms,
@@ -108,20 +108,21 @@ void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
                   "bound; 0 makes these reads linearizable")
       ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
       ->capture_default_str();
-  app->add_option(
-         "--http-max-connection-age-ms", flags->http_max_connection_age_ms,
-         "ask HTTP clients to reconnect after half to all of this time, so that a TCP load "
-         "balancer can move them to new servers. No request is cut off; 0 means never")
+  app->add_option("--http-max-connection-age-ms", flags->http_max_connection_age_ms,
+                  "ask HTTP clients to reconnect when their connection's age is between half of "
+                  "this time and all of it, so that a TCP load balancer can move them to new "
+                  "servers. No request is cut off; 0 means never")
       ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
       ->capture_default_str();
-  app->add_option("--stale-if-error-ms", flags->stale_if_error_ms,
-                  "while there is no majority, answer these reads from data that is up to this "
-                  "old, and stay ready. A session still sees all that it has seen. Off by default, "
-                  "because it delays logouts")
+  app->add_option(
+         "--stale-if-error-ms", flags->stale_if_error_ms,
+         "while there is no majority, answer HTTP reads that have a session token from data up to "
+         "this age, and keep reporting ready. A session still sees all that it has seen. Off by "
+         "default, because old data may, for example, still show a user as logged in")
       ->type_name("MS|any");
   app->add_option("--io-threads", flags->io_threads,
-                  "how many threads serve the connections; usually one for two processors that "
-                  "the affinity and the CPU quota allow")
+                  "how many threads serve the connections; by default one for every two processors "
+                  "that the affinity and the CPU quota allow")
       ->check(CLI::Range(size_t{1}, size_t{256}))
       ->capture_default_str();
   app->add_option(
@@ -142,9 +143,9 @@ void DescribeClientSecurity(CLI::App* app, ClientFlags* flags) {
        "format, and are read again when they change and on SIGHUP");
   file("--client-key", &security->clients.key, "the key of --client-cert");
   file("--client-key-password-file", &security->clients.key_password,
-       "its first line is the password of --client-key, if that is encrypted");
+       "a file whose first line is the password of an encrypted --client-key");
   file("--client-ca", &security->clients.ca,
-       "the CA of the clients' certificates. These contain what a client may do: "
+       "the CA of the clients' certificates. Each certificate states its client's access: "
        "URI:tidemark:access/read, write or admin");
   file("--tokens", &security->tokens,
        "tokens with which clients can authenticate (the command `token` creates them)");

@@ -51,7 +51,7 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
 Problem CheckSecurity(const ClientSide& side, const Address* peer_listen);
 
 // Parses the value of --memory-guard. Unless that is "off", sets `side->memory`, and fits the
-// clients' limits to the memory. For "auto", so many `processes` share the machine.
+// clients' limits to the memory. For "auto", `processes` is how many processes share the machine.
 Problem SetMemory(const std::string& text, const ClientFlags& flags, uint64_t threads_beside_io,
                   size_t processes, ClientSide* side);
 

@@ -41,7 +41,8 @@ void DescribeDev(CLI::App* app, ServeFlags* flags) {
                   "how many read replicas --dev runs, on the ports after the nodes'")
       ->check(CLI::Range(size_t{0}, kMaxDevNodes));
   app->add_option("--lazy-replicas", flags->lazy_replicas,
-                  "the same for lazy replicas, at which a lost session token always reads old data")
+                  "how many lazy replicas --dev runs. They serve old data on purpose, to expose an "
+                  "application that loses its session token")
       ->check(CLI::Range(size_t{0}, kMaxDevNodes));
 }
 
@@ -52,7 +53,7 @@ void DescribeEssentials(CLI::App* app, ServeFlags* flags) {
                   "the nodes of the cluster, including this one, and where each listens for the "
                   "others: n1=host:port,n2=host:port,n3=host:port. With --bootstrap, name all "
                   "nodes, and give all of them the same value. Once the cluster exists, it knows "
-                  "its members: this node and one of them are enough")
+                  "its members, so it is enough to name this node and one member")
       ->delimiter(',')
       ->type_name("NAME=HOST:PORT,…");
   app->add_option("--data-dir", flags->node.data_dir,
@@ -67,7 +68,7 @@ void DescribeEssentials(CLI::App* app, ServeFlags* flags) {
       "they would create a new cluster that is empty. A node that has data or --join ignores it");
   app->add_option(
          "--bootstrap-until", flags->bootstrap_until,
-         "the same as --bootstrap until TIME, and nothing afterwards, so it can stay on the "
+         "acts like --bootstrap until TIME, and has no effect afterwards, so it can stay on the "
          "command line. TIME has the form 2030-01-31T12:00:00Z, and must be at most a day ahead")
       ->type_name("TIME")
       ->check(flags::ProblemWithTimestamp);
@@ -97,11 +98,11 @@ void DescribePeerSecurity(CLI::App* app, SecurityOptions* security) {
        "this node's certificate for the other nodes. It must contain URI:tidemark:node/<id>");
   file("--peer-key", &security->peers.key, "the key of --peer-cert");
   file("--peer-key-password-file", &security->peers.key_password,
-       "its first line is the password of --peer-key, if that is encrypted");
+       "a file whose first line is the password of an encrypted --peer-key");
   file("--peer-ca", &security->peers.ca, "the CA of the nodes' certificates");
   app->add_option("--peer-cert-name", security->peer_name,
-                  "lets the nodes share a certificate: one of --peer-ca with this host name or URI "
-                  "may be that of any node")
+                  "lets the nodes share a certificate: any node may use a certificate that "
+                  "--peer-ca has signed for this host name or URI")
       ->type_name("NAME");
 }
 
@@ -276,8 +277,8 @@ void DescribeServe(CLI::App* app, ServeFlags* flags) {
   flags::DescribeLimits(app, &flags->node);
   flags->max_open_bytes = app->get_option("--max-open-bytes");
   app->add_option("--memory-guard", flags->memory_guard,
-                  "the leader sets a data limit before its memory runs out. "
-                  "auto takes the memory from the cgroup, the rlimits and the RAM; BYTES names it")
+                  "the memory available to this node; the leader sets a data limit before that "
+                  "memory runs out. auto detects it from the cgroup, the rlimits and the RAM")
       ->type_name("auto|off|BYTES")
       ->capture_default_str();
   group("Logging and recording");

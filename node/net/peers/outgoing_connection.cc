@@ -17,7 +17,7 @@ constexpr size_t kMaxAheadOfNote = size_t{256} << 10;
 // Shorter frames gain little, and longer ones would hold up the other connections of this thread.
 constexpr size_t kMinCompressed = size_t{4} << 10;
 constexpr size_t kMaxCompressed = size_t{4} << 20;
-// So many frames are left alone after one that did not compress.
+// This many frames are left alone after one that did not compress.
 constexpr int kFramesBetweenTries = 7;
 
 }  // namespace

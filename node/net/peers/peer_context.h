@@ -33,7 +33,7 @@ struct PeerOptions {
   // A connection is given up if sent data is not acknowledged for this long, and for as long again
   // as its round trips call for.
   Duration liveness = Duration::Millis(1'500);
-  // Messages are dropped if a peer has so many bytes to read.
+  // Messages are dropped if a peer has this many bytes to read.
   size_t max_unsent_bytes = size_t{64} << 20;
   // How fast snapshots are sent to each peer; zero means as fast as possible.
   uint64_t snapshot_bytes_per_s = uint64_t{96} << 20;  // a gigabit link keeps a seventh

@@ -62,7 +62,7 @@ void DescribeUpstreamSecurity(CLI::App* app, UpstreamOptions* upstreams, TlsFile
        "a client certificate for the upstreams, in place of an access token");
   file("--key", &tls->key, "the key of --cert");
   file("--key-password-file", &tls->key_password,
-       "its first line is the password of --key, if that is encrypted");
+       "a file whose first line is the password of an encrypted --key");
 }
 
 void DescribeReplicaLimits(CLI::App* app, ReplicaFlags* flags) {
@@ -75,7 +75,7 @@ void DescribeReplicaLimits(CLI::App* app, ReplicaFlags* flags) {
   constexpr size_t kHuge = size_t{1} << 40;
   flags->follower_wait =
       number("--follower-wait-ms", &flags->follower_wait_ms, int64_t{0}, flags::kDayMs,
-             "the longest time that a read waits for the copy before it is forwarded");
+             "the longest time that a read waits for the copy to catch up before it is forwarded");
   number("--request-timeout-ms", &flags->request_timeout_ms, int64_t{1}, flags::kDayMs,
          "after this time, a request that no upstream has answered gets an error");
   flags->max_open_bytes =
@@ -88,9 +88,10 @@ void DescribeReplicaLimits(CLI::App* app, ReplicaFlags* flags) {
       number("--change-history-bytes", &flags->limits.change_history_bytes, size_t{1'024}, kHuge,
              "the memory for the latest changes, from which watchers and further replicas resume. "
              "Without this flag, up to an eighth of the data");
-  app->add_option("--memory-guard", flags->memory_guard,
-                  "drop the old copy if a new one that loads needs its memory. "
-                  "auto takes the memory from the cgroup, the rlimits and the RAM; BYTES names it")
+  app->add_option(
+         "--memory-guard", flags->memory_guard,
+         "the memory available to this replica; while it loads a new copy, it drops the old one if "
+         "both do not fit. auto detects the memory from the cgroup, the rlimits and the RAM")
       ->type_name("auto|off|BYTES")
       ->capture_default_str();
 }
@@ -113,7 +114,7 @@ void DescribeReplica(CLI::App* app, ReplicaFlags* flags) {
       ->type_name("NAME");
   app->add_flag("--lazy", flags->limits.lazy,
                 "for an application's tests: give each read the oldest answer that its session "
-                "token allows, so that a lost token shows. Only on loopback");
+                "token allows, to expose code that loses its token. Only on loopback");
   DescribeClientPorts(app, &flags->clients);
   group("TLS and access at the upstreams");
   DescribeUpstreamSecurity(app, &flags->upstreams, &flags->clients.security.upstreams);
@@ -250,8 +251,9 @@ int PrintReplicaConfig(ReplicaFlags flags, const flags::Settings& settings) {
 
 int RunReplica(std::vector<std::string> arguments) {
   CLI::App app(
-      "Serves reads from a copy of the keys in memory, and forwards all other requests. It is no\n"
-      "member of the cluster, and any session token holds at it.",
+      "Serves reads from a copy of the keys in memory, and forwards all other requests. It is not "
+      "a\n"
+      "member of the cluster, but it honours the cluster's session tokens.",
       Concat(NameOf(Program::kNode), " replica"));
   ReplicaFlags flags;
   DescribeReplica(&app, &flags);

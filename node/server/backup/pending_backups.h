@@ -21,7 +21,7 @@ namespace tidemark::server {
 class PendingBackups {
  public:
   static constexpr uint64_t kPieceBytes = uint64_t{192} << 10;
-  // A file is given up when nobody has asked for a piece of it for so long.
+  // A file is given up when nobody has asked for a piece of it for this long.
   static constexpr Duration kKeptFor = Duration::Millis(300'000);
   static constexpr size_t kMaxFiles = 8;
   static constexpr size_t kMaxOpen = 64;

@@ -20,7 +20,7 @@ namespace {
 constexpr size_t kMaxSubscribers = 1'024;
 constexpr size_t kMaxQuestions = 8 * kMaxSubscribers;
 constexpr size_t kMaxFeedTextBytes = size_t{32} << 10;
-// Beyond so many unacknowledged bytes of all subscribers, each has only the smallest window.
+// Beyond this many unacknowledged bytes of all subscribers, each has only the smallest window.
 constexpr uint64_t kFeedBudgetBytes = 4 * protocol::kMaxFeedWindow;
 constexpr size_t kKeysPerLoad = 2'000;
 constexpr size_t kBytesPerLoad = size_t{256} << 10;

@@ -1,5 +1,5 @@
-// Predicts how long this follower needs until it has what a read needs, and how long the leader
-// would take to answer instead, from what was measured before.
+// Predicts from earlier measurements how long a read would wait for this follower to catch up, and
+// how long a redirect to the leader would take instead.
 #ifndef TIDEMARK_NODE_SERVER_READS_CATCH_UP_FORECAST_H_
 #define TIDEMARK_NODE_SERVER_READS_CATCH_UP_FORECAST_H_
 
@@ -16,22 +16,22 @@ struct Prediction {
   std::optional<Duration> wait;
   std::optional<Duration> redirect;
 
-  // If something is unknown, the read waits: this spares the leader, and gives a measurement.
+  // If either time is unknown, the read waits. That spares the leader, and yields a measurement.
   bool waiting_helps() const { return !wait || !redirect || *wait < *redirect; }
 };
 
-// All times are of the node's clock. Measurements are smoothed as TCP smooths its round trip times
-// (RFC 6298): each new sample has a weight of one eighth.
+// All times come from the node's clock. Measurements are smoothed as TCP smooths its round trip
+// times (RFC 6298): each new sample has a weight of one eighth.
 class CatchUpForecast {
  public:
-  // The leader took this long for a question that it answers at once.
+  // Records the round trip time of a request that the leader answers at once.
   void RoundTrip(Duration took);
-  // The leader has said that it has committed `committed`.
+  // Records the commit index that the leader has reported.
   void NoteLeaderCommit(Index committed);
   // applied() has risen to `applied`. The rate is measured only between two moments at which this
   // node knew of more committed entries, because an idle node is not a slow one.
   void Advanced(Time now, Index applied);
-  // Forgets the round trip time, which was that to the former leader.
+  // Forgets the round trip time, which was measured to the previous leader.
   void LeaderChanged() { round_trip_.reset(); }
 
   // Returns the prediction for a read that needs `need`, which is higher than `applied`. The

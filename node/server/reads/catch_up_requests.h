@@ -20,8 +20,8 @@ class CatchUpRequests {
 
   // A read waits for `need`. Sends a request now, or as soon as one is allowed.
   void Want(Index need, std::optional<Duration> round_trip);
-  // The leader has answered question `number`. Returns when that was asked, or nullopt if it was
-  // not asked here.
+  // The leader has answered request `number`. Returns when the request was sent, or nullopt if it
+  // was not sent by this class.
   std::optional<Time> Answered(uint64_t number);
   // Forgets the requests to the former leader.
   void LeaderChanged();
@@ -39,10 +39,10 @@ class CatchUpRequests {
   const NodeView& node_;
   PeerPort& peers_;
 
-  Outstanding<Asked> in_flight_;  // requests without an answer, until they count as lost
+  Outstanding<Asked> in_flight_;  // unanswered requests that are not yet taken for lost
   bool wanted_ = false;
   Index need_;
-  // The shortest known time for an answer.
+  // The time between two requests: the round trip time, or the retry interval if that is unknown.
   Duration interval_;
   Time may_ask_at_;
 };

@@ -1,6 +1,6 @@
-// Tells a follower that is slow from a link that is slow. The leader's reply to a question names
-// its commit index, and the entries up to that follow on the same connection. So a follower lags
-// only if it still lacks them a while after the reply, however long the reply has taken.
+// Distinguishes a slow follower from a slow link. Each reply of the leader carries its commit
+// index, and the entries up to that index follow on the same connection. So a follower lags only if
+// it still lacks those entries some time after the reply, however long the reply itself took.
 #ifndef TIDEMARK_NODE_SERVER_READS_COMMIT_LAG_H_
 #define TIDEMARK_NODE_SERVER_READS_COMMIT_LAG_H_
 
@@ -14,15 +14,15 @@ namespace tidemark::server {
 
 class CommitLag {
  public:
-  // The leader has named `committed`, which is not applied. It should be by `due`.
+  // The leader has reported the commit index `committed`, which this node should apply by `due`.
   void Named(Index committed, Time due) {
     if (!named_.empty()) due = std::max(due, named_.back().due);
     if (!Includes(committed)) named_.push_back({committed, due});
   }
-  // Returns whether the follower has begun to lag.
+  // Returns true if the follower lags now, and did not at the previous call.
   bool Update(Time now, Index applied) {
     while (!named_.empty() && named_.front().index <= applied) named_.pop_front();
-    // Of those that are overdue, the last one says how long the lag lasts.
+    // Keep only the last overdue index, because the lag lasts until that index is applied.
     while (named_.size() > 1 && named_[1].due <= now) named_.pop_front();
     const bool lagged = lags_;
     lags_ = !named_.empty() && named_.front().due <= now;
@@ -34,7 +34,7 @@ class CommitLag {
   }
 
   bool lags() const { return lags_; }
-  // Whether a reply that is not applied yet has named `index` or a later one.
+  // Whether the leader has reported a commit index of at least `index` that is not applied yet.
   bool Includes(Index index) const { return !named_.empty() && index <= named_.back().index; }
   Time deadline() const { return lags_ || named_.empty() ? Time::Never() : named_.front().due; }
 

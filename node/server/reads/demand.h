@@ -1,4 +1,4 @@
-// What a reader demands of the state that serves it, and how long it will wait for that.
+// How recent a read's data must be, and how long the read may wait for such data.
 #ifndef TIDEMARK_NODE_SERVER_READS_DEMAND_H_
 #define TIDEMARK_NODE_SERVER_READS_DEMAND_H_
 
@@ -11,10 +11,9 @@ namespace tidemark::server {
 
 struct Demand {
   const protocol::ReadBounds* bounds = nullptr;  // how old the state may be
-  Index
-      last_write_index;  // the state must have this entry, and that of the request's session token
+  Index last_write_index;  // the state must include this entry, and the session token's entry
   bool prefer_follower = true;
-  std::optional<Duration> max_wait;  // for the state to catch up
+  std::optional<Duration> max_wait;  // how long to wait for the state to catch up
   bool explain = false;
 };
 
@@ -36,14 +35,15 @@ inline Read AsRead(const protocol::ReadRequest& get) {
   static constexpr protocol::ReadBounds kLinearizable{.max_staleness = Duration()};
   return {KeyRead{&get.key, get.meta, /*is_plain=*/true}, {&kLinearizable}};
 }
-// A poll's own max_wait is for a change. It limits catching up only if nothing else does.
+// A poll's max_wait is the time to wait for a change. It also limits the wait for missing entries
+// if if_behind is `wait`, because that wait would have no other limit.
 inline Read AsRead(const protocol::ChangesRequest& poll) {
   Read read{&poll.watch, {&poll.bounds, poll.last_write_index}};
   if (poll.bounds.if_behind == protocol::IfBehind::kWait && poll.max_wait > Duration())
     read.demand.max_wait = poll.max_wait;
   return read;
 }
-// Returns nullopt if the request is not one of these.
+// Returns nullopt if the request is not a read.
 inline std::optional<Read> ReadIn(const protocol::RequestBody& request) {
   const auto of = [](const auto& body) -> std::optional<Read> {
     if constexpr (requires { AsRead(body); }) return AsRead(body);
@@ -68,12 +68,12 @@ inline ForwardCause CauseOfForward(const Demand& demand) {
   return chose ? ForwardCause::kClientsChoice : ForwardCause::kLag;
 }
 
-// The three waits of a read that cannot be served yet.
+// The three time limits of a read that cannot be served yet.
 template <typename T>
 struct Waits {
-  T before_redirect{};  // after it, the read is passed on, unless `if_behind` forbids that
+  T before_redirect{};  // then the read is forwarded, unless `if_behind` forbids that
   T client_max{};       // the request's own max_wait_ms
-  T for_freshness{};    // after it, a state that is not known to be fresh enough is an error
+  T for_freshness{};    // then the read fails, unless the state is known to be fresh enough
 };
 
 inline Waits<bool> EndedBy(Time now, const Waits<Time>& ends) {

@@ -1,6 +1,6 @@
-// Knows how old this node's state is at most (docs/internals/sessions.md, bounded staleness). The
-// node is fresh as of a moment if it asked for a read index then, got a confirmed one, and has
-// applied it.
+// Tracks an upper bound on the age of this node's state (docs/internals/sessions.md, bounded
+// staleness). The node is "fresh as of" a moment if it asked for a read index at that moment, the
+// index was confirmed, and the node has applied it.
 #ifndef TIDEMARK_NODE_SERVER_READS_FRESHNESS_H_
 #define TIDEMARK_NODE_SERVER_READS_FRESHNESS_H_
 
@@ -26,25 +26,28 @@ class Freshness final : public FreshnessSource {
 
   void BeginStep() { ++step_; }
 
-  // Returns as of when the node must be fresh for a read with this bound that arrives now.
+  // Returns the moment as of which the node must be fresh, for a read that arrives now with this
+  // staleness bound.
   Moment RequiredFreshness(Duration bound) const;
   bool IsFreshAsOf(Moment moment) const;
-  // Whether IsFreshAsOf(moment) waits for the answer of the present leader, who has been asked.
+  // Whether the node has sent the current leader a request that will make it fresh as of `moment`,
+  // and is still waiting for the answer.
   bool AwaitsLeaderFor(Moment moment) const;
-  // The read index by which it is fresh, which is applied.
+  // The latest confirmed read index that this node has applied.
   Index read_index() const { return read_index_applied_; }
 
-  // A read waits until IsFreshAsOf(moment). Asks, unless a recent question will do.
+  // A read is waiting until IsFreshAsOf(moment). Requests a read index, unless a recent request
+  // already covers `moment`.
   void Want(Moment moment);
-  // A read with this bound has come. For some seconds the node asks so often that further ones
-  // need not wait.
+  // A read with this staleness bound has arrived. For the next few seconds, the node requests read
+  // indexes often enough that further reads with this bound need not wait.
   void Expect(Duration bound);
 
-  // A read with stale_if_error_ms waits. The node asks until it gets an answer, so it always knows
-  // whether there is an outage.
+  // A read with stale_if_error_ms waits. The node keeps requesting a read index until it gets one,
+  // so it always knows whether there is an outage.
   void DetectOutage();
-  // The time from which there is an outage if no question is answered, counted from now at the
-  // latest.
+  // When an outage begins if the leader stays silent. The time counts from the first unanswered
+  // request, or from now if there is none.
   Time outage_at() const;
   bool in_outage() const { return node_.now() >= outage_at(); }
 
@@ -55,11 +58,11 @@ class Freshness final : public FreshnessSource {
   Confirmation Confirm(Moment arrival) override;
   void DescribeSource(protocol::FreshnessOk* answer) const override;
 
-  // As in PendingReads.
+  // These three mean the same as in PendingReads.
   bool Confirmed(uint64_t read_id, Index read_index);
   bool Lost(uint64_t read_id);
   void ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash);
-  // How long the question took that was answered last, if that was not taken yet.
+  // Returns the round trip time of the last answered request, once. Later calls return nullopt.
   std::optional<Duration> TakeRoundTrip() { return std::exchange(round_trip_, std::nullopt); }
   void LeaderChanged();
   // applied() has risen.
@@ -67,7 +70,7 @@ class Freshness final : public FreshnessSource {
     if (!known_.empty()) TakeApplied();
   }
   void PassDeadlines() { Renew(); }
-  // Asks nothing more, because this node's state can no longer be trusted.
+  // Stops requesting read indexes, because this node's state can no longer be trusted.
   void Suspend();
 
   Time deadline() const { return renew_at_; }
@@ -81,7 +84,8 @@ class Freshness final : public FreshnessSource {
     ClusterId cluster;
   };
 
-  // Whether no write can be acknowledged that this node has not applied.
+  // Whether this node is the only member and has applied all that is committed, so that it is fresh
+  // without asking.
   bool DecidesAlone() const;
   void Ask();
   void Renew();
@@ -99,13 +103,13 @@ class Freshness final : public FreshnessSource {
   std::map<uint64_t, Asked> asked_;  // by number; all are later than fresh_as_of_
   std::map<uint64_t, uint64_t> by_read_id_;
   std::set<std::pair<Index, uint64_t>> known_;  // read indexes that are not applied yet
-  std::optional<Moment> last_asked_;            // of the present leader
+  std::optional<Moment> last_asked_;            // the last request to the current leader
 
   Duration expected_;  // the smallest bound of recent reads
   Time expected_until_;
   std::optional<Duration> round_trip_;
   Time renew_at_ = Time::Never();
-  Time unanswered_since_ = Time::Never();  // kept only where an outage matters
+  Time unanswered_since_ = Time::Never();  // tracked only if some read needs to detect an outage
 };
 
 }  // namespace tidemark::server

@@ -32,15 +32,16 @@ class PendingReads {
   void BeginStep() { read_id_of_step_ = 0; }
   void Add(protocol::ClientRef&& from, protocol::ReadRequest&& request, const Token& token);
 
-  // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
-  // leadership was lost before that. Returns false if the read does not belong to this table.
+  // Report the outcome of raft's read `read_id`: a quorum has confirmed that this node leads, or
+  // the leadership was lost first. Both return false if the read does not belong to this table.
   bool Confirmed(uint64_t read_id, Index read_index);
   bool Lost(uint64_t read_id);
-  // The leader, which may be this node, has confirmed for question `number` that it leads, and that
-  // the read index is `read_index`, where its log has this `hash`.
+  // The leader, which may be this node, has answered request `number` with a confirmed
+  // `read_index`. `hash` is the hash of the leader's log at that index.
   void ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash);
   void LeaderChanged();
-  // Answers what could not be answered before: applied() has risen, or a new step has begun.
+  // Answers the reads that can be served now. Call this when applied() has risen, or a new step has
+  // begun.
   void Advanced();
   // Answers the reads that waited for earlier writes (Options::reads_in_order), if these have an
   // outcome now. To be called before a later write is applied.
@@ -50,7 +51,7 @@ class PendingReads {
   // Whether some read could be answered but has to wait for the next step.
   bool HasPostponed() const;
   void PassDeadlines();
-  // Answers the reads whose time ends up to `until`.
+  // Answers the reads that time out at or before `until`.
   void Expire(Time until);
   // Refuses all pending reads, because this node's state can no longer be trusted.
   void Suspend();
@@ -66,14 +67,14 @@ class PendingReads {
     bool meta = false;
     Token token;
     std::optional<Index> read_index;  // once confirmed; served when this is applied
-    raft::HistoryHash read_hash;      // of the entry there, at the leader
-    ClusterId cluster;                // whose leader has confirmed it
+    raft::HistoryHash read_hash;      // of the leader's log at read_index
+    ClusterId cluster;                // the cluster whose leader confirmed read_index
     uint64_t read_id = 0;             // raft's id, if this node leads; otherwise zero
 
     size_t SizeBytes() const;
   };
 
-  // Reads for which consensus confirms together that this node leads.
+  // Reads that share one confirmation of this node's leadership.
   struct Shared {
     absl::InlinedVector<uint64_t, 1> reads;  // their numbers
     size_t waiting = 0;                      // how many of them have not expired
@@ -81,7 +82,7 @@ class PendingReads {
 
   void Ask(Pending* read);
   void Confirm(Pending* read);
-  // `read` has expired.
+  // `read` has timed out, and no longer needs its confirmation.
   void AbandonConfirmation(const Pending& read);
   // Calls ServeOrRefuse as soon as the read's index is applied.
   void ServeWhenApplied(Pending* read);
@@ -103,7 +104,7 @@ class PendingReads {
   Outstanding<Pending> pending_;
   size_t bytes_ = 0;  // of all pending reads
   absl::flat_hash_map<uint64_t, Shared> by_read_id_;
-  uint64_t read_id_of_step_ = 0;  // what the reads of this step share; zero if there is none yet
+  uint64_t read_id_of_step_ = 0;  // raft's id, shared by this step's reads; zero before the first
   // Confirmed reads whose index is not applied yet, or that are not answered yet.
   std::multimap<Index, uint64_t> by_read_index_;
   // The numbers of confirmed reads that wait for earlier writes, sorted.

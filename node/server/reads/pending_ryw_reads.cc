@@ -35,7 +35,7 @@ PendingRywReads::~PendingRywReads() = default;
 
 void PendingRywReads::Add(protocol::ClientRequest* request, const Read& what,
                           std::unique_ptr<Poll> poll) {
-  OpenRead read;  // braces would clear all its bytes first
+  OpenRead read;  // no braces, which would zero the whole struct first
   static_cast<Read&>(read) = what;
   read.request = request;
   read.poll.swap(poll);
@@ -74,21 +74,22 @@ void PendingRywReads::NoteBound(OpenRead* read) {
   read->fresh_as_of = freshness_.RequiredFreshness(bound);
   const bool may_be_stale = demand.bounds->stale_if_error && bound > Duration();
   if (demand.prefer_follower || node_.leads() || may_be_stale) freshness_.Expect(bound);
-  // Otherwise reads that do not wait would never find an outage, or its end.
+  // Ask the leader even if this read will not wait, or the node would never notice that an outage
+  // has begun or ended.
   if (may_be_stale && !freshness_.IsFreshAsOf(read->fresh_as_of)) {
     freshness_.Want(read->fresh_as_of);
     freshness_.DetectOutage();
   }
-  // A linearizable read waits as long as a `read`, unless it asks for less. Others give a question
-  // time for one repetition.
+  // A linearizable read waits for the full request timeout, like a plain `read`, unless the client
+  // asked for less. Other reads wait long enough for the request to the leader to be retried once.
   if (bound == Duration() && !demand.max_wait && demand.bounds->if_behind != IfBehind::kFail)
     return;
   const Time end = node_.now() + demand.max_wait.value_or(Duration()) + node_.retry_interval() * 2;
   read->ends.for_freshness = may_be_stale ? std::max(end, freshness_.outage_at()) : end;
 }
 
-// A forwarded answer would take the same connection as the reply, and could not have come sooner.
-// It would only delay the entries for which the next reads wait.
+// The answer to a forwarded read would use the same connection as the leader's pending reply, so it
+// could not arrive sooner. It would only delay the entries that other reads are waiting for.
 bool PendingRywReads::AwaitsReply(const OpenRead& read) const {
   const bool is_forwarded = read.asked == Asked::kServe && by_retry_.Has(&read);
   return node_.options().wait_from_reply && !lag_.lags() && !read.demand.max_wait &&
@@ -166,8 +167,8 @@ bool PendingRywReads::MayBeTooOld(const OpenRead& read) const {
   return read.bound() && !freshness_.IsFreshAsOf(read.fresh_as_of) && !BoundsIfStale(read);
 }
 
-// Only executing the proved entries shows what they cost. If the step has no room for the answer,
-// nothing is executed, and the caller must postpone the read.
+// The cost of the proved entries is known only by executing them, so this may decide twice. If the
+// step has no room for the answer, nothing is executed, and the caller must postpone the read.
 [[gnu::always_inline]] inline RywDecision PendingRywReads::Decide(const OpenRead& read) {
   RywSituation situation = SituationOf(read);
   const RywDecision decision = DecideRyw(situation);
@@ -279,8 +280,8 @@ bool PendingRywReads::Full() const {
 }
 
 PendingRywReads::OpenRead* PendingRywReads::Enter(OpenRead&& incoming) {
-  // What a read counts beside its texts. Recordings depend on it. Polls are limited by their
-  // number.
+  // The fixed memory cost of a read, in addition to its strings. Changing it would change how
+  // recordings replay. Polls have no fixed cost, because their number is limited instead.
   const size_t fixed = incoming.poll ? 0 : incoming.get() != nullptr ? 744 : 1'056;
   const size_t bytes = fixed + HeldBytes(*incoming.request);
   OpenRead* const read = waiting_.Add(std::move(incoming), bytes);
@@ -338,7 +339,7 @@ void PendingRywReads::KeysDropped() {
 void PendingRywReads::LogChanged() {
   const raft::Log& log = node_.log();
   if (log.last() == log_seen_) return;
-  // Replaced entries may now be those that a session names.
+  // If entries were replaced, check all tokens again, because a new entry may match one of them.
   const Index from = log.Matches(log_seen_) ? log_seen_.index : Index();
   limit_->EntriesArrived(std::max(from, log.base().index));
   const bool was_empty = !log_seen_.index;
@@ -363,7 +364,8 @@ void PendingRywReads::Advanced() {
   UpdateLag();
   while (OpenRead* const read = by_need_.TakeUpTo(node_.applied())) DecideAgain(read);
   while (OpenRead* const read = by_token_.TakeUpTo(node_.applied())) DecideAgain(read);
-  // If the leader would now answer some reads sooner, it is those with the highest indexes.
+  // A redirect may now be faster for some reads. Those are the reads with the highest indexes, so
+  // start there and stop at the first read that keeps waiting.
   for (uint64_t decided = 0; OpenRead* const read = awaiting_entries_.last();) {
     if (std::exchange(decided, read->number) == read->number) break;
     DecideAgain(read);

@@ -30,25 +30,26 @@ class PendingRywReads {
 
   // Call this at the beginning of each step.
   void BeginStep() { proved_.BeginStep(); }
-  // `what` points into `request`, which is moved from. Only AddPoll takes a request for changes.
+  // Serves, refuses or queues a read. `what` points into `request`, and the call moves from
+  // `request`. Use AddPoll for a request for changes.
   void Add(protocol::ClientRequest* request, const Read& what,
            std::unique_ptr<Poll> poll = nullptr);
   void AddPoll(protocol::ClientRequest* request);
 
-  // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
-  // leadership was lost before that. Returns false if the read does not belong to this table.
+  // Report the outcome of raft's read `read_id`: a quorum has confirmed that this node leads, or
+  // the leadership was lost first. Both return false if the read does not belong to this table.
   bool Confirmed(uint64_t read_id, Index committed);
   bool Lost(uint64_t read_id);
-  // The leader's answers to question `number`: it has served the read; it has refused the read's
-  // session or index, which does not belong to its history; or it says what is committed, which
-  // concerns all reads that wait.
+  // The leader's three possible answers to request `number`. Served: the leader has served the
+  // read. Refused: the read's session or index does not belong to the leader's history.
+  // CatchUpAnswered: the leader reports its commit index, which affects all waiting reads.
   void Served(uint64_t number, const NodeId& leader, ReadServed&& served);
   void Refused(uint64_t number, const NodeId& leader, const ReadRefused& refused);
   void CatchUpAnswered(uint64_t number, const NodeId& leader, const CatchUpReply& reply);
-  // A reply of the leader has named its commit index.
+  // A reply from the leader has reported its commit index.
   void LeaderCommitted(Index committed);
   void SnapshotArrived(size_t bytes) { limit_->SnapshotArrived(bytes); }
-  // The role, the term or the leader has changed: decides about every read again.
+  // The role, the term or the leader has changed: decides every waiting read again.
   void LeaderChanged();
   // The log may have changed, and may now have an entry that a session proves to be committed.
   void LogChanged();
@@ -68,26 +69,26 @@ class PendingRywReads {
     return !postponed_.empty() && postponed_.Find(kind) != nullptr;
   }
 
-  // The requests that wait for a change. After some were woken, DecideWoken or Advanced must be
-  // called.
+  // The requests that wait for a change. After waking any of them, call DecideWoken or Advanced.
   Watchers& watchers() { return watchers_; }
   bool HasWoken() const { return watchers_.HasWoken(); }
   void DecideWoken();
-  // Wakes them all, and lets none wait for a change from now on.
+  // Wakes all watchers. From now on, no request waits for a change.
   void Drain();
 
   void PassDeadlines();
-  // Answers the reads whose time ends up to `until`.
+  // Answers the reads that time out at or before `until`.
   void Expire(Time until);
   // Refuses all pending reads, because this node's state can no longer be trusted.
   void Suspend();
 
   Time deadline() const;
-  // Requests for changes have their own limits, and are not among these.
+  // size() and bytes() leave out requests for changes, which have their own limits.
   size_t size() const { return waiting_.others().count; }
   size_t bytes() const { return waiting_.others().bytes; }
   size_t watches() const { return waiting_.polls().count + watchers_.size(); }
-  // How many cannot be answered without a cluster: their answer names it, or has a bound.
+  // The number of reads that cannot be answered before a cluster is bootstrapped, because their
+  // reply contains the cluster's id or they have a staleness bound.
   size_t need_cluster() const { return need_cluster_; }
   const ReadCounters& counters() const { return counters_; }
   LinkStatus link_status() const { return limit_->status(); }
@@ -102,18 +103,18 @@ class PendingRywReads {
     Time arrived;
     Index need;
     Waits<Time> ends;
-    Moment fresh_as_of;  // what its bound demands, if it has one
-    // Once it waits:
+    Moment fresh_as_of;  // the moment that its staleness bound requires, if it has one
+    // Set only if the read has to wait:
     std::unique_ptr<protocol::ClientRequest> kept;  // owns `request`
-    Asked asked = Asked::kNothing;                  // what the leader has not answered yet
+    Asked asked = Asked::kNothing;                  // the unanswered request to the leader
     protocol::Reason reason = protocol::Reason::kFollowerBehind;  // why it was forwarded
     bool wait_was_limited = false;
-    bool is_held_back = false;        // by the limit on forwarded reads
+    bool is_held_back = false;        // the forwarding limit is delaying it
     bool was_sent_to_leader = false;  // to the present leader
     Time first_forwarded = Time::Never();
-    // For the observers:
+    // For `explain` and for metrics:
     std::optional<protocol::Explanation> explanation;
-    std::optional<protocol::LogIndex> mod_index_before;  // of its key here, when it began to wait
+    std::optional<protocol::LogIndex> mod_index_before;  // the key's, when the wait began
 
     const Token& token() const { return request->session; }
     const std::optional<Duration>& bound() const { return demand.bounds->max_staleness; }
@@ -135,21 +136,23 @@ class PendingRywReads {
   RywSituation SituationOf(const OpenRead& read) const;
   Waits<bool> EndedWaits(const OpenRead& read) const;
   bool WaitingHelps(const OpenRead& read) const;
-  // Whether the read is not to be redirected before a reply of the leader shows that this helps.
+  // Whether the read must stay here until a reply from the leader shows that this node lags. Until
+  // then, a redirect would not be faster.
   bool AwaitsReply(const OpenRead& read) const;
   // Whether a read with a staleness bound should keep waiting for the leader's answer, instead of
   // failing as stale when its wait for freshness ends.
   bool AwaitsLeadersAnswer(const OpenRead& read) const;
   void UpdateLag();
-  // The token by which the read is judged.
+  // The token that decides whether the read is refused: the session's, or the watch's position.
   const Token& Judged(const OpenRead& read) const;
   Prediction PredictionOf(const OpenRead& read) const;
-  // The bounds of its reply, if an outage lets stale_if_error take the place of its bound.
+  // Returns the bounds to put in the reply if there is an outage and stale_if_error allows a stale
+  // answer. Otherwise returns nullopt.
   std::optional<protocol::ReadBounds> BoundsIfStale(const OpenRead& read) const;
   bool MayBeTooOld(const OpenRead& read) const;
   RywDecision Decide(const OpenRead& read);
   void DecideAgain(OpenRead* read);
-  // REQUIRES: the read is in the table exactly if the decision lets it wait.
+  // REQUIRES: the read is in `waiting_` if and only if the decision makes it wait.
   void CarryOut(RywDecision decision, OpenRead* read);
   void Serve(OpenRead* read, const StoreView& state, protocol::Served&& served);
   void ServeProved(OpenRead* read);
@@ -158,7 +161,7 @@ class PendingRywReads {
              const protocol::ReadBounds& bounds);
   void Refuse(OpenRead* read, protocol::Verdict verdict, const NodeId& leader, Index committed);
   void Fail(OpenRead* read, protocol::Error&& error);
-  // The same for a read that has waited in vain.
+  // Like Fail, for a read whose wait has run out.
   void GiveUp(OpenRead* read, protocol::Error&& error);
   ReplyPort PortFor(const OpenRead& read) const { return clients_.For(ClassOf(read.query)); }
   Time ExpiryOf(const OpenRead& read) const {
@@ -169,8 +172,7 @@ class PendingRywReads {
   std::unique_ptr<OpenRead> Remove(OpenRead* read);
   void AwaitDeadline(OpenRead* read, Time after);
 
-  // pending_questions.cc
-  // How long missing entries may take. nullopt: no round trip was measured yet.
+  // The longest that missing entries should take to arrive; nullopt until a round trip is measured.
   std::optional<Duration> LongestWaitForEntries() const;
   void AwaitEntries(OpenRead* read);
   void AwaitFreshness(OpenRead* read);
@@ -180,19 +182,22 @@ class PendingRywReads {
   // pending_polls.cc
   void ServePoll(OpenRead* read, protocol::Served&& served);
   void LeaderServedPoll(OpenRead* read, ReadServed* found, protocol::Served&& served);
-  // `is_fresh`: the bound holds for what was `found` even if it counts back from now.
+  // `is_fresh` means that `found` meets the staleness bound even when the bound is measured from
+  // now.
   void ReplyOrAwaitChange(OpenRead* read, ReadServed* found, protocol::Served&& served,
                           bool is_fresh);
   void AwaitLaterWrites(OpenRead* read);
   void RepeatFrom(const protocol::Session& since, OpenRead* read);
-  // Takes the place of a client that has left, if there is no other.
+  // Returns whether there is room for another watcher. If there is none, tries to evict a watcher
+  // whose client has left.
   bool MayWatch(const OpenRead& read);
 
   // pending_observers.cc
   void Explain(RywDecision decision, OpenRead* read) const;
-  // The read is answered as this decision says.
+  // Updates the counters for a read that is being answered with `decision`.
   void Count(RywDecision decision, const OpenRead& read);
-  // Counts the read if this node's state at its arrival would not have given what was `found`.
+  // Counts a prevented stale read if, when the read arrived, this node's state would have given an
+  // older answer than `found`.
   void CountIfPrevented(const OpenRead& read, const ReadServed& found);
   std::optional<protocol::LogIndex> ModIndexOf(const OpenRead& read) const;
 
@@ -206,15 +211,15 @@ class PendingRywReads {
 
   WaitingReads<OpenRead> waiting_;
   // An initializer here would instantiate each queue in every source that includes this header.
-  Queue<Index> by_need_;           // while that is not applied
-  Queue<Index> by_token_;          // the same for the index of the session token
-  Queue<Index> awaiting_entries_;  // by need: those that were not redirected
+  Queue<Index> by_need_;           // reads whose `need` is not applied yet
+  Queue<Index> by_token_;          // reads whose session token's index is not applied yet
+  Queue<Index> awaiting_entries_;  // by need: the reads that were not redirected
   Queue<Moment> by_freshness_;
   Queue<Time> by_deadline_;
-  Queue<Time> by_retry_;           // of the question to the leader
-  Queue<uint64_t> by_read_id_;     // of the round that confirms that this node leads
-  Queue<uint64_t> by_write_;       // PollStart::AwaitedWrite
-  Queue<RequestClass> postponed_;  // until a step has room for their answer
+  Queue<Time> by_retry_;           // by when to repeat the request to the leader
+  Queue<uint64_t> by_read_id_;     // by raft's id for the leadership confirmation
+  Queue<uint64_t> by_write_;       // by PollStart::AwaitedWrite
+  Queue<RequestClass> postponed_;  // reads that wait for a step with room for their answer
   size_t need_cluster_ = 0;
 
   CatchUpForecast forecast_;

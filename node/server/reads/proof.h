@@ -1,6 +1,7 @@
-// A session proves that an entry is committed: a client only gets (index, term, stamp) of committed
-// entries. If a node's log has that entry, then by Log Matching (paper §5.3) its log up to there is
-// the committed history. So the node can serve a read from it before a leader tells it so.
+// A session token proves that an entry is committed, because a client only ever gets the (index,
+// term, stamp) of committed entries. If a node's log has that entry, then by Log Matching (paper
+// §5.3) the log up to that entry is committed too. So the node can serve a read from its log before
+// the leader has told it the commit index.
 #ifndef TIDEMARK_NODE_SERVER_READS_PROOF_H_
 #define TIDEMARK_NODE_SERVER_READS_PROOF_H_
 
@@ -14,7 +15,7 @@
 namespace tidemark::server {
 
 // Returns whether this node's log has the entry that `session` names, in the session's cluster.
-// Only looks from applied() on, and not too far ahead of it.
+// Returns false for an entry before applied(), or too far ahead of it.
 bool Proves(const NodeView& node, const protocol::Session& session);
 
 // The state up to an entry that a session proves to be committed: a copy-on-write fork of the
@@ -26,10 +27,11 @@ class ProvedState {
 
   // Call this at the beginning of each step.
   void BeginStep();
-  // Executes the entries up to session.index. Returns false if this step has executed enough before
-  // it got there. REQUIRES: Proves(node, session).
+  // Executes the entries up to session.index. Returns false if this step's budget runs out first.
+  // REQUIRES: Proves(node, session).
   bool Reach(const protocol::Session& session);
-  // The state there, until the next call or step. REQUIRES: Reach has just returned true.
+  // The state at session.index, valid until the next Reach or step.
+  // REQUIRES: Reach has just returned true.
   StoreView state() const;
 
  private:
@@ -39,7 +41,7 @@ class ProvedState {
   Index from_;                   // the value of applied() when the copy was made
   raft::LogPosition at_;         // the last entry that the copy has
   raft::HistoryHash hash_;       // of that entry
-  uint64_t executed_bytes_ = 0;  // in this step: of the entries, and what they have read and copied
+  uint64_t executed_bytes_ = 0;  // this step's entries, plus the data that they read and copied
 };
 
 }  // namespace tidemark::server

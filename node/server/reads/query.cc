@@ -21,7 +21,7 @@ using protocol::Watch;
 
 namespace {
 
-// To look at a key or a change takes about as long as to copy and send so many bytes.
+// Looking at a key or a change takes about as long as copying and sending this many bytes.
 constexpr size_t kWorkPerVisit = 16;
 // The same for a request for changes that finds none, so that few thousand of them share a step.
 constexpr size_t kWorkPerWatch = 256;

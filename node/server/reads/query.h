@@ -20,24 +20,24 @@ struct KeyRead {
   bool is_plain = false;  // a `read`, whose reply does not say who has served it
 };
 
-// It points into a request, because most reads are answered on arrival and need no copy.
+// A query points into its request, because most reads are answered on arrival and need no copy.
 using Query = std::variant<KeyRead, const protocol::BatchRead*, const protocol::Scan*,
                            const protocol::Watch*>;
 
 Query QueryIn(const protocol::Selection& selection);
 Query QueryIn(const ForwardRead& ask);
 void SetQuery(const Query& query, ForwardRead* ask);
-// Returns null for the other kinds.
+// Returns null if `query` is not a watch.
 inline const protocol::Watch* WatchIn(const Query& query) {
   const auto* const watch = std::get_if<const protocol::Watch*>(&query);
   return watch != nullptr ? *watch : nullptr;
 }
 
-// The level from which all members understand `query`, with any options.
+// The lowest cluster level at which all members understand `query`, whatever its options.
 raft::Level LevelFor(const Query& query);
 [[gnu::flatten]] inline RequestClass ClassOf(const Query& query) {
-  // A page of so few keys costs no more than the read of a long value, so it does not queue with
-  // scans.
+  // A page of up to this many keys costs no more than reading one long value, so it does not queue
+  // with scans.
   constexpr size_t kSmallPage = 100;
   const auto page = [](bool large) { return large ? RequestClass::kScan : RequestClass::kRead; };
   return std::visit(Overloaded{[](const KeyRead&) { return RequestClass::kRead; },
@@ -50,7 +50,7 @@ raft::Level LevelFor(const Query& query);
                                [](const protocol::Watch*) { return RequestClass::kChanges; }},
                     query);
 }
-// Health checks and the judging of tokens read the key "".
+// Whether `query` reads the key "", as health checks and token validations do.
 inline bool IsProbe(const Query& query) {
   const auto* const get = std::get_if<KeyRead>(&query);
   return get != nullptr && std::string_view(*get->key) == R"("")";
@@ -68,11 +68,12 @@ struct ChangesAfter {
   const ChangeHistory* history = nullptr;
   protocol::LogIndex index = 0;
 };
-// A watch without a position begins after `present`, or where the history does if that is later.
+// A watch without a position begins after `present`, or at the start of the change history if that
+// is later.
 ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index present);
 
-// Reads from `state`. Sets `*work` to the cost beyond the answer's size, in bytes of an
-// AnswerBudget.
+// Runs `query` on `state`. Sets `*work` to the cost in addition to the answer's size, measured in
+// the bytes that AnswerBudget counts.
 ReadServed Evaluate(const Query& query, const StoreView& state, ChangesAfter changes, size_t* work);
 // Returns the reply for what Evaluate has `found`, here or at the leader.
 protocol::ReplyBody ReplyTo(const Query& query, ReadServed* found, protocol::Served&& served,

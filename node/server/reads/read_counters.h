@@ -12,30 +12,30 @@
 namespace tidemark::server {
 
 struct ReadCounters {
-  // Each read that was served is in one of these.
+  // Each served read is counted in exactly one of these five.
   uint64_t at_once = 0;     // by this node as a follower, in the step in which the read arrived
   uint64_t waited = 0;      // by this node as a follower, later
   uint64_t proved = 0;      // from entries that the session proves to be committed
   uint64_t redirected = 0;  // by the leader, which is another node
   uint64_t as_leader = 0;   // by this node as the leader
 
-  uint64_t served_stale = 0;  // those of them that relied on stale_if_error_ms
+  uint64_t served_stale = 0;  // served reads that relied on stale_if_error_ms
 
-  // Errors with these reasons.
+  // Failed reads: with the reason `stale`, with the reason `behind`, or with a refused session.
   uint64_t stale = 0;
   uint64_t behind = 0;
   uint64_t verdicts = 0;
 
-  // The ryw_reads that have waited, were proved or were redirected, and whose key had changed in
-  // that gap: the state that this node had at their arrival would have given an older answer.
+  // The ryw_reads that waited, were proved or were redirected, and that would have returned an
+  // older value if this node had answered from its applied state when they arrived.
   uint64_t stale_reads_prevented = 0;
 
-  // How long the reads took that were served. waits[i] counts those that took at most
-  // kWaitBoundsUs[i] and are in no earlier element. The last one counts the rest.
+  // A histogram of how long the served reads took. waits[i] counts the reads that took more than
+  // the previous bound and at most kWaitBoundsUs[i]. The last element counts the rest.
   static constexpr std::array<int64_t, 10> kWaitBoundsUs = {
       0, 500, 1'000, 2'500, 5'000, 10'000, 25'000, 100'000, 250'000, 1'000'000};
   std::array<uint64_t, kWaitBoundsUs.size() + 1> waits{};
-  uint64_t waited_us = 0;  // their sum
+  uint64_t waited_us = 0;  // the sum of these times
 
   void AddRefusal(const protocol::Error& error) {
     stale += error.reason == protocol::Reason::kStale ? 1 : 0;

@@ -35,8 +35,9 @@ RywDecision Redirect(const RywSituation& s) {
 
 bool MayBeTooOld(const RywSituation& s) { return !s.fresh && !s.stale_will_do; }
 
-// To ask the leader how fresh this node is takes as long as to redirect the read, and serves the
-// next reads too. Not knowing yet is not being behind, so `fail` waits for that answer.
+// The node has the client's last write, but does not know yet whether it meets the staleness bound.
+// Asking the leader takes no longer than a redirect, and the answer also serves later reads. The
+// node is not known to be behind, so even a read with if_behind `fail` waits for that answer.
 RywDecision DecideUnconfirmed(const RywSituation& s) {
   if (s.if_behind ? s.if_behind == IfBehind::kRedirect : s.ended.before_redirect)
     return Redirect(s);
@@ -57,7 +58,8 @@ RywDecision DecideAsClientChose(const RywSituation& s) {
 }
 
 RywDecision DecideAsFollower(const RywSituation& s) {
-  // During an outage, no leader would serve a read that prefers one.
+  // A read that prefers the leader stays here if it accepts stale data during an outage, because no
+  // leader could serve it.
   if (!s.prefer_follower && !s.stale_will_do)
     return CanAskLeader(s) ? RywDecision::kForwardPreferred : RywDecision::kWaitForLeader;
   const bool has_last_write = s.applied >= s.need || CanProve(s);

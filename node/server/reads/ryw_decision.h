@@ -13,7 +13,7 @@ struct RywSituation {
   bool refused = false;  // the read's session does not belong to the history applied here
   bool leads = false;
   Index applied;  // the last log entry that this node has applied
-  Index need;     // the last one that the client has seen: its last_write_index, or its token's
+  Index need;     // the last entry that the client has seen, by its last_write_index or token
   bool prefer_follower = false;
   bool proved = false;  // the token proves that this log's entry at `need` is committed (proof.h)
   bool waiting_helps = true;  // the missing entries are expected before the leader's answer
@@ -24,7 +24,8 @@ struct RywSituation {
   std::optional<protocol::IfBehind> if_behind;
   bool fresh = true;           // the node is as fresh as the read's max_staleness demands
   bool stale_will_do = false;  // there is an outage, and the node's age is within stale_if_error
-  // Whether the cluster's level allows all that the read asks for, by the log and by the state.
+  // Whether the cluster's level supports all features that the read uses: according to the log, and
+  // according to the applied state.
   bool log_has_level = true;
   bool state_has_level = true;
   bool log_is_empty = false;
@@ -42,14 +43,14 @@ enum class RywDecision {
   kForwardPreferred,  // row 6: a leader is known
   // At the leader:
   kServeAsLeader,  // row 7: it has applied `need`
-  kConfirm,        // row 8: it has not, and asks a quorum whether `need` was ever committed
+  kConfirm,        // row 8: it has not, so it asks a quorum whether `need` was ever committed
   // At a follower:
   kWaitForLeader,  // row 9: no leader is known
-  // For reads that use what came with level 2:
-  kRefuseLevel,       // before all rows
+  // For reads that use features of level 2, such as scans and staleness bounds:
+  kRefuseLevel,       // the cluster's level is too low; checked after row 1
   kWaitForFreshness,  // instead of rows 2, 3 and 7, while the node is not `fresh`
-  kRefuseStale,       // and has not become so in time
-  kRefuseBehind,      // instead of rows 4, 5 and 9, by `if_behind`
+  kRefuseStale,       // the node has not become `fresh` in time
+  kRefuseBehind,      // instead of rows 4, 5 and 9, if `if_behind` says to fail
 };
 
 // Returns the decision of the first row that applies.

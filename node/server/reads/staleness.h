@@ -11,8 +11,9 @@
 
 namespace tidemark::server {
 
-// Several steps can have one time, and a write may be acknowledged between them. A question leaves
-// when its step ends, so it comes after all requests of that step.
+// A point in time, made exact by the step's number. Several steps can have the same clock time, and
+// a write may be acknowledged between them. A read index request is sent when its step ends, so it
+// comes after all client requests of that step.
 struct Moment {
   Time at;
   uint64_t step = 0;
@@ -22,25 +23,25 @@ struct Moment {
 // Whether a state is known to include all writes that were acknowledged before a Moment.
 enum class Confirmation { kConfirmed, kPending, kUnavailable };
 
-// How long freshness is renewed after the last read with a bound.
+// How long the node keeps requesting read indexes after the last read with a staleness bound.
 inline constexpr Duration kRenewsFor = Duration::Millis(5'000);
-// Four questions within the bound leave the rest for the answer, or for a lost one.
+// Requesting four times per bound leaves time for a slow answer, or for a lost one.
 inline constexpr int64_t kRenewalsPerBound = 4;
 inline constexpr Duration kShortestRenewal = Duration::Millis(10);
 
 inline constexpr Duration kMaxWaitForChanges = Duration::Millis(60'000);
 
-// Returns after what time a watcher with this bound is decided again. That keeps freshness being
-// renewed, and tells the watcher if its node or replica is cut off.
+// Returns how often a watcher with this staleness bound is checked. The check keeps the node fresh,
+// and tells the watcher if its node or replica is cut off.
 constexpr Duration WatcherCheckInterval(Duration bound) {
   return std::clamp(bound, Duration::Millis(500), Duration::Millis(4'000));
 }
 
-// Returns what may pass on this node's clock within `bound`. The clock may be a tenth too slow.
+// Converts `bound` to a duration on this node's clock, which may run up to a tenth too slow.
 constexpr Duration OnOwnClock(Duration bound) { return Duration{bound.us - bound.us / 10}; }
 
-// For a read with these `bounds` during an outage. Returns the bounds of its reply, or nullopt if
-// it may not be answered from a state that was last fresh at `fresh_as_of`.
+// Decides whether a read with these `bounds` may be answered during an outage, from a state that
+// was last fresh at `fresh_as_of`. Returns the bounds for its reply, or nullopt if it may not.
 inline std::optional<protocol::ReadBounds> StaleBounds(protocol::ReadBounds bounds,
                                                        std::optional<Time> fresh_as_of, Time now) {
   if (!bounds.stale_if_error || bounds.max_staleness <= Duration()) return std::nullopt;

@@ -12,19 +12,20 @@ namespace tidemark::server {
 
 using Token = std::optional<protocol::Session>;  // nullopt if the client has seen nothing yet
 
-// Judges `token` by the history applied at this node. Returns kHolds too if that does not reach far
-// enough to tell.
+// Checks `token` against the history that this node has applied. Also returns kHolds if the node
+// has not reached the token's index, and so cannot tell yet.
 protocol::Verdict VerdictOn(const StoreView& node, const Token& token);
 
 // Whether there is a token, and its entry is applied here.
 bool HasApplied(const StoreView& node, const Token& token);
 
-// The position of a watch is judged as a session is. Returns the one of the two that decides: one
-// that this node refuses, or else the later one.
+// A watch's position is a token too, and is checked like the session's. Returns the token that
+// decides the read: one that this node refuses, or else the later of the two.
 const Token& Deciding(const StoreView& node, const Token& token, const protocol::Watch* watch);
 
-// Judges a read that needs more than `committed`, the commit index of a leader that a quorum has
-// confirmed. `cluster` is that of its committed configuration. Never returns kHolds.
+// Returns why a read is refused that needs an index beyond `committed`, the commit index of a
+// leader that a quorum has confirmed. `cluster` is the cluster id in that leader's committed
+// configuration. Never returns kHolds.
 protocol::Verdict VerdictBeyond(Index committed, ClusterId cluster, const Token& token);
 
 // Returns the index that must be applied before a read with this last_write_index and `token` is
@@ -34,11 +35,12 @@ inline Index NeedOf(Index last_write_index, const Token& token, bool in_session)
   const Index seen(token ? token->index : (in_session ? 1 : 0));
   return std::max(last_write_index, seen);
 }
-// The same for a read replica's copy, which must exist. Returns nullopt if the copy can tell that
-// it does not have the request's history: only the cluster refuses a session.
+// Like NeedOf, for a read replica, which must have a copy. Returns nullopt if the request's session
+// does not belong to the copy's history. The replica must then forward the request, because only
+// the cluster may refuse a session.
 std::optional<Index> NeedIn(const StoreView& store, const protocol::ClientRequest& request,
                             const Read& read);
-// Returns the highest index that the request's client has seen, whatever its history.
+// Returns the highest index that the request's client has seen, in any cluster's history.
 Index SeenBy(const protocol::ClientRequest& request);
 
 }  // namespace tidemark::server

@@ -16,8 +16,8 @@
 
 namespace tidemark::server {
 
-// Each `T` has a unique `number`, and a `poll` unless that is null. Pointers to a T are valid until
-// it is removed.
+// Each `T` has a unique `number`, and a pointer `poll` that is null except in a request for
+// changes. Pointers to a T are valid until it is removed.
 template <typename T>
 class WaitingReads {
   using Number = decltype(T::number);
@@ -60,7 +60,7 @@ class WaitingReads {
       const auto at = order_.lower_bound({key, std::numeric_limits<Number>::min()});
       return at != order_.end() && at->first.first == key ? at->second : nullptr;
     }
-    // Both ends are included.
+    // Returns the requests with keys from `first` to `last`, both included.
     std::vector<T*> Between(const Key& first, const Key& last) const {
       std::vector<T*> reads;
       auto at = order_.lower_bound({first, std::numeric_limits<Number>::min()});
@@ -111,7 +111,7 @@ class WaitingReads {
       by_key_.Remove(*watch, read->number);
   }
 
-  // Lets Watching find `read`, of which `watch` is a part.
+  // Registers `read` so that Watching finds it. `watch` must point into `read`.
   void AwaitChange(const T* read, const protocol::Watch* watch) {
     entries_.at(read->number).watch = watch;
     by_key_.Add(*watch, read->number);
@@ -120,7 +120,7 @@ class WaitingReads {
   // Returns the numbers of the requests that wait for a change of `key`.
   std::vector<uint64_t> Watching(std::string_view key) const { return by_key_.Find(key); }
 
-  // These two return null if there is none.
+  // Find and first return null if there is no such request.
   T* Find(Number number) const {
     const auto found = entries_.find(number);
     return found == entries_.end() ? nullptr : found->second.read.get();

@@ -80,7 +80,7 @@ class Queries : public Sessions {
     };
   }
   void CutOffN2() { cluster_.Partition({{"n2"}, {"n1", "n3"}}); }
-  // Such answers take so much longer.
+  // Delays answers of type Result by `ms` milliseconds.
   template <typename Result>
   void Delay(int64_t ms) {
     cluster_.route = [ms](const PeerMessage& message) {

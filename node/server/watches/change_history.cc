@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kLargestChunk = size_t{64} << 10;
 constexpr size_t kLongValue = kLargestChunk;
-// So many changes are looked at for one page, in about a millisecond.
+// This many changes are looked at for one page, in about a millisecond.
 constexpr size_t kMaxVisited = 100'000;
 constexpr size_t kFeedPageBytes = size_t{256} << 10;
 constexpr size_t kEmptyListBytes = 2;

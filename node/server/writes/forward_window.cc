@@ -48,7 +48,7 @@ std::optional<uint64_t> ForwardWindow::Next() const {
 }
 
 Time ForwardWindow::NextRetry(size_t bytes) const {
-  // So many intervals pass before a full window is repeated.
+  // This many intervals pass before a full window is repeated.
   constexpr uint64_t kMaxIntervals = 8;
   const uint64_t limit = node_.options().raft.max_uncommitted_bytes;
   const Lane& lane = IsShort(bytes) ? short_ : long_;

@@ -46,7 +46,7 @@ class SnapshotWriter {
   std::unique_ptr<ZSTD_CCtx, Free> context_;
   std::string block_;        // the part of the state that is not written yet
   std::string packed_;       // buffer for a frame and its payload
-  int unpacked_blocks_ = 0;  // so many of the next blocks are not worth compressing
+  int unpacked_blocks_ = 0;  // this many of the next blocks are not worth compressing
   SnapshotEnd end_;
   RunningChecksum state_checksum_;
 };

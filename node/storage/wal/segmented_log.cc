@@ -24,7 +24,7 @@ namespace {
 constexpr size_t kKeptBufferBytes = size_t{8} << 20;
 // The next batch waits while segments are removed, and a snapshot may replace hundreds.
 constexpr uint64_t kDroppedAtOnceBytes = uint64_t{8} << 20;
-// If so few syncs fill a segment, writing its zeros costs more than it saves.
+// If no more than this many syncs fill a segment, writing its zeros costs more than it saves.
 constexpr uint64_t kFewSyncs = 16;
 constexpr uint64_t kMinSegmentBytes = uint64_t{16} << 10;
 constexpr uint64_t kMinReserveBytes = uint64_t{16} << 10;

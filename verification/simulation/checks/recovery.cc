@@ -31,7 +31,7 @@ constexpr uint32_t kFirstProbe = 1u << 30;
 
 }  // namespace
 
-// Adds the time for so many hops in a slow cluster.
+// Adds the time for this many hops in a slow cluster.
 int64_t Simulation::Stretched(int64_t span_us, int64_t hops) const {
   return span_us + (plan_.slow ? hops * plan_.slow->hop_us() : 0);
 }
@@ -93,7 +93,7 @@ bool Simulation::StillCatchingUp() {
     if (!machine.server->raft().leads()) progress += machine.seen.last().value();
   }
   if (now_us_ - phase_began_us_ > Stretched(kMayTakeInAllUs, kMayTakeInAllHops)) return false;
-  // For so long a broken leader may still be heard after it has stepped down.
+  // For this long a broken leader may still be heard after it has stepped down.
   const int64_t late_us = plan_.network.late_max.us;
   const int64_t may_take_us = Stretched(kMayTakeUs, kMayTakeHops) + late_us;
   if (progress == progress_) return now_us_ - progress_at_us_ <= may_take_us;

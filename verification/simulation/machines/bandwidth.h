@@ -1,4 +1,4 @@
-// One direction of a link that carries only so many bytes in a second. A node has several
+// One direction of a link that carries a limited number of bytes per second. A node has several
 // connections over it. Each delivers in order, as TCP does, and those that are busy share the link.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_MACHINES_BANDWIDTH_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_MACHINES_BANDWIDTH_H_

@@ -11,7 +11,7 @@
 namespace tidemark::simulation {
 namespace {
 
-// After so long without an acknowledgement the system gives a connection up.
+// After this long without an acknowledgement the system gives a connection up.
 constexpr int64_t kUnacknowledgedUs = 1'500 * kMs;
 constexpr int64_t kLookForCutsEveryUs = 250 * kMs;
 

@@ -45,7 +45,7 @@ struct Machine {
   Time deadline = Time::Never();
   int64_t wake_planned_us = -1;
 
-  int64_t lasting_sync_us = 0;  // each sync takes up to so much longer, for good
+  int64_t lasting_sync_us = 0;  // each sync takes up to this much longer, for good
   int64_t slow_disk_until_us = 0;
   int64_t min_sync_us = 0;  // how much longer a sync takes while the disk is slow
   int64_t max_sync_us = 0;

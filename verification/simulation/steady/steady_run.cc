@@ -14,7 +14,7 @@ namespace {
 // All in seconds.
 constexpr int64_t kWarmUp = 3;
 constexpr int64_t kWindow = 5;
-// A run that is late goes on for so long, to tell a slow recovery from none.
+// A run that is late goes on for this long, to tell a slow recovery from none.
 constexpr int64_t kOvertime = 60;
 constexpr int64_t kLoneReplicaRecovers = 30;
 
@@ -24,7 +24,7 @@ struct Demands {
   // How long the recovery may take, from when the link could have carried the backlog.
   int64_t within_seconds = 0;
   int64_t lasts_seconds = 0;
-  // Meanwhile, the reads of so many seconds need not be served locally.
+  // Meanwhile, the reads of this many seconds need not be served locally.
   int64_t excused_seconds = 0;
 };
 

@@ -13,9 +13,11 @@ namespace {
 // A call that has no answer after this time goes on, but the next one is made beside it. So a slow
 // link has the time that it needs, and a dead address does not hold up the others for as long.
 constexpr Duration kHeadStart = Duration::Millis(3'000);
-// A call that was under way when its process started may never be answered. So long it is given.
+// A call that was under way when its process started may never be answered. The call is given this
+// long.
 constexpr Duration kCalledTooEarly = Duration::Millis(1'000);
-// So long a restart may look like two processes, until it is noticed that a machine has died.
+// For this long, a restart may look like two processes, until it is noticed that a machine has
+// died.
 constexpr Duration kMaxRestart = Duration::Millis(10'000);
 // The member, its successor, and one more that has to be told that it was removed.
 constexpr size_t kMaxLinks = 3;
