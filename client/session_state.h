@@ -14,13 +14,13 @@
 
 namespace tidemark::client {
 
-// Only Reset and SetIndex ever lower what a session has seen. A token is dropped only when a newer
-// token is known to cover it, so a session may hold several tokens. Several threads may use a
-// session at once.
+// A session token identifies a committed log entry, and covers all earlier entries of the same
+// history. A token is dropped only when a newer token is known to cover it, so a session may hold
+// several tokens. Only Reset and SetIndex ever lower what a session has seen. Thread-safe.
 class SessionState {
  public:
-  // The largest commit_index of all replies so far, or the index that was set. Each ryw_read sends
-  // it.
+  // The largest commit_index of all replies so far, or a larger index from SetIndex or from another
+  // session. Each ryw_read sends this index.
   uint64_t last_write_index() const;
   // The index that a node must have applied to serve a read of this session.
   uint64_t index() const;
@@ -29,19 +29,19 @@ class SessionState {
   std::optional<Seen> seen() const;
 
   // Updates the session from a reply. Replies may come in any order, because the session never
-  // moves back. A refusal changes nothing, since a refused session must not adopt the history that
-  // refused it. `sent` is the token that the request carried, which the reply's token now replaces.
-  // The reply's token may belong to another cluster only if `accepts_restored` is set, which means
-  // that the request accepted a restored cluster.
+  // moves back. A refusal changes nothing, so that the session does not adopt the history of a
+  // cluster that refused it. `sent` is the token that the request carried; the reply's token
+  // replaces `sent`. A token of another cluster replaces `sent` only if `accepts_restored` is set,
+  // which means that the request accepted a cluster restored from a backup.
   void Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
                bool accepts_restored = false);
   // Adds `tokens`, which are ordered by index and which nodes have confirmed to belong to one
   // history. The last token replaces the others.
   void MergeValidated(const std::vector<Token>& tokens, bool accepts_restored = false);
 
-  // Adds what another session has seen. If this session has tokens of unrelated clusters, they are
-  // set aside until a token of such a cluster is taken over again. Returns false if `other` adds
-  // nothing.
+  // Adds what another session has seen. This session's tokens from clusters unrelated to `other`
+  // are set aside, and come back when a later TakeOver brings a token of their cluster. Returns
+  // false if `other` adds nothing.
   bool TakeOver(const Seen& other);
   // Merges the progress of another process that shares this session. Both started from `common`,
   // and the other process has now seen `other`. A token of `common` that either process has dropped

@@ -29,13 +29,13 @@ void RunRead(const client::ReadRequest& request, client::SessionState* session, 
   if (const absl::Status valid = reads->Check(request); !valid.ok()) {
     return replies->out()->Fail("syntax", valid);
   }
-  // Read this before sending, because the reply advances the session.
+  // Compute `need` before sending, because the reply advances the session.
   const uint64_t need = client::NeedOf(request, *session);
   replies->Report(reads->Send(request, session), need);
 }
 
-// Asks for the outcome of a write. Nodes reveal it only to a client that knows the write's tag, so
-// the command fails at once if the tag is unknown.
+// Asks for the outcome of a write. Nodes reveal the outcome only to a client that knows the tag in
+// the write's id, so the command fails at once if the tag is unknown.
 void RunFate(const Fate& fate, const Sender& sender, client::SessionState* session,
              ReplyPrinter* replies) {
   std::optional<client::WriteId> write = sender.caller()->FindWrite(fate.writer, fate.seq);

@@ -53,9 +53,10 @@ class Raft {
 
   // --- Inputs. Call CollectReady after each step ------------------------------------------------
 
-  // Checks that a message's sender and receiver have the expected incarnations and clusters
-  // (docs/internals/consensus.md, who is in the cluster), and remembers the sender's incarnation.
-  // `body` is null if the message does not concern consensus. A refused message must be ignored.
+  // Checks that a message's sender and receiver have the expected incarnations and clusters, and
+  // remembers the sender's incarnation. A node gets a new incarnation each time it starts without
+  // data (docs/internals/consensus.md, who is in the cluster). `body` is null if the message does
+  // not concern consensus. A refused message must be ignored.
   Admission Admit(Time now, const Header& header, const Body* body);
   // Handles a message that was admitted.
   void Receive(Time now, const Header& header, Body body);
@@ -72,8 +73,9 @@ class Raft {
   // Starts a linearizable read (ReadIndex, dissertation §6.4) and returns its id. A later
   // CollectReady reports the read as confirmed or as lost. Requires leads().
   uint64_t StartRead(Time now);
-  // Like StartRead, for a read index request from `peer` that Admit has just admitted. The
-  // confirmation covers only the reads that had reached the peer by the time it was in `state`.
+  // Like StartRead, for a read index request from `peer` that Admit has just admitted. `state` is
+  // the peer's follower_state() when it sent the request, and may confirm the read without a
+  // heartbeat round. The read index is valid only for reads that had reached the peer by then.
   uint64_t StartReadFor(Time now, const NodeId& peer, const FollowerState& state);
   // Cancels a read. CollectReady will report it neither as confirmed nor as lost.
   void AbandonRead(uint64_t id);
@@ -84,15 +86,15 @@ class Raft {
   // sent the commit index by the next CollectReady at the latest. Requires leads().
   bool NotifyCommitted(const NodeId& peer, Index index);
   // Transfers the leadership to `to`, or, if `to` is empty, to the voter whose log is the most
-  // complete (dissertation §3.10). transfers() is true until that node starts an election, or until
-  // an election timeout has passed. Returns false if there is no such voter, or none that has
+  // complete (dissertation §3.10). transfers() is true until the successor starts an election, or
+  // until an election timeout has passed. Returns false if there is no such voter, or none that has
   // answered this leader within an election timeout. Returns true and does nothing if a transfer is
-  // already under way, or if the node was asked within kBetweenTransfers and may still take over.
-  // Requires leads().
+  // already under way, or if the successor has not yet acted on a request made within the last
+  // kBetweenTransfers. Requires leads().
   bool TransferLeadership(Time now, const NodeId& to);
-  // Sets the target membership, which the state machine holds after applying all committed entries.
-  // The leader changes the configuration step by step until it matches `wanted`. Requires leads()
-  // and term_has_begun().
+  // Sets the target membership. `wanted` is the membership stored in the state machine once all
+  // committed entries are applied. The leader changes the Raft configuration step by step until it
+  // matches `wanted`. Requires leads() and term_has_begun().
   void SetMembership(Time now, const Membership& wanted);
   // Reports a new connection to a peer. `peer` is the peer's description of itself, and replaces
   // any earlier description under that name.
@@ -108,8 +110,8 @@ class Raft {
   // sent to peers that need one, and the log up to it may be truncated (§7). Has no effect if there
   // is a newer one.
   void AdoptSnapshot(Snapshot snapshot);
-  // Like AdoptSnapshot, for a snapshot that this node has written. It also replaces a snapshot with
-  // the same last entry, whose file may be damaged.
+  // Like AdoptSnapshot, for a snapshot that this node has written. Unlike AdoptSnapshot, replaces
+  // the current snapshot even if both end at the same entry, because the old file may be damaged.
   void SnapshotWritten(Snapshot snapshot);
   // Sets how much of the log is kept. Takes effect at the next CollectReady.
   void SetRetention(const Retention& retention) { retention_ = retention; }
@@ -205,7 +207,8 @@ class Raft {
   bool transfers() const;
   // Whether this node leads because the previous leader handed over to it. Requires leads().
   bool took_over() const { return std::get<Leader>(role_).took_over; }
-  // The state that this follower may attach to a request that it sends to the leader in this step.
+  // This follower's term and last log entry, to attach to a read index request that is sent in this
+  // step (see StartReadFor). Returns nullopt if this node is not a follower or cannot provide them.
   std::optional<FollowerState> follower_state() const;
   // Whether this term's first entry is committed, and with it all entries of earlier terms. Until
   // then the leader does not know which of them are committed. Requires leads().
@@ -216,21 +219,21 @@ class Raft {
   // The index of the configuration that removed this incarnation; zero if it was not removed. A
   // removed node sends nothing and ignores all messages.
   Index removed_at() const { return removed_at_; }
-  // Whether this node has at some time led, or known of every entry that its leader had committed,
-  // between its start and its removal, if any. If this is false for a removed node, the node was
-  // removed while it was away or still catching up.
+  // Whether this node has been up to date at any time since it started: it has led, or its commit
+  // index has reached its leader's. If this is false for a removed node, the node was removed while
+  // it was offline or still catching up.
   bool was_up_to_date() const { return was_up_to_date_; }
-  // The cluster to which this node belongs; zero if there is none. If its log does not name this
-  // node as a member, it is the cluster from which the node has received messages.
+  // The cluster to which this node belongs; zero if there is none. A node that is not yet a member
+  // according to its own log takes the cluster id from the messages that it has received.
   ClusterId cluster() const;
   // Whether this node refuses to vote because it leads or has just heard from its leader
   // (dissertation §4.2.3).
   bool Sticky(Time now) const;
   // Whether the log is empty, and this node knows of no existing cluster.
   bool unbootstrapped() const { return log_.empty() && !cluster(); }
-  // The nodes that hold up a bootstrap, because they have not answered or have refused. Meaningful
-  // after Bootstrap, while the log is empty. Empty if this node has agreed and the founder is
-  // waiting for others.
+  // The nodes that delay a bootstrap, because they have not answered this node or have refused.
+  // Meaningful after Bootstrap, while the log is empty. A node that has agreed to the bootstrap
+  // does not know which other nodes the founder is waiting for, and returns an empty list.
   std::vector<NodeId> bootstrap_awaits() const;
   // Whether this incarnation is missing from the configuration, so that its votes and
   // acknowledgements do not count.
@@ -245,8 +248,8 @@ class Raft {
   bool HasResetIncarnation(const Member& member) const;
   // How long to wait for another node before asking it again.
   Duration RetryInterval(Time now) const { return timeouts_.ForSilence(now).min; }
-  // Returns whether this node talks to the other node `id`: a node of the current configuration, of
-  // the leader's target membership, or of the list given at startup. A peer may thus be unlisted.
+  // Returns whether this node exchanges messages with the node `id`. That is so if `id` is in the
+  // current configuration, in the leader's target membership, or in the list given at startup.
   bool IsPeer(const NodeId& id) const;
   // All peers, sorted.
   std::vector<NodeId> peer_ids() const;
@@ -261,8 +264,9 @@ class Raft {
   const std::vector<Progress>& peers() const;
   // Returns whether the answers of `peer` count: it has a vote, and its disk was not rolled back.
   bool Counts(const Progress& peer) const;
-  // Whether entries that need `level` may be appended to the log. An older follower could not apply
-  // them (docs/internals/consensus.md, levels).
+  // Whether the cluster's level (the version of its features) is at least `level`. Only then may
+  // entries that need `level` be appended, because an older follower could not apply them
+  // (docs/internals/consensus.md, levels).
   bool Allows(Level level) const;
   // The number of reads that are not confirmed yet.
   size_t open_reads() const;
@@ -536,7 +540,7 @@ class Raft {
 
   std::optional<Snapshot> snapshot_;
   Retention retention_;
-  Index readable_base_;          // peers are sent the entries after it; never beyond the log's base
+  Index readable_base_;          // later entries can be sent to peers; at most the log's base
   bool log_unreadable_ = false;  // a LogRead failed; set until the peers have caught up
   std::vector<Snapshot> kept_snapshots_;  // as last reported in Ready
   std::optional<IncomingSnapshot> incoming_;
@@ -566,7 +570,8 @@ class Raft {
   Timeouts timeouts_;
   OwnElection own_election_;
   Term yielded_in_;  // see YieldToCandidate
-  // A candidate needs this node's vote and cannot get it. Cleared when there is a leader.
+  // This node has refused its vote to a candidate whose log is behind, so it may have to start an
+  // election itself. Cleared when there is a leader.
   bool blocks_election_ = false;
 
   BootId leader_boot_id_;  // of the last AppendEntries; zero without Options::fast_reads

@@ -108,8 +108,9 @@ struct PeerDisconnected {
   NodeId peer;
 };
 
-// A client that may be waiting for changes has closed its connection. TCP cannot tell that from a
-// client that has only stopped sending, so `may_read` is true until the connection has failed.
+// A client that may have open watches has closed its connection. In TCP, a full close looks like a
+// half-close, after which the client can still read replies. So `may_read` is true until the
+// connection has failed.
 struct ClientLeft {
   std::string client;
   bool may_read = false;
@@ -117,7 +118,8 @@ struct ClientLeft {
 
 // This node is about to stop. Every open client request is answered as if it had timed out.
 struct Stopping {};
-// This node will stop once its clients are answered, so requests no longer wait for changes.
+// This node will stop once its clients are answered, so watches are answered without waiting for a
+// change.
 struct Draining {};
 
 // Sets a new size limit for the change history, overriding Options::change_history_bytes.
@@ -168,13 +170,13 @@ struct Output {
 
   // To be written in this order. Once they are on disk, the node must get Persisted{sequence}.
   std::vector<Record> records;
-  // Counts the outputs with records. An output without records has the number of the last one that
-  // had some.
+  // Increases by one with each Output that has records. An Output without records repeats the
+  // previous number.
   uint64_t sequence = 0;
   // A leader's AppendEntries, and all other messages that need no sync.
   std::vector<PeerMessage> send_now;
-  // Durable messages (votes, acknowledgements, a candidate's requests, which imply its own vote).
-  // They may be sent only when all records up to `sequence` are on disk.
+  // Messages that depend on the records: votes, acknowledgements, and a candidate's vote requests,
+  // which imply its own vote. They may be sent only when all records up to `sequence` are on disk.
   std::vector<PeerMessage> send_durable;
   std::vector<protocol::Reply> replies;
   // Work on snapshots. `kept_snapshots` must be handled first. The next slice comes only after
@@ -183,8 +185,8 @@ struct Output {
   std::vector<raft::SnapshotPiece> snapshot_pieces;
   std::vector<raft::SnapshotRead> snapshot_reads;
   std::vector<raft::LogRead> log_reads;
-  // The snapshots that are being sent to other nodes, if that has changed. Their files must stay
-  // readable even if newer snapshots replace them.
+  // The snapshots that are being sent to other nodes; set only when the list changes. Their files
+  // must stay readable even if newer snapshots replace them.
   std::optional<std::vector<raft::Snapshot>> kept_snapshots;
   // The old state machine, after a snapshot has replaced it. The caller frees it elsewhere, because
   // freeing a large one would block the node's thread.
@@ -199,9 +201,9 @@ struct Output {
   Index committed;
   // For the operator.
   std::vector<Event> events;
-  // The node's storage was rolled back. The records contain a mark that says so. Once it is on
-  // disk, the node must be stopped. Messages that still wait for the disk, also those of earlier
-  // outputs, must not be sent.
+  // The node has found that its disk was rolled back to an earlier state. `records` contains a mark
+  // that says so. Once the mark is on disk, the node must be stopped. Messages that still wait for
+  // the disk, including those of earlier outputs, must not be sent.
   bool rolled_back = false;
   // The node has more replies than fit into one step. Carry out this output and call Step again,
   // passing only the disk's reports as inputs.

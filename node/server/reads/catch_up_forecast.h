@@ -16,7 +16,8 @@ struct Prediction {
   std::optional<Duration> wait;
   std::optional<Duration> redirect;
 
-  // If either time is unknown, the read waits. That spares the leader, and yields a measurement.
+  // If either time is unknown, the read waits. Waiting puts no read load on the leader, and yields
+  // a measurement.
   bool waiting_helps() const { return !wait || !redirect || *wait < *redirect; }
 };
 
@@ -28,8 +29,8 @@ class CatchUpForecast {
   void RoundTrip(Duration took);
   // Records the commit index that the leader has reported.
   void NoteLeaderCommit(Index committed);
-  // applied() has risen to `applied`. The rate is measured only between two moments at which this
-  // node knew of more committed entries, because an idle node is not a slow one.
+  // Records that the applied index has risen to `applied`. The apply rate is measured only while
+  // committed entries are known to be unapplied, so that idle time does not lower the rate.
   void Advanced(Time now, Index applied);
   // Forgets the round trip time, which was measured to the previous leader.
   void LeaderChanged() { round_trip_.reset(); }

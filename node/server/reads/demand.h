@@ -35,8 +35,9 @@ inline Read AsRead(const protocol::ReadRequest& get) {
   static constexpr protocol::ReadBounds kLinearizable{.max_staleness = Duration()};
   return {KeyRead{&get.key, get.meta, /*is_plain=*/true}, {&kLinearizable}};
 }
-// A poll's max_wait is the time to wait for a change. It also limits the wait for missing entries
-// if if_behind is `wait`, because that wait would have no other limit.
+// A poll is a request for changes (a long poll of a watch), and its max_wait is the time to wait
+// for a change. If if_behind is `wait`, max_wait also limits the wait for missing entries, because
+// that wait would have no other limit.
 inline Read AsRead(const protocol::ChangesRequest& poll) {
   Read read{&poll.watch, {&poll.bounds, poll.last_write_index}};
   if (poll.bounds.if_behind == protocol::IfBehind::kWait && poll.max_wait > Duration())
@@ -52,10 +53,10 @@ inline std::optional<Read> ReadIn(const protocol::RequestBody& request) {
   return std::visit(of, request);
 }
 
-// Why a read is forwarded. When the link has a backlog, only kLag reads are limited to a share of
-// the bandwidth.
+// Why a read is forwarded upstream (to the leader, or from a read replica to its source). When the
+// upstream connection has a backlog, only kLag reads are limited to a share of the bandwidth.
 enum class ForwardCause {
-  kLag,
+  kLag,            // the local data lags
   kClientsChoice,  // the local data lags, and the client set max_wait or asked for a redirect
   kOnlyUpstream,   // the read must go upstream even if the local data is up to date
 };

@@ -43,11 +43,11 @@ class Freshness final : public FreshnessSource {
   // indexes often enough that further reads with this bound need not wait.
   void Expect(Duration bound);
 
-  // A read with stale_if_error_ms waits. The node keeps requesting a read index until it gets one,
-  // so it always knows whether there is an outage.
+  // Call this for a read with stale_if_error_ms for which the node is not fresh. The node keeps
+  // requesting a read index until it gets one, so that it can tell whether there is an outage.
   void DetectOutage();
-  // When an outage begins if the leader stays silent. The time counts from the first unanswered
-  // request, or from now if there is none.
+  // The time from which the leader's silence counts as an outage: two maximum election timeouts
+  // after the first unanswered request, or after now if there is no such request.
   Time outage_at() const;
   bool in_outage() const { return node_.now() >= outage_at(); }
 

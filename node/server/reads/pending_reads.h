@@ -43,8 +43,8 @@ class PendingReads {
   // Answers the reads that can be served now. Call this when applied() has risen, or a new step has
   // begun.
   void Advanced();
-  // Answers the reads that waited for earlier writes (Options::reads_in_order), if these have an
-  // outcome now. To be called before a later write is applied.
+  // Answers the reads that waited for earlier writes (Options::reads_in_order), if those writes
+  // have finished. Call this before a later write is applied.
   void WritesFinished() {
     if (!after_writes_.empty()) ServeAfterWrites();
   }

@@ -74,8 +74,8 @@ void PendingRywReads::NoteBound(OpenRead* read) {
   read->fresh_as_of = freshness_.RequiredFreshness(bound);
   const bool may_be_stale = demand.bounds->stale_if_error && bound > Duration();
   if (demand.prefer_follower || node_.leads() || may_be_stale) freshness_.Expect(bound);
-  // Ask the leader even if this read will not wait, or the node would never notice that an outage
-  // has begun or ended.
+  // Request a read index even if this read will not wait. Otherwise the node would never notice
+  // that an outage has begun or ended.
   if (may_be_stale && !freshness_.IsFreshAsOf(read->fresh_as_of)) {
     freshness_.Want(read->fresh_as_of);
     freshness_.DetectOutage();
@@ -167,8 +167,9 @@ bool PendingRywReads::MayBeTooOld(const OpenRead& read) const {
   return read.bound() && !freshness_.IsFreshAsOf(read.fresh_as_of) && !BoundsIfStale(read);
 }
 
-// The cost of the proved entries is known only by executing them, so this may decide twice. If the
-// step has no room for the answer, nothing is executed, and the caller must postpone the read.
+// Serving a proved read means executing unapplied entries (proof.h). Whether they fit the step's
+// budget is known only by trying, so the decision is made again afterwards. If the step has no room
+// for the answer, nothing is executed, and the caller must postpone the read.
 [[gnu::always_inline]] inline RywDecision PendingRywReads::Decide(const OpenRead& read) {
   RywSituation situation = SituationOf(read);
   const RywDecision decision = DecideRyw(situation);
@@ -280,8 +281,9 @@ bool PendingRywReads::Full() const {
 }
 
 PendingRywReads::OpenRead* PendingRywReads::Enter(OpenRead&& incoming) {
-  // The fixed memory cost of a read, in addition to its strings. Changing it would change how
-  // recordings replay. Polls have no fixed cost, because their number is limited instead.
+  // The fixed memory cost of a read, in addition to its strings. Changing these numbers would
+  // change how recorded runs replay. Polls have no fixed cost, because their number is limited
+  // instead.
   const size_t fixed = incoming.poll ? 0 : incoming.get() != nullptr ? 744 : 1'056;
   const size_t bytes = fixed + HeldBytes(*incoming.request);
   OpenRead* const read = waiting_.Add(std::move(incoming), bytes);
@@ -344,7 +346,8 @@ void PendingRywReads::LogChanged() {
   limit_->EntriesArrived(std::max(from, log.base().index));
   const bool was_empty = !log_seen_.index;
   log_seen_ = log.last();
-  // Only now does the node know the level, and so whether these reads may go to the leader.
+  // The first log entries tell the node the cluster's level, and so whether reads that need level 2
+  // may be forwarded to the leader.
   if (was_empty) {
     for (OpenRead* const read : waiting_.All()) {
       if (read->NeedsLevel2()) DecideAgain(read);

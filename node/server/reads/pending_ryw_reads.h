@@ -1,6 +1,7 @@
-// The reads of this node's clients, other than a plain `read`. query.h says what is read, demand.h
-// what the reader demands, and ryw_decision.h what to do. This class gathers the facts for that
-// decision and carries it out. A read that has to wait is decided again when a fact changes.
+// The reads of this node's clients, other than a plain `read` ("ryw" is read-your-writes). query.h
+// says what is read, demand.h how recent the data must be, and ryw_decision.h whether to serve,
+// wait or redirect. This class gathers the facts for that decision and carries it out. A read that
+// has to wait is decided again when a fact changes.
 #ifndef TIDEMARK_NODE_SERVER_READS_PENDING_RYW_READS_H_
 #define TIDEMARK_NODE_SERVER_READS_PENDING_RYW_READS_H_
 
@@ -63,7 +64,8 @@ class PendingRywReads {
   // Resumes the reads that the forwarding limit no longer holds back, and the reads that were
   // waiting for a write that has now been answered. Returns false if there was nothing to resume.
   bool ForwardNext();
-  // Answers the reads that earlier steps postponed because their class had spent its budget.
+  // Answers the reads of class `kind` that earlier steps postponed because the class had used up
+  // its per-step budget for replies.
   void AnswerPostponed(RequestClass kind);
   bool HasPostponed(RequestClass kind) const {
     return !postponed_.empty() && postponed_.Find(kind) != nullptr;
@@ -114,7 +116,7 @@ class PendingRywReads {
     Time first_forwarded = Time::Never();
     // For `explain` and for metrics:
     std::optional<protocol::Explanation> explanation;
-    std::optional<protocol::LogIndex> mod_index_before;  // the key's, when the wait began
+    std::optional<protocol::LogIndex> mod_index_before;  // the key's mod index before the wait
 
     const Token& token() const { return request->session; }
     const std::optional<Duration>& bound() const { return demand.bounds->max_staleness; }
@@ -136,8 +138,8 @@ class PendingRywReads {
   RywSituation SituationOf(const OpenRead& read) const;
   Waits<bool> EndedWaits(const OpenRead& read) const;
   bool WaitingHelps(const OpenRead& read) const;
-  // Whether the read must stay here until a reply from the leader shows that this node lags. Until
-  // then, a redirect would not be faster.
+  // Whether the read's redirect is put off until a reply from the leader shows that this node lags
+  // (see CommitLag). If only the connection is slow, a redirect would not be faster.
   bool AwaitsReply(const OpenRead& read) const;
   // Whether a read with a staleness bound should keep waiting for the leader's answer, instead of
   // failing as stale when its wait for freshness ends.
@@ -172,7 +174,7 @@ class PendingRywReads {
   std::unique_ptr<OpenRead> Remove(OpenRead* read);
   void AwaitDeadline(OpenRead* read, Time after);
 
-  // The longest that missing entries should take to arrive; nullopt until a round trip is measured.
+  // How long to wait at most for missing entries; nullopt until a round trip is measured.
   std::optional<Duration> LongestWaitForEntries() const;
   void AwaitEntries(OpenRead* read);
   void AwaitFreshness(OpenRead* read);
@@ -210,10 +212,11 @@ class PendingRywReads {
   LaterWrites& later_writes_;
 
   WaitingReads<OpenRead> waiting_;
-  // An initializer here would instantiate each queue in every source that includes this header.
+  // The constructor initializes the queues, because initializers here would instantiate each queue
+  // in every source file that includes this header.
   Queue<Index> by_need_;           // reads whose `need` is not applied yet
   Queue<Index> by_token_;          // reads whose session token's index is not applied yet
-  Queue<Index> awaiting_entries_;  // by need: the reads that were not redirected
+  Queue<Index> awaiting_entries_;  // reads that wait here for missing entries, by `need`
   Queue<Moment> by_freshness_;
   Queue<Time> by_deadline_;
   Queue<Time> by_retry_;           // by when to repeat the request to the leader

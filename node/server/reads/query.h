@@ -68,8 +68,8 @@ struct ChangesAfter {
   const ChangeHistory* history = nullptr;
   protocol::LogIndex index = 0;
 };
-// A watch without a position begins after `present`, or at the start of the change history if that
-// is later.
+// Returns where a watch starts: after its `since` token, or at index 0 with `from_start`. Any other
+// watch starts after `present`, or at the start of the change history if that is later.
 ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index present);
 
 // Runs `query` on `state`. Sets `*work` to the cost in addition to the answer's size, measured in

@@ -35,9 +35,10 @@ RywDecision Redirect(const RywSituation& s) {
 
 bool MayBeTooOld(const RywSituation& s) { return !s.fresh && !s.stale_will_do; }
 
-// The node has the client's last write, but does not know yet whether it meets the staleness bound.
-// Asking the leader takes no longer than a redirect, and the answer also serves later reads. The
-// node is not known to be behind, so even a read with if_behind `fail` waits for that answer.
+// The node has the client's last write, but does not know yet whether its state meets the staleness
+// bound. Asking the leader for a read index takes no longer than a redirect, and the answer also
+// serves later reads. The node is not known to be behind, so even a read with if_behind `fail`
+// waits for that answer.
 RywDecision DecideUnconfirmed(const RywSituation& s) {
   if (s.if_behind ? s.if_behind == IfBehind::kRedirect : s.ended.before_redirect)
     return Redirect(s);

@@ -36,7 +36,7 @@ enum class RywDecision {
   kRefuse,  // row 1, at any node: `refused`
   // At a follower, if the client prefers one:
   kServeAsFollower,  // row 2: it has applied `need`
-  kServeProved,      // row 3: the session proves that its entry at `need` is committed
+  kServeProved,      // row 3: the token proves that the entry at `need` is committed
   kWaitForEntries,   // row 4: the entries are expected before a leader could answer
   kForwardBehind,    // row 5: a leader is known
   // At a follower, if the client prefers the leader:

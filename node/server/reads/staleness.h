@@ -11,8 +11,8 @@
 
 namespace tidemark::server {
 
-// A point in time, made exact by the step's number. Several steps can have the same clock time, and
-// a write may be acknowledged between them. A read index request is sent when its step ends, so it
+// A clock time plus a step number. The number orders steps that have the same clock time, because a
+// write may be acknowledged between them. A read index request is sent when its step ends, so it
 // comes after all client requests of that step.
 struct Moment {
   Time at;
@@ -25,7 +25,8 @@ enum class Confirmation { kConfirmed, kPending, kUnavailable };
 
 // How long the node keeps requesting read indexes after the last read with a staleness bound.
 inline constexpr Duration kRenewsFor = Duration::Millis(5'000);
-// Requesting four times per bound leaves time for a slow answer, or for a lost one.
+// The number of read index requests within one staleness bound. Four leave time for a slow answer,
+// or for a lost one.
 inline constexpr int64_t kRenewalsPerBound = 4;
 inline constexpr Duration kShortestRenewal = Duration::Millis(10);
 

@@ -19,13 +19,14 @@ protocol::Verdict VerdictOn(const StoreView& node, const Token& token);
 // Whether there is a token, and its entry is applied here.
 bool HasApplied(const StoreView& node, const Token& token);
 
-// A watch's position is a token too, and is checked like the session's. Returns the token that
-// decides the read: one that this node refuses, or else the later of the two.
+// Returns the token that decides whether a read is refused: the session's `token`, or the watch's
+// position, which is also a token. A token that this node refuses comes first; otherwise the token
+// with the higher index is returned.
 const Token& Deciding(const StoreView& node, const Token& token, const protocol::Watch* watch);
 
-// Returns why a read is refused that needs an index beyond `committed`, the commit index of a
-// leader that a quorum has confirmed. `cluster` is the cluster id in that leader's committed
-// configuration. Never returns kHolds.
+// Returns the reason for refusing a read that needs an index beyond `committed`. `committed` is the
+// commit index of a leader whose leadership a quorum has confirmed, and `cluster` is the cluster id
+// in that leader's committed configuration. Never returns kHolds.
 protocol::Verdict VerdictBeyond(Index committed, ClusterId cluster, const Token& token);
 
 // Returns the index that must be applied before a read with this last_write_index and `token` is
@@ -35,9 +36,9 @@ inline Index NeedOf(Index last_write_index, const Token& token, bool in_session)
   const Index seen(token ? token->index : (in_session ? 1 : 0));
   return std::max(last_write_index, seen);
 }
-// Like NeedOf, for a read replica, which must have a copy. Returns nullopt if the request's session
-// does not belong to the copy's history. The replica must then forward the request, because only
-// the cluster may refuse a session.
+// Like NeedOf, for a read replica. Requires that the replica has loaded a copy of the data
+// (`store`). Returns nullopt if the request's session does not belong to that copy's history. The
+// replica must then forward the request, because only the cluster may refuse a session.
 std::optional<Index> NeedIn(const StoreView& store, const protocol::ClientRequest& request,
                             const Read& read);
 // Returns the highest index that the request's client has seen, in any cluster's history.

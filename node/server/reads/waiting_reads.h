@@ -1,5 +1,5 @@
-// The requests that wait at a node or a read replica, and the queues by which they are found. A
-// request that leaves the table leaves all its queues.
+// A table of the requests that wait at a node or a read replica, with sorted queues that index the
+// table. Removing a request from the table removes it from all queues.
 #ifndef TIDEMARK_NODE_SERVER_READS_WAITING_READS_H_
 #define TIDEMARK_NODE_SERVER_READS_WAITING_READS_H_
 
