@@ -274,7 +274,7 @@ def main():
     scenarios = {one.__name__: one for one in (LongLog, Snapshot, CatchUp, ReceiveManyKeys, SendLog, SendBackup,
                                                SaveBackup, Restore, FoundFromBackup)}
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--per-kind", type=int, help="only so many calls of each kind, evenly spread")
+    parser.add_argument("--per-kind", type=int, help="only this many calls of each kind, evenly spread")
     parser.add_argument("--kinds", nargs="+")
     parser.add_argument("--scenarios", nargs="+", choices=scenarios, default=scenarios)
     options = parser.parse_args()

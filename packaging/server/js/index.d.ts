@@ -3,7 +3,7 @@ export interface ClusterOptions {
   nodes?: number;
   /** How many read replicas. If there are any, `endpoints` and `addresses` are theirs. */
   replicas?: number;
-  /** The same for lazy replicas, at which a lost session token always reads old data. */
+  /** How many lazy replicas to run. They serve old data on purpose, to expose code that loses its session token. */
   lazyReplicas?: number;
   /** Further arguments for `tidemark-node serve`. */
   flags?: readonly (string | number)[];
