@@ -6,6 +6,7 @@ import os
 import pathlib
 import shlex
 import shutil
+import stat
 import subprocess
 import tempfile
 import unittest
@@ -17,6 +18,7 @@ from rig.hosts import Host
 from rig.pages import TOP
 
 EXAMPLE_CLUSTER = "n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3"
+SECRETS = (".key", ".token", ".token.new", "tokens")
 
 
 @functools.cache
@@ -85,6 +87,7 @@ class Deployment(unittest.TestCase):
         self.dist = dist()
         self.hosts: list[Host] = []
         self.nodes: dict[str, Host] = {}
+        self.uses_systemd = True
         self.has_passed = False
 
     def tearDown(self) -> None:
@@ -114,6 +117,7 @@ class Deployment(unittest.TestCase):
         self.copy_node_files(node, host)
         host.type(filled(text, {"id=n1 address=10.0.0.1": f"id={node} address={host.address}", EXAMPLE_CLUSTER: cluster}))
         self.nodes[node] = host
+        self.check_secrets()
 
     def install_cluster(self, *later_addresses: str) -> None:
         self.prepare_own_machine()
@@ -139,6 +143,7 @@ class Deployment(unittest.TestCase):
             host.type(block("operations#renewing-and-revoking", " tokens"))
         for host in hosts:
             wait_for(lambda host=host: self.accepts(host, token_file) == is_valid, f"the reload at {host.name}")
+        self.check_secrets()
 
     def start_shop(self, *later_addresses: str) -> None:
         host = self.bare_host("shop", "10.0.0.50")
@@ -146,7 +151,23 @@ class Deployment(unittest.TestCase):
         self.shop = Shop(host, [node.address for node in self.nodes.values()] + list(later_addresses))
         self.await_health()
 
+    def check_secrets(self) -> None:
+        readable = [f"{host.name}:/{file.relative_to(host.files)}" for host in self.hosts for folder in ("etc", HOME)
+                    for file in (host.files / folder).rglob("*")
+                    if file.name.endswith(SECRETS) and file.stat().st_mode & stat.S_IROTH]
+        self.assertEqual(readable, [], "everybody can read these files")
+
+    def check_service(self, host: Host, service: str = "tidemark") -> None:
+        """The service must start after a reboot, and its next start must not get the options of the first."""
+        state = host.attempt(f"sudo systemctl is-enabled {service}; find /run -maxdepth 1 -name tidemark.env")[1]
+        self.assertEqual(state, "enabled\n", f"{service} on {host.name}")
+
     def await_health(self) -> None:
+        """Each recipe ends here, so this also checks what the recipe has left on the machines."""
+        self.check_secrets()
+        if self.uses_systemd:
+            for host in self.nodes.values():
+                self.check_service(host)
         self.shop.works_at(*self.nodes.values())
         self.await_output(self.own, "tidemark health", f"healthy: {len(self.nodes)} of {len(self.nodes)} voters")
         self.own.type("tidemark members --wait")

@@ -102,6 +102,7 @@ class Running(Deployment):
         own.copy("certs/r1-client.* certs/client-ca.pem replica.token tokens", replica)
         for editor in 'sed -i \'/^from/c from = "10.0.0.100"\' "$1"', NO_CHANGE:  # the first attempt has a wrong address
             replica.type_and_edit(block("growing#a-replica-for-other-machines", "systemctl"), editor)
+        self.check_service(replica, "tidemark-replica")
         self.shop.works_at(replica)
 
         in_terminal(web, block("growing#tiers"))
@@ -131,25 +132,46 @@ class Running(Deployment):
         for renew in block("install#certificates-and-access-tokens", "certs certs"), block("operations#tls-and-access", "certs certs"):
             self.own.type(renew)
         self.assertEqual(self.own.type("cat tokens"), tokens)
-        self.install_certificates()
+        self.install_certificates(*self.nodes)
 
     def change_the_cas(self):
-        self.own.type("cp certs/client-ca.pem former-ca.pem")
-        for step in (block("operations#changing-a-ca", "certs new"), block("operations#changing-a-ca", "find"),
-                     block("operations#changing-a-ca", "rm ")):
-            self.own.type(step)
-            self.install_certificates()
-            self.own.copy("certs/client-ca.pem", self.shop.host)
-        self.nodes["n1"].type(inline("install#the-service", "restart"))  # open connections would hide a wrong CA
-        self.assertFalse(self.own.succeeds("tidemark --ca former-ca.pem members"))
+        own = self.own
+        own.type("cp certs/client-ca.pem former-ca.pem")
+        own.type(block("operations#changing-a-ca", "certs new"))
+        self.roll_out_a_step()
 
-    def install_certificates(self):
-        for node, host in self.nodes.items():
+        own.type(block("members#a-fourth-node-with-tls", "certs certs"))  # n4's certificates are from the old CAs
+        own.type(block("operations#changing-a-ca", "cp "))
+        own.type(block("install#certificates-and-access-tokens", "certs certs"))  # a renewal during the change
+        self.roll_out_a_step()
+
+        own.type(filled(block("operations#changing-a-ca", "rm "), {" n3=": " n4=10.0.0.4 n3="}))
+        self.roll_out_a_step()
+        own.type("openssl verify -CAfile certs/peer-ca.pem certs/n4.pem")
+        self.assertFalse(own.succeeds("tidemark --ca former-ca.pem members"))
+        self.assertFalse(own.succeeds("openssl verify -CAfile certs/client-ca.pem former-ca.pem"))
+
+    def roll_out_a_step(self):
+        """The cluster must work while only one node has the step's files, and when all nodes and clients have them."""
+        self.install_certificates("n1")
+        self.restart("n1")  # open connections would hide a wrong CA
+        self.install_certificates("n2", "n3")
+        self.own.copy("certs/client-ca.pem", self.shop.host)
+        self.restart("n3")
+
+    def restart(self, node):
+        self.nodes[node].type(inline("install#the-service", "restart"))
+        self.await_health()
+
+    def install_certificates(self, *nodes):
+        for node in nodes:
+            host = self.nodes[node]
             self.own.copy(f"certs/peer-ca.pem certs/{node}.* certs/{node}-client.*", host)
             host.type(filled(block("operations#renewing-and-revoking", "certs/"), {"id=n1": f"id={node}"}))
             host.type(inline("install#the-service", "reload"))
             renewed = self.own.type(f"openssl x509 -in certs/{node}-client.pem")
             self.await_output(self.own, f"openssl s_client {host.address}:7410", renewed)
+        self.check_secrets()
 
     def upgrade(self, replica):
         recipe = section("upgrading#with-the-debian-package")
@@ -214,6 +236,7 @@ class Members(Deployment):
         self.copy_node_files("n4", fourth)
         fourth.type(block("members#a-fourth-node-with-tls", "systemctl"))
         self.assertRegex(own.type(block("members#a-fourth-node-with-tls", "members add")), r"(?s)n4 +voter +ready.*\nhealthy")
+        self.check_service(fourth)
         self.shop.works_at(fourth)
 
         own.type(filled(block("members#remove-a-node"), {"n3": "n4"}))
@@ -237,23 +260,35 @@ class Backups(Deployment):
         # Two machines are lost, and the third is used again.
         for node in "n1", "n2":
             self.nodes[node].power_off()
-        self.nodes["n3"].type(inline("backup#restore-it", "disable"))
-        self.nodes["n3"].type(filled(linked("backup#restore-it", "move its data"), {"id=n1": "id=n3"}))
         self.dist = dist()
         self.nodes |= {f"n{number}": self.host(f"new{number}", f"10.0.0.{number}") for number in "12"}
         of_old_cluster = self.shop.written()
-        for node, host in self.nodes.items():
-            self.configure(node, host, linked("backup#restore-it", "Configure"))
-            self.assertFalse(host.succeeds("sudo systemctl is-active tidemark"), "a node runs before its restore")
-        for node, host in self.nodes.items():
-            vault.copy("tidemark.backup", host)
-            host.type(filled(block("backup#restore-it", "systemctl"), {"id=n1": f"id={node}"}))
+        for node in "n1", "n2":  # the old n3 was forgotten, and still runs
+            self.prepare_restore(node, vault)
+            self.restore(node)
+        self.await_output(self.nodes["n1"], "sudo journalctl -u tidemark", "connected to n3")
+        self.nodes["n3"].type(inline("backup#restore-it", "disable"))
+        self.nodes["n3"].type(filled(linked("backup#restore-it", "move its data"), {"id=n1": "id=n3"}))
+        self.prepare_restore("n3", vault)
+        for host in self.nodes.values():
+            host.type("sudo systemctl stop tidemark")
+        for node in self.nodes:
+            self.restore(node)
         self.await_health()
         self.assertEqual(self.own.type(f"tidemark --session {kept[max(kept)]} get x"), '"new"\n')
         lost_token = of_old_cluster[max(of_old_cluster)]
         self.assertIn("token_lost_history", self.own.type(f"tidemark --json --session {lost_token} get x", status=1))
         self.nodes["n3"].reboot()
         self.finish(may_be_lost=of_old_cluster.keys() - kept.keys())
+
+    def prepare_restore(self, node, vault):
+        host = self.nodes[node]
+        self.configure(node, host, linked("backup#restore-it", "Configure"))
+        self.assertFalse(host.succeeds("sudo systemctl is-active tidemark"), "a node runs before its restore")
+        vault.copy("tidemark.backup", host)
+
+    def restore(self, node):
+        self.nodes[node].type(filled(block("backup#restore-it", "systemctl"), {"id=n1": f"id={node}"}))
 
     def take_backups_by_hand(self):
         own, (number, token) = self.own, min(self.shop.written().items())
@@ -271,6 +306,7 @@ class Backups(Deployment):
         self.own.copy("certs/client-ca.pem admin.token", vault)
         vault.type(section("install#scheduled-backups"))
         vault.type("sudo systemctl is-active tidemark-backup.timer")
+        self.check_service(vault, "tidemark-backup.timer")
         folder = vault.files / "var/lib/tidemark-backup"
         (first,) = folder.glob("*.backup")
         vault.type_and_edit("sudoedit /etc/tidemark/backup.env", appending("BACKUP_KEEP=1\n"))
@@ -283,6 +319,7 @@ class Backups(Deployment):
         return vault
 
     def test_a_cluster_from_the_archive_is_started_and_restored_without_systemd(self):
+        self.uses_systemd = False
         self.prepare_own_machine()
         for number in "123":
             host = self.bare_host(f"db{number}", f"10.0.0.{number}")
@@ -313,6 +350,8 @@ class Backups(Deployment):
 
 
 class Recovery(Deployment):
+    """Each recipe begins with a disabled service, as on a new machine, and must enable it."""
+
     def test_a_cluster_recovers_from_a_wrong_address_from_lost_data_and_from_one_survivor(self):
         self.prepare_own_machine()
         machines = {f"n{number}": self.host(f"db{number}", f"10.0.0.{number}") for number in "123"}
@@ -329,15 +368,16 @@ class Recovery(Deployment):
 
     def put_a_directory_back(self):
         host = self.nodes["n1"]
-        host.type("sudo systemctl stop tidemark; sudo mkdir /backup; sudo cp -r /var/lib/tidemark/n1 /backup")
+        host.type("sudo systemctl disable --now tidemark; sudo mkdir /backup; sudo cp -r /var/lib/tidemark/n1 /backup")
         host.type(inline("install#the-service", "tidemark-node check"))
         self.assertIn("File exists", host.type(block("recover#putting-a-directory-back"), status=1))
         host.type(linked("recover#putting-a-directory-back", "move the existing"))
         host.type(block("recover#putting-a-directory-back"))
-        host.type(inline("recover#putting-a-directory-back", "systemctl start"))
+        host.type(inline("recover#putting-a-directory-back", "systemctl"))
         self.await_health()
 
     def empty_a_node(self):
+        self.nodes["n1"].type("sudo systemctl disable tidemark")
         self.nodes["n1"].type(block("recover#moving-a-directory-away"))
         self.nodes["n1"].type(inline("recover#moving-a-directory-away", "systemctl"))
         self.await_health()
@@ -347,6 +387,7 @@ class Recovery(Deployment):
         self.nodes.pop("n3").power_off()
         last_entries = {}
         for node, host in self.nodes.items():
+            host.type("sudo systemctl disable tidemark")
             said = host.type(filled(block("recover#a-new-cluster-from-one-survivor", "check"), {"id=n1": f"id={node}"}))
             old_id, index, term = re.search(r"cluster (\w+), last entry (\d+) of term (\d+)", said).groups()
             last_entries[node] = int(term), int(index)
