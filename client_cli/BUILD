@@ -75,6 +75,28 @@ programs(
     visibility = ["//tests:__subpackages__"],
 )
 
+# The same with `record` and `diagram`, for `tools/run --replayable`. The client looks for the harness in its own folder, so a
+# second client stands beside a harness that lacks the simulator and the model checker.
+programs(
+    name = "for_recording",
+    srcs = [
+        ":replayable/client_cli",
+        ":replayable/harness",
+        "//node:without_serve/node",
+    ],
+    visibility = ["//tests:__subpackages__"],
+)
+
+cc_binary(
+    name = "replayable/client_cli",
+    deps = [":main"],
+)
+
+cc_binary(
+    name = "replayable/harness",
+    deps = ["//harness:without_verification_main"],
+)
+
 cc_library(
     name = "flags",
     srcs = ["flags.cc"],

@@ -1,4 +1,5 @@
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "sources")
 
@@ -10,17 +11,33 @@ cc_binary(
     data = ["//node"],  # the node that it replays against by default
     deps = [
         ":commands",
-        "//common/process",
-        "//common/process:interrupt",
-        "//common/text",
         "//packaging/glibc",
         "//verification/commands",
     ],
 )
 
+# The same without `simulate` and `explore`, and without a default node, for the transcripts in testdata. Its file is called
+# `harness` too, because its messages have that name.
+cc_binary(
+    name = "without_verification/harness",
+    visibility = ["//testdata:__subpackages__"],
+    deps = [":without_verification_main"],
+)
+
+cc_library(
+    name = "without_verification_main",
+    srcs = ["without_verification.cc"],
+    visibility = ["//client_cli:__pkg__"],
+    deps = [":commands"],
+    alwayslink = True,
+)
+
 bundled_library(
     name = "commands",
-    srcs = sources(exclude = ["main.cc"]),
+    srcs = sources(exclude = [
+        "main.cc",
+        "without_verification.cc",
+    ]),
     visibility = ["//verification/commands:__pkg__"],
     deps = [
         "//cluster",
@@ -30,6 +47,7 @@ bundled_library(
         "//common/process",
         "//common/process:cli_app",
         "//common/process:counts",
+        "//common/process:interrupt",
         "//common/process:short_help",
         "//common/text",
         "//common/text:files",

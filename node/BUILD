@@ -15,13 +15,15 @@ cc_binary(
     ],
 )
 
-# The same without `serve` and the operator's commands, for tools/run. Its file is called `node` too, because its messages have that name.
+# The same without `serve` and the operator's commands, for tools/run and the transcripts in testdata. Its file is called `node`
+# too, because its messages have that name.
 cc_binary(
     name = "without_serve/node",
     srcs = ["without_serve.cc"],
     malloc = "//third_party:jemalloc",
     visibility = [
         "//client_cli:__pkg__",
+        "//testdata:__subpackages__",
         "//tests:__subpackages__",
     ],
     deps = [":main"],

@@ -23,7 +23,7 @@ TOPICS = [
     "watching",
 ]
 
-# The quick test: it builds only the node and the harness.
+# The quick test: it builds only the node without `serve`, and the harness without the simulator and the model checker.
 test_suite(
     name = "transcripts",
     tests = ["//testdata/%s:transcripts" % topic for topic in TOPICS],

@@ -1,9 +1,5 @@
-load("//harness:golden.bzl", "golden_suite")
+load("//testdata:topic.bzl", "topic_suite")
 
 # How a node handles invalid input: the text of each error, and silence where no sender can be
 # answered.
-golden_suite(
-    srcs = glob(["*.jsonl"]),
-    fail_on_warning = True,
-    together = True,
-)
+topic_suite()

@@ -1,8 +1,4 @@
-load("//harness:golden.bzl", "golden_suite")
+load("//testdata:topic.bzl", "topic_suite")
 
 # Networks that are partitioned or cut in one direction, and what recovers when they heal.
-golden_suite(
-    srcs = glob(["*.jsonl"]),
-    fail_on_warning = True,
-    together = True,
-)
+topic_suite()

@@ -1,8 +1,4 @@
-load("//harness:golden.bzl", "golden_suite")
+load("//testdata:topic.bzl", "topic_suite")
 
 # Messages between nodes that no other topic shows: //testdata:covered_test finds those that are missing.
-golden_suite(
-    srcs = glob(["*.jsonl"]),
-    fail_on_warning = True,
-    together = True,
-)
+topic_suite()

@@ -1,8 +1,4 @@
-load("//harness:golden.bzl", "golden_suite")
+load("//testdata:topic.bzl", "topic_suite")
 
 # Disks that were rolled back to an older state.
-golden_suite(
-    srcs = glob(["*.jsonl"]),
-    fail_on_warning = True,
-    together = True,
-)
+topic_suite()

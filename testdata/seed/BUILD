@@ -1,10 +1,6 @@
-load("//harness:golden.bzl", "golden_suite")
+load("//testdata:topic.bzl", "topic_suite")
 
 # The two samples from Tidemark's specification, word for word: first their input, then the expected
 # output. Their reads wait for an index that this node does not have; the transcripts say so at
 # their ends.
-golden_suite(
-    srcs = glob(["*.jsonl"]),
-    fail_on_warning = True,
-    together = True,
-)
+topic_suite()

@@ -1,9 +1,5 @@
-load("//harness:golden.bzl", "golden_suite")
+load("//testdata:topic.bzl", "topic_suite")
 
 # What a session promises: how it is judged and by whom, how it proves entries, and when a read
 # waits or asks the leader.
-golden_suite(
-    srcs = glob(["*.jsonl"]),
-    fail_on_warning = True,
-    together = True,
-)
+topic_suite()

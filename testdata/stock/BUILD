@@ -1,8 +1,4 @@
-load("//harness:golden.bzl", "golden_suite")
+load("//testdata:topic.bzl", "topic_suite")
 
 # --stock-replies: the replies that Maelstrom's own workloads get.
-golden_suite(
-    srcs = glob(["*.jsonl"]),
-    fail_on_warning = True,
-    together = True,
-)
+topic_suite()

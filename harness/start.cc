@@ -1,0 +1,35 @@
+#include "harness/start.h"
+
+#include <cstdlib>
+#include <string_view>
+
+#include "common/process/interrupt.h"
+#include "common/process/names.h"
+#include "common/process/program.h"
+#include "common/process/standard_streams.h"
+#include "common/process/workspace_path.h"
+#include "common/text/shell_word.h"
+
+namespace tidemark {
+namespace {
+
+// The harness prints commands for the user to paste. Unless it was installed, its bare name is not
+// in PATH, so these commands repeat the path by which it was started.
+void AdviseWithPath(const char* started_as, std::string_view name) {
+  if (HarnessCommand() != name || name.starts_with("tidemark")) return;
+  setenv("HARNESS_COMMAND", ShellWord(started_as).c_str(), 0);
+}
+
+}  // namespace
+
+int RunHarness(int argc, char** argv, const VerificationCommands& verification) {
+  NameThisProgram(Program::kHarness);
+  const char* const name = NameOf(Program::kHarness);
+  BeginProgram(name);
+  if (argc > 0) AdviseWithPath(argv[0], name);
+  ReturnToTypingFolder();
+  const int status = RunCommand(argc, argv, verification);
+  return DieIfInterrupted(FinishStdout(name, status));
+}
+
+}  // namespace tidemark

@@ -1,0 +1,14 @@
+// What the harness does as a process, before and after its command.
+#ifndef TIDEMARK_HARNESS_START_H_
+#define TIDEMARK_HARNESS_START_H_
+
+#include "harness/commands.h"
+
+namespace tidemark {
+
+// The body of `main`. Returns the exit status.
+int RunHarness(int argc, char** argv, const VerificationCommands& verification);
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_HARNESS_START_H_
