@@ -293,7 +293,7 @@ class FullNode(unittest.TestCase):
 class Tools(AtTerminal):
     def setUp(self):
         self.checkout = new_folder()
-        for name in "examples/ryw_nodes", "testdata/ryw":
+        for name in "examples/ryw_nodes", "testdata/ryw", "testdata/seed":
             shutil.copytree(TOP / name, self.checkout / name)
         if os.getuid() == 0:  # whose files would prove nothing
             call("chown", "-R", "1234:2345", self.checkout)
@@ -317,7 +317,7 @@ class Tools(AtTerminal):
 
     def test_the_examples_of_readme_work_with_the_replacements_that_it_names(self):
         readme = page("README.md")
-        replacements = dict(re.findall(r"^\| `(.*)` \| `(tidemark[\w-]*)` \|$", readme, re.MULTILINE))
+        replacements = dict(re.findall(r"\| `([^`]*)` \| `(tidemark[\w-]*)` \|$", readme, re.MULTILINE))
         adapted = replaced(readme, replacements | {"bazel build //node\n": ""})
         blocks = blocks_in(adapted)
         self.enter()
@@ -332,7 +332,7 @@ class Tools(AtTerminal):
         self.type("cp examples/ryw_nodes/right.py my_node.py")
         self.type("tidemark-harness replay --clock real --node my_node.py harness-run/failure.jsonl")
         self.type("exit")
-        self.expect_the_user_to_own("first.jsonl", "harness-run/failure.jsonl", "my_node.py")
+        self.expect_the_user_to_own("harness-run/failure.jsonl", "my_node.py")
 
     def expect_history(self, options=""):
         self.enter(options)

@@ -64,11 +64,12 @@ script_tests(
         },
         "typed_test": {"data": [
             "//client_cli",
+            "//client_cli:for_recording",
             "//examples/ryw_nodes:nodes",
             "//harness",
             "//node",
-            "//node:without_serve/node",
             "//testdata/ryw:transcripts_files",
+            "//testdata/seed:transcripts_files",
         ]},
     },
 )

@@ -3,7 +3,7 @@
 
 A block `console` has commands behind their prompts, and their output. A block `sh` has commands that must succeed, and a
 block `json` has the output of the last of them.
-README's exchange is compared with a transcript, //packaging:server_test runs its Python, and
+README's exchange and its excerpt are compared with transcripts, //packaging:server_test runs its Python, and
 //packaging:docker_test its commands for Docker.
 
 The scripts of tools/ and the programs are real. Bazel, Maelstrom and tools/setup have stand-ins, so that nothing is
@@ -31,7 +31,7 @@ BAZEL = r"""#!/bin/bash
 program() { echo "$PROGRAMS/${1#//}/${1#//}"; }
 case $1 in
   --version | version) echo 'bazel 4.2.3' ;;
-  query) printf '<query><rule class="sh_test" name="//x"><string name="args" value="%s"/></rule></query>' "$(ls testdata/ryw/*)" ;;
+  query) printf '<query><rule class="sh_test" name="//x"><string name="args" value="%s"/></rule></query>' "$(ls testdata/*/*)" ;;
   info) echo "$PROGRAMS" ;;
   build) for word; do [[ $word != //* ]] || [ -x "$(program "${word%:*}")" ] || exit 1; done ;;
   run) [ "$3" = -- ] && BUILD_WORKSPACE_DIRECTORY=$PWD BUILD_WORKING_DIRECTORY=$PWD exec "$(program "$2")" "${@:4}" ;;
@@ -78,7 +78,8 @@ class Pages(unittest.TestCase):
         self.has_failed = False  # the shell's current command
         shutil.copytree("tools", top / "tools")
         shutil.copytree("examples/ryw_nodes", top / "examples/ryw_nodes")
-        shutil.copytree("testdata/ryw", top / "testdata/ryw")
+        for name in "testdata/ryw", "testdata/seed":
+            shutil.copytree(name, top / name)
         (top / "bazel-bin").symlink_to(PROGRAMS)
         (top / "bin").mkdir()
         demo = (top / "tools/demo").read_text(encoding="utf-8")
@@ -120,7 +121,6 @@ class Pages(unittest.TestCase):
 
     def type_page(self, name):
         """Returns the blocks that were not typed."""
-        self.open_terminal()
         shown = [("docker" if block.startswith("docker ") else kind, block) for kind, block in blocks(name)]
         self.assertGreater(len(shown), 3)
         typists = {"sh": self.type_commands, "console": self.type_console, "json": lambda block: self.assertEqual(self.output, block)}
@@ -140,8 +140,16 @@ class Pages(unittest.TestCase):
         for body in shown:
             self.assertTrue(without_ids(json.loads(body)) in replayed, body)  # each search goes on after the last one
 
-    def test_readme(self):
-        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", "docker ", "import "])
+    def test_the_excerpt_in_readme_is_the_end_of_a_transcript(self):
+        (excerpt,) = examples("README.md", "jsonl")
+        whole = pathlib.Path("testdata/ryw/row4_waits_then_serves.jsonl").read_text(encoding="utf-8")
+        self.assertEqual(whole[-len(excerpt) - 1:], f"\n{excerpt}")
+
+    def test_readme_and_then_the_tutorial_in_one_checkout(self):
+        self.open_terminal()
+        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", '{"delay', "docker ", "import "])
+        # //tests/node:dev_test runs this block.
+        self.assertEqual([block[:27] for block in self.type_page("docs/tutorial.md")], ["$ tidemark-node serve --dev"])
 
     def test_a_new_cluster_refuses_the_indexes_in_readme(self):
         shown = re.findall(r"^Request: +(.*)", pathlib.Path("README.md").read_text(encoding="utf-8"), re.MULTILINE)
@@ -155,10 +163,6 @@ class Pages(unittest.TestCase):
     def test_the_command_for_maelstrom(self):
         self.open_terminal()
         self.type_commands(examples("docs/maelstrom.md", "sh")[0])
-
-    def test_tutorial(self):
-        # //tests/node:dev_test runs this block.
-        self.assertEqual([block[:27] for block in self.type_page("docs/tutorial.md")], ["$ tidemark-node serve --dev"])
 
     def test_other_output_does_not_match(self):
         shown = ["ok at index 4 (n1, 9 ms)", "…", "by …"]

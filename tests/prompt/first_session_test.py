@@ -29,7 +29,7 @@ def session_in(page, end):
 
 
 def readme():
-    return session_in("README.md", "Add `--trace`")
+    return session_in("README.md", "## The three programs").removesuffix("n2 @5> exit\n")
 
 
 def tutorial():
