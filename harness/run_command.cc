@@ -131,9 +131,10 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
                 "Seconds of random requests and faults in each workload [3]");
   AddSpanOption(command, "--nemesis-interval", &options.fault_interval, kSecondUs,
                 "Seconds between random faults, on average [0.3]");
-  AddSpanOption(command, "--hold", &options.hold, kSecondUs,
-                "Seconds for which a node is made to lag. Choose more than the node waits for a "
-                "missing index. An election may take 2.5 times as long [6]");
+  AddSpanOption(
+      command, "--hold", &options.hold, kSecondUs,
+      "Seconds for which a scenario keeps a node behind. This must exceed the time that your node "
+      "waits for a missing index. The harness allows 2.5 times this for an election [6]");
   AddSpanOption(command, "--init-seconds", &options.init_limit, kSecondUs,
                 "How long nodes may take to answer init, and then to acknowledge a write [10]");
   command->add_option("--rate", options.rate, "Random requests a second [200]")
@@ -185,8 +186,8 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
       ->type_name("FILE");
   command
       ->add_flag("--like-maelstrom", options.like_maelstrom,
-                 "Only send lin-kv's requests as Maelstrom does, and report what Maelstrom would "
-                 "not accept")
+                 "Instead of the usual tests, send lin-kv's requests as Maelstrom does, and report "
+                 "output that Maelstrom would reject. The answers are not checked")
       ->excludes("--only", "--keep-going", "--strict", "--fail-on-warning", "--junit");
   command->callback([arguments, exit_status] { *exit_status = RunNodes(*arguments); });
 }

@@ -206,7 +206,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "    --key KEY      in place of a prefix: this key alone\n"
        "    --since TOKEN  start at the token of a session, a scan or another watch,\n"
        "                   instead of now. To see all changes after a write, use a token\n"
-       "                   from before it, because the write's own token may be later\n"
+       "                   from before it. The token in the write's reply may already\n"
+       "                   be past some of those changes\n"
        "    --limit N      end after N changes, but never within a transaction\n"
        "    --for TIME     end after this time\n"
        "    --keys-only    leave out the values\n"
@@ -275,22 +276,22 @@ const std::vector<CommandHelp>& AllCommands() {
        "Ask for the outcome of a write",
        "  If it is unknown whether a write happened (error 13), the error contains its\n"
        "  write_id. You can leave out the tag for writes of this session. The answer is\n"
-       "  final: the write was committed or refused; or it had not arrived and is now\n"
-       "  cancelled, so that you can safely repeat it; or the outcome is no longer\n"
-       "  known.\n"},
+       "  final. It says that the write was committed, was refused, is now cancelled, or\n"
+       "  is no longer known. A cancelled write had not arrived, and is safe to repeat.\n"},
       {"backup",
        {},
        "backup [check] FILE",
        "Save the cluster's state in a file, or verify one",
        "  The backup has all writes that were acknowledged before it began, and needs\n"
-       "  the access admin. FILE is replaced only once the backup is complete. The\n"
+       "  admin access. FILE is replaced only once the backup is complete. The\n"
        "  node's `restore` makes a new cluster from it. `backup check` needs no cluster.\n"
        "  FILE may be - for stdout or stdin.\n"
        "    --session TOKEN      with check: say whether a cluster restored from FILE\n"
        "                         would honour this session\n"
        "    --keep N             FILE is a directory: add a backup, and keep the newest\n"
-       "                         N. Damaged backups and those of another history\n"
-       "                         (foreign ones) always stay\n"
+       "                         N. Damaged backups always stay, and so do foreign\n"
+       "                         ones, which have writes that this cluster lacks or are\n"
+       "                         from another cluster\n"
        "    --metrics-file FILE  with --keep: write metrics for Prometheus' textfile\n"
        "                         collector\n"
        "    --fail-on-foreign    with --keep: exit with status 5 if any are foreign or\n"
@@ -428,9 +429,10 @@ const std::vector<CommandHelp>& AllCommands() {
        {},
        "hold NODE [--until-read]",
        "Keep new entries from a node until heal",
-       "  Tidemark's node still hears the leader, but falls behind. It forwards a get\n"
-       "  that needs what it lacks; a read must wait. If no majority gets the entries,\n"
-       "  writes must wait too. A hold has no effect on a leader.\n"
+       "  The follower still gets heartbeats, but no new entries. It forwards a `get`\n"
+       "  that needs those entries to the leader. A linearizable `read` must wait there.\n"
+       "  If no majority gets the entries, writes must wait too. A hold has no effect on\n"
+       "  a leader.\n"
        "  With your own node program (--node), heartbeats that carry entries are held\n"
        "  too, which cuts the follower off.\n"
        "  In a transcript, this is the directive `hold_entries`. The directive `hold` is\n"

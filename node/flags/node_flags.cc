@@ -85,12 +85,12 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
       ->configurable(false)
       ->group("");
   flags->forces =
-      app->add_option(
-             "--force-new-cluster", flags->force_new_cluster,
-             "create a new cluster from the data of this node alone, if the majority of "
-             "cluster CLUSTER_ID is lost for ever or a backup was restored. The command `check` "
-             "prints the id. This happens once: afterwards the directory belongs to the "
-             "new cluster, and the flag does nothing")
+      app->add_option("--force-new-cluster", flags->force_new_cluster,
+                      "create a new cluster from the data of this node alone, if the majority of "
+                      "cluster CLUSTER_ID is lost for ever or this directory is an old copy. The "
+                      "command `check` "
+                      "prints the id. This happens once: afterwards the directory belongs to the "
+                      "new cluster, and the flag does nothing")
           ->type_name("CLUSTER_ID")
           ->expected(0, 1)
           ->check(CheckClusterId);
@@ -227,8 +227,8 @@ void DescribeRecording(CLI::App* app, NodeFlags* flags) {
       ->type_name("FILE|DIR/");
   app->add_option("--record-bytes", flags->recording.max_bytes,
                   "the size limit of a recording. At the limit, the oldest file (an eighth of the "
-                  "recording) is removed. The rest can be rerun only from the first start of the "
-                  "node that it contains")
+                  "recording) is removed. A rerun must begin at a start of the node, so it skips "
+                  "all that comes before the earliest start that is still recorded")
       ->type_name("BYTES")
       ->check(CLI::Range(uint64_t{1} << 20, uint64_t{1} << 50))
       ->capture_default_str();

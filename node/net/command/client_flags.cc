@@ -114,11 +114,11 @@ void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
                   "servers. No request is cut off; 0 means never")
       ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
       ->capture_default_str();
-  app->add_option(
-         "--stale-if-error-ms", flags->stale_if_error_ms,
-         "while there is no majority, answer HTTP reads that have a session token from data up to "
-         "this age, and keep reporting ready. A session still sees all that it has seen. Off by "
-         "default, because old data may, for example, still show a user as logged in")
+  app->add_option("--stale-if-error-ms", flags->stale_if_error_ms,
+                  "while there is no majority, keep reporting ready, and let HTTP reads with a "
+                  "session token return data up to this old. A session never gets older data than "
+                  "it has seen. Off by "
+                  "default, because old data may, for example, still show a user as logged in")
       ->type_name("MS|any");
   app->add_option("--io-threads", flags->io_threads,
                   "how many threads serve the connections; by default one for every two processors "
