@@ -72,8 +72,19 @@ DRILLS = [
     "mistakes_test",
 ]
 
-# The tests that need other software, or a cluster of their own: the target's name, its needs, and its files.
+# The tests that need other software or a cluster of their own, or that plain tools/test runs: the target's name, its needs, and its
+# files.
 SEPARATE = [
+    (
+        "python_client_test",
+        [],
+        ["python/tests/client_test.py"],
+    ),
+    (
+        "javascript_client_test",
+        ["node"],
+        ["js/tests/client.test.js"],
+    ),
     (
         "python_contention_test",
         [],

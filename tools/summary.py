@@ -4,7 +4,8 @@
 
 EVENTS has Bazel's build events, and STATUS is Bazel's exit status. TESTS has the XML of a query for all tests among the
 targets. Each of those tests must have run, unless one of its tags or an option of the user excludes it. RULES has
-the XML of all rules, one of which must run each file of tests in the tree. If RULES is empty, that is not checked.
+the XML of all rules, one of which must run each file of tests in the tree. Tests among these rules that are not among
+the targets count as left out. If RULES is empty, neither applies.
 """
 
 import json
@@ -41,9 +42,11 @@ def skips_in(result: dict[str, Any]) -> Iterator[str]:
             yield from (line.strip() for line in log if SKIP.search(line))
 
 
-def tags_by_test(path: str) -> dict[str, set[str]]:
-    return {rule.attrib["name"]: {tag.attrib["value"] for tag in rule.findall("list[@name='tags']/string")}
-            for rule in ElementTree.parse(path).iter("rule")}
+def tags_by_test(query: ElementTree.Element) -> dict[str, set[str]]:
+    """Leaves out the transcripts that run as part of their folder's test (see harness/golden.bzl)."""
+    tests = {rule.attrib["name"]: {tag.attrib["value"] for tag in rule.findall("list[@name='tags']/string")}
+             for rule in query.iter("rule") if rule.attrib["class"].endswith("_test")}
+    return {label: tags for label, tags in tests.items() if "replayed-by-suite" not in tags}
 
 
 class Summary:
@@ -79,33 +82,37 @@ class Summary:
         elif skip.startswith("SKIPPED: "):
             self.skipped.setdefault(label, skip.removeprefix("SKIPPED: "))
 
-    def account_for(self, tests: dict[str, set[str]]) -> list[str]:
+    def account_for(self, tests: dict[str, set[str]], tests_in_tree: dict[str, set[str]]) -> list[str]:
         """Fails each test that has not run for no known reason. Returns lines about the other tests that have not run."""
         filters = [tag for tag in self.options.get("--test_tag_filters", "").split(",") if tag]
         excluded = {tag[1:] for tag in filters if tag[0] == "-"}
         is_narrowed = any(tag[0] != "-" for tag in filters) or any(map(self.options.get, OTHER_FILTERS))
-        slow = filtered = 0
+        others = [tests_in_tree[label] for label in tests_in_tree.keys() - tests.keys()]
+        filtered = 0
         for label in sorted(tests.keys() - self.passed - self.failed - self.broken):
             tags = tests[label]
-            if "replayed-by-suite" in tags:  # see harness/golden.bzl
-                continue
             if tags & excluded & SLOW_TAGS:
-                slow += 1
+                others.append(tags)
             elif tags & excluded or is_narrowed:
                 filtered += 1
             else:
                 print(f"did not run, although no filter names one of its tags: {label}")
                 self.failed.add(label)
-        lines = [(slow, "slow test{} left out; `tools/test --config=full` runs all tests"),
+        quicker = sum("full" not in tags for tags in others)
+        way = f"`tools/test //...` runs {quicker} of them, and " if quicker else ""
+        lines = [(len(others), "test{} left out; " + way + "`tools/test --config=full` runs all tests"),
                  (filtered, "test{} left out by your filters")]
         return [f"{count} {text.format(' was' if count == 1 else 's were')}" for count, text in lines if count]
 
     def finish(self, status: int, tests_path: str, rules_path: str) -> int:
         self.failed |= self.selected & self.broken
         has_finished = status in (0, 3, 4)  # all passed, some failed, or none was selected
-        left_out = self.account_for(tags_by_test(tests_path)) if has_finished else []
-        if has_finished and Path(rules_path).stat().st_size:
-            for path, reason in unrun_tests(Path(), ElementTree.parse(rules_path).getroot()):
+        left_out = []
+        if has_finished:
+            rules = ElementTree.parse(rules_path).getroot() if Path(rules_path).stat().st_size else None
+            left_out = self.account_for(tags_by_test(ElementTree.parse(tests_path).getroot()),
+                                        {} if rules is None else tags_by_test(rules))
+            for path, reason in [] if rules is None else unrun_tests(Path(), rules):
                 print(f"{reason}: {path}")
                 self.failed.add(path)
         self.passed -= self.failed | self.skipped.keys()

@@ -1,4 +1,4 @@
-"""What tools/test installs, and what it makes of tests that have not run. Bazel and tools/setup are stand-ins."""
+"""What tools/test installs and selects, and what it makes of tests that have not run. Bazel and tools/setup are stand-ins."""
 import json
 import shutil
 import subprocess
@@ -9,7 +9,7 @@ from rig.programs import temporary_folder, write_program
 STAND_INS = {
     "setup": 'echo "setup $*" >>calls',
     "which_bazel": "echo tools/bazel",
-    "bazel": '[ "$1" != query ] || exec cat tests\n'
+    "bazel": '[ "$1" != query ] || if [ "$3" = //... ]; then exec cat rules; else exec cat tests; fi\n'
              'echo "$*" >arguments; for word; do case $word in --build_event_json_file=*) cp events "${word#*=}" ;; esac; done',
 }
 SKIPPED_CASES = ["[  SKIPPED ] File.KeepsOwner (2 ms)", "OK (skipped=1)", "# skipped 2", "ℹ skipped 1", "..SKIPPED: no nginx"]
@@ -24,11 +24,16 @@ class Summary(unittest.TestCase):
         for name, text in STAND_INS.items():
             write_program(self.dir / "tools" / name, f"#!/bin/sh\n{text}\n")
 
-    def summary(self, log, *arguments, status=0, not_run=(), options=()):
-        """Returns what tools/test prints if one test passes with this log. `not_run` has one tag of each other test."""
-        rules = (f'<rule class="sh_test" name="//a:{tag}"><list name="tags"><string value="{tag}"/></list></rule>'
-                 for tag in ("test", *not_run))
-        (self.dir / "tests").write_text(f"<query>{''.join(rules)}</query>")
+    def summary(self, log, *arguments, status=0, not_run=(), elsewhere=(), options=()):
+        """Returns what tools/test prints if one test passes with this log.
+
+        `not_run` has one tag of each other test among the targets, and `elsewhere` of each test in the rest of the tree.
+        """
+        rules = ""
+        for name, package, tags in ("tests", "a", ("test", *not_run)), ("rules", "b", elsewhere):
+            rules += "".join(f'<rule class="sh_test" name="//{package}:{tag}"><list name="tags"><string value="{tag}"/></list></rule>'
+                             for tag in tags)
+            (self.dir / name).write_text(f'<query>{rules}<rule class="cc_library" name="//{name}:library"/></query>')
         (self.dir / "log").write_text(f"first line\n{log}\n", encoding="utf-8")
         test = {"label": "//a:test"}
         output = {"name": "test.log", "uri": (self.dir / "log").as_uri()}
@@ -55,7 +60,36 @@ class Summary(unittest.TestCase):
     def test_the_slow_tests_are_counted_with_a_way_to_run_them(self):
         options = ["--test_tag_filters=-full", "--test_tag_filters=-slow,-mutant"]
         self.assertRegex(self.summary("", not_run=["slow", "mutant", "replayed-by-suite"], options=options),
-                         "^2 slow tests were left out.*--config=full.*\n1 passed, 0 failed\n$")
+                         "^2 tests were left out.*--config=full.*\n1 passed, 0 failed\n$")
+
+    def test_the_tests_beyond_the_main_ones_are_counted_with_the_ways_to_run_them(self):
+        said = self.summary("", not_run=["slow"], elsewhere=["small", "full", "replayed-by-suite"], options=["--test_tag_filters=-slow"])
+        self.assertEqual(said, "3 tests were left out; `tools/test //...` runs 2 of them, and `tools/test --config=full` runs all "
+                               "tests\n1 passed, 0 failed\n")
+        self.assertEqual(self.summary("", "//...", not_run=["full"], options=["--test_tag_filters=-full"]),
+                         "1 test was left out; `tools/test --config=full` runs all tests\n1 passed, 0 failed\n")
+
+    def selection(self, *arguments):
+        """Returns whether Bazel is told to leave out the slow tests, and the targets."""
+        self.summary("", *arguments)
+        options, _, targets = (self.dir / "arguments").read_text().partition(" -- ")
+        return "--test_tag_filters=-extended,-full,-mutant,-slow" in options, targets.split()
+
+    def test_only_the_main_tests_run_by_default(self):
+        for arguments in [], ["--jobs=1"], ["--config=ci", "--test_output=all"]:
+            without_slow, targets = self.selection(*arguments)
+            self.assertTrue(without_slow)
+            self.assertIn("//testdata:transcripts", targets)
+            self.assertNotIn("//...", targets)
+
+    def test_options_that_choose_tests_choose_among_all_tests(self):
+        for option in ("--clients", "--config=full", "--config full", "--config=asan", "--config=tsan", "--config=hosts",
+                       "--test_filter=Log.*", "--test_tag_filters=mutant", "--test_size_filters small"):
+            self.assertEqual(self.selection("--jobs=1", *option.split()), (True, ["//..."]), option)
+
+    def test_named_targets_run_even_if_they_are_slow(self):
+        for targets in ["//..."], ["//a:test", "-//a:other"]:
+            self.assertEqual(self.selection(*targets), (False, targets))
 
     def test_a_test_fails_if_no_tag_explains_why_the_test_did_not_run(self):
         for tag in "external", "manual", "slow":
