@@ -88,7 +88,7 @@ class Parity(FleetTest):
         self.assertEqual({request["type"] for request in tried}, {*known, "nothing"})
         listed = subprocess.check_output([CLIENT, "--help"], text=True).partition("Everyday commands:")[2]
         commands = COMMANDS + WRITING_COMMANDS + REFUSED_COMMANDS + DESCRIBING_COMMANDS
-        self.assertEqual({command.split()[0] for command in commands}, set(re.findall(r"^  (\S+)", listed, re.MULTILINE)))
+        self.assertEqual({command.split()[0] for command in commands}, set(re.findall(r"^  ([a-z]\S*)", listed, re.MULTILINE)))
 
     def test_requests_get_the_same_replies(self):
         both = self.sidecar, self.follower
