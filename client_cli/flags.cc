@@ -64,16 +64,12 @@ constexpr char kFooter[] =
     "keeps entries from a follower, and `help` lists the other faults.\n\n"
     "If stdout is not a terminal, a single command prints only the value that was read, the\n"
     "session's token after a write, or the outcome after `fate`.\n\n"
-    "Exit status:\n"
-    "  0  every command succeeded, which includes a read that finds no key\n"
-    "  1  a command failed\n"
-    "  2  the flags or a single command are malformed\n"
-    "  3  the cluster does not start, or no node can be reached\n"
-    "  4  the outcome is unknown or incomplete. For example, a write may have happened, its\n"
-    "     session token could not be saved, or a change of the members is still running\n"
-    "  8  the system refuses memory or file descriptors\n"
-    "After several commands, it is the highest of their statuses. `help lock` and `help backup`\n"
-    "explain further ones.";
+    "Exit status: 0 if every command succeeded, which includes a read that finds no key. 1 if a\n"
+    "command failed. 2 if the flags or a single command are malformed. 3 if the cluster does not\n"
+    "start, or no node can be reached. 4 if the outcome is unknown or incomplete: for example, a\n"
+    "write may have happened, its session token could not be saved, or a change of the members\n"
+    "is still running. 8 if the system refuses memory or file descriptors. After several\n"
+    "commands, it is the highest of their statuses. `help lock` and `help backup` explain others.";
 
 [[noreturn]] void Refuse(const std::string& why) {
   throw CLI::ValidationError(why, CLI::ExitCodes::ValidationError);
