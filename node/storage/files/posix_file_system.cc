@@ -41,6 +41,12 @@ absl::Status StatusOf(int result, const std::string& action, const std::string& 
   return result == 0 ? absl::OkStatus() : SystemError(errno, action, path);
 }
 
+// Whether the kernel, the file system or a sandbox has refused a call, which then had no effect.
+bool IsUnsupportedOrForbidden(int error) {
+  return error == ENOSYS || error == EOPNOTSUPP || error == EINVAL || error == ESPIPE ||
+         error == EPERM || error == EACCES;
+}
+
 class Descriptor {
  public:
   Descriptor(int number, const std::string& path) : number_(number), path_(path) {}
@@ -176,10 +182,14 @@ class PosixFile final : public File {
     return StatusOf(result, "allocate space for", path());
   }
 
+  // If ext4 cannot allocate blocks for these pages, it may discard the pages and tell only this
+  // call. The system's next sync then succeeds, so the error is kept for that sync.
   void StartWriting(uint64_t offset, uint64_t bytes) override {
-    // The sync will report any error.
-    (void)sync_file_range(descriptor_.number(), static_cast<off64_t>(offset),
-                          static_cast<off64_t>(bytes), SYNC_FILE_RANGE_WRITE);
+    const int result = RetryInterrupted([&] {
+      return sync_file_range(descriptor_.number(), static_cast<off64_t>(offset),
+                             static_cast<off64_t>(bytes), SYNC_FILE_RANGE_WRITE);
+    });
+    if (result != 0 && !IsUnsupportedOrForbidden(errno)) KeepSyncError(errno);
   }
 
   void Uncache() override { (void)posix_fadvise(descriptor_.number(), 0, 0, POSIX_FADV_DONTNEED); }
@@ -192,21 +202,34 @@ class PosixFile final : public File {
 
   absl::Status SyncData() override {
     const int result = RetryInterrupted([&] { return fdatasync(descriptor_.number()); });
-    return StatusOf(result, "sync to disk", path());
+    return StatusOfSync(result);
   }
 
   absl::Status SyncAll() override {
     const int result = RetryInterrupted([&] { return fsync(descriptor_.number()); });
-    return StatusOf(result, "sync to disk", path());
+    return StatusOfSync(result);
   }
 
  private:
+  // A full disk is survivable, so it must not hide an error that is final.
+  void KeepSyncError(int error) {
+    if (sync_error_.ok() || absl::IsResourceExhausted(sync_error_)) {
+      sync_error_ = SystemError(error, "sync to disk", path());
+    }
+  }
+
+  absl::Status StatusOfSync(int result) {
+    if (result != 0) KeepSyncError(errno);
+    return std::exchange(sync_error_, absl::OkStatus());
+  }
+
   absl::Status EndedEarly(uint64_t offset) const {
     return absl::DataLossError(absl::StrCat(path(), " ended while it was read, at byte ", offset,
                                             ". Find out who else writes to it"));
   }
 
   Descriptor descriptor_;
+  absl::Status sync_error_;  // what the next sync returns
 };
 
 // Locks the file and its directory. If somebody removes the file and starts another process, that
