@@ -125,5 +125,19 @@ TEST_F(EarlyWriteTest, TheLogFailsIfABrokenDiskHasLostZerosOfTheSpare) {
   EXPECT_FALSE(MakeAllRoom(node->log.get()).ok());
 }
 
+// Otherwise the records of a recycled segment would stay in the next segment.
+TEST_F(EarlyWriteTest, ZerosWhoseSyncFailedOnAFullDiskAreWrittenAgain) {
+  absl::StatusOr<NodeStorage> node = OpenNode();
+  ASSERT_TRUE(node.ok()) << node.status();
+  next_early_write_error = ENOSPC;
+  ASSERT_EQ(MakeAllRoom(node->log.get()), absl::OkStatus());
+  ASSERT_TRUE(node->log->full());
+  ASSERT_EQ(MakeAllRoom(node->log.get()), absl::OkStatus());
+  EXPECT_FALSE(node->log->full());
+  const std::string spare = ReadFile(dir_ + "/n1/spare");
+  EXPECT_EQ(spare.size(), kSegmentSize);
+  EXPECT_EQ(spare.find_first_not_of('\0'), std::string::npos);
+}
+
 }  // namespace
 }  // namespace tidemark::storage
