@@ -245,6 +245,49 @@ TEST_F(ConversationTest, OnlyATemporaryErrorOfAStreamComesAsAnEvent) {
   EXPECT_TRUE(client_.conversation.over());
 }
 
+// By the HTML standard, a first event without an id erases the reader's position.
+TEST(EventStreamTest, AProblemThatOpensAStreamRepeatsTheReadersPosition) {
+  constexpr std::string_view kHeader = "Last-Event-ID: 9f3a1c20:12:2:5be1c09a\r\n";
+  const struct {
+    std::string_view query;
+    std::string_view header;
+    bool has_position;
+  } readers[] = {{"", kHeader, true},
+                 {"?since=9f3a1c20:7:2:5be1c09a", kHeader, true},
+                 {"?since=9f3a1c20:12:2:5be1c09a", "Last-Event-ID:\r\n", true},
+                 {"?prefix=a&since=9f3a1c20%3A12%3A2%3A5be1c09a&meta", "", true},
+                 {"", "", false},
+                 {"?prefix=since=9f3a1c20:12:2:5be1c09a", "", false}};
+  const protocol::Error outage{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader};
+  const Site site{.node = "n1"};
+  for (const auto& [query, header, has_position] : readers) {
+    for (const bool stops : {false, true}) {
+      SCOPED_TRACE(Concat(query, " ", header, stops ? "at a node that stops" : ""));
+      FakeChannel client(&site);
+      if (stops) client.conversation.Finish(ProblemOf(outage));
+      client.Send(Concat("GET /v1/changes", query, " HTTP/1.0\r\nAccept: text/event-stream\r\n",
+                         header, "\r\n"));
+      if (!stops) client.Answer(outage);
+      const std::string_view id = has_position ? "id: 9f3a1c20:12:2:5be1c09a\n" : "";
+      EXPECT_THAT(client.output, HasSubstr(Concat("\r\n\r\n", id, "event: problem\n")));
+    }
+  }
+}
+
+TEST_F(ConversationTest, AProblemDoesNotRepeatAMalformedPosition) {
+  client_.conversation.Finish(ProblemOf({ErrorCode::kUnavailable, "stops"}));
+  Ask("GET /v1/changes?since=9f3a1c20:12:2:5be1c09a%0A%0Adata:1", "Accept: text/event-stream\r\n");
+  EXPECT_THAT(client_.output, AllOf(HasSubstr("event: problem"), Not(HasSubstr("9f3a1c20"))));
+}
+
+TEST_F(ConversationTest, AStreamThatFailsBeforeItHasCaughtUpSendsItsPosition) {
+  Ask("GET /v1/changes", "Accept: text/event-stream\r\n");
+  client_.Answer(protocol::ChangesOk{{{}, kToken, false}, protocol::ServedByLeader{"n1"}}, kToken);
+  EXPECT_THAT(client_.Take(), HasSubstr("id: 9f3a1c20:12:2:5be1c09a\n"));
+  client_.Answer(protocol::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
+  EXPECT_THAT(client_.Take(), HasSubstr("event: problem"));
+}
+
 TEST_F(ConversationTest, AStreamKeepsItsSessionAndSendsKeepAlivesAtItsPace) {
   Ask("GET /v1/changes?max_wait_ms=1", "Accept: text/event-stream\r\nTidemark-Session: new\r\n");
   AnswerWithAChange(13);

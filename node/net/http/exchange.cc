@@ -9,8 +9,30 @@
 #include "common/base/concat.h"
 #include "node/net/clients/authorize.h"
 #include "node/net/http/head_text.h"
+#include "node/net/http/header_values.h"
+#include "node/net/http/translation.h"
+#include "node/net/http/url.h"
+#include "protocol/session_text.h"
 
 namespace tidemark::http {
+namespace {
+
+// Returns the line "id:" with the position from which `request` resumes, or an empty text. It reads
+// the target itself, because a node that stops or is full refuses before it reads the parameters.
+std::string IdLineOf(const Request& request) {
+  std::string position(request.Find(Header::kLastEventId).value_or(""));
+  std::string_view query = request.target;
+  TakeUntil('?', &query);
+  while (position.empty() && !query.empty()) {
+    std::string_view value = TakeUntil('&', &query);
+    if (TakeUntil('=', &value) != "since") continue;
+    if (!Unescape(value, Plus::kIsSpace, &position).empty()) return "";
+  }
+  if (!IsPrintable(position) || !protocol::ParseSessionText(position).ok()) return "";
+  return Concat("id: ", position, "\n");
+}
+
+}  // namespace
 
 Exchange::Exchange(const Site* site, const Request* request, Channel* channel)
     : site_(site), request_(request), channel_(channel) {}
@@ -77,7 +99,11 @@ void Exchange::Respond(int status, std::string_view content_type, std::string_vi
 void Exchange::Fail(const Problem& problem) {
   // An EventSource reconnects when a stream ends, but never after a status other than 200.
   const bool is_temporary = problem.status == 503 && request_->method == "GET";
-  if (wants_events_ && (in_body() || (is_temporary && BeginEvents()))) {
+  if (wants_events_ && !in_body() && is_temporary && BeginEvents()) {
+    // By the HTML standard, a first event without an id erases the reader's position.
+    WriteEvents(IdLineOf(*request_));
+  }
+  if (wants_events_ && in_body()) {
     WriteEvents(Concat("event: problem\ndata: ", JsonOf(problem), "\n\n"));
     return EndBody();
   }

@@ -143,7 +143,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     if (ok.page.complete && (events.empty() || !has_caught_up)) {
       AppendEvent(ok.page.since, {}, &events);
       next().max_wait = keep_alive_;
-    } else if (events.empty() && has_caught_up) {
+    } else if (events.empty()) {
       // A keep-alive would say that nothing is missing. The next event, probably a problem, takes
       // this id.
       events = "id: ";
