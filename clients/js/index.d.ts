@@ -268,6 +268,8 @@ export class Client {
    * counts as 0. `ttlMs` applies only if the key has no lifetime.
    */
   increment(key: string, by?: number | bigint, options?: WriteOptions): Promise<number | bigint>;
+  /** Makes the key expire `ttlMs` from now, and keeps its value. Returns whether the key existed. */
+  expire(key: string, ttlMs: number, options?: SessionOption): Promise<boolean>;
   /** Deletes the key and returns its value, or undefined if it was missing. Only one caller gets the value. */
   take<T = any>(key: string, options?: SessionOption): Promise<T | undefined>;
   /** Writes and returns what `change` makes of the value. After a conflict, `change` is called again. */

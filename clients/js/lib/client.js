@@ -158,6 +158,13 @@ class Client {
     return value;
   }
 
+  /** @param {string} key @param {number} ttlMs @param {import("../index.js").SessionOption} [options] */
+  async expire(key, ttlMs, options) {
+    if (typeof ttlMs !== "number") throw new TypeError("the ttlMs of expire() must be a number of milliseconds");
+    const [result] = await this.txn([["set_ttl", text(key, "a key"), ttlMs]], options);
+    return result.length > 2;
+  }
+
   /** @param {string} key @param {import("../index.js").SessionOption} [options] */
   async take(key, options) {
     const [[, , value]] = await this.txn([["delete", text(key, "a key")]], options);

@@ -1,5 +1,5 @@
 "use strict";
-// Batch reads, counters, take, update and deletePrefix.
+// Batch reads, counters, expire, take, update and deletePrefix.
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
@@ -46,6 +46,32 @@ test("increment neither rounds nor overflows", async (t) => {
   assert.equal(await db.get(key), 1);
   await db.put(key, "1");
   await assert.rejects(db.increment(key), { name: "NoEffect", reason: "not_an_integer" });
+});
+
+test("expire replaces the lifetime, keeps the value, and creates no key", async (t) => {
+  const { db, key } = await fixture(t);
+  assert.deepEqual([await db.expire(key, HOUR), await db.read(key)], [false, undefined]);
+  await db.put(key, null);
+  for (const hours of [2, 5, 1]) {
+    const session = new Session();
+    assert.deepEqual([await db.expire(key, hours * HOUR, { session }), session.wrote], [true, true]);
+    const { value, ttlMs } = await db.read(key, { session });
+    assert.deepEqual([value, Math.round(ttlMs / HOUR)], [null, hours]);
+  }
+});
+
+test("expire refuses what put refuses, and a missing lifetime", async (t) => {
+  const { db, key } = await fixture(t);
+  const { version } = await db.put(key, 1);
+  for (const ttlMs of [0, -1, 1.5, 2 ** 60]) {
+    await assert.rejects(db.put(key, 2, { ttlMs }), NoEffect);
+    await assert.rejects(db.expire(key, ttlMs), NoEffect);
+  }
+  for (const ttlMs of [undefined, null, NaN, Infinity, "60", { ttlMs: HOUR }]) {
+    await assert.rejects(db.expire(key, ttlMs), TypeError);
+  }
+  await assert.rejects(db.expire(1, HOUR), TypeError);
+  assert.equal((await db.read(key)).version, version);
 });
 
 test("one caller takes a value, even null, and even if its answer is lost", async (t) => {

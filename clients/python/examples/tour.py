@@ -12,6 +12,7 @@ with tidemark.Client(endpoints) as db, tidemark.session() as session:
     entry = db.put("tour/theme", "dark")
     db.compare_and_set("tour/theme", entry, "light", ttl=60)
     print("changes:", next(changes).value, next(changes).value)
+    db.expire("tour/theme", 600)
     print("scan:", [(entry.key, entry.value) for entry in db.scan("tour/")])
     print("mirror:", db.mirror("tour/").get("tour/theme"))
 

@@ -75,6 +75,33 @@ class Atomic(Case):
         self.assertEqual([self.db.take(self.key, MISSING), self.db.take(self.key, MISSING), self.db.take(self.key)],
                          [None, MISSING, None])
 
+    def test_expire_replaces_the_lifetime_and_keeps_the_value(self):
+        self.db.put(self.key, None)
+        for ttl, hours in (2 * HOUR, 2), (datetime.timedelta(hours=5), 5), (HOUR + 0.5, 1):
+            self.assertIs(self.db.expire(self.key, ttl), True)
+            self.assertEqual((self.db.get(self.key, MISSING), self.hours(self.key)), (None, hours))
+
+    def test_expire_creates_no_key(self):
+        self.assertIs(self.db.expire(self.key, HOUR), False)
+        self.assertIsNone(self.db.read(self.key))
+
+    def test_expire_is_a_write_of_its_session(self):
+        self.db.put(self.key, 1)
+        self.hold_n3()
+        self.db.expire(self.key, HOUR, session=(session := Session("new")))
+        late = self.client(self.cluster.endpoints[::-1], max_staleness=HOUR, timeout=10)
+        self.assertEqual((session.wrote, round(late.read(self.key, session=session).ttl / HOUR)), (True, 1))
+
+    def test_expire_refuses_what_put_refuses(self):
+        entry = self.db.put(self.key, 1)
+        for error, key, ttl in [(tidemark.NoEffect, self.key, 0), (tidemark.NoEffect, self.key, 2**60),
+                                (ValueError, self.key, -1), (ValueError, self.key, "60"), (ValueError, self.key, True),
+                                (ValueError, self.key, float("inf")), (TypeError, 1, HOUR)]:
+            self.assertRaises(error, self.db.put, key, 2, ttl=ttl)
+            self.assertRaises(error, self.db.expire, key, ttl)
+        self.assertRaisesRegex(ValueError, "ttl must be", self.db.expire, self.key, None)
+        self.assertEqual(self.db.read(self.key).version, entry.version)
+
     def test_the_operations_of_a_transaction(self):
         key, other, hour = self.key, self.other, datetime.timedelta(hours=1)
         self.assertEqual(

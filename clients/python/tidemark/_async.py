@@ -122,6 +122,10 @@ class AsyncClient(BaseClient):
         """Adds to an integer, or to 0, and returns the sum. `ttl` applies only if the key has no lifetime yet."""
         return await run_async(self._operations.increment(key, by, ttl, chosen(session)))
 
+    async def expire(self, key: str, ttl: Duration, *, session: Session | None = None) -> bool:
+        """Makes the key expire `ttl` seconds from now, and keeps its value. Returns whether the key existed."""
+        return await run_async(self._operations.expire(key, ttl, chosen(session)))
+
     async def take(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Deletes the key and returns its value, or `default` if it does not exist. Only one caller gets the value."""
         return await run_async(self._operations.take(key, default, chosen(session)))

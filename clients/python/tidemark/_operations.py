@@ -304,6 +304,10 @@ class Operations:
             operations.append(("set_ttl_if_none", key, milliseconds(ttl, "ttl")))
         return (yield from self.txn(operations, session))[0][2]
 
+    def expire(self, key: str, ttl: Duration, session: Session) -> Steps[bool]:
+        result, = yield from self.txn([("set_ttl", _key(key), milliseconds(ttl, "ttl"))], session)
+        return len(result) > 2
+
     def take(self, key: str, default: Any, session: Session) -> Steps[Any]:
         result, = yield from self.txn([("delete", _key(key))], session)
         return result[2] if len(result) > 2 else default

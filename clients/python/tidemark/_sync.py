@@ -150,6 +150,10 @@ class Client(BaseClient):
         """Adds to an integer, or to 0, and returns the sum. `ttl` applies only if the key has no lifetime yet."""
         return run(self._operations.increment(key, by, ttl, chosen(session)))
 
+    def expire(self, key: str, ttl: Duration, *, session: Session | None = None) -> bool:
+        """Makes the key expire `ttl` seconds from now, and keeps its value. Returns whether the key existed."""
+        return run(self._operations.expire(key, ttl, chosen(session)))
+
     def take(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Deletes the key and returns its value, or `default` if it does not exist. Only one caller gets the value."""
         return run(self._operations.take(key, default, chosen(session)))
