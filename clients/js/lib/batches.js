@@ -15,7 +15,15 @@ const { Session } = require("./session.js");
  * @typedef {import("./reads.js").How} How
  * @typedef {Awaited<ReturnType<import("./reads.js").Reads["batch"]>>} Reply
  * @typedef {{item: any, reply: Reply, judged: Token[]}} Answer
- * @typedef {{key: string, held: Token[], how: How, finish: (answer?: Answer, error?: unknown) => void}} Read
+ *
+ * @typedef {object} Read
+ * @property {string} key
+ * @property {Token[]} held
+ * @property {How} how
+ * @property {number} deadline
+ * @property {(answer?: Answer) => void} resolve without an answer, the read is sent alone
+ * @property {(error: Error) => void} reject
+ * @property {(() => void) | undefined} abort the listener of the read's signal
  *
  * Reads that demand the same, but for their index. `kind` is what a batch of them sends as its session:
  * - "none": nothing, so it is linearizable.
@@ -38,6 +46,14 @@ function lacksBatches(error) {
   return error.reason === "level_too_low" || (error.code === undefined && error.problem.status !== undefined);
 }
 
+/** @param {Read} read @param {Answer} [answer] @param {unknown} [error] of the batch */
+function finish({ how, deadline, resolve, reject, abort }, answer, error) {
+  if (abort) how.signal?.removeEventListener("abort", abort);
+  const isOver = error instanceof Unavailable && performance.now() >= deadline;
+  if (isOver) reject(new Unavailable(error.message, error.problem));
+  else resolve(answer);
+}
+
 /** @param {Group["kind"]} kind @param {Read[]} reads */
 function sessionOf(kind, reads) {
   if (kind !== "highest") return new Session(kind === "new" ? "new" : undefined);
@@ -46,8 +62,8 @@ function sessionOf(kind, reads) {
 
 class Batches {
   #send;
-  /** @type {Map<string, Group>} */
-  #groups = new Map();
+  /** The reads that have started in this iteration of the event loop. @type {Read[]} */
+  #reads = [];
   #pausedUntil = 0;
   /** That of the last reply. @type {string | undefined} */
   #line;
@@ -96,55 +112,63 @@ class Batches {
   read(key, how, deadline) {
     const { session, signal } = how;
     const held = session._held();
-    const [token] = held;
-    const isPlain = held.length < 2 && token?.index !== 0 && !session._isUnsure() && key.length <= MAX_KEY_LENGTH;
+    const isPlain = held.length < 2 && held[0]?.index !== 0 && !session._isUnsure() && key.length <= MAX_KEY_LENGTH;
     if (!isPlain || signal?.aborted || performance.now() < this.#pausedUntil) return undefined;
-    const kind = token && !this.#isOfHistory(token) ? "highest" : token || session._isNew ? "new" : "none";
-    const within = this.#prefixes.filter((prefix) => key.startsWith(prefix));
-    const name = `${kind === "highest" ? token.line : kind} ${how.maxStalenessMs} ${how.staleIfErrorMs} ${within}`;
-    if (!this.#groups.size) setImmediate(() => this.#flush());
-    const group = this.#groups.get(name) ?? { kind, reads: [] };
-    this.#groups.set(name, group);
+    if (!this.#reads.length) setImmediate(this.#flush);
     return new Promise((resolve, reject) => {
-      /** @type {Read["finish"]} */
-      const finish = (answer, error) => {
-        signal?.removeEventListener("abort", abort);
-        const isOver = error instanceof Unavailable && performance.now() >= deadline;
-        if (isOver) reject(new Unavailable(error.message, error.problem));
-        else resolve(answer);
-      };
-      const abort = () => finish();
-      signal?.addEventListener("abort", abort);
-      group.reads.push({ key, held, how, finish });
+      const abort = signal ? () => finish(read) : undefined;
+      /** @type {Read} */
+      const read = { key, held, how, deadline, resolve, reject, abort };
+      if (abort) signal?.addEventListener("abort", abort);
+      this.#reads.push(read);
     });
   }
 
-  #flush() {
-    for (const { kind, reads } of this.#groups.values()) {
+  #flush = () => {
+    const all = this.#reads;
+    this.#reads = [];
+    if (all.length === 1) return finish(all[0]);
+    for (const { kind, reads } of this.#grouped(all)) {
       for (let i = 0; i < reads.length; i += MAX_KEYS) this.#answer(kind, reads.slice(i, i + MAX_KEYS));
     }
-    this.#groups.clear();
+  };
+
+  /** @param {Read[]} reads */
+  #grouped(reads) {
+    /** @type {Map<string, Group>} */
+    const groups = new Map();
+    for (const read of reads) {
+      const { key, held: [token], how } = read;
+      const kind = token && !this.#isOfHistory(token) ? "highest" : token || how.session._isNew ? "new" : "none";
+      const within = this.#prefixes.filter((prefix) => key.startsWith(prefix));
+      const name = `${kind === "highest" ? token.line : kind} ${how.maxStalenessMs} ${how.staleIfErrorMs} ${within}`;
+      const group = groups.get(name) ?? { kind, reads: [] };
+      groups.set(name, group);
+      group.reads.push(read);
+    }
+    return groups.values();
   }
 
   /** @param {Group["kind"]} kind @param {Read[]} reads */
   async #answer(kind, reads) {
-    if (reads.length === 1) return reads[0].finish();
+    if (reads.length === 1) return finish(reads[0]);
     let reply;
     try {
       reply = await this.#ask(kind, reads);
     } catch (error) {
       if (lacksBatches(error)) this.#pausedUntil = performance.now() + PAUSE_MS;
-      return reads.forEach(({ finish }) => finish(undefined, error));
+      return reads.forEach((read) => finish(read, undefined, error));
     }
     // Only the first batch can meet a lazy replica. Its bound, or another read's token, would hide a mistake.
-    if ("tidemark-lazy" in reply.headers) return reads.forEach(({ finish }) => finish());
+    if ("tidemark-lazy" in reply.headers) return reads.forEach((read) => finish(read));
     const position = reply.token;
     this.notePosition(position, reply.judged);
-    for (const [i, { held, how, finish }] of reads.entries()) {
+    for (const [i, read] of reads.entries()) {
+      const { held, how } = read;
       const isCovered = position &&
         (kind === "highest" || held.every((token) => this.#isOfHistory(token) && token.index <= position.index));
       if (isCovered) how.session._advance(held, position);
-      finish(isCovered ? { item: reply.body.items[i], reply, judged: held } : undefined);
+      finish(read, isCovered ? { item: reply.body.items[i], reply, judged: held } : undefined);
     }
   }
 

@@ -21,7 +21,6 @@ const { Trust } = require("./trust.js");
  * @typedef {object} Request
  * @property {string} method
  * @property {string} target
- * @property {string} [pathTarget] `target` with the key in the path, for an endpoint that lacks the route /v1/key
  * @property {string} [body]
  * @property {boolean} [writes]
  * @property {Headers} [condition]
@@ -42,7 +41,10 @@ const { Trust } = require("./trust.js");
  * @property {Writer} [writer] use this writer instead of the client's current one
  *
  * In a reply, `judged` holds the tokens that the session had before the call. `token` covers all of those tokens.
- * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[]}} Reply
+ * `Reads` sets `mark` if the reply is older than its staleness bound.
+ * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[],
+ *   mark?: Mark}} Reply
+ * @typedef {{stale: true, ageMs: number | undefined}} Mark
  *
  * @typedef {import("./attempts.js").Outcome} Outcome
  * @typedef {import("./tries.js").Try & {result: import("./tries.js").Result}} Ended
@@ -60,7 +62,7 @@ const { Trust } = require("./trust.js");
 
 const LOCAL_ENDPOINT = "127.0.0.1:7410";
 // A linearizable read of the key "", which a node judges even if the access token is restricted to a prefix.
-const PROBE = { method: "GET", target: "/v1/key?key=&max_staleness_ms=0", pathTarget: "/v1/keys/?max_staleness_ms=0" };
+const PROBE = { method: "GET", target: "/v1/key?key=&max_staleness_ms=0" };
 // These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
 const OUTCOMES = [14, 20, 22];
 const MISSING = 20;
@@ -90,7 +92,7 @@ function understand({ status, headers, body: text }, writes) {
   } catch {
     return {};
   }
-  const reply = { found: status === 200, headers, body, token, judged: [] };
+  const reply = { found: status === 200, headers, body, token, judged: [], mark: undefined };
   if (reply.found) return writes && body?.commit_index === undefined ? {} : { reply };
   const isProblem = headers["content-type"]?.startsWith("application/problem+json");
   if (!isProblem || !["none", "unknown"].includes(body?.effect)) return {};
@@ -101,6 +103,15 @@ function understand({ status, headers, body: text }, writes) {
 function wrongPortIn(answer) {
   if (!/^\{"body": \{"type": "error"/.test(String(answer))) return undefined;
   return "this port of the node does not speak HTTP; its HTTP port (--http-listen) is 7410 by default";
+}
+
+/** @param {Request} request */
+const usesKeyRoute = ({ target }) => target.startsWith("/v1/key?");
+
+/** Moves the key into the path, for an endpoint that lacks the route /v1/key. @param {string} target */
+function withKeyInPath(target) {
+  const [key, ...others] = target.slice("/v1/key?key=".length).split("&");
+  return `/v1/keys/${key.replaceAll(".", "%2E")}${others.length ? "?" : ""}${others.join("&")}`;
 }
 
 /** Whether a healthy node serves it by itself and at once, if it has a session token. @param {Request} request */
@@ -163,7 +174,9 @@ class Caller {
     const deadline = request.deadline ?? this.deadlineOf(request);
     let isProbed = false;
     for (;;) {
-      const [doubts, isUnsure, held] = [session._doubts, session._isUnsure(), session._held()];
+      const doubts = session._doubts;
+      const isUnsure = session._isUnsure();
+      const held = session._held();
       let reply;
       try {
         let token = held.length > 1 ? await this.#judge(held, request, deadline) : held[0];
@@ -307,7 +320,8 @@ class Caller {
    */
   async #try(request, own, deadline) {
     const { waitsMs = 0, hasFallback = false, signal } = request;
-    const [routing, patienceMs] = [this.#routing, this.#timeoutOf(request) / 5];
+    const routing = this.#routing;
+    const patienceMs = this.#timeoutOf(request) / 5;
     const kind = request.writes ? "write" : request.opens ? "open" : "read";
     signal?.throwIfAborted();
     let now = performance.now();
@@ -319,7 +333,8 @@ class Caller {
     const isUrgent = Boolean(request.urgentMs);
     const attempts = new Attempts(routing.router, { kind, deadline, patienceMs, waitsMs, hasFallback, isUrgent },
       Math.random);
-    const [found, tries] = [new Findings(), new Tries(routing, attempts, request)];
+    const found = new Findings();
+    const tries = new Tries(routing, attempts, request);
     try {
       while (!attempts.isOver(now)) {
         signal?.throwIfAborted();
@@ -365,9 +380,10 @@ class Caller {
    * @param {Tries} tries @param {Findings} found
    */
   #start(request, headers, attempt, endpoint, slots, isFallback, tries, found) {
-    const [{ at, began }, { router }] = [attempt, this.#routing];
+    const { at, began } = attempt;
+    const { router } = this.#routing;
     const lacksKeyRoute = found.lackKeyRoute?.has(endpoint) || began < endpoint.usesPathsUntil;
-    const byPath = Boolean(request.pathTarget && lacksKeyRoute);
+    const byPath = lacksKeyRoute && usesKeyRoute(request);
     const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
     const dial = new Dial(tries.takenAddresses(began));
     const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy, dial, isFallback };
@@ -392,7 +408,8 @@ class Caller {
     if (found.problem?.reason === "token_other_cluster") this.#routing.hurry(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;
-    const [{ at, began }, { router }] = [ended.attempt, this.#routing];
+    const { at, began } = ended.attempt;
+    const { router } = this.#routing;
     if (request.writes) {
       router.wroteAt = performance.now();
     } else if ("tidemark-stale" in reply.headers) {
@@ -405,7 +422,7 @@ class Caller {
 
   /** Returns the request as this try sends it. @param {Request} request @param {import("./tries.js").Try} one */
   #adapted(request, { byPath, withStale, wasLazy }) {
-    let target = byPath ? String(request.pathTarget) : request.target;
+    let target = byPath ? withKeyInPath(request.target) : request.target;
     if (withStale) target += `${target.includes("?") ? "&" : "?"}stale_if_error_ms=${request.staleIfErrorMs}`;
     if (request.hasSoftBound && wasLazy) target = target.replace(/&max_staleness_ms=\d+/, "");
     return target === request.target ? request : { ...request, target };
@@ -431,7 +448,7 @@ class Caller {
       if (found.lackKeyRoute?.has(endpoint)) endpoint.usesPathsUntil = performance.now() + OLDER_NODE_MS;
       return reply;
     }
-    if (result.status === 404 && request.pathTarget && !byPath) {
+    if (result.status === 404 && usesKeyRoute(request) && !byPath) {
       (found.lackKeyRoute ??= new Set()).add(endpoint);
       // A 404 without a node's error body comes from a proxy, so the request has reached no node.
       found.mayHaveEffect = problem?.effect === "unknown";

@@ -8,7 +8,7 @@ const { Follower } = require("./follower.js");
 const { stringify } = require("./json.js");
 const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
-const { Reads, checkOnStale, checkStaleIfError, entryOf, noOthers, targetsOf, text } = require("./reads.js");
+const { Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, text } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
 const { markClasses } = require("./shared.js");
 const { update } = require("./update.js");
@@ -19,8 +19,9 @@ const { update } = require("./update.js");
  */
 
 /** @param {ReadOptions} options @returns {import("./reads.js").How} */
-function howOf({ session, maxStalenessMs, signal, staleIfErrorMs, onStale, ...rest }) {
-  noOthers(rest);
+function howOf(options) {
+  const { session, maxStalenessMs, signal, staleIfErrorMs, onStale } = options;
+  noOthers(options, "session", "maxStalenessMs", "signal", "staleIfErrorMs", "onStale");
   checkStaleIfError(staleIfErrorMs);
   checkOnStale(onStale);
   return { session: chosen(session), maxStalenessMs, signal, staleIfErrorMs, onStale };
@@ -117,8 +118,8 @@ class Client {
   async put(key, value, options = {}) {
     const { ttlMs, session, ...rest } = options;
     noOthers(rest, "ifVersion", "ifAbsent");
-    const { target, pathTarget } = targetsOf(key, { ttl_ms: ttlMs });
-    const request = { method: "PUT", target, pathTarget, body: stringify(value), condition: conditionOf(options) };
+    const target = keyTarget(key, { ttl_ms: ttlMs });
+    const request = { method: "PUT", target, body: stringify(value), condition: conditionOf(options) };
     return entryOf(key, value, (await this.#write(request, session)).headers, ttlMs);
   }
 
@@ -126,7 +127,8 @@ class Client {
   async delete(key, options = {}) {
     const { session, ...rest } = options;
     noOthers(rest, "ifVersion");
-    return (await this.#write({ method: "DELETE", ...targetsOf(key), condition: conditionOf(options) }, session)).found;
+    const request = { method: "DELETE", target: keyTarget(key), condition: conditionOf(options) };
+    return (await this.#write(request, session)).found;
   }
 
   /**
@@ -278,9 +280,9 @@ class Client {
   }
 
   /** @param {Request} request @param {unknown} given */
-  #write({ method, target, pathTarget, body, condition }, given) {
+  #write({ method, target, body, condition }, given) {
     const session = chosen(given);
-    return session._track(this.#caller.call({ method, target, pathTarget, body, condition, writes: true }, session));
+    return session._track(this.#caller.call({ method, target, body, condition, writes: true }, session));
   }
 }
 

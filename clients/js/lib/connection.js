@@ -17,6 +17,14 @@ const { ResponseParser } = require("./response_parser.js");
  * @property {() => unknown} [onTimeout] if it is given, the exchange stays open after its timeout
  * @property {import("./fallbacks.js").Dial} [dial] is kept up to date by the exchange
  * @property {() => boolean} [cancel] is set by the exchange, and returns whether the request may have arrived
+ *
+ * @typedef {object} Pending the request that the connection carries
+ * @property {string} text
+ * @property {AbortSignal | undefined} signal
+ * @property {Handle} handle
+ * @property {NodeJS.Timeout} timer
+ * @property {ResponseParser} parser
+ * @property {(result: Response | Broken) => void} resolve
  */
 
 class Connection {
@@ -31,7 +39,7 @@ class Connection {
   #onIdle;
   // Until then the socket gets no byte. That is the proof that a request was not sent, whatever the runtime buffers.
   #isConnected = false;
-  /** @type {{send: () => void, parser: ResponseParser, finish: (result: Response | Broken) => void} | undefined} */
+  /** @type {Pending | undefined} */
   #request;
 
   /**
@@ -45,10 +53,10 @@ class Connection {
       if (!this.#request) return;
       this.#isConnected = true;
       socket.setNoDelay(true).setKeepAlive(true, 1000);
-      this.#request.send();
+      this.#send(this.#request);
     });
-    socket.on("data", (bytes) => this.#receive(bytes));
-    socket.on("end", () => this.#receive());
+    socket.on("data", (bytes) => this.receive(bytes)); // unless the socket has the option `onread`
+    socket.on("end", () => this.receive());
     socket.on("error", (error) => this.#fail(error));
     socket.on("close", () => this.#fail(new Error("the connection was closed")));
   }
@@ -64,39 +72,23 @@ class Connection {
    */
   exchange(text, { signal, inBackground }, timeoutMs, handle) {
     return new Promise((resolve) => {
-      const abort = () => this.#fail(new Error("the call was aborted"), { sent: true });
-      const timeOut = () => this.#fail(new Error("no answer in time"), { timedOut: true });
-      const timer = setTimeout(handle.onTimeout ?? timeOut, timeoutMs).unref();
-      signal?.addEventListener("abort", abort);
-      /** @param {Response | Broken} result */
-      const finish = (result) => {
-        this.#request = undefined;
-        clearTimeout(timer);
-        signal?.removeEventListener("abort", abort);
-        resolve(result);
-      };
-      const send = () => {
-        if (handle.onSend) {
-          handle.onSend();
-          timer.refresh();
-        }
-        this.#socket.write(text);
-      };
+      const timer = setTimeout(handle.onTimeout ?? this.#timeOut, timeoutMs).unref();
+      signal?.addEventListener("abort", this.#abort);
+      const request = (this.#request = { text, signal, handle, timer, parser: new ResponseParser(), resolve });
       handle.cancel = () => {
-        if (this.#request?.finish === finish) timeOut(); // otherwise the connection may serve another call by now
+        if (this.#request === request) this.#timeOut(); // otherwise the connection may serve another call by now
         return this.#isConnected;
       };
-      this.#request = { send, parser: new ResponseParser(), finish };
       if (inBackground) this.#socket.unref();
       else this.#socket.ref();
-      if (this.#isConnected) send();
+      if (this.#isConnected) this.#send(request);
     });
   }
 
   /** @param {Buffer} [bytes] none at the end of the input */
-  #receive(bytes) {
+  receive(bytes) {
     if (!this.#request) return this.close();
-    const { parser, finish } = this.#request;
+    const { parser } = this.#request;
     let response;
     try {
       response = bytes ? parser.push(bytes) : parser.end();
@@ -104,7 +96,7 @@ class Connection {
       return this.#fail(/** @type {Error} */ (error));
     }
     if (!response) return;
-    finish(response);
+    this.#finish(response);
     // A refusal may come before the whole request has left.
     if (!parser.keepsAlive || this.#socket.writableLength) return this.close();
     this.idleSince = Date.now();
@@ -112,13 +104,36 @@ class Connection {
     this.#onIdle(this, response.status);
   }
 
+  /** @param {Pending} request */
+  #send({ text, handle, timer }) {
+    if (handle.onSend) {
+      handle.onSend();
+      timer.refresh();
+    }
+    this.#socket.write(text);
+  }
+
+  /** @param {Response | Broken} result */
+  #finish(result) {
+    if (!this.#request) return;
+    const { timer, signal, resolve } = this.#request;
+    this.#request = undefined;
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", this.#abort);
+    resolve(result);
+  }
+
+  #abort = () => this.#fail(new Error("the call was aborted"), { sent: true });
+
+  #timeOut = () => this.#fail(new Error("no answer in time"), { timedOut: true });
+
   /** @param {Error} error @param {Partial<Broken>} [details] */
   #fail(error, details) {
     const sent = this.#isConnected;
     // Deno has only the code.
     const refusal = Reflect.get(this.#socket, "authorizationError") || /CERT|_VERIFY_/.test(Reflect.get(error, "code"));
     const untrusted = !sent && Boolean(refusal);
-    this.#request?.finish({ error, sent, wasKept: this.idleSince > 0, timedOut: false, untrusted, ...details });
+    this.#finish({ error, sent, wasKept: this.idleSince > 0, timedOut: false, untrusted, ...details });
     this.close();
   }
 }

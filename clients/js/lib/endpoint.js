@@ -12,6 +12,8 @@ const IDLE_MS = 60_000; // a node waits for 120 s
 // After this time, net.connect closes its attempt and goes on to the next address. A call does not wait for that: it
 // starts a second try, and keeps the first one open.
 const [CALL_DIAL_MS, PROBE_DIAL_MS] = [5000, 250];
+// All sockets read into this buffer, which spares each response the way through a readable stream.
+const INPUT = Buffer.allocUnsafe(1 << 16);
 
 class Endpoint {
   #url;
@@ -104,9 +106,10 @@ class Endpoint {
     }
     if (body !== undefined) text += `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
     text += `\r\n${body ?? ""}`;
-    const [kept, tls] = [this.#takeIdle(), this.#trust?.options];
+    const kept = this.#takeIdle();
     if (kept && handle.dial) handle.dial.address = () => kept.address;
     if (kept) return kept.exchange(text, request, timeoutMs, handle);
+    const tls = this.#trust?.options;
     // If the node's certificate fails verification, reload the CA file. If the file has changed, a new connection may
     // work, so set `wasKept`. That flag normally marks a reused connection that broke, and makes the caller retry.
     const connection = this.#connect(!request.isProbe, timeoutMs, handle.dial ?? new Dial(), tls);
@@ -143,8 +146,13 @@ class Endpoint {
     /** @type {import("node:net").LookupFunction} */
     const lookup = (_, { all }, done) => void find().then(
       (found) => (all ? done(null, found) : done(null, found[0].address, found[0].family)), (error) => done(error, ""));
+    /** The bytes are copied, because the next read overwrites them. @param {number} size @param {Uint8Array} bytes */
+    const callback = (size, bytes) => {
+      connection.receive(Buffer.from(bytes.subarray(0, size)));
+      return true; // false would pause the socket
+    };
     const options = {
-      host: this.#host, port: this.#port, lookup, autoSelectFamily: true,
+      host: this.#host, port: this.#port, lookup, autoSelectFamily: true, onread: { buffer: INPUT, callback },
       autoSelectFamilyAttemptTimeout: isUrgent ? CALL_DIAL_MS : PROBE_DIAL_MS,
     };
     const [isSecure, servername] = [this.#url.protocol === "https:", net.isIP(this.#host) ? undefined : this.#host];

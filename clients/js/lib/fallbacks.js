@@ -75,6 +75,8 @@ class Fallbacks {
   }
 }
 
+const noAddress = () => undefined;
+
 /** Which of an endpoint's addresses one try uses, and how far the try has got. */
 class Dial {
   /** The machine has not accepted the connection yet. */
@@ -84,7 +86,7 @@ class Dial {
   /** Whether a failure says that the present choice of the IP family is bad. */
   counts = true;
   /** Returns nothing while the name is being looked up. @type {() => string | undefined} */
-  address = () => undefined;
+  address = noAddress;
   #taken;
 
   /** @param {(string | undefined)[]} taken the addresses at which the call is already waiting */

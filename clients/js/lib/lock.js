@@ -6,7 +6,7 @@ const { hostname } = require("node:os");
 const { msSince, now } = require("./clock.js");
 const { ConditionFailed, LockLost, MayHaveHappened, TidemarkError, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
-const { entryOf, noOthers, targetsOf } = require("./reads.js");
+const { entryOf, keyTarget, noOthers } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
 
 /**
@@ -141,7 +141,7 @@ class Lock {
 
   /** Asks the cluster, because the answer to a renewal may be late or lost. @param {number} deadline */
   async #ownModIndex(deadline) {
-    const read = { method: "GET", ...targetsOf(this.name, { max_staleness_ms: 0 }), deadline };
+    const read = { method: "GET", target: keyTarget(this.name, { max_staleness_ms: 0 }), deadline };
     const reply = await this.#caller.call(read, this.#session);
     if (reply.body !== this.#value && !this.#released) this._lose("its key has expired, or was deleted or changed");
     this.#requireHeld();
@@ -224,7 +224,7 @@ class Lock {
     this.#checkDeadline();
     this.#stop();
     try {
-      const { token } = await this.#writeIfOwn({ method: "DELETE", ...targetsOf(this.name) });
+      const { token } = await this.#writeIfOwn({ method: "DELETE", target: keyTarget(this.name) });
       if (token) this.#holder._advance([], token);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
@@ -240,7 +240,7 @@ class Lock {
   }
 
   #put() {
-    return { method: "PUT", ...targetsOf(this.name, { ttl_ms: this.#ttlMs }), body: stringify(this.#value) };
+    return { method: "PUT", target: keyTarget(this.name, { ttl_ms: this.#ttlMs }), body: stringify(this.#value) };
   }
 
   /** @param {Reply} reply @param {number[]} sentAt */
@@ -263,7 +263,7 @@ class Lock {
       } catch (error) {
         if (!(error instanceof ConditionFailed)) throw error;
         // The version may be that of a renewal whose outcome is unknown.
-        const { body, headers } = await call({ method: "GET", ...targetsOf(this.name, { max_staleness_ms: 0 }) });
+        const { body, headers } = await call({ method: "GET", target: keyTarget(this.name, { max_staleness_ms: 0 }) });
         if (body !== this.#value || headers.etag === etag) throw error;
         etag = headers.etag;
       }

@@ -6,7 +6,7 @@ const { Compacted, ConditionFailed, HistoryLost, LockTimeout, MayHaveHappened, N
   require("./errors.js");
 const { stringify } = require("./json.js");
 const { Lock } = require("./lock.js");
-const { POLL_MS, targetsOf } = require("./reads.js");
+const { POLL_MS, keyTarget } = require("./reads.js");
 const { Session } = require("./session.js");
 
 /**
@@ -188,11 +188,12 @@ class Locks {
 
   /** Deletes a key that this client has left behind. @param {string} name @param {number} [urgentMs] */
   async #isFree(name, urgentMs) {
-    const read = { method: "GET", ...targetsOf(name, { max_staleness_ms: 0 }), urgentMs };
+    const read = { method: "GET", target: keyTarget(name, { max_staleness_ms: 0 }), urgentMs };
     const { found, body, headers } = await this.#caller.call(read, new Session());
     if (!found || !this.#abandoned.some(([, value]) => value === body)) return !found;
     const condition = { "If-Match": headers.etag };
-    await this.#caller.call({ method: "DELETE", ...targetsOf(name), writes: true, condition, urgentMs }, new Session())
+    const deletion = { method: "DELETE", target: keyTarget(name), writes: true, condition, urgentMs };
+    await this.#caller.call(deletion, new Session())
       .catch((error) => error instanceof ConditionFailed || Promise.reject(error));
     return true;
   }

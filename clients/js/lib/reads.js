@@ -28,10 +28,9 @@ function text(value, name) {
   return value;
 }
 
-/** Refuses a misspelt option, which might have been a condition. @param {object} rest @param {string[]} known */
-function noOthers(rest, ...known) {
-  const name = Object.keys(rest).find((one) => !known.includes(one));
-  if (name !== undefined) throw new TypeError(`there is no option ${name}`);
+/** Refuses a misspelt option, which might have been a condition. @param {object} options @param {string[]} known */
+function noOthers(options, ...known) {
+  for (const name of Object.keys(options)) if (!known.includes(name)) throw new TypeError(`there is no option ${name}`);
 }
 
 /** @param {unknown} ms */
@@ -45,32 +44,27 @@ function checkOnStale(onStale) {
   if (onStale !== undefined && typeof onStale !== "function") throw new TypeError("onStale must be a function");
 }
 
-/** @param {string} path @param {Query} query */
-function targetOf(path, query) {
-  let pairs = "";
+/** @param {string} target a path, perhaps with parameters already @param {Query} query */
+function targetOf(target, query) {
   for (const name of Object.keys(query)) {
     const value = query[name];
     if (value === undefined || value === false) continue;
-    pairs += `${pairs ? "&" : "?"}${name}=${encodeURIComponent(text(String(value), name))}`;
+    target += `${target.includes("?") ? "&" : "?"}${name}=${encodeURIComponent(text(String(value), name))}`;
   }
-  return path + pairs;
+  return target;
 }
 
 /**
  * The key is a parameter, because proxies resolve "." and ".." in a path, and merge slashes.
  * @param {string} key @param {Query} [query]
  */
-function targetsOf(key, query = {}) {
-  const [encoded, rest] = [encodeURIComponent(text(key, "a key")), targetOf("", query)];
-  return {
-    target: `/v1/key?key=${encoded}${rest && `&${rest.slice(1)}`}`,
-    pathTarget: `/v1/keys/${encoded.replaceAll(".", "%2E")}${rest}`,
-  };
+function keyTarget(key, query = {}) {
+  return targetOf(`/v1/key?key=${encodeURIComponent(text(key, "a key"))}`, query);
 }
 
 /**
  * Returns the mark of a reply that is older than its bound, or nothing.
- * @param {import("./caller.js").Reply} reply @returns {{stale: true, ageMs: number | undefined} | undefined}
+ * @param {import("./caller.js").Reply} reply @returns {import("./caller.js").Mark | undefined}
  */
 function markOf({ headers }) {
   const age = headers["tidemark-stale"];
@@ -137,20 +131,20 @@ class Reads {
       if (reply.mark) how.onStale?.(reply.mark.ageMs);
       return { entry: "value" in item ? entryOfItem(item, reply) : undefined, token: reply.token, judged };
     }
-    const { target, pathTarget } = targetsOf(key, this.#boundOf(how));
-    const request = { method: "GET", target, pathTarget, deadline };
-    const { found, body, headers, mark, token, judged } = await this.#call(request, how);
+    const request = { method: "GET", target: keyTarget(key, this.#boundOf(how)), deadline };
+    const { found, body, headers, mark, token, judged } = this.#noted(await this.#call(request, how), how);
     this.#batches?.notePosition(token, judged);
+    if (!found) return { entry: undefined, token, judged };
+    if (!how.withMeta) return { entry: /** @type {Entry} */ ({ value: body }), token, judged };
     const ttl = headers["tidemark-ttl-ms"];
-    const entry = found ? Object.assign(entryOf(key, body, headers, ttl && Number(ttl)), mark) : undefined;
-    return { entry, token, judged };
+    return { entry: Object.assign(entryOf(key, body, headers, ttl && Number(ttl)), mark), token, judged };
   }
 
   /** @param {string[]} keys @param {How} how @param {Query} [query] */
   async batch(keys, how, query) {
-    const reply = await this.#inStream.run(how, (own) => {
+    const reply = await this.#inStream.run(how, async (own) => {
       const target = targetOf("/v1/batch-read", { ...query, ...this.#boundOf(own) });
-      return this.#call({ method: "POST", target, body: JSON.stringify({ keys }) }, own);
+      return this.#noted(await this.#call({ method: "POST", target, body: JSON.stringify({ keys }) }, own), own);
     });
     if (reply.body?.items?.length !== keys.length) throw new NoEffect("the answer to a batch read is not a node's");
     return reply;
@@ -159,7 +153,8 @@ class Reads {
   /** @param {string} path @param {Query} query @param {How} how @param {number} [waitsMs] */
   async page(path, query, how, waitsMs) {
     const target = targetOf(path, { ...query, ...this.#boundOf(how) });
-    const reply = await this.#call({ method: "GET", target, waitsMs, hasPosition: Boolean(query.since) }, how);
+    const request = { method: "GET", target, waitsMs, hasPosition: Boolean(query.since) };
+    const reply = this.#noted(await this.#call(request, how), how);
     if (!reply.body?.since) throw new NoEffect(`the answer to GET ${path} is not a node's`);
     return reply;
   }
@@ -258,17 +253,24 @@ class Reads {
   }
 
   /** @param {Request} request @param {How} how */
-  async #call({ method, target, pathTarget, body, deadline, waitsMs, hasPosition }, how) {
-    const { session, signal, inBackground, hasFallback, hasSoftBound, staleIfErrorMs, onStale } = how;
+  #call({ method, target, body, deadline, waitsMs, hasPosition }, how) {
+    const { session, signal, inBackground, hasFallback, hasSoftBound, staleIfErrorMs } = how;
     // A spread that adds properties is many times slower.
-    const reply = await this.#caller.call({
-      method, target, pathTarget, body, deadline, waitsMs, hasPosition, signal, inBackground, hasFallback, hasSoftBound,
+    return this.#caller.call({
+      method, target, body, deadline, waitsMs, hasPosition, signal, inBackground, hasFallback, hasSoftBound,
       staleIfErrorMs,
     }, session);
+  }
+
+  /**
+   * Notes what the reply's headers say about the replica and the age of its data. Returns the reply with its mark.
+   * @param {import("./caller.js").Reply} reply @param {How} how
+   */
+  #noted(reply, { onStale }) {
     this.#batches?.notePrefix(reply.headers["tidemark-prefix"]);
-    const mark = markOf(reply);
-    if (mark) onStale?.(mark.ageMs);
-    return Object.assign(reply, { mark });
+    reply.mark = markOf(reply);
+    if (reply.mark) onStale?.(reply.mark.ageMs);
+    return reply;
   }
 
   /**
@@ -290,4 +292,4 @@ class Reads {
   }
 }
 
-module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, noOthers, targetsOf, text };
+module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, text };

@@ -4,8 +4,24 @@
 /** @typedef {{status: number, headers: Record<string, string | undefined>, body: string}} Response */
 
 const MAX_HEAD_BYTES = 1 << 17;
-const STATUS = /^HTTP\/1\.([01]) (\d{3})(?: |$)/;
+const STATUS = /^HTTP\/1\.([01]) (\d{3})(?: |\r\n|$)/;
 const NOTHING = Buffer.alloc(0);
+const [LINE_END, HEAD_END] = [Buffer.from("\r\n"), Buffer.from("\r\n\r\n")];
+const REMEMBERED_NAMES = 16;
+
+/** The header names of the last response, by position. @type {{spelled: string, name: string}[]} */
+const lastNames = [];
+
+/**
+ * Returns a header's name in lower case. Responses mostly repeat their names, and a string is much faster as the name
+ * of a property if it has been one before.
+ * @param {string} spelled @param {number} position
+ */
+function nameOf(spelled, position) {
+  const slot = position % REMEMBERED_NAMES;
+  if (lastNames[slot]?.spelled !== spelled) lastNames[slot] = { spelled, name: spelled.toLowerCase() };
+  return lastNames[slot].name;
+}
 
 /** @param {string} text @param {RegExp} form @param {number} radix */
 function lengthIn(text, form, radix) {
@@ -62,7 +78,7 @@ class ResponseParser {
       if (!this.#remaining) this.#state = state === "body" ? "done" : "chunk end";
       return !this.#remaining;
     }
-    const line = this.#takeUntil("\r\n");
+    const line = this.#takeUntil(LINE_END);
     if (line === undefined) return false;
     if (state === "size") {
       this.#remaining = lengthIn(line, /^[0-9a-f]{1,12}\s*(;|$)/i, 16);
@@ -76,9 +92,10 @@ class ResponseParser {
     return true;
   }
 
-  /** @param {string} end */
+  /** @param {Buffer} end */
   #takeUntil(end) {
-    const [start, found] = [this.#at, this.#input.indexOf(end, this.#at, "latin1")];
+    const start = this.#at;
+    const found = this.#input.indexOf(end, start);
     if (found < 0 && this.#input.length - start > MAX_HEAD_BYTES) throw this.#noHttp();
     if (found < 0) return undefined;
     this.#at = found + end.length;
@@ -86,18 +103,20 @@ class ResponseParser {
   }
 
   #takeHead() {
-    const lines = this.#takeUntil("\r\n\r\n")?.split("\r\n");
-    if (!lines && "HTTP/".startsWith(this.#input.toString("latin1", this.#at, this.#at + 5))) return false;
-    const match = lines && STATUS.exec(lines[0]);
-    if (!match) throw this.#noHttp();
+    const head = this.#takeUntil(HEAD_END);
+    if (head === undefined && "HTTP/".startsWith(this.#input.toString("latin1", this.#at, this.#at + 5))) return false;
+    const match = head && STATUS.exec(head);
+    if (!head || !match) throw this.#noHttp();
     this.#status = Number(match[2]);
     if (this.#status < 200) return true;
     const headers = this.#headers;
-    for (let i = 1; i < lines.length; ++i) {
-      const colon = lines[i].indexOf(":");
-      if (colon < 1) throw this.#noHttp();
-      const name = lines[i].slice(0, colon).toLowerCase();
-      const value = lines[i].slice(colon + 1).trim();
+    for (let end = head.indexOf("\r\n"), position = 0; end >= 0; ++position) {
+      const start = end + 2;
+      const colon = head.indexOf(":", start);
+      end = head.indexOf("\r\n", start);
+      if (colon <= start || (end >= 0 && colon > end)) throw this.#noHttp();
+      const name = nameOf(head.slice(start, colon), position);
+      const value = head.slice(colon + 1, end < 0 ? head.length : end).trim();
       const earlier = headers[name];
       headers[name] = earlier === undefined || earlier === value ? value : `${earlier}, ${value}`;
     }

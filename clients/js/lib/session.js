@@ -17,7 +17,7 @@ const MAX_INCLUDED_LINES = 4; // so that the cookie stays small
 function parseToken(text) {
   const match = typeof text === "string" && TOKEN.exec(text);
   if (!match) throw new TypeError(`${JSON.stringify(String(text).slice(0, 100))} is no session token`);
-  const [, cluster, index, needs, term, stamp] = match;
+  const { 1: cluster, 2: index, 3: needs, 4: term, 5: stamp } = match;
   // One that demands a further index can be compared with no other.
   const line = needs ? text : `${cluster}:${term}:${stamp}`;
   return { index: Math.max(Number(index), Number(needs ?? 0)), line, text };

@@ -163,11 +163,14 @@ class Tries {
     });
   }
 
-  /** Waits until a try ends, the time `until` is reached, or the request is aborted. @param {number} until */
+  /**
+   * Waits until a try ends, the time `until` is reached, or the request is aborted.
+   * @param {number} until @returns {Promise<void>}
+   */
   wait(until) {
     return new Promise((resolve) => {
       if (this.open.some((one) => one.result)) return resolve(undefined);
-      this.#wake = () => resolve(undefined);
+      this.#wake = resolve;
       if (this.#timed?.attempt.overdueAt === until) return;
       this.#timed = undefined;
       const { signal, inBackground } = this.#request;
@@ -186,7 +189,7 @@ class Tries {
   take() {
     const index = this.open.findIndex((one) => one.result);
     if (index < 0) return undefined;
-    const [ended] = this.open.splice(index, 1);
+    const ended = this.open.splice(index, 1)[0];
     if (this.#timed === ended) this.#timed = undefined;
     ended.slots?.release();
     return /** @type {Try & {result: Result}} */ (ended);
@@ -197,7 +200,9 @@ class Tries {
    * @param {number} retryAfterMs
    */
   ended(one, outcome, mayHaveEffect, retryAfterMs) {
-    const [{ attempt, endpoint }, attempts, slow] = [one, this.#attempts, this.open.at(-1)];
+    const { attempt, endpoint } = one;
+    const attempts = this.#attempts;
+    const slow = this.open.at(-1);
     if (outcome === "served") {
       endpoint.resolver.fallbacks.served();
       for (const other of this.open) {

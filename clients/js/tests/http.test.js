@@ -8,7 +8,7 @@ const { createServer } = require("node:net");
 const { Endpoint } = require("../lib/endpoint.js");
 const { parse } = require("../lib/json.js");
 const { ResponseParser } = require("../lib/response_parser.js");
-const { HOUR, Queue } = require("./support.js");
+const { HOUR, Queue, times } = require("./support.js");
 
 const OK = "HTTP/1.1 200 OK\r\n";
 const CHUNKED = `${OK}Transfer-Encoding: Chunked\r\n\r\n`;
@@ -41,9 +41,36 @@ test("a malformed response is an error at once", () => {
   for (const text of [
     "SSH-2.0\n", `${OK}no colon\r\n\r\n`, `${OK}Content-Length: -1\r\n\r\n`, `${CHUNKED}x\r\n`, `${CHUNKED}1\r\n12\r\n`,
     `${OK}Content-Length: 1\r\nContent-Length: 2\r\n\r\n12`, OK + "a".repeat(200_000),
+    `${OK}no colon\r\nContent-Length: 0\r\n\r\n`, `${OK}: no name\r\n\r\n`, "HTTP/1.1 2000\r\n\r\n", "\r\n\r\n",
   ]) {
     assert.throws(() => new ResponseParser().push(Buffer.from(text)), /the answer/);
   }
+});
+
+test("a response has only its own headers, whatever names the previous one had", () => {
+  const many = times(40, (i) => [`Name-${i}`, String(i)]);
+  for (const fields of [many, many.slice(1), [["ETag", "a:b"], ["Empty", ""]], [["EMPTY", "1"], ["etag", "2"]], []]) {
+    const head = fields.map(([name, value]) => `\r\n${name}: ${value}`).join("");
+    const { headers } = new ResponseParser().push(Buffer.from(`HTTP/1.1 204${head}\r\n\r\n`));
+    assert.deepEqual(headers, Object.fromEntries(fields.map(([name, value]) => [name.toLowerCase(), value])));
+  }
+});
+
+test("responses that arrive in turns on several connections keep their own bytes", async (t) => {
+  const asked = new Queue();
+  const server = createServer((socket) => socket.on("error", () => {}).on("data", () => asked.put(socket)));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const endpoint = new Endpoint(`127.0.0.1:${server.address().port}`, 1);
+  t.after(() => (endpoint.close(), server.close()));
+  const [slow, socket] = [endpoint.exchange(GET, {}, HOUR), await asked.get()];
+  const pieces = [`${OK}Content-`, "Length: 200003\r\n\r\nabc", "d".repeat(200_000)];
+  for (const piece of pieces) {
+    socket.setNoDelay(true).write(piece);
+    const other = new Endpoint(endpoint.name, 1).exchange(GET, {}, HOUR);
+    (await asked.get()).end(`${OK}\r\n${"x".repeat(100)}`);
+    assert.equal((await other).body, "x".repeat(100));
+  }
+  assert.equal((await slow).body, `abc${pieces[2]}`);
 });
 
 test("an answer that nobody has asked for reaches no later request", async (t) => {
