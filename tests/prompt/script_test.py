@@ -1,6 +1,7 @@
 """Gives the client commands as scripts do: to real nodes, and to nodes for which the test answers."""
 
 import json
+import random
 import re
 import socket
 import subprocess
@@ -248,6 +249,30 @@ class PlayedNode:
         self.reply(request, {"type": "ryw_read_ok", "value": value, "served_by": "n1", "session": token})
 
 
+def random_script(chance: random.Random, count: int) -> list[tuple[str, str | None]]:
+    """Returns lines that are mostly reads, each with the pattern of its answer. No value is written twice."""
+    values: dict[str, str] = {}
+    script = []
+    for number in range(count):
+        key = f"k{chance.randrange(12)}"
+        read = f'"{values[key]}" ' if key in values else "{line} error 20: "
+        if chance.random() < 0.08:
+            values[key] = f"{key}-{number}"
+            script.append((f"write {key} {values[key]}", "ok "))
+        elif chance.random() < 0.8:
+            script.append((chance.choice([f"get {key}", f"read {key}", f"get {key} --max-wait 5000"]), read))
+        else:
+            script.append(chance.choice([
+                (f"get {key} --max-wait 9000000", "{line} these nodes answer within .* not 9000000"),
+                (f"cas {key} other new", "{line} error 2[02]: "),
+                (f"gte {key}", "{line} there is no command gte"),
+                (f"get {key} --max-wait soon", "{line} .*soon"),
+                ("", None),
+                (f"# get {key}", None),
+            ]))
+    return script
+
+
 class ReadAhead(Case):
     def start(self, keys: str, *flags: str) -> None:
         """Sends a read of each key, and answers the first one, which goes alone, at index 10."""
@@ -303,6 +328,16 @@ class ReadAhead(Case):
     def test_a_mistyped_line_among_reads_fails_alone(self) -> None:
         shown = self.local("--nodes=1", "--raw", "-c", "write a 1; get a; get a; gte a; get a", status=1)
         self.assertEqual(shown.splitlines()[1:], ["1"] * 3)
+
+    def test_each_line_of_a_long_pipe_gets_its_own_answer(self) -> None:
+        for seed in range(3):
+            with self.subTest(seed=seed):
+                script = random_script(random.Random(seed), 600)
+                given = "".join(f"{line}\n" for line, _ in script)
+                shown = self.local("--nodes=1", given=given, status=1).splitlines()
+                answered = [(number, line, answer) for number, (line, answer) in enumerate(script, 1) if answer]
+                for (number, line, answer), text in zip(answered, shown, strict=True):
+                    self.assertRegex(text, "^" + answer.format(line=f"line {number}:"), f"line {number}: {line}")
 
     def test_a_refusal_may_be_due_to_the_others(self) -> None:
         self.asks_again_after(lambda request: self.node.reply(request, {"type": "error", "code": 12, "text": "no"}))
