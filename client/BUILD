@@ -53,7 +53,10 @@ merged(
 cc_binary(
     name = "example",
     srcs = ["example.cc"],
-    visibility = ["//verification/network:__pkg__"],
+    visibility = [
+        "//tests/node:__pkg__",
+        "//verification/network:__pkg__",
+    ],
     deps = [":client"],
 )
 

@@ -12,6 +12,9 @@ script_tests(
             "//:tools/certs",
             "//:tools/token",
         ]},
-        "dev_test": {"data": ["//docs:tutorial.md"]},
+        "dev_test": {"data": [
+            "//client:example",
+            "//docs:tutorial.md",
+        ]},
     },
 )

@@ -15,6 +15,7 @@ from loopback import TIMEOUT, Stack, wait_for
 from rig.programs import CLIENT, ENVIRONMENT, NODE
 from rig.web import ask
 
+EXAMPLE = pathlib.Path("client/example").absolute()
 FREE_PORTS = {f"TIDEMARK_{port}_LISTEN": "127.0.0.1:0" for port in ("CLIENT", "PEER", "HTTP")}
 # Runs its arguments with a loopback interface of their own, on which the default ports are free.
 ISOLATED = ["unshare", "-rn", sys.executable, "-c", """import fcntl, os, socket, struct, sys
@@ -107,6 +108,16 @@ class Dev(unittest.TestCase):
         self.assertEqual(http(f"{self.urls[2]}/v1/keys/x")[0], 1)
         self.stop(process)
         self.assertEqual(os.listdir(self.dir), [])
+
+    def test_a_write_of_the_cpp_library_is_read_at_another_node_and_survives_a_crash_of_all_nodes(self):
+        process = self.start("--nodes", "3")
+        session, value = subprocess.check_output([EXAMPLE, *self.clients[:2]], text=True, timeout=TIMEOUT).splitlines()
+        self.assertEqual(value, '"hello"')
+        os.killpg(process.pid, signal.SIGKILL)
+        wait_for(lambda: not any(map(runs, [process.pid, *self.pids])), "the end of the nodes")
+        self.start("--nodes", "3")
+        for url in self.urls:
+            self.assertEqual(http(f"{url}/v1/keys/greeting", session=session.removeprefix("session "))[0], "hello")
 
     def test_ctrl_c_stops_all_nodes_even_a_paused_one(self):
         process = self.start("--nodes=3")
