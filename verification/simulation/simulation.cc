@@ -220,6 +220,7 @@ void Simulation::Dispatch(const Event& event) {
     case EventKind::kPhase:
       if (phase_ == Phase::kFaults) return EndFaults();
       if (event.what == kFaultsEnd) return;
+      ReplaceCorruptNodes();
       return phase_ == Phase::kHealing ? JudgeProbes() : JudgeEnd();
   }
 }

@@ -369,6 +369,7 @@ class Simulation {
   void Recover(Machine* machine);
   void HealToo(Machine* machine);
   void KeepQuorumHealed();
+  void ReplaceCorruptNodes();
   void HealAll();
   bool ToBeFoundOut(const Machine& machine) const;
   bool QuorumIsAble() const;

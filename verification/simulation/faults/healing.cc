@@ -93,6 +93,22 @@ void Simulation::KeepQuorumHealed() {
   }
 }
 
+// A healed node may have been loading the snapshot of a corrupt one. It then no longer counts as
+// healed, and the recovery begins again with another node. All healed nodes still reach it, so it
+// must find out.
+void Simulation::ReplaceCorruptNodes() {
+  for (const Machine& machine : machines_) {
+    const auto number = static_cast<size_t>(machine.number);
+    if (!healed_[number] || !machine.was_odd || machine.is_spare) continue;
+    Emit(absl::StrCat(machine.id, " has become corrupt, and no longer counts as healed"));
+    healed_[number] = false;
+    found_out_[number] = IsMember(machine);
+    phase_ = Phase::kHealing;
+    progress_at_us_ = now_us_;
+    KeepQuorumHealed();
+  }
+}
+
 void Simulation::HealAll() {
   rest_heals_later_ = false;
   EmptyRolledBack();

@@ -98,13 +98,13 @@ class MixedRunner {
   Finding CheckCatchUp(Duration alone) const {
     const Application* const overload = Overload();
     if (overload != nullptr && overload->chooses_upstream()) return std::nullopt;
-    // Reads may make the catch-up about 50 % longer. Add a margin, and time for the answers that
-    // are in flight when the catch-up begins and ends.
-    Duration allowed{alone.us * 17 / 10 + 2 * kSecondUs + TimeFor(2 * LargestAnswer()).us};
+    // Add time for the answers that are in flight when the catch-up begins and ends.
+    Duration allowed{alone.us * CatchUpPercent() / 100 + 2 * kSecondUs +
+                     TimeFor(2 * LargestAnswer()).us};
     // Heavy writes leave little bandwidth for the catch-up. Reads that explicitly ask for the
     // upstream are not throttled, and reduce that bandwidth further. So allow extra time in
     // proportion to their traffic.
-    if (mix_.writes_percent > 33) allowed.us += alone.us * ChosenPercent() / 10;
+    if (HasHeavyWrites()) allowed.us += alone.us * ChosenPercent() / 10;
     if (scenario_.shape.layout == Layout::kHub) allowed.us += kHubMayAdd * kSecondUs;
     if (catch_up_time() <= allowed) return std::nullopt;
     return check::Violation{
@@ -181,6 +181,19 @@ class MixedRunner {
     return true;
   }
 
+  // How long the catch-up may take with reads, in percent of its time without them.
+  int64_t CatchUpPercent() const {
+    // Reads get a third of the bandwidth that the writes leave free. That gives 150, plus a margin.
+    constexpr int64_t kUsual = 170;
+    if (!RestartsReplica()) return kUsual;
+    // A restarted replica has not measured the writes, and assumes that they leave two thirds of
+    // the link free. So throttled reads get two ninths of the link, however little is really free.
+    // Reads that are not throttled come on top, and have their own allowance under heavy writes.
+    const int64_t free = 100 - mix_.writes_percent;
+    const int64_t chosen = HasHeavyWrites() ? 0 : ChosenPercent();
+    return std::max(kUsual, 100 * 9 * free / (9 * (free - chosen) - 2 * 100));
+  }
+
   Finding Check(size_t number) const {
     const Application& one = mix_.applications[number];
     // Some read options forbid forwarding. A restarted replica forwards even those reads until it
@@ -208,7 +221,7 @@ class MixedRunner {
     // the answers for bandwidth.
     const int64_t sidecars = std::ssize(scenario_.processes) - scenario_.first_far() - 1;
     const Duration within{kServedWithin.us + TimeFor(2 * large + sidecars * LargestAnswer()).us};
-    if (Overload() == nullptr && mix_.writes_percent <= 33 && !AddedReadOverloads(one))
+    if (Overload() == nullptr && !HasHeavyWrites() && !AddedReadOverloads(one))
       return Expect("reads that fit are served", number, backlog_, 99, within);
     return CheckNotShutOut(number, within);
   }
@@ -305,6 +318,7 @@ class MixedRunner {
     return served;
   }
 
+  bool HasHeavyWrites() const { return mix_.writes_percent > 33; }
   bool RestartsReplica() const {
     return mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout != Layout::kFollower;
   }

@@ -143,8 +143,18 @@ class Runner {
     // A new copy has no earlier changes, so each watcher must get these across the link.
     if (may_reload)
       backlog += world_.DataBytes() + scenario_.watchers * (missed + world_.DataBytes());
-    const int64_t spare = std::max<int64_t>(1, scenario_.bytes_per_second - usual_.outward_bytes);
-    return Duration{backlog * kSecondUs / spare};
+    return Duration{backlog * kSecondUs / BandwidthForBacklog()};
+  }
+
+  // While a hub is behind, each of its sidecars has a feed of its own across the link. If these
+  // feeds clearly do not fit, the sidecars must return to the hub and leave the link to it.
+  int64_t BandwidthForBacklog() const {
+    const int64_t link = scenario_.bytes_per_second;
+    const int64_t sidecars = std::ssize(scenario_.processes) - scenario_.first_far() - 1;
+    const int64_t all_feeds = (1 + sidecars) * usual_.outward_bytes;
+    // The usual load was measured for a few seconds only, so it may be off by a few percent.
+    const bool may_fit = all_feeds <= link * 105 / 100;
+    return std::max(link / 100, link - (may_fit ? all_feeds : usual_.outward_bytes));
   }
 
   // The writes come at random times, so the bytes of two periods differ a little.

@@ -123,7 +123,13 @@ INSTANTIATE_TEST_SUITE_P(
         // Watchers fetch pages of changes before the backlog on the link is detected.
         1700507,
         // A restarted replica takes a large value for one of the small ones that overload the link.
-        32000741));
+        32000741,
+        // A restarted replica underestimates heavy writes, while its readers overload the link.
+        77000405,
+        // A restarted replica has both throttled and unthrottled readers.
+        74000404,
+        // After a hub's restart, the feeds of the hub and its sidecars just fill the link.
+        77000079, 92008919));
 
 TEST_P(SteadySeed, ARandomScenarioViolatesNoInvariant) {
   const Outcome outcome = steady::Run(DrawScenario(GetParam()), GetParam());
