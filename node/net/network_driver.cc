@@ -73,6 +73,7 @@ LinkOptions LinkOptionsOf(const NetworkOptions& options, const host::LocalNode& 
   hello.peer_address = options.server.raft.peer_address;
   hello.client_address = options.server.raft.client_address;
   hello.loads_in_place = LoadsInPlace(options);
+  hello.replaces = options.start.force_new_cluster.value_or(ClusterId());
   hello.bootstraps = options.server.raft.may_bootstrap;
   if (hello.bootstraps) hello.learners = options.server.raft.learners;
   return {std::move(hello), options.cluster, options.start.join};
@@ -87,6 +88,25 @@ std::string AwaitedLeader(const NetworkOptions& options) {
   std::string cluster;
   AppendHex(options.start.join->value(), 8, &cluster);
   return Concat("was started with --join: it waits for the leader of cluster ", cluster);
+}
+
+// The first node that is to vote founds the cluster.
+bool IsFounder(const NetworkOptions& options) {
+  for (const auto& [name, address] : options.cluster) {
+    if (std::ranges::count(options.server.raft.learners, name) == 0) return name == options.id;
+  }
+  return false;
+}
+
+std::string GivenUpText(const NetworkOptions& options, const NodeId& sender, ClusterId existing) {
+  std::string cluster;
+  AppendHex(existing.value(), 8, &cluster);
+  return Concat(options.id, " has stopped bootstrapping, because ", sender,
+                " has contacted it as a node of the existing cluster ", cluster,
+                ". It waits for the leader of that cluster. If this is to be a new or restored "
+                "cluster, stop all nodes of cluster ",
+                cluster, ", and then restart ", options.id, " with ",
+                options.bootstrap_until ? "--bootstrap-until" : "--bootstrap");
 }
 
 }  // namespace
@@ -366,6 +386,10 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
       ConcatTo(&error->text, ". ", BootstrapAdvice(options_));
     }
   }
+  if (error != nullptr && error->reason == protocol::Reason::kNoLeader &&
+      !peers_->links().WhyFenced().empty()) {
+    ConcatTo(&error->text, ". ", peers_->links().WhyFenced());
+  }
   if (error != nullptr && error->reason == protocol::Reason::kDataFull) {
     ConcatTo(&error->text, " (`", NameOf(Program::kClient), protocol::phrases::kLimitCommand, ")");
     if (memory_guard_) {
@@ -411,13 +435,28 @@ void NetworkDriver::UpdateEmptyNode(std::vector<server::Input>* inputs) {
   if (not_added_ && !was_reported) warn(NotAddedText(options_));
   bootstrap_deadline_.Update();
   bootstrap_deadline_.RemoveBlocked(inputs);
+  for (const server::Input& input : *inputs) {
+    const auto* const message = std::get_if<server::PeerMessage>(&input);
+    if (message != nullptr && message->header.cluster) heard_member_ = message->header.from.id;
+  }
   if (bootstrap_deadline_.passed() && std::exchange(bootstraps_, false) && !not_added_) {
     warn(Concat("the time in --bootstrap-until has passed, so ", options_.id, " ",
                 AwaitedLeader(options_)));
   }
 }
 
+bool NetworkDriver::HasGivenUpBootstrap() const {
+  const raft::Raft& raft = node_->server().raft();
+  return bootstraps_ && IsFounder(options_) && raft.log().empty() && raft.cluster() &&
+         raft.leader().empty() && !raft.receives_snapshot();
+}
+
 void NetworkDriver::ReportMissingPeers(Time now) {
+  if (HasGivenUpBootstrap()) {
+    missing_report_at_ = now + kMissingReportInterval;
+    return Log(logging::Level::kWarning,
+               GivenUpText(options_, heard_member_, node_->server().raft().cluster()));
+  }
   if (!node_->server().raft().log().empty() || not_added_) {
     missing_report_at_ = Time::Never();
     return;

@@ -83,6 +83,9 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   void LimitAnswered(const protocol::Reply& reply);
   // Tells the operator which nodes a bootstrap still lacks.
   void ReportMissingPeers(Time now);
+  // Whether this node is to found the cluster, but does not try any more, because a node of an
+  // existing cluster has sent it a message. That cluster may have no leader to bring it up to date.
+  bool HasGivenUpBootstrap() const;
   // Before each step of a node without data: finds out whether it may still bootstrap, and whether
   // it has to be added.
   void UpdateEmptyNode(std::vector<server::Input>* inputs);
@@ -112,6 +115,7 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   bool bootstraps_ = false;
   BootstrapDeadline bootstrap_deadline_{options_.bootstrap_until};
   bool not_added_ = false;  // as long as it has no data: its peers have a cluster without it
+  NodeId heard_member_;     // as long as it has no data: the last sender that belongs to a cluster
   std::optional<MemoryGuard> memory_guard_;
   Time guard_again_at_;  // of a leader: it has asked for a limit
   Time warn_again_at_;   // of a follower

@@ -167,6 +167,8 @@ Hello ReadFields(ByteReader* in) {
   // A hello from an earlier release may end before these fields.
   if (in->left() > 0) hello.backup = in->U64("backup");
   if (in->left() > 0) hello.loads_in_place = in->Bool("loads in place");
+  if (in->left() > 0) hello.replaces = ClusterId(in->U32("replaced cluster"));
+  if (in->left() > 0) hello.cleared = in->Bool("cleared");
   return hello;
 }
 
@@ -202,6 +204,8 @@ void AppendHello(const Hello& hello, std::string* out) {
   AppendMembers(hello.members, &writer);
   writer.U64(hello.backup);
   writer.Bool(hello.loads_in_place);
+  writer.U32(hello.replaces.value());
+  writer.Bool(hello.cleared);
   TM_ASSERT(fields.size() <= kMaxFieldBytes);
   out->append(kHelloMagic);
   ByteWriter(out).String(fields);

@@ -58,6 +58,11 @@ struct Hello {
   uint64_t backup = 0;
   // Whether the sender can load a snapshot without memory for a second copy of its data.
   bool loads_in_place = false;
+  // The cluster that the sender's --force-new-cluster names, or zero.
+  ClusterId replaces;
+  // Whether the sender has had a leader since its start, or was told by a member that is cleared
+  // (links/fence.h). Releases before 0.13 do not say, and count as cleared.
+  bool cleared = true;
   bool operator==(const Hello&) const = default;
 };
 

@@ -198,6 +198,8 @@ TEST(HelloTest, AHandshakeFromAnEarlierReleaseParsesWithoutTheNewerFields) {
   Hello hello = HelloOf("n1", 17);
   hello.backup = 7;
   hello.loads_in_place = true;
+  hello.replaces = ClusterId(9);
+  hello.cleared = false;
   std::string bytes = BytesOf(hello);
   const auto cut = [&](int count) {
     bytes.resize(bytes.size() - count);
@@ -205,6 +207,9 @@ TEST(HelloTest, AHandshakeFromAnEarlierReleaseParsesWithoutTheNewerFields) {
     return (**ParseHello(bytes)).hello;
   };
   EXPECT_EQ(cut(0), hello);
+  hello.replaces = {};
+  hello.cleared = true;  // or a member of release 0.12 could not clear a fenced node
+  EXPECT_EQ(cut(5), hello);
   hello.loads_in_place = false;
   EXPECT_EQ(cut(1), hello);
   EXPECT_EQ(cut(8), HelloOf("n1", 17));

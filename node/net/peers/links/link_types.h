@@ -27,7 +27,7 @@ inline constexpr Duration kHandshakeTimeout = Duration::Millis(10'000);
 
 struct LinkOptions {
   // What the flags and the program say: versions, node_ids, the two addresses, bootstraps,
-  // newest_level and learners. The rest is filled in.
+  // newest_level, learners and replaces. The rest is filled in.
   Hello hello;
   std::map<NodeId, Address> cluster;  // --cluster
   // The cluster that this node is to join, and the only one whose messages it takes.

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "node/net/peers/links/context.h"
+#include "node/net/peers/links/fence.h"
 #include "node/net/peers/links/peer.h"
 
 namespace tidemark::net {
@@ -45,8 +46,10 @@ std::string ProblemWithAnswer(const Hello& own, const NodeId& peer, const Hello&
 
 Links::Links(LinkOptions options, Time now, uint64_t seed)
     : context_(std::make_unique<LinkContext>(
-          LinkContext{std::move(options), {}, Random(seed), MissingPeers(now, {})})) {
+          LinkContext{std::move(options), {}, Random(seed), MissingPeers(now, {})})),
+      fence_(std::make_unique<Fence>(context_.get())) {
   context_->hello = context_->options.hello;
+  fence_->Reset();
 }
 
 Links::~Links() = default;
@@ -83,8 +86,14 @@ std::optional<bool> Links::AllLoadInPlace() const {
   return all;
 }
 
+const std::string& Links::WhyFenced() const { return fence_->reason(); }
+
 void Links::Update(Time now, const View& view) {
-  if (view_ && IsSameView(*view_, view)) return;
+  if (!view_ || !IsSameView(*view_, view)) AdoptView(now, view);
+  if (view.has_leader) fence_->KnowsLeader();
+}
+
+void Links::AdoptView(Time now, const View& view) {
   if (!view_) context_->missing = MissingPeers(now, OthersIn(context_->options, view.node.id));
   view_ = view;
   view_->configuration = nullptr;
@@ -93,6 +102,7 @@ void Links::Update(Time now, const View& view) {
   if (view.configuration != nullptr) context_->configuration = *view.configuration;
   wanted_ = view.wanted != nullptr ? *view.wanted : Membership();
   if (!UpdateHello(view)) {
+    fence_->Reset();
     for (const auto& [name, peer] : peers_) {
       peer->Leave();
       peer->EndIncoming(/*only_of_newcomers=*/false);
@@ -198,12 +208,23 @@ Peer& Links::Meet(const NodeId& name) {
   return *peer;
 }
 
+void Links::CheckFence(Time now, const Hello& theirs) {
+  if (!fence_->Hear(theirs)) return;
+  for (const auto& [name, peer] : peers_) {
+    peer->EndLinks();
+    peer->EndIncoming(/*only_of_newcomers=*/false);
+  }
+  ChoosePeers(now);
+}
+
 Greeting Links::Greeted(Time now, const Hello& theirs, const std::string& refusal_text) {
   TM_ASSERT(view_);
+  if (refusal_text.empty()) CheckFence(now, theirs);
   Greeting greeting{context_->hello};
   Hello& answer = greeting.answer;
   answer.purpose = theirs.purpose;
   answer.refusal = refusal_text.empty() ? ReasonToRefuse(answer, theirs) : refusal_text;
+  if (answer.refusal.empty()) answer.refusal = WhyFenced();
   if (!answer.refusal.empty()) return greeting;
   greeting.id = Meet(theirs.node.id).Accept(now, theirs);
   ChoosePeers(now);
@@ -212,10 +233,11 @@ Greeting Links::Greeted(Time now, const Hello& theirs, const std::string& refusa
 
 void Links::Answered(Time now, ConnectionId id, const Hello& theirs,
                      const std::string& refusal_text) {
+  if (refusal_text.empty()) CheckFence(now, theirs);
   const auto owner = context_->owners.find(id);
   if (owner == context_->owners.end()) return;
-  const std::string problem =
-      ProblemWithAnswer(context_->hello, owner->second, theirs, refusal_text);
+  std::string problem = ProblemWithAnswer(context_->hello, owner->second, theirs, refusal_text);
+  if (problem.empty()) problem = WhyFenced();
   peers_.at(owner->second)->Answered(now, id, theirs, problem);
   ChoosePeers(now);
 }

@@ -30,6 +30,7 @@
 
 namespace tidemark::net {
 
+class Fence;
 class Peer;
 struct LinkContext;
 
@@ -54,7 +55,7 @@ class Links {
   // Somebody has called this node and said hello. If `refusal_text` is not empty, it is refused
   // with these words, as for a certificate of another name.
   Greeting Greeted(Time now, const Hello& theirs, const std::string& refusal_text = "");
-  // A call of this node was answered. The next two ignore connections that have ended.
+  // A call of this node was answered. The next two may name connections that have ended.
   void Answered(Time now, ConnectionId id, const Hello& theirs,
                 const std::string& refusal_text = "");
   // A call has failed, or a connection in either direction has broken. `reason` is for the log.
@@ -76,10 +77,13 @@ class Links {
   // of the data. Nullopt if the answer depends on a member that has not sent its hello message
   // since this node started.
   std::optional<bool> AllLoadInPlace() const;
+  // Says which cluster has replaced this node's; empty unless the node is fenced (fence.h).
+  const std::string& WhyFenced() const;
 
  private:
   using Addresses = std::map<NodeId, std::vector<Address>>;
 
+  void AdoptView(Time now, const View& view);
   // Returns whether the connections that were made with the former hello may stay.
   bool UpdateHello(const View& view);
   // Returns the nodes to which this one may have to send something, whether they call it or not,
@@ -90,9 +94,12 @@ class Links {
   // Brings the members in the hello up to date. Returns whether they have changed.
   bool NameMembers();
   Peer& Meet(const NodeId& name);
+  // Shows the fence a hello that fits its certificate, and ends what a fenced node must not have.
+  void CheckFence(Time now, const Hello& theirs);
   void UpdateDeadline();
 
   const std::unique_ptr<LinkContext> context_;
+  const std::unique_ptr<Fence> fence_;
   std::optional<View> view_;  // the last one, without its pointers
   Membership wanted_;
   std::map<NodeId, std::unique_ptr<Peer>> peers_;

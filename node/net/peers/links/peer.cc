@@ -69,6 +69,10 @@ void Peer::Seek(Time now, std::vector<Address> told) {
 void Peer::Leave() {
   sought_ = false;
   EndAttempts();
+  EndLinks();
+}
+
+void Peer::EndLinks() {
   if (!links_.empty()) likely_ = links_.front().target();
   for (Link& link : links_) link.End();
   links_.clear();

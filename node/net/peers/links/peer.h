@@ -40,6 +40,8 @@ class Peer {
   void Seek(Time now, std::vector<Address> told);
   // Ends this node's connections to it, and makes no more.
   void Leave();
+  // Ends its links. Calls that are under way go on.
+  void EndLinks();
   // Ends its connections to this node: all, or those of processes that have no data and are no
   // members.
   void EndIncoming(bool only_of_newcomers);

@@ -18,8 +18,9 @@ struct View {
   Member node;
   raft::BootId boot_id;
   ClusterId cluster;
-  bool removed = false;   // this node knows that it is no member any more
-  bool had_data = false;  // it has put a directory aside, so its --bootstrap is void
+  bool removed = false;     // this node knows that it is no member any more
+  bool had_data = false;    // it has put a directory aside, so its --bootstrap is void
+  bool has_leader = false;  // it knows one, or needs no other node's vote to become one
 
   const raft::Configuration* configuration = nullptr;  // the one in force; null if there is none
   const Membership* wanted = nullptr;                  // null stands for an empty one

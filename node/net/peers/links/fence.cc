@@ -1,0 +1,77 @@
+#include "node/net/peers/links/fence.h"
+
+#include <utility>
+
+#include "common/base/concat.h"
+
+namespace tidemark::net {
+namespace {
+
+std::string HexOf(ClusterId cluster) {
+  std::string text;
+  AppendHex(cluster.value(), 8, &text);
+  return text;
+}
+
+std::string WayOut(const Hello& own, const Hello& successor) {
+  return Concat("To move ", own.node.id,
+                " to the new cluster, start it with --join=", HexOf(successor.cluster),
+                " and add it as a member. If the new cluster is a mistake, ", own.node.id,
+                " resumes as soon as it reaches a member that has had a leader. If no ",
+                "member has, stop the nodes of cluster ", HexOf(successor.cluster),
+                " and then restart those of cluster ", HexOf(own.cluster));
+}
+
+}  // namespace
+
+Fence::Fence(LinkContext* context) : context_(context) {}
+
+void Fence::Reset() {
+  context_->hello.cleared = false;
+  reason_.clear();
+}
+
+// A vote that was already on its way may still elect a fenced node. That must not clear the node.
+void Fence::KnowsLeader() {
+  if (reason_.empty()) context_->hello.cleared = true;
+}
+
+bool Fence::Hear(const Hello& theirs) {
+  Hello& own = context_->hello;
+  if (own.cleared) return false;
+  if (Clears(theirs)) {
+    own.cleared = true;
+    if (std::exchange(reason_, "").empty()) return false;
+    context_->Log(
+        logging::Level::kInfo,
+        Concat(own.node.id, " is no longer fenced: ", theirs.node.id, " says that cluster ",
+               HexOf(own.cluster), " has had a leader. Only one of the two clusters ",
+               "should run, so stop the nodes of the one that you do not want"),
+        "fence");
+    return false;
+  }
+  if (!reason_.empty() || !Fences(theirs)) return false;
+  reason_ =
+      Concat(own.node.id, " is fenced, because ", theirs.node.id, " has forced the new cluster ",
+             HexOf(theirs.cluster), " in place of ", HexOf(own.cluster));
+  context_->Log(logging::Level::kWarning,
+                Concat(reason_, ". It does not vote and accepts no writes. ", WayOut(own, theirs)),
+                "fence");
+  return true;
+}
+
+// A process without data may name the cluster only because it is to join. Like a removed one, it
+// may have run through the loss of all members.
+bool Fence::Clears(const Hello& theirs) const {
+  return theirs.cleared && theirs.level && theirs.cluster == context_->hello.cluster &&
+         !context_->IsRemoved(theirs.node);
+}
+
+// A node without data has no vote, and the successor may be about to add it.
+bool Fence::Fences(const Hello& theirs) const {
+  const Hello& own = context_->hello;
+  return own.level && theirs.replaces == own.cluster && theirs.cluster != own.cluster &&
+         ProblemWithName(theirs.node.id).empty();
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,380 @@
+// The fence, in the Links of several processes. Their hellos arrive in a random order.
+#include "node/net/peers/links/fence.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/base/random.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "node/net/peers/links/links.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr ClusterId kReplaced(0x01d);
+constexpr ClusterId kSuccessor(0x4e3);
+constexpr uint64_t kFenceSeeds = 60;
+
+NodeId NameOfVoter(int number) { return Concat("n", number); }
+Member Voter(int number) { return {NameOfVoter(number), Incarnation(number)}; }
+
+raft::Configuration ConfigurationOf(ClusterId cluster, int first, int last) {
+  raft::Configuration configuration{cluster, {}};
+  configuration.level = raft::kFirstLevel;
+  for (int i = first; i <= last; ++i) configuration.members.emplace_back(Voter(i));
+  return configuration;
+}
+
+LinkOptions OptionsAmong(int voters) {
+  LinkOptions options;
+  for (int i = 1; i <= voters; ++i) options.cluster[NameOfVoter(i)] = {NameOfVoter(i), kPeerPort};
+  return options;
+}
+
+// A cluster of n1, n2 and so on. A new cluster can be forced on its last voter.
+class Deployment {
+ public:
+  Deployment(int voters, uint64_t seed)
+      : voters_(voters),
+        old_(ConfigurationOf(kReplaced, 1, voters)),
+        new_(ConfigurationOf(kSuccessor, voters, voters)),
+        random_(seed) {}
+
+  void Start(int number) { Launch(number, old_, OptionsAmong(voters_)); }
+  void Force() {
+    LinkOptions options = OptionsAmong(voters_);
+    options.hello.replaces = kReplaced;
+    Launch(voters_, new_, std::move(options));
+    ShowLeader(voters_);
+  }
+  void Kill(int number) {
+    const auto killed = running_.extract(NameOfVoter(number));
+    if (killed.empty()) return;
+    for (const auto& [id, other] : killed.mapped()->sockets) PostClose(other);
+  }
+  // The node has a leader for one step.
+  void ShowLeader(int number) {
+    Running& node = At(number);
+    for (const bool has_leader : {true, false}) {
+      node.view.has_leader = has_leader;
+      node.links->Update(now_, node.view);
+    }
+  }
+
+  // Delivers any one thing that is under way, or lets time pass.
+  void Step() {
+    if (pending_.empty() || Draw(1, 10) == 1) {
+      now_ = now_ + Duration::Millis(Draw(1, 40));
+      for (const auto& [name, node] : running_) node->links->PassDeadline(now_);
+    } else {
+      const auto next = pending_.begin() + Draw(0, static_cast<int>(pending_.size()) - 1);
+      const std::function<void()> event = std::move(*next);
+      pending_.erase(next);
+      event();
+    }
+    for (const auto& [name, node] : running_) CarryOut(node.get());
+  }
+  bool RunUntil(const std::function<bool()>& done) {
+    const Time end = now_ + Duration::Millis(5'000);
+    while (!done() && now_ < end) Step();
+    return done();
+  }
+  int Draw(int least, int most) { return static_cast<int>(random_.Between(least, most)); }
+
+  bool Reaches(int from, int to) {
+    if (!running_.contains(NameOfVoter(from))) return false;
+    Running& sender = At(from);
+    const std::optional<Route> route =
+        sender.links->RouteOf({{Voter(from), Voter(to), {}}, raft::Body(raft::RequestVote{})});
+    return route && IsOpen(sender.sockets.at(route->id));
+  }
+  // With how many voters, itself included, this one can exchange messages.
+  int Partners(int number) {
+    int count = 1;
+    for (int i = 1; i <= voters_; ++i) count += Reaches(number, i) && Reaches(i, number) ? 1 : 0;
+    return count;
+  }
+  bool successor_was_heard() const { return successor_was_heard_; }
+
+ private:
+  struct End {
+    NodeId node;
+    raft::BootId boot_id;
+    ConnectionId id;
+  };
+  struct Running {
+    View view;
+    std::unique_ptr<Links> links;
+    std::map<ConnectionId, End> sockets;  // the other ends
+  };
+
+  Running& At(int number) { return *running_.at(NameOfVoter(number)); }
+  Running* Find(const End& end) {
+    const auto found = running_.find(end.node);
+    const bool runs = found != running_.end() && found->second->view.boot_id == end.boot_id;
+    return runs ? found->second.get() : nullptr;
+  }
+  bool IsOpen(const End& end) {
+    return Find(end) != nullptr && Find(end)->sockets.contains(end.id);
+  }
+
+  void Launch(int number, const raft::Configuration& configuration, LinkOptions options) {
+    Kill(number);
+    auto& node = running_[NameOfVoter(number)] = std::make_unique<Running>();
+    node->view = {.node = Voter(number),
+                  .boot_id = raft::BootId(++boots_),
+                  .cluster = configuration.cluster,
+                  .configuration = &configuration};
+    node->links = std::make_unique<Links>(std::move(options), now_, random_.Next());
+    node->links->Update(now_, node->view);
+  }
+
+  void CarryOut(Running* node) {
+    const LinkOutput out = std::exchange(*node->links->output(), {});
+    for (const Call& call : out.calls) {
+      const End caller{node->view.node.id, node->view.boot_id, call.id};
+      node->sockets[call.id] = {};
+      pending_.emplace_back([this, caller, call] { Greet(caller, call); });
+    }
+    for (const ConnectionId id : out.ends) {
+      if (const auto socket = node->sockets.extract(id)) PostClose(socket.mapped());
+    }
+  }
+  void Greet(const End& caller, const Call& call) {
+    const auto found = running_.find(call.address.host);
+    if (found == running_.end()) return PostClose(caller);
+    Running& callee = *found->second;
+    successor_was_heard_ |= call.hello.cluster == kSuccessor;
+    const Greeting greeting = callee.links->Greeted(now_, call.hello);
+    if (greeting.id) callee.sockets[greeting.id] = caller;
+    const End accepted{found->first, callee.view.boot_id, greeting.id};
+    pending_.emplace_back([this, caller, accepted, answer = greeting.answer] {
+      if (!IsOpen(caller)) return PostClose(accepted);
+      Find(caller)->sockets[caller.id] = accepted;
+      successor_was_heard_ |= answer.cluster == kSuccessor;
+      Find(caller)->links->Answered(now_, caller.id, answer);
+      if (!IsOpen(accepted)) PostClose(caller);
+    });
+  }
+  void PostClose(const End& end) {
+    pending_.emplace_back([this, end] {
+      if (!IsOpen(end)) return;
+      Find(end)->sockets.erase(end.id);
+      Find(end)->links->Closed(now_, end.id, "closed");
+    });
+  }
+
+  const int voters_;
+  const raft::Configuration old_;
+  const raft::Configuration new_;
+  Random random_;
+  Time now_;
+  uint64_t boots_ = 0;
+  std::map<NodeId, std::unique_ptr<Running>> running_;
+  std::vector<std::function<void()>> pending_;
+  bool successor_was_heard_ = false;
+};
+
+// Nobody is elected between the restarts, as if each one came before the election had ended.
+TEST(FenceTest, AMistakenForceDoesNotSeparateMembersThatRestartInTurn) {
+  for (uint64_t seed = 1; seed <= kFenceSeeds; ++seed) {
+    const int voters = seed % 2 == 0 ? 3 : 5;
+    const int left = voters - 1;
+    Deployment all(voters, seed);
+    for (int i = 1; i <= left; ++i) all.Start(i);
+    for (int i = 1; i <= left; ++i) all.ShowLeader(i);
+    all.Force();
+    for (int restarts = 0; restarts < 3 * left; ++restarts) {
+      const int restarted = all.Draw(1, left);
+      all.Start(restarted);
+      ASSERT_TRUE(all.RunUntil([&] { return all.Partners(restarted) > 1; })) << "seed " << seed;
+    }
+    for (int i = 1; i <= left; ++i) {
+      ASSERT_TRUE(all.RunUntil([&] { return all.Partners(i) == left; })) << "seed " << seed;
+    }
+  }
+}
+
+// The old nodes are a bare majority, so it is enough that one of them has heard the successor.
+TEST(FenceTest, OldNodesFindNoMajorityOnceOneHasHeardTheSuccessor) {
+  for (uint64_t seed = 1; seed <= kFenceSeeds; ++seed) {
+    const int voters = seed % 2 == 0 ? 3 : 5;
+    const int majority = voters / 2 + 1;
+    Deployment all(voters, seed);
+    const int forced_before = all.Draw(1, majority);
+    for (int i = 1; i <= majority; ++i) {
+      if (i == forced_before) all.Force();
+      all.Start(i);
+      for (int steps = all.Draw(0, 30); steps > 0; --steps) all.Step();
+    }
+    ASSERT_TRUE(all.RunUntil([&] { return all.successor_was_heard(); })) << "seed " << seed;
+    if (all.Draw(0, 1) == 1) all.Kill(voters);
+    const auto has_majority = [&] {
+      int most = 0;
+      for (int i = 1; i <= majority; ++i) most = std::max(most, all.Partners(i));
+      return most >= majority;
+    };
+    ASSERT_FALSE(all.RunUntil(has_majority)) << "seed " << seed;
+  }
+}
+
+TEST(FenceTest, AMemberThatIsClearedLaterClearsTheFencedOnes) {
+  for (uint64_t seed = 1; seed <= kFenceSeeds; ++seed) {
+    Deployment all(/*voters=*/5, seed);
+    all.Force();
+    for (int i = 1; i <= 3; ++i) all.Start(i);
+    all.RunUntil([] { return false; });
+    ASSERT_EQ(all.Partners(1), 1) << "seed " << seed;
+    // n4 is gone again as soon as it has cleared n1.
+    all.Start(4);
+    all.ShowLeader(4);
+    ASSERT_TRUE(all.RunUntil([&] { return all.Reaches(1, 4); })) << "seed " << seed;
+    all.Kill(4);
+    ASSERT_TRUE(all.RunUntil([&] { return all.Partners(2) == 3; })) << "seed " << seed;
+  }
+}
+
+// n1 of the old cluster has just started. The test plays n2 and n3.
+class FenceOfOneNodeTest : public ::testing::Test {
+ protected:
+  void Start() {
+    links_.Update(now_, view_);
+    calls_ = std::exchange(links_.output()->calls, {});
+  }
+  static Hello HelloOfVoter(int number, ClusterId cluster, bool cleared) {
+    return {.node = Voter(number),
+            .boot_id = raft::BootId(1),
+            .cluster = cluster,
+            .level = raft::kFirstLevel,
+            .cleared = cleared};
+  }
+  static Hello Successor() {
+    Hello hello = HelloOfVoter(3, kSuccessor, /*cleared=*/true);
+    hello.replaces = kReplaced;
+    return hello;
+  }
+  bool IsFenced() const { return !links_.WhyFenced().empty(); }
+  std::string Logged() {
+    std::string text;
+    for (const LinkNotice& one : links_.output()->notices) ConcatTo(&text, one.notice.text, "\n");
+    return text;
+  }
+
+  raft::Configuration configuration_ = ConfigurationOf(kReplaced, 1, 3);
+  View view_{.node = Voter(1),
+             .boot_id = raft::BootId(1),
+             .cluster = kReplaced,
+             .configuration = &configuration_};
+  Time now_;
+  Links links_{OptionsAmong(3), now_, /*seed=*/1};
+  std::vector<Call> calls_;  // of n2 and n3
+};
+
+TEST_F(FenceOfOneNodeTest, TheLogNamesTheSuccessorAndTheWaysOut) {
+  Start();
+  links_.Greeted(now_, Successor());
+  EXPECT_THAT(Logged(),
+              ::testing::AllOf(::testing::HasSubstr("n3 has forced the new cluster "
+                                                    "000004e3 in place of 0000001d"),
+                               ::testing::HasSubstr("--join=000004e3"),
+                               ::testing::HasSubstr("restart those of cluster 0000001d")));
+}
+
+TEST_F(FenceOfOneNodeTest, TheSuccessorsRefusalOfACallFencesToo) {
+  Start();
+  Hello refusal = Successor();
+  refusal.refusal = "another cluster";
+  links_.Answered(now_, calls_.at(1).id, refusal);
+  EXPECT_TRUE(IsFenced());
+}
+
+TEST_F(FenceOfOneNodeTest, AHelloThatDoesNotFitItsCertificateNeitherFencesNorClears) {
+  Start();
+  const auto hear = [&](Hello hello, const Call& call) {
+    links_.Greeted(now_, hello, "wrong certificate");
+    hello.refusal = "no";
+    links_.Answered(now_, call.id, hello, "wrong certificate");
+  };
+  hear(Successor(), calls_.at(1));
+  EXPECT_FALSE(IsFenced());
+  links_.Greeted(now_, Successor());
+  hear(HelloOfVoter(2, kReplaced, /*cleared=*/true), calls_.at(0));
+  EXPECT_TRUE(IsFenced());
+}
+
+TEST_F(FenceOfOneNodeTest, ARestoredClusterAndTheSuccessorOfAnotherOneFenceNobody) {
+  Start();
+  for (const ClusterId replaces : {ClusterId(), ClusterId(7)}) {
+    Hello hello = Successor();
+    hello.replaces = replaces;
+    links_.Greeted(now_, hello);
+    EXPECT_FALSE(IsFenced());
+  }
+}
+
+TEST_F(FenceOfOneNodeTest, OnlyAClearedMemberOfItsOwnClusterClearsIt) {
+  const Member removed{"n4", Incarnation(4)};
+  configuration_.removed = {{removed}};
+  Start();
+  links_.Greeted(now_, Successor());
+  Hello empty = HelloOfVoter(2, kReplaced, /*cleared=*/true);
+  empty.level = {};
+  for (const Hello& hello : {HelloOfVoter(2, kReplaced, /*cleared=*/false),
+                             HelloOfVoter(2, kSuccessor, /*cleared=*/true),
+                             HelloOfVoter(4, kReplaced, /*cleared=*/true), empty}) {
+    EXPECT_FALSE(links_.Greeted(now_, hello).id);
+    EXPECT_TRUE(IsFenced());
+  }
+  const Greeting greeting = links_.Greeted(now_, HelloOfVoter(2, kReplaced, /*cleared=*/true));
+  EXPECT_TRUE(greeting.id);
+  EXPECT_TRUE(greeting.answer.cleared);
+  EXPECT_THAT(Logged(), ::testing::HasSubstr("n1 is no longer fenced"));
+}
+
+TEST_F(FenceOfOneNodeTest, ACallThatBeganBeforeTheFenceCanClearItAndBecomeALink) {
+  Start();
+  links_.Greeted(now_, Successor());
+  links_.Answered(now_, calls_.at(0).id, HelloOfVoter(2, kReplaced, /*cleared=*/true));
+  EXPECT_TRUE(links_.RouteOf({{Voter(1), Voter(2), {}}, raft::Body(raft::RequestVote{})}));
+}
+
+TEST_F(FenceOfOneNodeTest, AVoteThatWasUnderWayDoesNotClearIt) {
+  Start();
+  links_.Greeted(now_, Successor());
+  view_.has_leader = true;
+  links_.Update(now_, view_);
+  const Greeting greeting = links_.Greeted(now_, HelloOfVoter(2, kReplaced, /*cleared=*/false));
+  EXPECT_FALSE(greeting.id);
+  EXPECT_FALSE(greeting.answer.cleared);
+}
+
+TEST_F(FenceOfOneNodeTest, BeingClearedBreaksNoConnection) {
+  Start();
+  const Hello n2 = HelloOfVoter(2, kReplaced, /*cleared=*/false);
+  links_.Greeted(now_, n2);
+  links_.Answered(now_, calls_.at(0).id, n2);
+  view_.has_leader = true;
+  links_.Update(now_, view_);
+  links_.Greeted(now_, Successor());
+  EXPECT_FALSE(IsFenced());
+  EXPECT_THAT(links_.output()->ends, ::testing::IsEmpty());
+}
+
+TEST_F(FenceOfOneNodeTest, ANodeWithoutDataIsNotFenced) {
+  view_.configuration = nullptr;
+  Start();
+  links_.Greeted(now_, Successor());
+  EXPECT_FALSE(IsFenced());
+}
+
+}  // namespace
+}  // namespace tidemark::net
