@@ -10,6 +10,7 @@
 #include "client/reply.h"
 #include "client_cli/output/health.h"
 #include "client_cli/output/replicas.h"
+#include "client_cli/shell/delivery.h"
 #include "client_cli/shell/roll_call.h"
 #include "common/base/concat.h"
 
@@ -22,6 +23,12 @@ std::string WhyUnanswered(const client::AttemptsResult& attempts,
   if (!attempts.reply) return client::DescribeProblems(attempts, words);
   if (client::HasSeenTheState(attempts.reply->typed)) return "";
   return client::ErrorTextIn(attempts.reply->typed);
+}
+
+bool IsDenied(const client::AttemptsResult& attempts) {
+  if (!attempts.reply) return ReasonOf(attempts) == "denied";
+  const protocol::Error* const error = client::ErrorIn(attempts.reply->typed);
+  return error != nullptr && error->reason == protocol::Reason::kAccessDenied;
 }
 
 std::string WhyNoReports(const client::AttemptsResult& attempts,
@@ -57,6 +64,7 @@ void RunHealth(const NodeFinder& finder, const client::EndpointWords& words, Pri
   if (round.interrupted) return out->Fail("interrupted", "interrupted");
   for (size_t i = 0; i < round.probes.size(); ++i) {
     round.probes[i].problem = WhyUnanswered(round.answers[i], words);
+    round.probes[i].denied = IsDenied(round.answers[i]);
   }
   const Health health = JudgeHealth(round.probes);
   out->Print(RenderHealth(health), HealthAsJson(health));

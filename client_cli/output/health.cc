@@ -24,9 +24,25 @@ bool IsReplica(const Probe& probe) {
   return probe.status && probe.status->role == protocol::Role::kReplica;
 }
 
+// Returns zero if the endpoint has no data. A member that has restarted may know of no commit yet.
+ClusterId ClusterOfData(const Probe& probe) {
+  if (!probe.status) return {};
+  const bool is_member = !IsReplica(probe) && !probe.status->unlisted;
+  return probe.status->commit_index || is_member ? probe.status->cluster : ClusterId();
+}
+
+bool IsOutside(ClusterId cluster, const Probe& probe) {
+  return ClusterOfData(probe) && ClusterOfData(probe) != cluster;
+}
+
 bool IsOfAnotherCluster(const Probe& probe, const Probe* informed) {
-  return informed != nullptr && probe.status && probe.status->commit_index &&
-         probe.status->cluster != informed->status->cluster;
+  return informed != nullptr && IsOutside(informed->status->cluster, probe);
+}
+
+std::string ClusterName(ClusterId cluster) {
+  std::string name;
+  AppendHex(cluster.value(), 8, &name);
+  return name;
 }
 
 // A status says more than a read that was not answered.
@@ -36,7 +52,7 @@ std::string ProblemOf(const Probe& probe, const Probe* informed) {
   if (IsOfAnotherCluster(probe, informed)) return "it belongs to another cluster";
   if (IsReplica(probe)) return probe.problem;
   if (status.diverged) return "its state differs from the others'";
-  if (informed == nullptr && !status.commit_index) {
+  if (informed == nullptr && !status.commit_index && !ClusterOfData(probe)) {
     return "there is no cluster yet: all nodes must run, and at the first start have --bootstrap "
            "and the same backup, or none. Their logs say what is missing";
   }
@@ -45,16 +61,46 @@ std::string ProblemOf(const Probe& probe, const Probe* informed) {
   return status.leader.empty() ? "it knows no leader" : probe.problem;
 }
 
+Health::Node RowOf(const Probe& probe, std::optional<MemberRole> role, const Probe* informed) {
+  Health::Node node{probe.name, role, ProblemOf(probe, informed), IsReplica(probe)};
+  node.leads = node.problem.empty() && probe.status->role == protocol::Role::kLeader;
+  node.is_unknown = probe.denied && node.problem == probe.problem;
+  return node;
+}
+
 std::string RoleOf(const Health::Node& node) {
   return node.is_replica ? "replica" : RenderRole(node.role);
 }
 
+// Whether no member is known to be ready, but one that has denied access may be.
+bool IsUnknown(const Health& health) {
+  return !health.serves && std::ranges::any_of(health.nodes, [&](const Health::Node& node) {
+    return node.is_unknown && (node.role || health.voters == 0);
+  });
+}
+
 std::string_view StateOf(const Health& health) {
+  if (!health.clusters.empty()) return "degraded";
+  if (IsUnknown(health)) return "unknown";
   if (health.healthy) return health.through_replica ? "available" : "healthy";
   return health.serves ? "degraded" : "unavailable";
 }
 
+std::string VerdictOnClusters(const Health& health) {
+  std::vector<std::string> clusters;
+  for (const ClusterId cluster : health.clusters) {
+    std::vector<std::string> names;
+    for (const Health::Node& node : health.nodes) {
+      if (node.cluster == cluster) names.push_back(OneLine(node.name));
+    }
+    clusters.push_back(Concat(ClusterName(cluster), " (", absl::StrJoin(names, ", "), ")"));
+  }
+  return Concat("the nodes belong to different clusters: ", absl::StrJoin(clusters, " and "));
+}
+
 std::string Verdict(const Health& health) {
+  if (!health.clusters.empty()) return VerdictOnClusters(health);
+  if (IsUnknown(health)) return "this client was denied access, so it cannot check the cluster";
   if (health.voters == 0) return "no node has told who the members are";
   if (health.through_replica) {
     return "a quorum serves reads through the replica. Before you stop a node, run `health` with "
@@ -158,17 +204,55 @@ void JudgeThroughReplica(const std::vector<Probe>& probes, const Probe& informed
   }
 }
 
+// Only the operator knows which cluster is wanted. The lists of members overlap, since a successor
+// takes over the names and addresses, so the rows are those of the endpoints.
+void JudgeSeveralClusters(const std::vector<Probe>& probes, Health* health) {
+  std::set<std::tuple<ClusterId, std::string, Incarnation>> listed;
+  for (const Probe& probe : probes) {
+    const ClusterId cluster = ClusterOfData(probe);
+    const Incarnation incarnation = probe.status ? probe.status->node.incarnation : Incarnation();
+    if (!listed.emplace(cluster, probe.name, incarnation).second) continue;
+    std::optional<MemberRole> role;
+    if (cluster && !IsReplica(probe) && !probe.status->unlisted && !probe.removed) {
+      role = probe.status->learner ? MemberRole::kLearner : MemberRole::kVoter;
+    }
+    Health::Node& node = health->nodes.emplace_back(RowOf(probe, role, &probe));
+    node.cluster = cluster;
+    if (role != MemberRole::kVoter) continue;
+    ++health->voters;
+    if (node.problem.empty()) ++health->ready_voters;
+  }
+  std::ranges::stable_sort(health->nodes, {}, [](const Health::Node& node) {
+    return std::tuple(!node.cluster, node.cluster, node.name);
+  });
+}
+
 }  // namespace
+
+std::vector<ClusterId> ClustersOfMembers(const std::vector<Probe>& probes) {
+  std::set<ClusterId> clusters;
+  for (const Probe& probe : probes) {
+    const ClusterId cluster = ClusterOfData(probe);
+    if (cluster && !IsReplica(probe) && !probe.removed) clusters.insert(cluster);
+  }
+  return {clusters.begin(), clusters.end()};
+}
+
+std::vector<Probe> ProbesFor(ClusterId cluster, std::vector<Probe> probes) {
+  std::erase_if(probes, [cluster](const Probe& one) { return IsOutside(cluster, one); });
+  return probes;
+}
 
 const Probe* NewestMembersView(const std::vector<Probe>& probes) {
   const auto rank = [](const Probe& one) {
     return std::pair(one.members->changed_at, one.status->applied_index);
   };
   const Probe* best = nullptr;
-  for (const Probe& probe : probes) {
-    if (!probe.status || !probe.members || probe.members->members.empty()) continue;
-    if (best == nullptr || (!IsOfAnotherCluster(probe, best) && rank(probe) > rank(*best))) {
-      best = &probe;
+  for (const bool replicas : {false, true}) {
+    for (const Probe& probe : probes) {
+      if (!probe.status || !probe.members || probe.members->members.empty()) continue;
+      if (IsReplica(probe) != replicas || IsOfAnotherCluster(probe, best)) continue;
+      if (best == nullptr || rank(probe) > rank(*best)) best = &probe;
     }
   }
   return best;
@@ -202,6 +286,11 @@ const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Prob
 Health JudgeHealth(const std::vector<Probe>& probes) {
   Health health;
   health.certificate_warnings = CertificateWarnings(probes);
+  if (std::vector<ClusterId> clusters = ClustersOfMembers(probes); clusters.size() > 1) {
+    health.clusters = std::move(clusters);
+    JudgeSeveralClusters(probes, &health);
+    return health;
+  }
   const Probe* const informed = NewestMembersView(probes);
   std::set<std::string> reported;
   if (informed != nullptr) {
@@ -211,12 +300,13 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
     health.max_data_bytes = informed->status->max_data_bytes;
     for (const protocol::MemberState& member : informed->members->members) {
       const Probe* const probe = ProbeOf(member, probes);
-      const std::string problem =
-          probe == nullptr ? "no endpoint leads to it" : ProblemOf(*probe, informed);
-      health.nodes.push_back({member.node, member.role, problem});
+      Health::Node& node = health.nodes.emplace_back(
+          probe != nullptr ? RowOf(*probe, member.role, informed)
+                           : Health::Node{"", member.role, "no endpoint leads to it"});
+      node.name = member.node;
       if (probe != nullptr) reported.insert(probe->name);
-      const bool ready = problem.empty();
-      if (ready && probe->status->role == protocol::Role::kLeader) health.leader = member.node;
+      const bool ready = node.problem.empty();
+      if (node.leads) health.leader = member.node;
       health.serves |= ready;
       health.healthy &= ready;
       if (member.role != MemberRole::kVoter) continue;
@@ -232,7 +322,7 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
     const bool foreign = IsOfAnotherCluster(probe, informed);
     if (foreign) health.healthy = false;
     if (IsReplica(probe)) {
-      health.nodes.push_back({probe.name, std::nullopt, ProblemOf(probe, informed), true});
+      health.nodes.push_back(RowOf(probe, std::nullopt, informed));
       continue;
     }
     if (!foreign && IsReplaced(probe, probes, informed)) {
@@ -240,9 +330,8 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
       continue;
     }
     if (!foreign && !reported.insert(probe.name).second) continue;
-    const std::string problem = ProblemOf(probe, informed);
-    health.nodes.push_back(
-        {probe.name, std::nullopt, problem.empty() ? "it is no member" : problem});
+    Health::Node& node = health.nodes.emplace_back(RowOf(probe, std::nullopt, informed));
+    if (node.problem.empty()) node.problem = "it is no member";
   }
   return health;
 }
@@ -250,11 +339,13 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
 std::string RenderHealth(const Health& health) {
   std::vector<std::vector<std::string>> rows;
   for (const Health::Node& node : health.nodes) {
-    const std::string ready = node.name == health.leader ? "ready, leads" : "ready";
+    const std::string ready = node.leads ? "ready, leads" : "ready";
     rows.push_back({node.name, node.role || node.is_replica ? RoleOf(node) : "-",
                     node.problem.empty()
                         ? ready
                         : (node.is_unknown ? "not checked: " : "not ready: ") + node.problem});
+    if (health.clusters.empty()) continue;
+    rows.back().insert(rows.back().begin() + 1, node.cluster ? ClusterName(node.cluster) : "-");
   }
   std::string text = RenderTable(rows) + "\n";
   if (const std::string warning = DataWarning(health); !warning.empty()) {
@@ -275,6 +366,7 @@ std::vector<json::Json::Member> HealthAsJson(const Health& health) {
         {"role", Json::String(RoleOf(node))},
         {"ready", node.is_unknown ? Json() : Json::Bool(node.problem.empty())}};
     if (!node.problem.empty()) row.emplace_back("text", Json::String(OneLine(node.problem)));
+    if (node.cluster) row.emplace_back("cluster", Json::String(ClusterName(node.cluster)));
     nodes.push_back(Json::Object(std::move(row)));
   }
   std::vector<Json::Member> all = {

@@ -21,10 +21,16 @@ struct Probe {
   std::string problem = {};  // why it has not served a linearizable read; empty if it has
   bool refuses = false;      // it runs, but wants TLS or an access token that this client lacks
   bool removed = false;      // the node knows that the cluster has removed or replaced it
+  bool denied = false;       // `problem` is that this client lacks the right to read
 };
 
-// Returns the newest list of members in the cluster of the first node that has one; may be null.
+// Returns the newest list of members in the cluster of the first node that has one; may be null. A
+// replica decides the cluster only if no node has a list.
 const Probe* NewestMembersView(const std::vector<Probe>& probes);
+// Returns the clusters that have a member at an endpoint, sorted.
+std::vector<ClusterId> ClustersOfMembers(const std::vector<Probe>& probes);
+// Returns the probes without those that belong to another cluster.
+std::vector<Probe> ProbesFor(ClusterId cluster, std::vector<Probe> probes);
 // Whether a node with the member's name was removed, or lists itself at another address.
 bool IsFormerMachine(const Probe& probe, const protocol::MemberState& member);
 // Returns the endpoint that leads to this member, or is meant to; null if there is none.
@@ -36,9 +42,14 @@ struct Health {
     std::optional<MemberRole> role;  // nullopt: it is no member
     std::string problem;             // empty: it is ready
     bool is_replica = false;
+    bool leads = false;
     bool is_unknown = false;  // `problem` lies between it and this client
+    ClusterId cluster = {};   // only if there are several `clusters`
   };
   std::vector<Node> nodes;
+  // Empty unless the members at the endpoints belong to several clusters. Then each node is judged
+  // in its own cluster, the voters of all are counted together, and no leader is named.
+  std::vector<ClusterId> clusters;
   std::string leader;
   size_t voters = 0;
   size_t ready_voters = 0;
@@ -55,7 +66,8 @@ struct Health {
 
   // Whether a majority is left without any one more node, and that node can return.
   bool may_stop() const {
-    return !changing && unable_to_return.empty() && ready_voters > voters / 2 + 1;
+    return clusters.empty() && !changing && unable_to_return.empty() &&
+           ready_voters > voters / 2 + 1;
   }
 };
 Health JudgeHealth(const std::vector<Probe>& probes);

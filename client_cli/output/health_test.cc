@@ -1,5 +1,6 @@
 #include "client_cli/output/health.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -54,12 +55,81 @@ TEST(Health, NoNodeMayStopWhileOneDoesNotCountOrTheMembersChange) {
   EXPECT_FALSE(JudgeHealth(changing).may_stop());
 }
 
-TEST(Health, ANamesakeInAnotherClusterIsNoMember) {
+// Forces a cluster of its own on the node.
+void Force(Probe* probe) {
+  probe->status->cluster = ClusterId(8);
+  probe->status->role = protocol::Role::kLeader;
+  std::erase_if(probe->members->members, [&](const auto& one) { return one.node != probe->name; });
+}
+
+TEST(Health, TwoClustersAreNamedWithTheirNodesInAnyOrderOfTheEndpoints) {
   std::vector<Probe> probes = ProbesOf(3);
-  probes[2].status->cluster = ClusterId(8);
-  const Health health = JudgeHealth(probes);
-  EXPECT_EQ(health.ready_voters, 2u);
-  EXPECT_THAT(RenderHealth(health), ::testing::HasSubstr("it belongs to another cluster"));
+  Force(&probes[2]);
+  // It has restarted, and has had no leader since.
+  probes[1].status->commit_index = {};
+  probes[1].status->leader = "";
+  probes[1].members->members.clear();
+  probes[1].problem = "no answer";
+  probes.push_back({.name = "silent", .problem = "it cannot be reached"});
+  do {
+    EXPECT_EQ(RenderHealth(JudgeHealth(probes)),
+              "n1      00000007  voter  ready\n"
+              "n2      00000007  voter  not ready: it knows no leader\n"
+              "n3      00000008  voter  ready, leads\n"
+              "silent  -         -      not ready: it cannot be reached\n"
+              "degraded: the nodes belong to different clusters: 00000007 (n1, n2) and 00000008 "
+              "(n3)");
+  } while (std::ranges::next_permutation(probes, {}, &Probe::name).found);
+}
+
+TEST(Health, TwoClustersAreDegradedAndNoNodeMayStopHoweverManyAreReady) {
+  for (const char* const problem : {"", "no answer"}) {
+    std::vector<Probe> probes = ProbesOf(5);
+    Force(&probes[4]);
+    for (Probe& probe : probes) probe.problem = problem;
+    const Health health = JudgeHealth(probes);
+    EXPECT_FALSE(health.healthy);
+    EXPECT_THAT(json::Json::Object(HealthAsJson(health)).Spaced(),
+                ::testing::AllOf(::testing::HasSubstr(R"("state": "degraded", "may_stop": false)"),
+                                 ::testing::HasSubstr(R"("leader": null)"),
+                                 ::testing::HasSubstr(R"("cluster": "00000008")")));
+  }
+}
+
+TEST(Health, AnEmptyNodeThatHasHeardOfAnotherClusterIsNoSecondCluster) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes[0].status->cluster = ClusterId(8);
+  probes[0].status->commit_index = {};
+  probes[0].status->unlisted = true;
+  probes[0].members->members.clear();
+  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\ndegraded: 2 of 3 voters"));
+}
+
+TEST(Health, AReplicaOfAnotherClusterIsTheStrangerEvenAsTheFirstEndpoint) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes.insert(probes.begin(), Probe(probes[0]));
+  probes[0].name = "r1";
+  probes[0].status->role = protocol::Role::kReplica;
+  probes[0].status->cluster = ClusterId(8);
+  EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+              ::testing::HasSubstr("r1  replica  not ready: it belongs to another cluster\n"
+                                   "degraded: 3 of 3"));
+}
+
+TEST(Health, AMemberThatDeniesAccessIsNotChecked) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes[2] = {.name = "db3", .problem = "wrong token", .refuses = true, .denied = true};
+  EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+              ::testing::HasSubstr("n3  voter  not checked: wrong token\ndegraded: 2 of 3"));
+  probes[0].problem = probes[1].problem = "no answer";
+  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\nunknown: "));
+}
+
+TEST(Health, AStrangerThatDeniesAccessDoesNotHideAnOutage) {
+  std::vector<Probe> probes = ProbesOf(3);
+  for (Probe& probe : probes) probe.problem = "no answer";
+  probes.push_back({.name = "db9", .problem = "wrong token", .refuses = true, .denied = true});
+  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\nunavailable: "));
 }
 
 // What the former machine of n3 answers when it returns.

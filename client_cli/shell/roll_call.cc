@@ -16,6 +16,18 @@ constexpr Duration kRequestTimeout = kStatusTimeout * 2;
 // A connection has a timeout of its own, but a name server may hang too.
 constexpr Duration kEndpointTimeout = Duration::Millis(10'000);
 
+// Adds the addresses of the members to which none of `probes` leads.
+void AddUnreachedMembers(const std::vector<Probe>& probes, std::vector<net::Address>* addresses) {
+  const Probe* const informed = NewestMembersView(probes);
+  if (informed == nullptr) return;
+  for (const protocol::MemberState& member : informed->members->members) {
+    auto address = net::ParseAddress(member.client_address, net::kClientPort);
+    const Probe* const probe = ProbeOf(member, probes);
+    if ((probe != nullptr && !IsFormerMachine(*probe, member)) || !address.ok()) continue;
+    if (std::ranges::count(*addresses, *address) == 0) addresses->push_back(*std::move(address));
+  }
+}
+
 }  // namespace
 
 RollCall::RollCall(WaitingCaller* caller, ClusterControl* cluster, std::string request,
@@ -31,16 +43,14 @@ RollCall::RollCall(WaitingCaller* caller, ClusterControl* cluster, std::string r
 void RollCall::ReachMembers() {
   if (!caller_->is_remote()) return;
   CollectProbes(timeout_ ? begun_at_ + Duration{timeout_->us / 2} : Time::Never());
-  const Probe* const informed = NewestMembersView(round_.probes);
-  if (informed == nullptr || round_.interrupted) return;
-  size_t expected = cluster_->nodes().size();
-  for (const protocol::MemberState& member : informed->members->members) {
-    auto address = net::ParseAddress(member.client_address, net::kClientPort);
-    const Probe* const probe = ProbeOf(member, round_.probes);
-    if ((probe != nullptr && !IsFormerMachine(*probe, member)) || !address.ok()) continue;
-    caller_->AddAddress(*std::move(address));
-    ++expected;
+  if (round_.interrupted) return;
+  std::vector<net::Address> addresses;
+  AddUnreachedMembers(round_.probes, &addresses);
+  for (const ClusterId cluster : ClustersOfMembers(round_.probes)) {
+    AddUnreachedMembers(ProbesFor(cluster, round_.probes), &addresses);
   }
+  const size_t expected = cluster_->nodes().size() + addresses.size();
+  for (net::Address& address : addresses) caller_->AddAddress(std::move(address));
   while (cluster_->nodes().size() < expected && !round_.interrupted) {
     round_.interrupted = !caller_->PauseUntil(caller_->Now() + Duration::Millis(1));
   }

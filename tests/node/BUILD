@@ -16,5 +16,6 @@ script_tests(
             "//client:example",
             "//docs:tutorial.md",
         ]},
+        "health_test": {"data": ["//:tools/certs"]},
     },
 )
