@@ -63,12 +63,21 @@ def failed_job(reason, ended=1):
             f"kube_job_status_failed,{job}" + (reason and f',reason="{reason}"'): "1x40"}
 
 
+def info(instance, cluster):
+    return f'tidemark_info,instance="{instance}",cluster_id="{cluster}"'
+
+
 FAULTS = [
     (None, {}),
     (None, {"tidemark_has_leader": "0x40", "tidemark_removed": "1x40"}),
     (None, {"tidemark_commit_index": "7x40", 'tidemark_peer_match_index,peer="n2"': "7x40"}),
     ("TidemarkNodeDown", {"up": "1x30 0x9"}),
     ("TidemarkNoLeader", {"tidemark_has_leader": "1x36 0x3"}),
+    ("TidemarkTwoClusters", {info("db2", "a"): "1x40", info("db3", "a"): "1x40", info("db4", "b"): "_x30 1x9"}),
+    (None, {info("db2", "a"): "1x40", info("db3", "a"): "1x40", info("db4", ""): "1x40"}),
+    (None, {info("db2", "a"): "1x40", info("db3", "b") + ',job="tidemark-test"': "1x40"}),
+    (None, {info("db2", "a"): "1x40", info("db3", "b"): "_x38 1 1 1"}),  # db2 may have stopped since its last scrape
+    (None, {info("db2", "a"): "1x40", info("db1", "b"): "1x40"}),  # db1 has the metrics of a replica
     ("TidemarkFrequentElections", {"tidemark_elections_won_total": "1x30 2+1x9"}),
     ("TidemarkFollowerLags", {"tidemark_commit_index": "7x30 8x9", 'tidemark_peer_match_index,peer="n2"': "7x40"}),
     ("TidemarkFollowerLags", {'tidemark_peer_match_index,peer="n2"': "0+80000x40"}),
@@ -111,6 +120,7 @@ SLOW_SCRAPES = [
     (None, {"tidemark_commit_index": "1000+1000x20", 'tidemark_peer_match_index,peer="n2"': "999+1000x20"}),
     (None, {"tidemark_elections_won_total": "1x10 2+1x4 6x5"}),
     ("TidemarkNoLeader", {"tidemark_has_leader": "1x10 0x9"}),
+    ("TidemarkTwoClusters", {info("db2", "a"): "1x20", info("db3", "b"): "1x20"}),
     ("TidemarkFollowerLags", {"tidemark_commit_index": "1000+1000x20", 'tidemark_peer_match_index,peer="n2"': "999x20"}),
     ("TidemarkFrequentElections", {"tidemark_elections_won_total": "1x10 2+1x5 7x4"}),
 ]
@@ -120,7 +130,9 @@ def case(alert, metrics, interval="15s", at="10m", firing='ALERTS{alertstate="fi
     series = []
     for text, values in metrics.items():
         name, _, labels = text.partition(",")
-        series.append({"series": f'{name}{{job="tidemark",instance="db1",{labels}}}', "values": values})
+        usual = "".join(label + "," for label in ('job="tidemark"', 'instance="db1"')
+                        if not re.search(rf"\b{label.split('=')[0]}=", labels))
+        series.append({"series": f"{name}{{{usual}{labels}}}", "values": values})
     expected = [{"labels": f'{{alertname="{alert}"}}', "value": 1}] if alert else []
     check = {"expr": f"count by (alertname) ({firing})", "eval_time": at, "exp_samples": expected}
     return {"interval": interval, "input_series": series, "promql_expr_test": [check]}

@@ -23,6 +23,19 @@ groups:
           summary: "{{ $labels.instance }} knows no leader"
           manual: docs/monitor.md#tidemarknoleader
 
+      # A node without data reports an empty id. After a recovery, a read replica has the old id until it has reloaded,
+      # and a node that has just stopped counts until its next scrape.
+      - alert: TidemarkTwoClusters
+        expr: >-
+          count by (job) (count by (job, cluster_id) (
+            tidemark_info{cluster_id!=""} unless on (job, instance) tidemark_replica_has_copy
+          )) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} belong to {{ $value }} different clusters"
+          manual: docs/monitor.md#tidemarktwoclusters
+
       # increase() extrapolates, and so reports five elections as a little more than five.
       - alert: TidemarkFrequentElections
         expr: round(sum by (job) (increase(tidemark_elections_won_total[15m]))) > 5
