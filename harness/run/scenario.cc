@@ -7,7 +7,6 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
@@ -21,6 +20,7 @@
 #include "harness/transcript/script/checked_request.h"
 #include "harness/transcript/script/script.h"
 #include "harness/transcript/terminal.h"
+#include "harness/transcript/warning_list.h"
 
 namespace tidemark::run {
 namespace {
@@ -199,8 +199,8 @@ absl::StatusOr<Scenario> UsersScenario(const std::string& path, const Options& o
                        RuleOf(JsonLines(*text)),
                        "",
                        Concat("--scenario ", ShellPath(path), " --only ", ShellPath(path))};
-  for (const std::string& warning : script->warnings) {
-    transcript::ReportError("run", Concat(path, ":", warning));
+  for (const transcript::Warning& warning : script->warnings) {
+    transcript::ReportError("run", Concat(path, ":", transcript::Formatted(warning)));
     scenario.warnings.push_back(ScenarioWarning(path, warning));
   }
   return scenario;
@@ -283,8 +283,8 @@ absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options) {
   return chosen;
 }
 
-std::string ScenarioWarning(const std::string& name, const std::string& warning) {
-  return OneLine(Concat(name, ":", absl::StrReplaceAll(warning, {{": warning:", ":"}}))) + "\n";
+std::string ScenarioWarning(const std::string& name, const transcript::Warning& warning) {
+  return OneLine(Concat(name, ":", warning.line, ": ", warning.text)) + "\n";
 }
 
 std::string ScenarioList() {

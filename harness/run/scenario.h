@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "harness/run/client_pool.h"
 #include "harness/run/options.h"
+#include "harness/transcript/script/script.h"
 
 namespace tidemark::run {
 
@@ -31,8 +32,8 @@ struct Scenario {
 // Returns the built-in scenarios and the user's own, or those of Options::only. Prints warnings.
 absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options);
 
-// Turns "LINE: warning: WHAT" about a scenario into the form of Outcome::warnings.
-std::string ScenarioWarning(const std::string& name, const std::string& warning);
+// Returns a warning about a scenario in the form of Outcome::warnings.
+std::string ScenarioWarning(const std::string& name, const transcript::Warning& warning);
 
 // Returns a line for each built-in scenario, with its name and its title.
 std::string ScenarioList();

@@ -58,15 +58,14 @@ Duration TimeAfterStart(const Outcome& outcome) {
   return first == outcome.result.calls.end() ? outcome.took : Time() + outcome.took - first->ended;
 }
 
-// `step` is "LINE: why" of a step that was not carried out.
-bool AwaitedElection(const std::string& step, const transcript::Script& script,
+// `step` was not carried out.
+bool AwaitedElection(const transcript::Warning& step, const transcript::Script& script,
                      const transcript::PlayOptions& play, const cluster::FaultLog& faults) {
-  if (!step.ends_with(" within " + workload::Seconds(play.election_wait))) return false;
+  if (!step.text.ends_with(" within " + workload::Seconds(play.election_wait))) return false;
   // A read_back of all nodes ends the faults, so the old leader could serve unless a node is dead.
   const bool had_no_fault = std::ranges::any_of(script.lines, [&](const auto& line) {
     const auto* const read_back = std::get_if<transcript::ReadBack>(&line.step);
-    return read_back != nullptr && read_back->nodes.empty() &&
-           step.starts_with(Concat(line.number, ":"));
+    return read_back != nullptr && read_back->nodes.empty() && step.line == line.number;
   });
   return !had_no_fault || faults.Had(FaultKind::kKill);
 }
@@ -106,14 +105,13 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   if (absl::IsCancelled(played.run)) return std::nullopt;
   outcome.crashed = played.ended_at_init || !CrashIn(played).empty();
   if (!scenario.built_in && !played.mismatch && played.run.ok() && played.not_carried_out.empty()) {
-    for (const std::string& warning : played.warnings) {
-      if (!warning.starts_with("0:"))
-        outcome.warnings.push_back(ScenarioWarning(scenario.name, warning));
+    for (const transcript::Warning& warning : played.warnings) {
+      if (warning.line != 0) outcome.warnings.push_back(ScenarioWarning(scenario.name, warning));
     }
   }
   if (!played.not_carried_out.empty()) {
-    const std::string& first = played.not_carried_out[0];
-    outcome.not_carried_out = OneLine(first.substr(first.find(' ') + 1));
+    const transcript::Warning& first = played.not_carried_out[0];
+    outcome.not_carried_out = OneLine(first.text);
     outcome.awaited_election = AwaitedElection(first, *script, play, outcome.result.faults);
   }
   const bool stalled =

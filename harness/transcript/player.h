@@ -114,13 +114,13 @@ struct Played {
   bool follows_clock = false;        // in virtual time: some node has answered an `advance`
   bool ended_at_init = false;  // `run` is an error because a node ended instead of answering init
   std::string run_error = {};  // the message of `run` without its line number
-  std::optional<workload::Result> checked = {};   // of a script with a check
-  std::vector<std::string> not_carried_out = {};  // "LINE: why" for each such step
+  std::optional<workload::Result> checked = {};  // of a script with a check
+  std::vector<Warning> not_carried_out = {};     // each such step, and why
   int raced_line =
       0;  // the first request that was sent before its client's previous one was answered
-  // The lines that turned out to check nothing, in the form of Script::warnings. If the replay
-  // ended early, only those that no later line could have made useful.
-  std::vector<std::string> warnings = {};
+  // The lines that turned out to check nothing. If the replay ended early, only those that no later
+  // line could have made useful.
+  std::vector<Warning> warnings = {};
   Captures last_captures = {};              // their values at the end
   std::vector<Overtaken> overtaken = {};    // only with PlayOptions::tolerant
   std::vector<RoundTrip> round_trips = {};  // of the requests that are not checked, in their order

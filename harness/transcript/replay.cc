@@ -35,8 +35,7 @@ namespace {
 
 std::string Paragraph(const std::string& lines) { return lines.empty() ? "" : "\n" + lines; }
 
-std::vector<std::string> Appended(std::vector<std::string> all,
-                                  const std::vector<std::string>& more) {
+std::vector<Warning> Appended(std::vector<Warning> all, const std::vector<Warning>& more) {
   all.insert(all.end(), more.begin(), more.end());
   return all;
 }
@@ -58,7 +57,7 @@ class Replay {
   struct Outlook {
     std::string report;
     std::string advice;
-    std::optional<std::vector<std::string>> warnings;  // replace those of the first run
+    std::optional<std::vector<Warning>> warnings;  // replace those of the first run
   };
 
   Replayed PlayText(const std::string& text) {
@@ -67,7 +66,7 @@ class Replay {
     if (const absl::Status kind = RefuseMergedRun(*script); !kind.ok()) return Unreadable(kind);
     const Played played = Play(*script, options_.play);
     Replayed replayed = Judge(*script, played);
-    std::vector<std::string> warnings = Appended(script->warnings, played.warnings);
+    std::vector<Warning> warnings = Appended(script->warnings, played.warnings);
     if (played.run.ok() && options_.keep_pending) ForgetPending(path_);
     std::string advice;
     const bool only_checked = script->check && !script->expects;
@@ -97,8 +96,8 @@ class Replay {
       return outlook;
     }
     const std::vector<Change> changes = FindChanges(script.bytes, settled->text);
-    const std::vector<std::string> warnings = Renumbered(
-        WarningsOfUpdate(script, changes, *settled), settled->script.bytes, script.bytes);
+    const std::vector<Warning> warnings = Renumbered(WarningsOfUpdate(script, changes, *settled),
+                                                     settled->script.bytes, script.bytes);
     const bool is_early = !EarlyWrites(changes, *settled).empty();
     const bool failed_early = is_early && IsError(first.actual);  // a warning has the remedy
     // A late election in a further run says nothing about this failure.
@@ -116,23 +115,21 @@ class Replay {
 
   // Returns the warnings that a failed replay, an update and a review show, by the lines of
   // `settled.script`.
-  std::vector<std::string> WarningsOfUpdate(const Script& before,
-                                            const std::vector<Change>& changes,
-                                            const Settled& settled) const {
-    std::vector<std::string> doubts =
+  std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Change>& changes,
+                                        const Settled& settled) const {
+    std::vector<Warning> doubts =
         Appended(Appended(settled.warnings, EarlyWrites(changes, settled)),
                  WeakenedReplies(before, settled));
     std::set<int> requests;  // each keeps only its first warning, which is the most specific
-    std::erase_if(doubts, [&](const std::string& doubt) {
-      return !requests.insert(LineOfWarning(doubt)).second;
-    });
+    std::erase_if(doubts,
+                  [&](const Warning& doubt) { return !requests.insert(doubt.line).second; });
     return Appended(
         Appended(settled.script.warnings, settled.played.warnings),
         Appended(std::move(doubts), OvertakenRequests(settled.script, settled.played, changes)));
   }
 
-  std::vector<std::string> EarlyWrites(const std::vector<Change>& changes,
-                                       const Settled& settled) const {
+  std::vector<Warning> EarlyWrites(const std::vector<Change>& changes,
+                                   const Settled& settled) const {
     if (!options_.play.real_clock) return {};
     return WritesBeforeElection(settled.script, settled.played, changes);
   }
@@ -226,7 +223,7 @@ class Replay {
 
   // Keeps the changes for a review. Returns why that has failed, or an empty text.
   std::string Keep(const std::string& before, const Settled& settled,
-                   const std::vector<std::string>& warnings) const {
+                   const std::vector<Warning>& warnings) const {
     if (!options_.keep_pending) return "";
     const absl::Status status = KeepPending(path_, before, settled.text, warnings).status();
     return status.ok() ? "" : Concat(OneLine(MessageOf(status)), "\n");
@@ -247,7 +244,7 @@ class Replay {
     if (!settled.ok()) return Unreadable(settled.status());
     const Script& script = settled->script;
     const std::vector<Change> changes = FindChanges(before, settled->text);
-    const std::vector<std::string> warnings = WarningsOfUpdate(*original, changes, *settled);
+    const std::vector<Warning> warnings = WarningsOfUpdate(*original, changes, *settled);
     const bool refuses = options_.fail_on_warning && !warnings.empty() && settled->text != before;
     if (!settled->finished || refuses) {
       Replayed replayed = Judge(script, settled->played);
@@ -302,7 +299,7 @@ class Replay {
                   renumbered.size(), " lines have only a new msg_id, and are not shown.\n");
   }
 
-  void AddWarnings(std::vector<std::string> warnings, Replayed* replayed) const {
+  void AddWarnings(std::vector<Warning> warnings, Replayed* replayed) const {
     if (warnings.empty()) return;
     replayed->warnings = warnings.size();
     const std::string text = WarningsText(path_, std::move(warnings));
@@ -334,8 +331,8 @@ class Replay {
 
   Replayed Passed(const Played& played) const {
     Replayed replayed;
-    for (const std::string& step : played.not_carried_out) {
-      ConcatTo(&replayed.text, OneLine(Concat(path_, ":", step)),
+    for (const Warning& step : played.not_carried_out) {
+      ConcatTo(&replayed.text, OneLine(Concat(path_, ":", step.line, ": ", step.text)),
                ", so this step was not carried out\n");
     }
     // Such a transcript is mostly meant for another node, and this one passes it anyway.

@@ -1,4 +1,4 @@
-// Renumbers and prints warnings, which have the form "LINE: warning: what".
+// Renumbers and prints warnings.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_WARNING_LIST_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_WARNING_LIST_H_
 
@@ -6,17 +6,20 @@
 #include <string_view>
 #include <vector>
 
-namespace tidemark::transcript {
+#include "harness/transcript/script/script.h"
 
-int LineOfWarning(const std::string& warning);
+namespace tidemark::transcript {
 
 // Gives warnings about one version of a transcript the line numbers of another version. A line that
 // has no counterpart counts as the line above it.
-std::vector<std::string> Renumbered(std::vector<std::string> warnings, std::string_view from,
-                                    std::string_view to);
+std::vector<Warning> Renumbered(std::vector<Warning> warnings, std::string_view from,
+                                std::string_view to);
+
+// Returns "LINE: warning: TEXT".
+std::string Formatted(const Warning& warning);
 
 // Returns the first warnings in the order of their lines, and how many more there are.
-std::string WarningsText(std::string_view path, std::vector<std::string> warnings);
+std::string WarningsText(std::string_view path, std::vector<Warning> warnings);
 
 }  // namespace tidemark::transcript
 

@@ -7,14 +7,14 @@
 
 #include "cluster/fault.h"
 #include "common/base/concat.h"
-#include "harness/transcript/warning_list.h"
+#include "harness/transcript/script/script.h"
 
 namespace tidemark::recording {
 
-Golden WithoutIdleFaults(Golden golden, const std::vector<std::string>& warnings) {
+Golden WithoutIdleFaults(Golden golden, const std::vector<transcript::Warning>& warnings) {
   if (warnings.empty()) return golden;
   std::set<int> warned;
-  for (const std::string& warning : warnings) warned.insert(transcript::LineOfWarning(warning));
+  for (const transcript::Warning& warning : warnings) warned.insert(warning.line);
   const transcript::Script script = *transcript::ParseScript(std::exchange(golden.text, ""));
   int removed = 0;
   bool is_cut = false;

@@ -2,7 +2,6 @@
 #ifndef TIDEMARK_HARNESS_RECORDING_GOLDEN_IDLE_FAULTS_H_
 #define TIDEMARK_HARNESS_RECORDING_GOLDEN_IDLE_FAULTS_H_
 
-#include <string>
 #include <vector>
 
 #include "harness/recording/golden/golden.h"
@@ -11,7 +10,7 @@ namespace tidemark::recording {
 
 // Removes the faults that the `warnings` of the golden's replay name. The nodes cannot tell the
 // difference, so the golden still passes.
-Golden WithoutIdleFaults(Golden golden, const std::vector<std::string>& warnings);
+Golden WithoutIdleFaults(Golden golden, const std::vector<transcript::Warning>& warnings);
 
 }  // namespace tidemark::recording
 

@@ -336,11 +336,11 @@ class Serializer {
   const transcript::PlayOptions& options_;
   const Duration quiet_;  // until the nodes have told each other what they know
   std::vector<Action> order_;
-  std::vector<Learned> learned_;       // by request
-  std::set<std::string> sets_;         // fields whose lists come in any order
-  bool may_refuse_ = false;            // some node has said that it is not ready
-  bool passes_on_ = false;             // another node has answered than the one that was asked
-  std::vector<std::string> warnings_;  // of the last replay that passed
+  std::vector<Learned> learned_;  // by request
+  std::set<std::string> sets_;    // fields whose lists come in any order
+  bool may_refuse_ = false;       // some node has said that it is not ready
+  bool passes_on_ = false;        // another node has answered than the one that was asked
+  std::vector<transcript::Warning> warnings_;  // of the last replay that passed
   int runs_ = 0;
   int backtracks_ = 0;
 };

@@ -93,11 +93,11 @@ void CheckedSteps::WarnOfSkippedChecks(const IfServed& condition) {
     const auto* const asked = std::get_if<CheckedRequest>(&step);
     const bool reads = asked != nullptr && asked->request.function != check::Function::kWrite;
     if (!reads && !std::holds_alternative<Expected>(step)) continue;
-    return play_.played().warnings.push_back(WarningAt(
-        play_.current(),
-        Concat("the last request of ", condition.client, " was not served, so line ",
-               lines[i].number, R"( was skipped. Give that request a longer "wait_ms", or add )",
-               R"("else": "REASON" here if the skip is expected)")));
+    return play_.played().warnings.push_back(
+        {play_.current().number,
+         Concat("the last request of ", condition.client, " was not served, so line ",
+                lines[i].number, R"( was skipped. Give that request a longer "wait_ms", or add )",
+                R"("else": "REASON" here if the skip is expected)")});
   }
 }
 
@@ -187,7 +187,7 @@ void CheckedSteps::Warn() {
   if (excused || !HasCheckedRead(script)) return;
   const std::string why = WhyNothingWasJudged(*played.checked, script.expects);
   if (!why.empty())
-    played.warnings.push_back(WarningAt(*std::ranges::find_if(script.lines, is_check), why));
+    played.warnings.push_back({std::ranges::find_if(script.lines, is_check)->number, why});
 }
 
 Checker& CheckedSteps::checker() { return checker_ ? *checker_ : checker_.emplace(&play_); }
@@ -207,8 +207,7 @@ bool CheckedSteps::CarriedOut(const absl::Status& status) {
       play_.options().strict) {
     play_.Cannot(MessageOf(status));
   } else {
-    play_.played().not_carried_out.push_back(
-        Concat(play_.current().number, ": ", MessageOf(status)));
+    play_.played().not_carried_out.push_back({play_.current().number, MessageOf(status)});
   }
   return false;
 }

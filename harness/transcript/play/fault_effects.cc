@@ -9,7 +9,6 @@
 #include "common/base/overloaded.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/script/directive.h"
-#include "harness/transcript/script/warnings.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -171,7 +170,7 @@ std::string FaultEffects::WhyIdle(const Effect& effect, bool needs_message) cons
          R"(write {"advance_ms": 1000} below it)";
 }
 
-std::vector<std::string> FaultEffects::Finish(bool is_cut_short) {
+std::vector<Warning> FaultEffects::Finish(bool is_cut_short) {
   std::set<const Effect*> lasting;
   for (const auto& [target, watches] : watches_) {
     if (!is_cut_short || !InForce(target)) continue;
@@ -192,7 +191,7 @@ std::vector<std::string> FaultEffects::Finish(bool is_cut_short) {
   const bool expects_silence = std::ranges::any_of(script_.lines, [](const ScriptLine& line) {
     return std::holds_alternative<Unanswered>(line.step);
   });
-  std::vector<std::string> warnings;
+  std::vector<Warning> warnings;
   for (const Effect& effect : effects_) {
     if (effect.kind == Kind::kKill && expects_silence) continue;  // it may have ended a request
     if (lasting.contains(&effect) && !effect.bypassed) continue;
@@ -200,8 +199,7 @@ std::vector<std::string> FaultEffects::Finish(bool is_cut_short) {
         WhyIdle(effect, !steers && !(is_cut(effect) && effective_cuts.contains(effect.began)));
     if (why.empty()) continue;
     const std::string name(DirectiveIn(ParseLines({effect.line->text})[0]));
-    warnings.push_back(
-        WarningAt(*effect.line, Concat("this \"", name, "\" touched nothing: ", why)));
+    warnings.push_back({effect.line->number, Concat("this \"", name, "\" touched nothing: ", why)});
   }
   return warnings;
 }

@@ -29,7 +29,7 @@ class FaultEffects {
   void NoteAction() { ++actions_; }
   // To be called once, at the end. If the replay `is_cut_short`, a fault that still lasts might
   // have touched something later, and gets a warning only if a write has passed it.
-  std::vector<std::string> Finish(bool is_cut_short);
+  std::vector<Warning> Finish(bool is_cut_short);
 
  private:
   enum class Kind : uint8_t {

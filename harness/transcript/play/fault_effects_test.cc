@@ -42,8 +42,7 @@ class FaultEffectsTest : public ReplayTest {
     const Played played = PlayAfter(start, lines);
     EXPECT_TRUE(played.run.ok() && !played.mismatch);
     Lines warned;
-    for (const std::string& warning : played.warnings)
-      warned.push_back(lines.at(std::stoul(warning) - 2));
+    for (const Warning& warning : played.warnings) warned.push_back(lines.at(warning.line - 2));
     return warned;
   }
 };
@@ -132,14 +131,14 @@ TEST_F(FaultEffectsTest, ATranscriptThatFailsAtItsEndGetsAllWarnings) {
 TEST_F(FaultEffectsTest, ATranscriptThatFailsEarlyGetsWarningsOnlyForFaultsThatHaveEnded) {
   const Played played = PlayAfter(kThree, {kOtherDrop, kHeal, kDrop, kEcho, kAskOk, To("n2")});
   ASSERT_EQ(played.warnings.size(), 1u);
-  EXPECT_TRUE(played.warnings[0].starts_with("2:"));
+  EXPECT_EQ(played.warnings[0].line, 2);
 }
 
 TEST_F(FaultEffectsTest, ACancelledTranscriptGetsNoSuchWarning) {
   options_.play.cancelled = [] { return true; };
   const Played played = PlayAfter(kThree, {kDrop, R"({"in_turn": true})", kRemind, kEcho});
   EXPECT_EQ(played.run.code(), absl::StatusCode::kCancelled);
-  EXPECT_EQ(played.warnings, Lines{});
+  EXPECT_TRUE(played.warnings.empty());
 }
 
 TEST_F(FaultEffectsTest, AViolationThatOnlyTheLastCheckFindsGetsNoSuchWarning) {
@@ -156,7 +155,7 @@ TEST_F(FaultEffectsTest, AViolationThatOnlyTheLastCheckFindsGetsNoSuchWarning) {
   const Played played = PlayAfter(kThree, lines);
   EXPECT_EQ(played.stopped_at, 1 + lines.size());
   EXPECT_TRUE(played.mismatch && played.mismatch->kind == Mismatch::Kind::kViolation);
-  EXPECT_EQ(played.warnings, Lines{});
+  EXPECT_TRUE(played.warnings.empty());
 }
 
 TEST_F(FaultEffectsTest, ARequestIsOvertakenOnlyByTheFirstFaultWithinASecond) {

@@ -8,7 +8,6 @@
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "harness/transcript/match/assign.h"
-#include "harness/transcript/script/warnings.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -280,11 +279,11 @@ void GoldenSteps::CheckAnswers() {
 // something.
 void GoldenSteps::WarnIfSilenceIsCertain(size_t line, const Request& request) {
   if (request.lost || script_.run.size() == 1 || request.sent < play_.world().Now()) return;
-  play_.played().warnings.push_back(WarningAt(
-      script_.lines[line],
-      Concat("no time passes after the request in line ", script_.lines[request.line].number,
-             ", so an answer that needs another node cannot come. ",
-             R"(Write {"advance_ms": 1000} below that request)")));
+  play_.played().warnings.push_back(
+      {script_.lines[line].number,
+       Concat("no time passes after the request in line ", script_.lines[request.line].number,
+              ", so an answer that needs another node cannot come. ",
+              R"(Write {"advance_ms": 1000} below that request)")});
 }
 
 }  // namespace tidemark::transcript

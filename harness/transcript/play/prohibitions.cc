@@ -11,7 +11,6 @@
 #include "common/text/spelling.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"
-#include "harness/transcript/script/warnings.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -240,10 +239,10 @@ void Prohibitions::NoteSilence(const RequestName& request, std::string_view type
       {{"src", Json::String(request.dest)}, {"dest", Json::String(request.src)}, {"body", body}}));
 }
 
-std::vector<std::string> Prohibitions::Warnings() const {
+std::vector<Warning> Prohibitions::Warnings() const {
   if (in_force_.empty()) return {};
   const Possibilities possible(script_);
-  std::vector<std::string> warnings;
+  std::vector<Warning> warnings;
   for (Prohibition prohibition : in_force_) {
     for (size_t i = 0; i < missing_answers_.size() && !prohibition.reached; ++i)
       Note(missing_answers_[i], &prohibition);
@@ -259,7 +258,7 @@ std::vector<std::string> Prohibitions::Warnings() const {
     }
     if (why.empty()) continue;
     warnings.push_back(
-        WarningAt(script_.lines[prohibition.line], Concat(R"(this "never" cannot fail: )", why)));
+        {script_.lines[prohibition.line].number, Concat(R"(this "never" cannot fail: )", why)});
   }
   return warnings;
 }

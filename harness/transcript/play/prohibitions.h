@@ -30,7 +30,7 @@ class Prohibitions {
   // To be called at the end, for each request that has no answer. The node could have sent a
   // forbidden answer, so its silence has been checked.
   void NoteSilence(const RequestName& request, std::string_view type);
-  std::vector<std::string> Warnings() const;
+  std::vector<Warning> Warnings() const;
 
  private:
   struct Prohibition {

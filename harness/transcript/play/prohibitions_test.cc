@@ -5,7 +5,6 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/str_join.h"
 #include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -42,7 +41,8 @@ class ProhibitionsTest : public ::testing::Test {
     }
     for (const std::string& message : came_) EXPECT_FALSE(prohibitions.Check(message)) << message;
     for (const RequestName& request : unanswered_) prohibitions.NoteSilence(request, "read");
-    return absl::StrJoin(prohibitions.Warnings(), "\n");
+    const auto warnings = prohibitions.Warnings();
+    return warnings.empty() ? "" : warnings[0].text;
   }
 
   std::string above_;

@@ -163,6 +163,11 @@ struct ScriptLine {
   Step step;
 };
 
+struct Warning {
+  int line = 0;      // a ScriptLine::number
+  std::string text;  // ends with a remedy
+};
+
 struct Script {
   std::string bytes;  // of the file
   std::vector<ScriptLine> lines;
@@ -173,7 +178,7 @@ struct Script {
   bool expects = false;  // has a line that can fail to match
   std::optional<workload::Workload> check;
   std::vector<Redaction> redactions;
-  std::vector<std::string> warnings;  // see warnings.h
+  std::vector<Warning> warnings;  // see warnings.h
 };
 
 // Returns what an expected line is compared as: its own text, or that with the file's redactions.

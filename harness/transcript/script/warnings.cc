@@ -17,7 +17,7 @@ namespace tidemark::transcript {
 namespace {
 
 using json::Json;
-using Warnings = std::vector<std::string>;
+using Warnings = std::vector<Warning>;
 
 // --- Patterns ---
 
@@ -58,9 +58,9 @@ void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
     if (lines.size() > 1 || !std::holds_alternative<Expected>(lines[0]->step)) continue;
     comparisons += captures.size();
     warnings->push_back(
-        WarningAt(*lines[0], Concat("\"$", name, "\" is used nowhere else, so it matches any value",
-                                    comparisons <= 10'000 ? SuggestCapture(name, captures) : "",
-                                    R"(. If you mean any value, write "<any>")")));
+        {lines[0]->number, Concat("\"$", name, "\" is used nowhere else, so it matches any value",
+                                  comparisons <= 10'000 ? SuggestCapture(name, captures) : "",
+                                  R"(. If you mean any value, write "<any>")")});
   }
 }
 
@@ -69,9 +69,8 @@ void WarnOfLooseRegexes(const ScriptLine& line, const Json& expected, Warnings* 
   ForEachString(expected, [&](const std::string& text) {
     if (warned || !MatchesEveryText(text)) return;
     warned = true;
-    warnings->push_back(
-        WarningAt(line, Concat("\"", text, "\" matches any value. Write a stricter ",
-                               R"(pattern, or "<any>" if you mean any value)")));
+    warnings->push_back({line.number, Concat("\"", text, "\" matches any value. Write a stricter ",
+                                             R"(pattern, or "<any>" if you mean any value)")});
   });
 }
 
@@ -88,13 +87,15 @@ void WarnOfRedaction(const ScriptLine& line, const Redaction& redaction, bool is
                      Warnings* warnings) {
   const std::string path = absl::StrJoin(redaction.path, ".");
   if (HidesWholeBody(redaction)) {
-    warnings->push_back(WarningAt(
-        line, Concat("the redaction of \"", path, "\" hides the whole body of every reply. ",
-                     R"(Name only the fields that vary, such as "body.msg_id")")));
+    warnings->push_back(
+        {line.number,
+         Concat("the redaction of \"", path, "\" hides the whole body of every reply. ",
+                R"(Name only the fields that vary, such as "body.msg_id")")});
   } else if (is_unused) {
-    warnings->push_back(WarningAt(
-        line, Concat("no expected line has the field \"", path, "\", so this redaction does ",
-                     R"(nothing. Write the field's whole path, such as "body.msg_id")")));
+    warnings->push_back(
+        {line.number,
+         Concat("no expected line has the field \"", path, "\", so this redaction does ",
+                R"(nothing. Write the field's whole path, such as "body.msg_id")")});
   }
 }
 
@@ -125,35 +126,32 @@ void WarnOfCheckedRequests(const Script& script, Warnings* warnings) {
   std::map<std::string, Written> last_writes;  // by key
   for (const ScriptLine& line : script.lines) {
     if (std::holds_alternative<CheckReplies>(line.step) && !HasCheckedRead(script)) {
-      warnings->push_back(WarningAt(line,
-                                    "nothing is read, so the checker cannot find a stale read or a "
-                                    "lost write. Add a read"));
+      warnings->push_back({line.number,
+                           "nothing is read, so the checker cannot find a stale read or a "
+                           "lost write. Add a read"});
     }
     const auto* const asked = std::get_if<CheckedRequest>(&line.step);
     if (asked == nullptr) continue;
     if (asked->has_index) {
-      warnings->push_back(
-          WarningAt(line, R"(with "check", this last_write_index is not sent. )"
-                          "The harness sends the index of the client's last write instead"));
+      warnings->push_back({line.number,
+                           R"(with "check", this last_write_index is not sent. )"
+                           "The harness sends the index of the client's last write instead"});
     }
     const workload::Request& request = asked->request;
     if (request.function == check::Function::kCas) last_writes.erase(request.key.Canonical());
     if (request.function != check::Function::kWrite) continue;
     Written& last = last_writes[request.key.Canonical()];
     if (last.value == request.value) {
-      warnings->push_back(WarningAt(
-          line, Concat("line ", last.line, " writes the same value, so no read can show that this ",
-                       "write is missing. Write a different value")));
+      warnings->push_back(
+          {line.number,
+           Concat("line ", last.line, " writes the same value, so no read can show that this ",
+                  "write is missing. Write a different value")});
     }
     last = {request.value, line.number};
   }
 }
 
 }  // namespace
-
-std::string WarningAt(const ScriptLine& line, std::string_view what) {
-  return Concat(line.number, ": warning: ", what);
-}
 
 bool HasCheckedRead(const Script& script) {
   return std::ranges::any_of(script.lines, [](const ScriptLine& line) {
@@ -163,7 +161,7 @@ bool HasCheckedRead(const Script& script) {
   });
 }
 
-std::vector<std::string> FindWarnings(const Script& script) {
+std::vector<Warning> FindWarnings(const Script& script) {
   Warnings warnings;
   WarnOfUnusedCaptures(script, &warnings);
   for (const ScriptLine& line : script.lines) {

@@ -3,19 +3,14 @@
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNINGS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNINGS_H_
 
-#include <string>
-#include <string_view>
 #include <vector>
 
 #include "harness/transcript/script/script.h"
 
 namespace tidemark::transcript {
 
-// Returns "LINE: warning: what". `what` ends with a remedy.
-std::string WarningAt(const ScriptLine& line, std::string_view what);
-
 // The script's redactions must have been applied.
-std::vector<std::string> FindWarnings(const Script& script);
+std::vector<Warning> FindWarnings(const Script& script);
 
 // Returns whether the script gives the history checker a read or a cas.
 bool HasCheckedRead(const Script& script);

@@ -7,6 +7,7 @@
 #include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "harness/transcript/warning_list.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -19,9 +20,12 @@ using ::testing::Not;
 class ScriptWarningsTest : public ::testing::Test {
  protected:
   static std::vector<std::string> Of(const std::vector<std::string>& lines) {
-    return ParseScript(Concat(R"({"start": ["n1"]})", "\n", absl::StrJoin(lines, "\n")))
-        .value()
-        .warnings;
+    const Script script =
+        ParseScript(Concat(R"({"start": ["n1"]})", "\n", absl::StrJoin(lines, "\n"))).value();
+    std::vector<std::string> texts;
+    texts.reserve(script.warnings.size());
+    for (const Warning& warning : script.warnings) texts.push_back(Formatted(warning));
+    return texts;
   }
   static std::string Ask(const std::string& fields) {
     return Concat(R"({"src": "c1", "dest": "n1", "body": {)", fields, "}}");

@@ -11,7 +11,6 @@
 #include "common/json/excerpt.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"
-#include "harness/transcript/script/warnings.h"
 #include "harness/workload/clients.h"
 
 namespace tidemark::transcript {
@@ -109,28 +108,29 @@ bool VaryingReads::IsLeftOpen(const Id& id, const Value& value) const {
   return value && !is_capture && SameJson(*expected, *value, nullptr);
 }
 
-std::vector<std::string> VaryingReads::Warnings(const Script& script) const {
+std::vector<Warning> VaryingReads::Warnings(const Script& script) const {
   const auto shown = [](const Value& value) {
     constexpr size_t kMaxBytes = 200;
     return value ? json::Shortened(value->Spaced(), kMaxBytes) : std::string("no value");
   };
-  std::vector<std::string> warnings;
+  std::vector<Warning> warnings;
   Repeats requests;
   for (const ScriptLine& line : script.lines) {
     const auto* const input = std::get_if<Input>(&line.step);
     if (input == nullptr || !input->request) continue;
     const auto other = other_.find(requests.Next({input->request->src, input->request->msg_id}));
     if (other == other_.end() || TypeOfMessage(line.text) != "ryw_read") continue;
-    warnings.push_back(WarningAt(
-        line, Concat("this ryw_read returned ", shown(first_.at(other->first)), " in one run and ",
-                     shown(other->second), " in another. If one of them is stale, fix the node, ",
-                     R"(and expect the right value instead of "<any>")")));
+    warnings.push_back(
+        {line.number,
+         Concat("this ryw_read returned ", shown(first_.at(other->first)), " in one run and ",
+                shown(other->second), " in another. If one of them is stale, fix the node, ",
+                R"(and expect the right value instead of "<any>")")});
   }
   return warnings;
 }
 
-std::vector<std::string> OvertakenRequests(const Script& script, const Played& played,
-                                           const std::vector<Change>& changes) {
+std::vector<Warning> OvertakenRequests(const Script& script, const Played& played,
+                                       const std::vector<Change>& changes) {
   std::set<ClientAndId> failed;
   for (const Change& change : changes) {
     if (!IsRefusal(change.after) || IsRefusal(change.before)) continue;
@@ -140,23 +140,23 @@ std::vector<std::string> OvertakenRequests(const Script& script, const Played& p
     for (const Request& request : played.mismatch->unanswered)
       failed.emplace(request.name.src, request.name.msg_id);
   }
-  std::vector<std::string> warnings;
+  std::vector<Warning> warnings;
   std::set<size_t> faults;
   for (const auto& [request, fault_line] : played.overtaken) {
     const RequestName& name = request.name;
     if (!failed.contains({name.src, name.msg_id}) || !faults.insert(fault_line).second) continue;
-    warnings.push_back(WarningAt(
-        script.lines[fault_line],
-        Concat("this fault overtook the ", TypeOfMessage(script.lines[request.line].text), " of ",
-               name.src, " with the msg_id ", name.msg_id, ", which then did not succeed. ",
-               R"(To let that request finish first, write {"advance_ms": 1000} above this line, )",
-               "and update again")));
+    warnings.push_back(
+        {script.lines[fault_line].number,
+         Concat("this fault overtook the ", TypeOfMessage(script.lines[request.line].text), " of ",
+                name.src, " with the msg_id ", name.msg_id, ", which then did not succeed. ",
+                R"(To let that request finish first, write {"advance_ms": 1000} above this line, )",
+                "and update again")});
   }
   return warnings;
 }
 
-std::vector<std::string> WritesBeforeElection(const Script& script, const Played& played,
-                                              const std::vector<Change>& changes) {
+std::vector<Warning> WritesBeforeElection(const Script& script, const Played& played,
+                                          const std::vector<Change>& changes) {
   const auto is_fault = [](const ScriptLine& line) {
     return std::holds_alternative<cluster::Fault>(line.step) ||
            std::holds_alternative<CloseStdin>(line.step);
@@ -177,9 +177,9 @@ std::vector<std::string> WritesBeforeElection(const Script& script, const Played
     const auto* const input = std::get_if<Input>(&line.step);
     if (input == nullptr || !input->request || TypeOfMessage(line.text) != "write") continue;
     if (new_errors[{input->request->src, input->request->msg_id}] <= 0) continue;
-    return {WarningAt(line,
-                      "this write got error 11, and no write was served. To wait for the election, "
-                      R"(write {"roles": ["$L"]} below "start", and send the write to "$L")")};
+    return {Warning{line.number,
+                    "this write got error 11, and no write was served. To wait for the election, "
+                    R"(write {"roles": ["$L"]} below "start", and send the write to "$L")"}};
   }
   return {};
 }

@@ -1,5 +1,5 @@
 // Finds what an update would write down although it is probably a bug, or a mistake in the
-// transcript. The warnings have the form of Script::warnings.
+// transcript.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_DOUBTS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_DOUBTS_H_
 
@@ -25,7 +25,7 @@ class VaryingReads {
   // run differed from what its script expected.
   void Add(const Script& script, const Played& played, bool changed);
   // `script` is any version of the transcript, and gives the line numbers.
-  std::vector<std::string> Warnings(const Script& script) const;
+  std::vector<Warning> Warnings(const Script& script) const;
 
  private:
   // The client, the msg_id, and how often the client has used that msg_id before.
@@ -43,13 +43,13 @@ class VaryingReads {
 
 // Warns of each fault that came before the answer to a request, if that request has no answer, or
 // one of the changes expects an error for it. The line numbers are those of `script`.
-std::vector<std::string> OvertakenRequests(const Script& script, const Played& played,
-                                           const std::vector<Change>& changes);
+std::vector<Warning> OvertakenRequests(const Script& script, const Played& played,
+                                       const std::vector<Change>& changes);
 
 // Warns if the changes expect "try again" for a write, and no write is served although nothing in
 // the script hinders the nodes. They have then probably not elected their first leader yet.
-std::vector<std::string> WritesBeforeElection(const Script& script, const Played& played,
-                                              const std::vector<Change>& changes);
+std::vector<Warning> WritesBeforeElection(const Script& script, const Played& played,
+                                          const std::vector<Change>& changes);
 
 }  // namespace tidemark::transcript
 

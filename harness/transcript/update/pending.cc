@@ -72,6 +72,14 @@ bool IsInPendingFolder(const fs::path& file) {
   return fs::equivalent(file.parent_path(), PendingFolder(), error);
 }
 
+// The inverse of Formatted.
+Warning ParseWarning(const std::string& stored) {
+  constexpr std::string_view kLabel = ": warning: ";
+  const size_t label = stored.find(kLabel);
+  return {static_cast<int>(std::strtol(stored.c_str(), nullptr, 10)),
+          stored.substr(label == stored.npos ? 0 : label + kLabel.size())};
+}
+
 std::optional<Pending> ReadPending(const std::string& file) {
   const absl::StatusOr<std::string> text = ReadTextFile(file);
   if (!text.ok()) return std::nullopt;
@@ -86,7 +94,8 @@ std::optional<Pending> ReadPending(const std::string& file) {
     *value = member->string_value();
   }
   if (const Json* const warnings = json->Find("warnings"))
-    ForEachString(*warnings, [&](const std::string& one) { pending.warnings.push_back(one); });
+    ForEachString(*warnings,
+                  [&](const std::string& one) { pending.warnings.push_back(ParseWarning(one)); });
   // What lies beside its transcript may have been moved together with it.
   if (!IsInPendingFolder(file)) {
     pending.transcript = file.substr(0, file.size() - kExtension.size());
@@ -128,9 +137,10 @@ bool IsNewer(const Pending& one, const Pending& other) {
 
 absl::Status WritePending(const std::string& file, const std::string& transcript,
                           std::string_view before, std::string_view after,
-                          const std::vector<std::string>& warnings) {
+                          const std::vector<Warning>& warnings) {
   Json list = Json::Array();
-  for (const std::string& warning : warnings) list.mutable_items().push_back(Json::String(warning));
+  for (const Warning& warning : warnings)
+    list.mutable_items().push_back(Json::String(Formatted(warning)));
   // JSON cannot hold a path that is not UTF-8. Beside its transcript, the file does not need it.
   const bool fits = json::ParseJson(Json::String(transcript).Spaced()).ok();
   std::string text = Json::Object({{"transcript", Json::String(fits ? transcript : "")},
@@ -178,8 +188,8 @@ std::optional<std::vector<Pending>> PendingAt(const std::string& path) {
 
 // Returns the warnings without those about requests whose changes have been decided. `skipped` is
 // `pending.before` with the changes that have not.
-std::vector<std::string> UndecidedWarnings(const Pending& pending, const std::string& skipped) {
-  std::vector<std::string> warnings = pending.warnings;
+std::vector<Warning> UndecidedWarnings(const Pending& pending, const std::string& skipped) {
+  std::vector<Warning> warnings = pending.warnings;
   const absl::StatusOr<Script> before = ParseScript(pending.before),
                                after = ParseScript(pending.after), left = ParseScript(skipped);
   if (!before.ok() || !after.ok() || !left.ok()) return warnings;
@@ -188,8 +198,7 @@ std::vector<std::string> UndecidedWarnings(const Pending& pending, const std::st
     decided.insert(reply.request->number);
   for (const ChangedReply& reply : ChangedReplies(*before, *left))
     decided.erase(reply.request->number);
-  std::erase_if(warnings,
-                [&](const std::string& one) { return decided.contains(LineOfWarning(one)); });
+  std::erase_if(warnings, [&](const Warning& one) { return decided.contains(one.line); });
   return warnings;
 }
 
@@ -202,7 +211,7 @@ std::string PendingFolder() {
 
 absl::StatusOr<std::string> KeepPending(const std::string& transcript, std::string_view before,
                                         std::string_view after,
-                                        const std::vector<std::string>& warnings) {
+                                        const std::vector<Warning>& warnings) {
   std::error_code error;
   const std::string absolute = fs::canonical(transcript, error);
   std::string beside = Beside(transcript);

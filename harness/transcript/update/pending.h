@@ -11,16 +11,17 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "harness/transcript/script/script.h"
 #include "harness/transcript/update/changes.h"
 
 namespace tidemark::transcript {
 
 struct Pending {
-  std::string file;                        // where the changes are kept
-  std::string transcript;                  // the path of the transcript
-  std::string before;                      // its text when it was replayed
-  std::string after;                       // the text with all changes
-  std::vector<std::string> warnings = {};  // of the replay, by the lines of `before`
+  std::string file;                    // where the changes are kept
+  std::string transcript;              // the path of the transcript
+  std::string before;                  // its text when it was replayed
+  std::string after;                   // the text with all changes
+  std::vector<Warning> warnings = {};  // of the replay, by the lines of `before`
 };
 
 // Returns $HARNESS_PENDING_DIR, or a folder of this user in /tmp.
@@ -29,7 +30,7 @@ std::string PendingFolder();
 // Keeps changes for later, and returns the path of their file. Errors: what the system reports.
 absl::StatusOr<std::string> KeepPending(const std::string& transcript, std::string_view before,
                                         std::string_view after,
-                                        const std::vector<std::string>& warnings = {});
+                                        const std::vector<Warning>& warnings = {});
 // Removes the changes of a transcript, if there are any.
 void ForgetPending(const std::string& transcript);
 

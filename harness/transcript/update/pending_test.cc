@@ -54,6 +54,16 @@ TEST_F(PendingTest, AreKeptBesideTheTranscriptUntilTheyAreForgotten) {
   EXPECT_TRUE(FindPending({folder_}).empty());
 }
 
+TEST_F(PendingTest, WarningsAreStoredAsEarlierReleasesStoreThem) {
+  const std::string file = *KeepPending(path_, kOldText, kNewText, {{2, "a: warning: b"}});
+  EXPECT_TRUE(ReadWholeFile(file)->ends_with(R"("warnings": ["2: warning: a: warning: b"]})"
+                                             "\n"));
+  const Pending pending = Only();
+  ASSERT_EQ(pending.warnings.size(), 1u);
+  EXPECT_EQ(pending.warnings[0].line, 2);
+  EXPECT_EQ(pending.warnings[0].text, "a: warning: b");
+}
+
 // Not even root can write files into /proc.
 TEST_F(PendingTest, AreKeptOutsideIfTheTreeCannotBeWritten) {
   const std::string read_only = folder_ + "/linked.jsonl";

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/update/doubts.h"
@@ -138,15 +137,15 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
     rounds -= changed ? 1 : 0;
     const bool enough = confirmations > 0 ? passed >= confirmations : !adds || compared;
     if (enough || !finished) {
-      std::vector<std::string> warnings = reads.Warnings(*script);
+      std::vector<Warning> warnings = reads.Warnings(*script);
       return Settled{std::move(text), *std::move(script),  std::move(played),
                      finished,        std::move(messages), std::move(warnings)};
     }
   }
-  const std::vector<std::string> warnings = reads.Warnings(*ParseScript(original));
+  const std::vector<Warning> warnings = reads.Warnings(*ParseScript(original));
   if (warnings.empty()) return Unsettled(last, text, options.real_clock);
   return absl::UnavailableError(Concat("the nodes gave different answers in each run. In line ",
-                                       absl::StrReplaceAll(warnings[0], {{": warning: ", ", "}})));
+                                       warnings[0].line, ", ", warnings[0].text));
 }
 
 }  // namespace tidemark::transcript

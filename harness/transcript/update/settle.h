@@ -19,7 +19,7 @@ struct Settled {
   bool finished = false;
   // The messages of the last run as they came, one for each expected line of `text`.
   std::vector<std::string> messages = {};
-  std::vector<std::string> warnings = {};  // of VaryingReads, with the line numbers of `script`
+  std::vector<Warning> warnings = {};  // of VaryingReads, with the line numbers of `script`
 };
 
 // Plays the transcript until nothing changes any more: if a line waits in vain, everything after it

@@ -10,7 +10,6 @@
 #include "common/json/excerpt.h"
 #include "harness/transcript/match/member_index.h"
 #include "harness/transcript/match/pairing.h"
-#include "harness/transcript/script/warnings.h"
 #include "harness/transcript/update/changes.h"
 #include "harness/transcript/update/stale_reads.h"
 
@@ -71,14 +70,14 @@ std::string HowItDemandsLess(const ChangedReply& reply) {
 
 }  // namespace
 
-std::vector<std::string> WeakenedReplies(const Script& before, const Settled& settled) {
+std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settled) {
   if (settled.text == before.bytes) return {};
   const absl::StatusOr<Script> after = ParseScript(settled.text);
   if (!after.ok()) return {};
   const std::vector<size_t> requests = RequestLines(settled.script);
   const std::map<size_t, std::string> stale =
       FindStaleReads(settled.script, settled.played.round_trips);
-  std::vector<std::string> warnings;
+  std::vector<Warning> warnings;
   for (const ChangedReply& reply : ChangedReplies(before, *after)) {
     const size_t line = requests[reply.position];
     const std::string what = stale.contains(line) && reply.after != nullptr
@@ -86,8 +85,8 @@ std::vector<std::string> WeakenedReplies(const Script& before, const Settled& se
                                  : HowItDemandsLess(reply);
     if (!what.empty()) {
       warnings.push_back(
-          WarningAt(settled.script.lines[line],
-                    what + ". If you do not mean that, fix the node and leave this change out"));
+          {settled.script.lines[line].number,
+           what + ". If you do not mean that, fix the node and leave this change out"});
     }
   }
   return warnings;

@@ -2,7 +2,6 @@
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_WEAKENING_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_WEAKENING_H_
 
-#include <string>
 #include <vector>
 
 #include "harness/transcript/script/script.h"
@@ -12,7 +11,7 @@ namespace tidemark::transcript {
 
 // Warns of each request whose expected line changes, if the new line records a stale read or
 // demands less than the old line. The line numbers are those of `settled.script`.
-std::vector<std::string> WeakenedReplies(const Script& before, const Settled& settled);
+std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settled);
 
 }  // namespace tidemark::transcript
 
