@@ -25,7 +25,8 @@ namespace {
 constexpr int kNoConversation = 2;
 constexpr int kNoGolden = 3;
 constexpr int kUsualSeeds = 8;
-constexpr int kUsualConfirmations = 2;
+// With fewer, a transcript often expects the leader that its runs happened to have.
+constexpr int kUsualConfirmations = 10;
 
 struct MergeArguments {
   std::vector<std::string> paths;
@@ -195,7 +196,7 @@ void AddMergeCommand(CLI::App* app, int* exit_status) {
   merge
       ->add_option("--repeat", arguments->repeat,
                    "With --golden: how many runs to try [8]; with the real clock, how many "
-                   "replays must pass in a row [2]")
+                   "replays must pass in a row [10]")
       ->check(AtLeast(1));
   merge
       ->add_option("--timeout-ms", arguments->player.timeout_ms,

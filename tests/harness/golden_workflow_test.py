@@ -243,6 +243,16 @@ class Workflow(HarnessCase):
                 self.assertEqual(merged.count('"$'), 2)
                 self.assertEqual("Answers whose fields are not the same in each run: 1." in merged, run > 0)
 
+    def test_a_merged_transcript_leaves_open_what_differs_only_in_the_tenth_replay(self):
+        recorded = [{**ask("init", 1, node_id="n1", node_ids=["n1"]), "src": "c0"},
+                    ask("write", 2, key="x", value=1), reply(type="write_ok", in_reply_to=2, commit_index=2)]
+        self.file.write_text("".join(json.dumps({**line, "us": us}) + "\n" for us, line in enumerate(recorded, 1)))
+        self.file.with_name("node.py").write_text(OMITS_AN_INDEX_ONCE)
+        rehearsals = 2
+        merged = self.harness(0, "merge", "--golden", "--timeout-ms=60000",
+                              f"--node='{sys.executable}' -S node.py {rehearsals + 10}", self.file.name)
+        self.assertNotIn("commit_index", merged)
+
     def test_an_empty_shard_is_reported(self):
         self.assertIn("shard 2/5 is empty", self.replay(0, [START], "--shard=2/5"))
 

@@ -255,7 +255,7 @@ class OtherNodes(InFolder):
                                                            for _ in requests)])
         self.harness("replay", "--clock", "real", "--node", f"{HARNESS} record --out new/folder/ -- {GOSSIP}",
                      "--timeout-ms", "60000", "run.jsonl")
-        lines = self.merge("--golden", "--node", GOSSIP, "new/folder")
+        lines = self.merge("--golden", "--repeat=2", "--node", GOSSIP, "new/folder")
         talk = [line for line in lines if "src" in line]
         self.assertEqual(len(talk), 16)
         for request, answer in zip(talk[::2], talk[1::2], strict=True):
@@ -313,14 +313,14 @@ class OtherNodes(InFolder):
     def test_a_program_is_not_ours_because_it_is_called_node(self) -> None:
         self.record_forwarding()
         self.assertEqual(self.merge("--requests", "n1.jsonl", "n2.jsonl")[0], {"start": ["n1", "n2"]})
-        self.merge("--golden", "--node", GOSSIP, "n1.jsonl", "n2.jsonl")
+        self.merge("--golden", "--repeat=2", "--node", GOSSIP, "n1.jsonl", "n2.jsonl")
         self.assertIn("--clock=real", self.errors)
 
     def test_forwarded_requests_are_no_gossip(self) -> None:
         """A request without an answer is followed by the time that gossip is given."""
         self.record_forwarding()
         write("n1.jsonl", [*read("n1.jsonl"), {**message("c1", "n1", "gossip", value=1), "us": 9_000_000}])
-        self.assertEqual(self.merge("--golden", "--node", GOSSIP, "n1.jsonl", "n2.jsonl")[-1], {"advance_ms": 100})
+        self.assertEqual(self.merge("--golden", "--repeat=2", "--node", GOSSIP, "n1.jsonl", "n2.jsonl")[-1], {"advance_ms": 100})
 
     def test_one_node_alone_gets_the_messages_of_its_peers(self) -> None:
         self.record_forwarding()
