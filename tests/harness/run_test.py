@@ -386,6 +386,19 @@ class Scenarios(Case):
         return self.name == self.leader""")
         self.fails(node, "--workload=ryw", "--only=same_msg_id", FEW, shows='c2 read "0"')
 
+    def test_a_leader_must_not_remember_finished_writes_by_their_msg_id_alone(self) -> None:
+        node = self.variant("""
+    finished = {}
+    def write(self, request):
+        if request["msg_id"] in self.finished:
+            return self.reply(request, **self.finished[request["msg_id"]])
+        super().write(request)
+    def reply(self, request, **body):
+        if body["type"] == "write_ok":
+            self.finished[request["msg_id"]] = dict(body)
+        super().reply(request, **body)""")
+        self.fails(node, "--workload=ryw", "--only=same_msg_id", FEW, shows='c3 wrote "third"')
+
     def test_a_node_for_lin_kv_must_not_take_zero_for_a_missing_key(self) -> None:
         node = self.variant("""
     def handle(self, src, body):
