@@ -30,6 +30,25 @@ Heading HeadingOf(const std::string& message, std::string_view id_member) {
 
 }  // namespace
 
+void LocalNodes::AllowPlainNodes() {
+  plain_replies_.emplace();
+  world_->network().set_tap(
+      [this](const cluster::Link& link, std::string_view line) { OnPeerMessage(link, line); });
+}
+
+// Plain nodes do not tell their roles, but only a leader sends entries.
+void LocalNodes::OnPeerMessage(const cluster::Link& link, std::string_view line) {
+  const auto& [from, to] = link;
+  if (are_tidemark_ || !watched_holds_.contains(from)) return;
+  const cluster::EntryHolds& holds = world_->network().entry_holds();
+  if (!holds.Has(from) || holds.Has(to) || !world_->Running(to)) return;
+  const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
+  if (!message || !message->HasItems("entries") || message->Integer("in_reply_to")) return;
+  watched_holds_.erase(from);
+  complaints_.push_back(Concat("note: ", from, " leads, so the hold has no effect unless it steps ",
+                               "down: try `hold ", to, "`"));
+}
+
 void LocalNodes::Hear() {
   for (const cluster::Seen& seen : world_->TakeSeen()) {
     transcript_->Hear(seen);
@@ -53,6 +72,8 @@ absl::Status LocalNodes::Inject(const cluster::Fault& fault) {
     Hear();
     transcript_->Direct(world_->Now(), FaultLine(fault));
   }
+  if (const auto* const hold = std::get_if<cluster::HoldEntries>(&fault))
+    watched_holds_.insert(hold->node);
   const absl::Status status = world_->Inject(fault);
   return status.ok() && restart != nullptr ? world_->Init(restart->node) : status;
 }

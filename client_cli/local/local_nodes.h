@@ -7,7 +7,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -34,9 +36,10 @@ class LocalNodes final : public NodeLinks {
         delay_(delay),
         names_(std::move(names)),
         connected_(names_.size()) {}
+  ~LocalNodes() override { world_->network().set_tap(nullptr); }
 
   // The nodes may be of another program than Tidemark.
-  void AllowPlainNodes() { plain_replies_.emplace(); }
+  void AllowPlainNodes();
 
   // Carries out the fault, and notes it in the transcript. A restarted node gets its init.
   absl::Status Inject(const cluster::Fault& fault);
@@ -55,7 +58,7 @@ class LocalNodes final : public NodeLinks {
   void Hear();
   // Returns the nodes that have ended without being killed, since the last call.
   std::vector<cluster::Exit> TakeExits() { return std::exchange(exits_, {}); }
-  // Returns why replies were ignored since the last call, one line each.
+  // Returns why replies were ignored or holds had no effect since the last call, one line each.
   std::vector<std::string> TakeComplaints() { return std::exchange(complaints_, {}); }
   void BeginCommand() { first_of_command_ = asked_.empty() ? 0 : asked_.rbegin()->first + 1; }
   // See ClusterControl::UnansweredRequests. An empty `name` stands for all nodes.
@@ -78,6 +81,7 @@ class LocalNodes final : public NodeLinks {
   size_t EndpointOf(const std::string& name) const;
   void SetDelay(const std::string& from, const std::string& to);
   void SendOne(size_t endpoint, const std::string& body);
+  void OnPeerMessage(const cluster::Link& link, std::string_view line);
   void OnLine(const cluster::Line& line);
   void OnExit(const cluster::Exit& exit);
 
@@ -92,6 +96,7 @@ class LocalNodes final : public NodeLinks {
   int64_t first_of_command_ = 0;      // lower ones belong to earlier commands
   bool are_tidemark_ = false;         // a node has served a request that only Tidemark's nodes know
   std::optional<PlainReplies> plain_replies_;  // as long as the nodes may be plain ones
+  std::set<std::string> watched_holds_;        // held nodes that were not reported to lead
   std::vector<std::string> complaints_;
   std::vector<client::Event> events_;
   std::vector<cluster::Exit> exits_;

@@ -82,6 +82,13 @@ class PlainNodes(unittest.TestCase):
             self.session("hold n3; write x new; use n3; get x; get x", quirk)
             self.assertEqual(self.errors.count("the hold has cut off n3"), notes)
 
+    def test_a_held_node_that_sends_entries_is_said_to_lead_once_for_each_hold(self):
+        self.session("hold n2; hold n1; write x 1; write x 2; heal; write x 3; hold n1; write x 4")
+        self.assertIn("n1 leads, so the hold has no effect unless it steps down: try `hold n3`", self.errors)
+        self.assertEqual(self.errors.count("leads"), 2)
+        self.session("hold n1; heal; hold n3; write x 1")
+        self.assertNotIn("leads", self.errors)
+
     def test_no_node_is_said_to_have_waited_for_index_zero(self):
         quirk = 'if kind: return answer(type="ryw_read_ok", value=1, served_by="n1", follower_applied_index=3, waited_ms=1)'
         self.assertRegex(self.session("get x; get x --index 2", quirk), "waited 1 ms\n.*waited 1 ms until it had index 2\n")
