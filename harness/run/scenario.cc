@@ -284,7 +284,7 @@ absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options) {
 }
 
 std::string ScenarioWarning(const std::string& name, const transcript::Warning& warning) {
-  return OneLine(Concat(name, ":", warning.line, ": ", warning.text)) + "\n";
+  return OneLine(Concat(name, ":", warning.line, ": ", transcript::FullText(warning))) + "\n";
 }
 
 std::string ScenarioList() {

@@ -12,6 +12,8 @@ class ReplayAdviceTest : public ReplayTest {
  protected:
   static constexpr char kExit[] =
       R"({"src": "c1", "dest": "n1", "body": {"type": "exit", "status": 3}})";
+  static constexpr char kExitCleanly[] =
+      R"({"src": "c1", "dest": "n1", "body": {"type": "exit", "status": 0}})";
   static constexpr char kExited[] = R"({"exit": {"node": "n1", "status": 3}})";
   static constexpr char kExitedCleanly[] = R"({"exit": {"node": "n1", "status": 0}})";
   static constexpr char kIgnored[] =
@@ -32,9 +34,49 @@ TEST_F(ReplayAdviceTest, ACrashThatNoUpdateCanFixRemovesTheOlderPendingChanges) 
   EXPECT_FALSE(PendingOf(path_));
 }
 
-TEST_F(ReplayAdviceTest, AnExitThatLeavesNoRequestOpenCanBeAccepted) {
-  EXPECT_TRUE(FailsWith({kThree, kExit}, "accept it with: UPDATE"));
+TEST_F(ReplayAdviceTest, ACleanExitThatLeavesNoRequestOpenCanBeAccepted) {
+  EXPECT_TRUE(FailsWith({kThree, kExitCleanly}, "accept it with: UPDATE"));
   EXPECT_FALSE(Printed("Fix the node"));
+  EXPECT_EQ(replayed_.warnings, 0u);
+}
+
+TEST_F(ReplayAdviceTest, NoUpdateIsOfferedForACrash) {
+  options_.keep_pending = true;
+  for (const Lines& lines : {Lines{kThree, kExit}, Lines{kThree, kExit, kExitedCleanly}}) {
+    EXPECT_FALSE(FailsWith(lines, "UPDATE"));
+    EXPECT_TRUE(Printed("n1 exited with status 3. Fix the node")) << replayed_.text;
+    EXPECT_FALSE(PendingOf(path_));
+  }
+}
+
+TEST_F(ReplayAdviceTest, AnUpdateWarnsOfEachNewCrashUntilItIsRecorded) {
+  const std::string restart = R"({"restart": "n1"})";
+  options_.update = true;
+  EXPECT_EQ(Play({kThree, kExit, kExited, restart, kExit, restart, kExit}), Verdict::kPassed);
+  EXPECT_EQ(replayed_.warnings, 2u);
+  for (const std::string line : {":6", ":9"})
+    EXPECT_TRUE(Printed(line + ": warning: the change records a crash: n1")) << replayed_.text;
+  options_.fail_on_warning = true;
+  EXPECT_TRUE(FailsWith({kThree, kExit}, "was not updated"));
+  EXPECT_EQ(Play({kThree, kEcho, kEchoOk, kExit, kExited, restart, kEcho}), Verdict::kPassed);
+}
+
+TEST_F(ReplayAdviceTest, ARefusedUpdateDescribesTheUsersFile) {
+  options_.fail_on_warning = options_.update = true;
+  EXPECT_TRUE(FailsWith({kThree, kEcho, kAdvance49, kRemind, kExit}, ":4: this request is not"))
+      << replayed_.text;
+  EXPECT_TRUE(Printed("n1 exited with status 3. Fix the node")) << replayed_.text;
+  EXPECT_FALSE(Printed("expects")) << replayed_.text;
+
+  EXPECT_TRUE(FailsWith({kThree, kEcho, kAdvance49, kRemind, kRemindUnanswered},
+                        ":5: warning: no time passes after the request in line 4,"))
+      << replayed_.text;
+
+  const std::string capture =
+      R"({"src": "n1", "dest": "c1", "body": {"msg_id": "$id", "...": "<any>"}})";
+  EXPECT_TRUE(FailsWith({kThree, kEcho, capture, kEcho, capture},
+                        R"(:3: warning: with the change, "$id" is used nowhere else)"))
+      << replayed_.text;
 }
 
 TEST_F(ReplayAdviceTest, OnlyAnExitAmongTheChangesWithholdsTheUpdateForAnOpenRequest) {
@@ -43,9 +85,9 @@ TEST_F(ReplayAdviceTest, OnlyAnExitAmongTheChangesWithholdsTheUpdateForAnOpenReq
   EXPECT_TRUE(Printed("n1 exited with status 3. Fix the node")) << replayed_.text;
 }
 
-TEST_F(ReplayAdviceTest, AnotherStatusOfAnExpectedExitIsOneChangeThatCanBeAccepted) {
+TEST_F(ReplayAdviceTest, ACleanExitInPlaceOfAnExpectedCrashIsOneChangeThatCanBeAccepted) {
   options_.keep_pending = true;
-  EXPECT_TRUE(FailsWith({kThree, kExit, kExitedCleanly}, "accept it with: UPDATE"));
+  EXPECT_TRUE(FailsWith({kThree, kExitCleanly, kExited}, "accept it with: UPDATE"));
   const Pending pending = PendingOf(path_).value_or(Pending());
   EXPECT_EQ(FindChanges(pending.before, pending.after).size(), 1u);
 }

@@ -6,6 +6,7 @@
 #include <set>
 #include <system_error>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -38,6 +39,22 @@ std::string Paragraph(const std::string& lines) { return lines.empty() ? "" : "\
 std::vector<Warning> Appended(std::vector<Warning> all, const std::vector<Warning>& more) {
   all.insert(all.end(), more.begin(), more.end());
   return all;
+}
+
+std::string ExitIn(const std::optional<std::string>& line) {
+  return line ? HowItEnded(ParseLines({*line})[0]) : "";
+}
+
+bool ExpectsExit(const ScriptLine& line) {
+  const auto* const expected = std::get_if<Expected>(&line.step);
+  return expected != nullptr && expected->json.Find("exit") != nullptr;
+}
+
+// Gives the last run of an update the line numbers of the user's file, for a report.
+void NumberAsIn(const std::string& text, Settled* settled) {
+  const LineMap number_of(settled->script.bytes, text);
+  for (ScriptLine& line : settled->script.lines) line.number = number_of(line.number);
+  for (Warning& step : settled->played.not_carried_out) step.line = number_of(step.line);
 }
 
 // Plays one transcript, and, for an update, rewrites it until it matches.
@@ -124,8 +141,31 @@ class Replay {
     std::erase_if(doubts,
                   [&](const Warning& doubt) { return !requests.insert(doubt.line).second; });
     return Appended(
-        Appended(settled.script.warnings, settled.played.warnings),
-        Appended(std::move(doubts), OvertakenRequests(settled.script, settled.played, changes)));
+        Appended(Appended(WarningsOfText(before, settled.script), settled.played.warnings), doubts),
+        Appended(OvertakenRequests(settled.script, settled.played, changes),
+                 Renumbered(CrashWarnings(changes), settled.text, settled.script.bytes)));
+  }
+
+  // Marks the warnings that do not hold for the user's version.
+  static std::vector<Warning> WarningsOfText(const Script& before, const Script& after) {
+    std::set<std::string> known;
+    for (const Warning& warning : before.warnings) known.insert(warning.text);
+    std::vector<Warning> warnings = after.warnings;
+    for (Warning& warning : warnings) {
+      if (!known.contains(warning.text)) warning.text.insert(0, "with the change, ");
+    }
+    return warnings;
+  }
+
+  static std::vector<Warning> CrashWarnings(const std::vector<Change>& changes) {
+    std::vector<Warning> warnings;
+    for (const Change& crash : NewCrashes(changes)) {
+      warnings.push_back(
+          {static_cast<int>(crash.new_line),
+           Concat("the change records a crash: ", ExitIn(crash.after),
+                  ". A repaired node would then fail. If you do not mean that, fix the node")});
+    }
+    return warnings;
   }
 
   std::vector<Warning> EarlyWrites(const std::vector<Change>& changes,
@@ -150,14 +190,17 @@ class Replay {
     return settled.finished && (!left || left->unanswered.size() < first.unanswered.size());
   }
 
-  // Returns how a node has ended where the transcript expects no such exit, or an empty text.
-  static std::string UnexpectedExit(const std::vector<Change>& changes) {
-    for (const Change& change : changes) {
-      const absl::StatusOr<json::Json> json = json::ParseJson(change.after.value_or(""));
-      std::string exit = json.ok() ? HowItEnded(*json) : "";
-      if (!exit.empty()) return exit;
+  // Returns how a node has ended where the transcript expects no such exit, or an empty text. An
+  // exit with the status 0 counts only if the transcript would fail even with it.
+  static std::string UnexpectedExit(const Settled& settled, const std::vector<Change>& changes) {
+    for (const Change& change : settled.played.mismatch ? changes : NewCrashes(changes)) {
+      if (std::string exit = ExitIn(change.after); !exit.empty()) return exit;
     }
     return "";
+  }
+
+  static std::string ExitAdvice(const std::string& exit) {
+    return Concat(OneLine(exit), ". Fix the node, or change what the transcript sends to it.\n");
   }
 
   // Reports all mismatches but the first.
@@ -174,11 +217,9 @@ class Replay {
   // Reports the line after which nothing could be compared, under its number in the file, unless
   // the first mismatch was already there.
   std::string WhereItEnded(const std::string& text, const Mismatch& first, Settled* settled) const {
-    Script& script = settled->script;
+    NumberAsIn(text, settled);
+    const Script& script = settled->script;
     const Played& played = settled->played;
-    const int moved =
-        static_cast<int>(SplitLines(text).size()) - static_cast<int>(script.lines.size());
-    for (ScriptLine& line : script.lines) line.number += moved;
     const bool reported = played.mismatch && played.mismatch->kind == first.kind &&
                           played.mismatch->actual == first.actual;
     return Paragraph(
@@ -191,12 +232,11 @@ class Replay {
     const std::string_view elsewhere = options_.play.real_clock ? " in another run" : "";
     if (Violates(settled.played))
       return Concat("The checker has found a wrong reply", elsewhere, ". Fix the node.\n");
-    if (const std::string exit = UnexpectedExit(changes);
-        !exit.empty() && settled.played.mismatch) {
-      const bool is_shown = exit == HowItEnded(ParseLines({first.actual})[0]);
-      return Concat(OneLine(exit), is_shown ? "" : elsewhere,
-                    ". Fix the node, or change what the transcript sends to it.\n");
-    }
+    if (const std::string exit = UnexpectedExit(settled, changes); !exit.empty())
+      return ExitAdvice(Concat(exit, exit == ExitIn(first.actual) ? "" : elsewhere));
+    // In real time, the further runs may have gone without the crash.
+    const std::string crash = HowItCrashed(ParseLines({first.actual})[0]);
+    if (!crash.empty() && std::ranges::none_of(script.lines, ExpectsExit)) return ExitAdvice(crash);
     if (!script.check) return "";
     const bool is_shown = WasNotServed(script, first);
     const auto removes = [](const Change& change) { return change.before.has_value(); };
@@ -237,7 +277,7 @@ class Replay {
   Replayed Update(const std::string& before) {
     const absl::StatusOr<Script> original = ParseScript(before);
     if (!original.ok()) return Unreadable(original.status());
-    const absl::StatusOr<Settled> settled = Settle(before, options_.play, options_.confirmations);
+    absl::StatusOr<Settled> settled = Settle(before, options_.play, options_.confirmations);
     if (absl::IsUnavailable(settled.status())) {
       return {Verdict::kMismatch, About(": ", settled.status())};
     }
@@ -246,13 +286,7 @@ class Replay {
     const std::vector<Change> changes = FindChanges(before, settled->text);
     const std::vector<Warning> warnings = WarningsOfUpdate(*original, changes, *settled);
     const bool refuses = options_.fail_on_warning && !warnings.empty() && settled->text != before;
-    if (!settled->finished || refuses) {
-      Replayed replayed = Judge(script, settled->played);
-      replayed.text += Hint(script, settled->played);
-      AddWarnings(Renumbered(warnings, script.bytes, before), &replayed);
-      ConcatTo(&replayed.text, OneLine(path_), " was not updated.\n");
-      return replayed;
-    }
+    if (!settled->finished || refuses) return Refuse(*original, changes, warnings, &*settled);
     if (settled->text != before && WasEdited(before, settled->text)) {
       return {Verdict::kMismatch,
               Concat(OneLine(path_), " has been changed since the update began, so it was not ",
@@ -260,6 +294,21 @@ class Replay {
     }
     Replayed replayed = Write(before, settled->text, script, settled->played);
     AddWarnings(Renumbered(warnings, script.bytes, settled->text), &replayed);
+    return replayed;
+  }
+
+  // Reports why the update was not written, in terms of the file that the user still has.
+  Replayed Refuse(const Script& original, const std::vector<Change>& changes,
+                  const std::vector<Warning>& warnings, Settled* settled) const {
+    NumberAsIn(original.bytes, settled);
+    Script& script = settled->script;
+    const Played& played = settled->played;
+    script.expects |= original.expects;
+    Replayed replayed = Judge(script, played);
+    const std::string exit = played.mismatch ? UnexpectedExit(*settled, changes) : "";
+    replayed.text += Hint(script, played, exit.empty() ? "" : ExitAdvice(exit));
+    AddWarnings(Renumbered(warnings, script.bytes, original.bytes), &replayed);
+    ConcatTo(&replayed.text, OneLine(path_), " was not updated.\n");
     return replayed;
   }
 

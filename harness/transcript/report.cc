@@ -229,6 +229,15 @@ std::string HowItEnded(const Json& actual) {
                     : "");
 }
 
+std::string HowItCrashed(const Json& actual) {
+  const Json* const exit = actual.Find("exit");
+  const auto is_set = [exit](std::string_view name) {
+    const Json* const value = exit == nullptr ? nullptr : exit->Find(name);
+    return value != nullptr && value->is_number() && value->AsInt64() != 0;
+  };
+  return is_set("status") || is_set("signal") ? HowItEnded(actual) : "";
+}
+
 std::string TraceText(const std::vector<Exchange>& exchanges) {
   std::string text;
   for (const Exchange& exchange : exchanges) {

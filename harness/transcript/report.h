@@ -26,6 +26,9 @@ std::string Report(const Script& script, const Mismatch& mismatch, std::string_v
 // Returns, for example, "n1 exited with status 3" if `actual` is an `exit` line, and otherwise "".
 std::string HowItEnded(const json::Json& actual);
 
+// The same, but "" also for an exit with the status 0.
+std::string HowItCrashed(const json::Json& actual);
+
 // Returns the conversation, one line for each message and directive.
 std::string TraceText(const std::vector<Exchange>& exchanges);
 

@@ -1,28 +1,32 @@
 #include "harness/transcript/warning_list.h"
 
 #include <algorithm>
-#include <iterator>
-#include <map>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
-#include "harness/transcript/lines.h"
+#include "harness/transcript/update/changes.h"
 
 namespace tidemark::transcript {
 
 std::vector<Warning> Renumbered(std::vector<Warning> warnings, std::string_view from,
                                 std::string_view to) {
   if (warnings.empty() || from == to) return warnings;
-  std::map<size_t, size_t> numbers = {{0, 1}};
-  for (const auto& [old, now] : CommonLines(SplitLines(from), SplitLines(to)))
-    numbers[old + 1] = now + 1;
-  for (Warning& warning : warnings)
-    warning.line = static_cast<int>(std::prev(numbers.upper_bound(warning.line))->second);
+  const LineMap number_of(from, to);
+  for (Warning& warning : warnings) {
+    warning.line = number_of(warning.line);
+    if (warning.cited_line != 0) warning.cited_line = number_of(warning.cited_line);
+  }
   return warnings;
 }
 
+std::string FullText(const Warning& warning) {
+  if (warning.cited_line == 0) return warning.text;
+  return absl::StrReplaceAll(warning.text, {{"$0", Concat(warning.cited_line)}});
+}
+
 std::string Formatted(const Warning& warning) {
-  return Concat(warning.line, ": warning: ", warning.text);
+  return Concat(warning.line, ": warning: ", FullText(warning));
 }
 
 std::string WarningsText(std::string_view path, std::vector<Warning> warnings) {

@@ -10,11 +10,12 @@
 
 namespace tidemark::transcript {
 
-// Gives warnings about one version of a transcript the line numbers of another version. A line that
-// has no counterpart counts as the line above it.
+// Gives warnings about one version of a transcript the line numbers of another version.
 std::vector<Warning> Renumbered(std::vector<Warning> warnings, std::string_view from,
                                 std::string_view to);
 
+// Returns the text with the number of its cited line.
+std::string FullText(const Warning& warning);
 // Returns "LINE: warning: TEXT".
 std::string Formatted(const Warning& warning);
 

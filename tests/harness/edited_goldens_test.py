@@ -55,6 +55,55 @@ class Edits(GoldenCase):
         self.assertEqual(self.lines()[-1], reply(value="new", **typed))
 
 
+class LostIndexes(GoldenCase):
+    BEGIN = THREE, {"in_turn": True}
+
+    @staticmethod
+    def case(msg_id, captured="$index", sent="$index"):
+        return [ask("write", msg_id, key="x", value=msg_id),
+                reply(type="write_ok", in_reply_to=msg_id, commit_index=captured),
+                ask("ryw_read", msg_id + 1, key="x", last_write_index=sent)]
+
+    def assert_lost(self, lines):
+        said = self.replay(1, lines, *STRICT_UPDATE)
+        self.assertRegex(said, f"t.jsonl:{len(lines)}: warning: .*this read sends the index .* under a new name")
+        self.assertEqual(self.lines(), lines)
+        self.assertIn("under a new name", self.harness(1, "replay", "t"))
+        self.assertIn("under a new name", self.harness(0, "replay", "--update", "t"))
+        self.replay(0, [*self.lines(), ECHO], *STRICT_UPDATE)
+
+    def test_a_copied_case_needs_a_new_name_for_its_index(self):
+        self.assert_lost([*self.BEGIN, *self.case(1), *self.case(3)])
+        self.replay(0, [*self.BEGIN, *self.case(1), *self.case(3, "$second", "$second")], *STRICT_UPDATE)
+
+    def test_a_copied_read_of_several_keys_or_with_a_token_gets_the_warning_too(self):
+        def with_token(msg_id):
+            return [ask("write", msg_id, key="x", value=msg_id, session={}),
+                    reply(type="write_ok", commit_index="<any>", session="$token"),
+                    ask("ryw_read", msg_id + 1, key="x", last_write_index=0, session="$token")]
+
+        self.assert_lost([*self.BEGIN, *with_token(1), *with_token(3)])
+        self.assert_lost([*self.BEGIN, *self.case(1), *self.case(3)[:2],
+                          ask("batch_read", 4, keys=["y", "x"], last_write_index="$index")])
+
+    def test_an_inserted_write_leaves_a_number_behind(self):
+        self.assert_lost([*self.BEGIN, ask("write", 7, key="y", value=1), *self.case(1, 3, 3)])
+
+    def test_a_capture_follows_the_old_msg_id_if_only_the_requests_are_renumbered(self):
+        write, _, read = self.case(2)
+        self.assert_lost([*self.BEGIN, ask("write", 1, key="y", value=1), write, self.case(1)[1], read])
+
+    def test_a_read_may_ask_for_an_old_index_on_purpose(self):
+        first = self.case(1)
+        for lines in ([*first, *self.case(3, 9, "$index")],
+                      [*first, *self.case(3, "$second", "$second-1")],
+                      self.case(1, 9, 0),
+                      [{"in_turn": False}, first[0], NEW, first[1], reply(type="write_ok", commit_index=4),
+                       ask("ryw_read", 3, key="x", last_write_index="$index")]):
+            with self.subTest(lines):
+                self.replay(0, [*self.BEGIN, *lines], *STRICT_UPDATE)
+
+
 class BrokenNodes(GoldenCase):
     WRITES = (THREE, OLD, reply(type="write_ok"), WAIT, {"hold_entries": "n2"}, NEW, reply(type="write_ok"))
     READ = ask("ryw_read", 3, "n2", key="x", last_write_index=2)
@@ -68,7 +117,7 @@ class BrokenNodes(GoldenCase):
             return re.findall(r"t.jsonl:\d+: warning: .*", said)
 
         (warning,) = warnings(self.replay(1, lines, node, *STRICT_UPDATE))
-        self.assertRegex(warning, f":8: .*{words}")
+        self.assertRegex(warning, f":8: .*{words}.*check your edit and the node$")
         self.assertEqual(self.lines(), lines)
         for status, *command in (1, "replay", node), (0, "diff"), (0, "review", "--accept"):
             self.assertEqual(warnings(self.harness(status, *command, "t")), [warning], command)

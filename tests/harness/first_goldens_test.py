@@ -71,6 +71,12 @@ class Exchanges(FirstGoldens):
             self.file.write_text(line)
             self.assertEqual("--template exchanges" in self.harness(2, "replay", "t"), leads, line)
 
+    def test_a_mistake_below_the_first_line_does_not_lead_to_the_template(self):
+        for line in "<<<<<<< HEAD", '{"type": "write"}':
+            self.file.write_text(f'{{"start": ["n1"]}}\n{line}\n')
+            self.assertRegex(said := self.harness(2, "replay", "t"), "t.jsonl:2: (the line is not JSON|a request needs)")
+            self.assertNotIn("template", said)
+
 
 class Updates(FirstGoldens):
     def test_a_recorded_redirect_passes_whichever_node_leads(self):

@@ -95,9 +95,10 @@ void CheckedSteps::WarnOfSkippedChecks(const IfServed& condition) {
     if (!reads && !std::holds_alternative<Expected>(step)) continue;
     return play_.played().warnings.push_back(
         {play_.current().number,
-         Concat("the last request of ", condition.client, " was not served, so line ",
-                lines[i].number, R"( was skipped. Give that request a longer "wait_ms", or add )",
-                R"("else": "REASON" here if the skip is expected)")});
+         Concat("the last request of ", condition.client, " was not served, so line $0 ",
+                R"(was skipped. Give that request a longer "wait_ms", or add )",
+                R"("else": "REASON" here if the skip is expected)"),
+         lines[i].number});
   }
 }
 

@@ -281,9 +281,9 @@ void GoldenSteps::WarnIfSilenceIsCertain(size_t line, const Request& request) {
   if (request.lost || script_.run.size() == 1 || request.sent < play_.world().Now()) return;
   play_.played().warnings.push_back(
       {script_.lines[line].number,
-       Concat("no time passes after the request in line ", script_.lines[request.line].number,
-              ", so an answer that needs another node cannot come. ",
-              R"(Write {"advance_ms": 1000} below that request)")});
+       "no time passes after the request in line $0, so an answer that needs another node cannot "
+       R"(come. Write {"advance_ms": 1000} below that request)",
+       script_.lines[request.line].number});
 }
 
 }  // namespace tidemark::transcript

@@ -14,7 +14,6 @@
 #include "common/base/concat.h"
 #include "common/text/spelling.h"
 #include "harness/transcript/script/pattern.h"
-#include "harness/transcript/script/templates.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -293,8 +292,7 @@ absl::StatusOr<Step> ParseDirective(const Json& object) {
   }
   if (object.Find("type") != nullptr) {
     return absl::InvalidArgumentError(
-        Concat(R"(a request needs an envelope: {"src": "c1", "dest": "n1", "body": {"type": …}}. )",
-               TemplateHint()));
+        R"(a request needs an envelope: {"src": "c1", "dest": "n1", "body": {"type": …}})");
   }
   std::vector<std::string> known;
   for (const auto& [key, parse] : Parsers()) known.emplace_back(key);

@@ -62,15 +62,16 @@ absl::StatusOr<Step> ParseMessage(std::string_view text, Json json,
       Concat("neither \"", *src, "\" nor \"", *dest, "\" is a node of this run: ", Joined(run)));
 }
 
-absl::StatusOr<Json> ParseObject(std::string_view text) {
+// `hint` is added to the error for a line that does not even begin like JSON.
+absl::StatusOr<Json> ParseObject(std::string_view text, std::string_view hint = "") {
   if (Trimmed(text).starts_with('#') || Trimmed(text).starts_with("//")) {
     return absl::InvalidArgumentError(R"(a comment is written {"note": "…"})");
   }
   absl::StatusOr<Json> json = json::ParseJson(text, json::kNestedLimits);
   if (!json.ok() && !Trimmed(text).starts_with('[')) {
     const bool is_typo = Trimmed(text).starts_with('{');
-    return absl::InvalidArgumentError(Concat("the line is not JSON: ", MessageOf(json.status()),
-                                             is_typo ? "" : Concat(". ", TemplateHint())));
+    return absl::InvalidArgumentError(
+        Concat("the line is not JSON: ", MessageOf(json.status()), is_typo ? "" : hint));
   }
   if (!json.ok() || !json->is_object())
     return absl::InvalidArgumentError("a line must be a JSON object");
@@ -94,16 +95,19 @@ class Parser {
   absl::Status Parse(ScriptLine* line) {
     line_ = line;
     if (line->text.empty()) return absl::OkStatus();
-    absl::StatusOr<Json> json = ParseObject(line->text);
+    // Whoever has got past the first line needs no template.
+    const std::string hint = std::exchange(has_lines_, true) ? "" : Concat(". ", TemplateHint());
+    absl::StatusOr<Json> json = ParseObject(line->text, hint);
     if (!json.ok()) return At(*line, MessageOf(json.status()));
     NameTheRun(*json);
     const std::optional<Json> about_keys =
         script_.check && IsAboutKeys(*json) ? std::optional(*json) : std::nullopt;
+    const bool is_bare_body = json->Find("src") == nullptr && json->Find("type") != nullptr;
     absl::StatusOr<Step> step = StepOf(line->text, *std::move(json), script_.run);
     if (step.ok() && about_keys && script_.check && std::holds_alternative<Input>(*step)) {
       step = ParseCheckedRequest(*about_keys, *script_.check);
     }
-    if (!step.ok()) return At(*line, MessageOf(step.status()));
+    if (!step.ok()) return At(*line, Concat(MessageOf(step.status()), is_bare_body ? hint : ""));
     line->step = *std::move(step);
     const auto* const unanswered = std::get_if<Unanswered>(&line->step);
     script_.expects |= std::holds_alternative<Expected>(line->step) ||
@@ -335,6 +339,7 @@ class Parser {
   Script& script_;
   const ScriptLine* line_ = nullptr;  // the one that is being parsed
   std::set<std::string> services_;
+  bool has_lines_ = false;
   bool has_requests_ = false;
   bool knows_heartbeats_ = false;
   std::set<std::string> checked_clients_;

@@ -166,6 +166,9 @@ struct ScriptLine {
 struct Warning {
   int line = 0;      // a ScriptLine::number
   std::string text;  // ends with a remedy
+  // A second line, if the text names one. The text has "$0" in place of its number, so that both
+  // lines can be renumbered.
+  int cited_line = 0;
 };
 
 struct Script {

@@ -144,8 +144,9 @@ void WarnOfCheckedRequests(const Script& script, Warnings* warnings) {
     if (last.value == request.value) {
       warnings->push_back(
           {line.number,
-           Concat("line ", last.line, " writes the same value, so no read can show that this ",
-                  "write is missing. Write a different value")});
+           "line $0 writes the same value, so no read can show that this write is missing. "
+           "Write a different value",
+           last.line});
     }
     last = {request.value, line.number};
   }

@@ -1,6 +1,7 @@
 #include "harness/transcript/update/changes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "cluster/envelope.h"
@@ -89,6 +90,18 @@ class Finder {
 
 std::vector<Change> FindChanges(std::string_view before, std::string_view after) {
   return Finder(before, after).Find();
+}
+
+LineMap::LineMap(std::string_view from, std::string_view to) {
+  for (const auto& [old, now] : CommonLines(SplitLines(from), SplitLines(to)))
+    numbers_[old + 1] = now + 1;
+  for (const Change& change : FindChanges(from, to)) {
+    if (change.before && change.after) numbers_[change.line] = change.new_line;
+  }
+}
+
+int LineMap::operator()(int line) const {
+  return static_cast<int>(std::prev(numbers_.upper_bound(std::max(line, 0)))->second);
 }
 
 std::vector<size_t> Renumberings(const std::vector<Change>& changes) {

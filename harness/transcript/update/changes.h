@@ -4,6 +4,7 @@
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_CHANGES_H_
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,17 @@ struct Change {
 // Returns the changes in the order of the lines. A line counts as replaced by the answer to the
 // same request or by another exit of the same node (SameExchange), and otherwise as removed.
 std::vector<Change> FindChanges(std::string_view before, std::string_view after);
+
+// Translates line numbers from one version of a transcript to another. A line that has no
+// counterpart counts as the line above it.
+class LineMap {
+ public:
+  LineMap(std::string_view from, std::string_view to);
+  int operator()(int line) const;
+
+ private:
+  std::map<size_t, size_t> numbers_ = {{0, 1}};
+};
 
 // Returns the positions of the changes that replace nothing but a msg_id, if there are several. A
 // node numbers its messages, so one more request changes the msg_id of all later replies.

@@ -11,6 +11,7 @@
 #include "common/json/excerpt.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"
+#include "harness/transcript/report.h"
 #include "harness/workload/clients.h"
 
 namespace tidemark::transcript {
@@ -153,6 +154,20 @@ std::vector<Warning> OvertakenRequests(const Script& script, const Played& playe
                 "and update again")});
   }
   return warnings;
+}
+
+std::vector<Change> NewCrashes(const std::vector<Change>& changes) {
+  const auto crash_in = [](const std::optional<std::string>& line) {
+    return line ? HowItCrashed(ParseLines({*line})[0]) : "";
+  };
+  std::map<std::string, int> removed;
+  for (const Change& change : changes) ++removed[crash_in(change.before)];
+  std::vector<Change> crashes;
+  for (const Change& change : changes) {
+    const std::string crash = crash_in(change.after);
+    if (!crash.empty() && --removed[crash] < 0) crashes.push_back(change);
+  }
+  return crashes;
 }
 
 std::vector<Warning> WritesBeforeElection(const Script& script, const Played& played,

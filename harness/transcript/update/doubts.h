@@ -46,6 +46,10 @@ class VaryingReads {
 std::vector<Warning> OvertakenRequests(const Script& script, const Played& played,
                                        const std::vector<Change>& changes);
 
+// Returns the changes that add an `exit` line whose status is not 0. A line that only moves is not
+// new.
+std::vector<Change> NewCrashes(const std::vector<Change>& changes);
+
 // Warns if the changes expect "try again" for a write, and no write is served although nothing in
 // the script hinders the nodes. They have then probably not elected their first leader yet.
 std::vector<Warning> WritesBeforeElection(const Script& script, const Played& played,

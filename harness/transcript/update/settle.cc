@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "harness/transcript/lines.h"
+#include "harness/transcript/update/changes.h"
 #include "harness/transcript/update/doubts.h"
 #include "harness/transcript/update/rewrite.h"
 #include "harness/transcript/update/varying.h"
@@ -109,11 +111,16 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
   int removals = 0;
   for (int rounds = MaxRounds(text, options), passed = 0; rounds >= 0;) {
     absl::StatusOr<Script> script = ParseScript(text);
-    if (!script.ok()) return script.status();
+    if (!script.ok() && text == original) return script.status();
+    if (!script.ok()) {
+      return absl::InvalidArgumentError(
+          Concat(" the updated file would be invalid at its line ", MessageOf(script.status())));
+    }
     Played played = Play(*script, options);
     if (const std::optional<size_t> line = Flooded(*script, played.blocks)) {
       return absl::UnavailableError(
-          Concat("more than ", kFlood, " messages that no line expects came after line ", *line,
+          Concat("more than ", kFlood, " messages that no line expects came after line ",
+                 LineMap(text, original)(static_cast<int>(*line)),
                  ". They are too many for a transcript: let the nodes send fewer"));
     }
     const bool finished = CanGoOn(played);

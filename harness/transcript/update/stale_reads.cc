@@ -62,17 +62,6 @@ std::string StoredText(const Json* value) {
   return is_set ? value->Canonical() : "";
 }
 
-// Returns the index that a ryw_read asks for.
-std::optional<int64_t> NeededIndex(const Json& request) {
-  const auto index_in = [](const Json* object, std::string_view name) {
-    const Json fields = object == nullptr ? Json() : cluster::NormalizeReply(*object);
-    const Json* const index = fields.Find(name);
-    return index != nullptr && index->is_number() ? index->AsInt64() : std::nullopt;
-  };
-  return std::max(index_in(&request, "last_write_index"),
-                  index_in(request.Find("session"), "index"));
-}
-
 std::string WhyStaleByIndex(const ParsedTrip& read) {
   const workload::Call& call = read.call;
   const int64_t needed = NeededIndex(call.request).value_or(0);
@@ -155,6 +144,16 @@ bool HidesWrites(const ScriptLine& line) {
 }
 
 }  // namespace
+
+std::optional<int64_t> NeededIndex(const Json& request) {
+  const auto index_in = [](const Json* object, std::string_view name) {
+    const Json fields = object == nullptr ? Json() : cluster::NormalizeReply(*object);
+    const Json* const index = fields.Find(name);
+    return index != nullptr && index->is_number() ? index->AsInt64() : std::nullopt;
+  };
+  return std::max(index_in(&request, "last_write_index"),
+                  index_in(request.Find("session"), "index"));
+}
 
 std::map<size_t, std::string> FindStaleReads(const Script& script,
                                              const std::vector<RoundTrip>& trips) {

@@ -1,13 +1,20 @@
 #include "harness/transcript/update/weakening.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
 #include <variant>
 
 #include "absl/strings/str_join.h"
 #include "cluster/plain_reply.h"
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/match/match.h"
 #include "harness/transcript/match/member_index.h"
 #include "harness/transcript/match/pairing.h"
 #include "harness/transcript/update/changes.h"
@@ -68,6 +75,123 @@ std::string HowItDemandsLess(const ChangedReply& reply) {
                 " in the reply to this request");
 }
 
+// Returns null if the message or its body has no such field.
+const Json& FieldOf(const Json& message, std::string_view name) {
+  static const Json kNull;
+  const Json* const body = message.Find("body");
+  const Json* const field = body == nullptr ? nullptr : body->Find(name);
+  return field == nullptr ? kNull : *field;
+}
+
+// The expected lines of one version that acknowledge a write. They are found by their position,
+// because an edit may have left them with the in_reply_to of another request.
+class Acknowledgements {
+ public:
+  explicit Acknowledgements(const Script& script)
+      : script_(script), requests_(RequestLines(script)) {
+    for (size_t i = 0; i < script.lines.size(); ++i) {
+      const auto* const expected = std::get_if<Expected>(&script.lines[i].step);
+      if (expected == nullptr) continue;
+      if (FieldOf(expected->json, "type") == Json::String("write_ok") ||
+          !FieldOf(expected->json, "commit_index").is_null())
+        lines_.push_back(i);
+    }
+  }
+
+  // Returns the lines for `client` between two requests, which are positions in RequestLines.
+  std::vector<const Json*> Between(size_t write, size_t read, const Json& client) const {
+    std::vector<const Json*> found;
+    for (const size_t line : std::span(std::ranges::upper_bound(lines_, requests_[write]),
+                                       std::ranges::upper_bound(lines_, requests_[read]))) {
+      const Json& message = std::get<Expected>(script_.lines[line].step).json;
+      const Json* const dest = message.Find("dest");
+      if (dest != nullptr && SameJson(*dest, client, nullptr)) found.push_back(&message);
+    }
+    return found;
+  }
+
+ private:
+  const Script& script_;
+  const std::vector<size_t> requests_;
+  std::vector<size_t> lines_;
+};
+
+// Returns whether the read's line sends a capture of the expected line, or a number that is at
+// least as large as its commit_index.
+bool AreTied(const Json& acknowledgement, const Json& read) {
+  const auto share_capture = [&](std::string_view given, std::string_view sent) {
+    const Json& value = FieldOf(acknowledgement, given);
+    return value.is_string() && !CaptureName(value.string_value()).empty() &&
+           value == FieldOf(read, sent);
+  };
+  if (share_capture("commit_index", "last_write_index") || share_capture("session", "session"))
+    return true;
+  const Json body = cluster::NormalizeReply(*acknowledgement.Find("body"));
+  const Json* const index = body.Find("commit_index");
+  return index != nullptr && index->is_number() && index->AsInt64() &&
+         NeededIndex(*read.Find("body")) >= index->AsInt64();
+}
+
+// Returns the keys of a read that sends an index.
+std::vector<Json> KeysReadBy(const Json& request) {
+  const Json& type = FieldOf(request, "type");
+  if (type == Json::String("ryw_read")) return {FieldOf(request, "key")};
+  const Json& keys = FieldOf(request, "keys");
+  return type == Json::String("batch_read") && keys.is_array() ? keys.items() : std::vector<Json>();
+}
+
+// Returns a text for each read whose index is now below that of its client's last write of the
+// key, although `before` has tied the two together; by the index of its line in `settled.script`.
+std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script& after,
+                                              const Settled& settled) {
+  struct Write {
+    size_t position = 0;  // in RequestLines
+    int64_t index = 0;
+    std::string msg_id;
+  };
+  const std::vector<size_t> requests = RequestLines(settled.script);
+  const Acknowledgements old_lines(before), new_lines(after);
+  const auto index_of = [](const Json* line) {
+    return std::pair(FieldOf(*line, "commit_index"), FieldOf(*line, "session"));
+  };
+  std::map<std::pair<std::string, std::string>, Write> last_writes;  // by client and key
+  std::map<size_t, std::string> lost;
+  for (const RoundTrip& trip : settled.played.round_trips) {
+    const std::vector<Json> messages =
+        ParseLines({trip.request, trip.reply, settled.script.lines[trip.line].text});
+    const Json &request = messages[0], &reply = messages[1], &typed = messages[2];
+    const Json* const client = request.Find("src");
+    if (client == nullptr) continue;
+    const size_t position = std::ranges::lower_bound(requests, trip.line) - requests.begin();
+    if (!FieldOf(reply, "commit_index").is_null()) {
+      const Json body = cluster::NormalizeReply(*reply.Find("body"));
+      const Json* const index = body.Find("commit_index");
+      if (index != nullptr && index->is_number() && index->AsInt64() > 0) {
+        last_writes[{client->Canonical(), FieldOf(request, "key").Canonical()}] = {
+            position, index->AsInt64().value_or(0), FieldOf(request, "msg_id").Canonical()};
+      }
+    }
+    for (const Json& key : KeysReadBy(request)) {
+      const auto last = last_writes.find({client->Canonical(), key.Canonical()});
+      const int64_t sent = NeededIndex(*request.Find("body")).value_or(0);
+      if (last == last_writes.end() || sent >= last->second.index) continue;
+      const Write& write = last->second;
+      const std::vector<const Json*> olds = old_lines.Between(write.position, position, *client);
+      // If the indexes between the two requests stay as they are, the read was meant to be behind.
+      if (std::ranges::none_of(olds, [&](const Json* line) { return AreTied(*line, typed); }) ||
+          std::ranges::equal(olds, new_lines.Between(write.position, position, *client), {},
+                             index_of, index_of))
+        continue;
+      lost[trip.line] = Concat(
+          "with the change, this read sends the index ", sent, ", but its client's last write of ",
+          "that key (msg_id ", write.msg_id, ") has the index ", write.index, ", so the read no ",
+          "longer has to see that write. Capture the write's commit_index under a new name, and ",
+          "send that name with this read");
+    }
+  }
+  return lost;
+}
+
 }  // namespace
 
 std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settled) {
@@ -77,18 +201,21 @@ std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settle
   const std::vector<size_t> requests = RequestLines(settled.script);
   const std::map<size_t, std::string> stale =
       FindStaleReads(settled.script, settled.played.round_trips);
-  std::vector<Warning> warnings;
+  const std::string remedy =
+      ". If you do not mean that, leave this change out, and check your edit and the node";
+  std::map<size_t, std::string> texts = FindLostIndexes(before, *after, settled);
   for (const ChangedReply& reply : ChangedReplies(before, *after)) {
     const size_t line = requests[reply.position];
-    const std::string what = stale.contains(line) && reply.after != nullptr
-                                 ? "the change records a stale read: " + stale.at(line)
-                                 : HowItDemandsLess(reply);
-    if (!what.empty()) {
-      warnings.push_back(
-          {settled.script.lines[line].number,
-           what + ". If you do not mean that, fix the node and leave this change out"});
+    if (stale.contains(line) && reply.after != nullptr) {
+      texts[line] = Concat("the change records a stale read: ", stale.at(line), remedy);
+    } else if (const std::string how = HowItDemandsLess(reply); !how.empty()) {
+      texts.try_emplace(line, how + remedy);
     }
   }
+  std::vector<Warning> warnings;
+  warnings.reserve(texts.size());
+  for (const auto& [line, text] : texts)
+    warnings.push_back({settled.script.lines[line].number, text});
   return warnings;
 }
 

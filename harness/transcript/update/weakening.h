@@ -10,7 +10,8 @@
 namespace tidemark::transcript {
 
 // Warns of each request whose expected line changes, if the new line records a stale read or
-// demands less than the old line. The line numbers are those of `settled.script`.
+// demands less than the old line, and of each read that has lost the index of its write. The
+// line numbers are those of `settled.script`.
 std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settled);
 
 }  // namespace tidemark::transcript
