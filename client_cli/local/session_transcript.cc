@@ -1,6 +1,7 @@
 #include "client_cli/local/session_transcript.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,12 +11,15 @@
 #include <optional>
 #include <variant>
 
+#include "client_cli/local/session_captures.h"
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/json/object_writer.h"
+#include "common/text/atomic_file.h"
 #include "common/text/streams.h"
+#include "common/text/whole_file.h"
 
 namespace tidemark::cli {
 namespace {
@@ -134,7 +138,26 @@ absl::Status SessionTranscript::RecordTo(const std::string& path) {
 
 void SessionTranscript::Finish() {
   Write(Unanswered());
+  if (IsFileAtPath()) AddCaptures();
   file_.reset();
+}
+
+// The user may have moved or replaced the file during the session.
+bool SessionTranscript::IsFileAtPath() const {
+  struct stat written = {}, named = {};
+  return file_ != nullptr && !DescriptorNamed(path_, STDOUT_FILENO) &&
+         fstat(fileno(file_.get()), &written) == 0 && stat(path_.c_str(), &named) == 0 &&
+         written.st_dev == named.st_dev && written.st_ino == named.st_ino;
+}
+
+// Reads the file, because text_ is not quoted, and is forgotten in a long session.
+void SessionTranscript::AddCaptures() {
+  const absl::StatusOr<std::string> text = ReadWholeFile(path_);
+  const absl::Status status =
+      text.ok() ? WriteFileAtomically(path_, WithCaptures(*text)) : text.status();
+  if (status.ok()) return;
+  failure_ = Concat("the recording of this session in ", path_,
+                    " is complete, but has numbers in place of captures: ", MessageOf(status));
 }
 
 absl::StatusOr<std::string> SessionTranscript::Text() const {

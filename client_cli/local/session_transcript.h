@@ -52,9 +52,10 @@ class SessionTranscript {
   // there is such a file, FailedPrecondition if the session is recorded already or was forgotten,
   // and what `quote` or the system reports.
   absl::Status RecordTo(const std::string& path);
-  // To be called at the end of the session: completes the file.
+  // To be called at the end of the session: completes the file, and adds captures to it
+  // (session_captures.h). A stream keeps its numbers, because it cannot be rewritten.
   void Finish();
-  // Returns why the file is incomplete, once; empty if it is not.
+  // Returns why the file is incomplete or lacks its captures, once; otherwise an empty text.
   std::string TakeFailure() { return std::exchange(failure_, ""); }
   bool failed() const { return failed_; }
 
@@ -75,6 +76,8 @@ class SessionTranscript {
   void Add(std::string_view line);
   void Write(std::string_view text);
   void WriteQuoted(std::string_view text);
+  bool IsFileAtPath() const;
+  void AddCaptures();
   void GiveUp(std::string_view why);
   // Says which requests have no answer, as a transcript must at its end.
   std::string Unanswered() const;

@@ -97,6 +97,17 @@ TEST_F(SessionTranscriptTest, ANodeThatSomebodyKillsIsKilledBeforeItWouldSpeakAg
   EXPECT_TRUE(transcript_.Text()->ends_with("{\"exit\": {\"node\": \"n1\", \"status\": 3}}\n"));
 }
 
+TEST_F(SessionTranscriptTest, AFileThatHasTakenThePlaceOfTheRecordingGetsNoCaptures) {
+  ASSERT_TRUE(transcript_.RecordTo(path_).ok());
+  const std::string other = R"({"src": "n1", "dest": "c1", "body": {"commit_index": 3}}
+{"src": "c1", "dest": "n1", "body": {"last_write_index": 3}}
+)";
+  unlink(path_.c_str());
+  std::ofstream(path_) << other;
+  transcript_.Finish();
+  EXPECT_EQ(FileText(path_), other);
+}
+
 TEST_F(SessionTranscriptTest, IsWrittenToANewFileOnly) {
   std::ofstream(path_) << "mine";
   EXPECT_EQ(transcript_.RecordTo(path_).message(), path_ + " exists already: choose another name");

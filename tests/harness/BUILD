@@ -45,6 +45,7 @@ script_tests(
             "timeout": "long",
         },
         command_line_test = {"data": FAKE_NODE},
+        edited_sessions_test = {"data": CLIENT},
         edited_testdata_test = {
             "data": ["//testdata:transcripts_files"],
             "tags": ["slow"],
