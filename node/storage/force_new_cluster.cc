@@ -64,7 +64,9 @@ std::string Notice(const NodeId& node_id, const raft::Configuration& old,
       entry.at.index.value() - 1,
       " is committed, anything else that the old cluster had is lost, and sessions of the old "
       "cluster are refused. --force-new-cluster=",
-      Hex(old.cluster), " has no effect here from now on. ",
+      Hex(old.cluster),
+      " has no effect here from now on, but while it is set, old nodes that return and reach this "
+      "node fence themselves. ",
       others.empty() ? ""
                      : Concat("Let ", others, " join with empty directories, or with --join=",
                               Hex(configuration.cluster), ", and add them as members. "),
@@ -119,8 +121,11 @@ absl::Status ForceNewCluster(const NodeId& node_id, ClusterId replaced, Random* 
         Concat("no new cluster was forced: --force-new-cluster=", Hex(replaced),
                " is for a directory of cluster ", Hex(replaced), ", and that of ", node_id,
                " belongs to cluster ", Hex(old.cluster),
-               ". This was done at an earlier start, or the flag is meant for another node. Remove "
-               "the flag"));
+               ". This was done at an earlier start, or the flag is meant for another node. While "
+               "the flag is set, nodes of cluster ",
+               Hex(replaced),
+               " that return and reach this node fence themselves. Remove the flag once they "
+               "cannot return"));
     return absl::OkStatus();
   }
   const raft::LogPosition last = LastOf(recovered);
