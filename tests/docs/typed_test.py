@@ -164,6 +164,10 @@ class Pages(unittest.TestCase):
         self.open_terminal()
         self.type_commands(examples("docs/maelstrom.md", "sh")[0])
 
+    def test_the_regression_test_of_a_failed_run(self):
+        self.open_terminal()
+        self.type_session(examples("docs/run.md", "console", "The test of a failed run")[0])
+
     def test_other_output_does_not_match(self):
         shown = ["ok at index 4 (n1, 9 ms)", "…", "by …"]
         self.assertTrue(matches(shown, "ok at index 4 (n1, 12 ms)\nby n2\n"))

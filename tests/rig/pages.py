@@ -33,9 +33,6 @@ def matches(shown: list[str], output: str) -> bool:
 
 def steps(block: str) -> list[tuple[str, str, list[str]]]:
     """Returns the prompt, the command and the lines of output of each step of a block `console`."""
-    # In virtual time, a busy machine cannot turn the example node's wait into a redirect.
-    block = block.replace("--clock real --node examples/ryw_nodes/right.py first",
-                          "--node examples/ryw_nodes/virtual_clock.py first")
     result: list[tuple[str, str, list[str]]] = []
     for line in block.splitlines():
         if typed := SHOWN_PROMPT.fullmatch(line):
