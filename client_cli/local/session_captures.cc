@@ -61,10 +61,12 @@ class CaptureWriter {
       if (const json::Json* const value = body.Find(field))
         sources_[{field, value->Canonical()}] = {line};
     };
+    const json::Json* const type = body.Find("type");
+    // A node's status has a commit_index too, which belongs to no write.
+    if (type != nullptr && *type == json::Json::String("status_ok")) return;
     // A typed language may print 0 in every reply.
     const json::Json* const index = body.Find("commit_index");
     if (index != nullptr && index->is_number() && index->AsInt64() > 0) note("commit_index");
-    const json::Json* const type = body.Find("type");
     if (type != nullptr && *type == json::Json::String("open_ok")) {
       note("client");
       note("key");

@@ -86,6 +86,19 @@ class LostIndexes(GoldenCase):
         self.assert_lost([*self.BEGIN, *self.case(1), *self.case(3)[:2],
                           ask("batch_read", 4, keys=["y", "x"], last_write_index="$index")])
 
+    def test_a_copied_transaction_gets_the_warning_only_for_the_keys_that_it_writes(self):
+        def copied(*operations):
+            return [*self.BEGIN, *self.case(1), ask("txn", 3, txn=list(operations)),
+                    reply(type="txn_ok", in_reply_to=3, commit_index="$index"), self.case(3)[2]]
+
+        self.assert_lost(copied(["w", "y", 1], ["w", "x", 3]))
+        self.replay(0, copied(["w", "y", 1], ["r", "x", None]), *STRICT_UPDATE)
+
+    def test_a_read_of_the_first_of_two_overlapping_writes_survives_an_insertion(self):
+        first, second = self.case(1), self.case(2, 4)
+        inserted = {**ask("write", key="y", value=1), "src": "c2"}
+        self.replay(0, [THREE, inserted, {"advance_ms": 100}, first[0], second[0], first[1], second[1], second[2]], *STRICT_UPDATE)
+
     def test_an_inserted_write_leaves_a_number_behind(self):
         self.assert_lost([*self.BEGIN, ask("write", 7, key="y", value=1), *self.case(1, 3, 3)])
 

@@ -149,6 +149,11 @@ class EditedSessions(HarnessCase):
         self.assertEqual([once["client"], once["key"]], ["$client_1", "$client_key_1"])
         self.harness(0, "replay", "--match=bytes", "--fail-on-warning", "t")
 
+    def test_a_recording_captures_the_index_of_the_write_although_a_status_repeats_that_index(self):
+        self.record("write x 1; status; use n2; get x", "t.jsonl")
+        lines = parse(self.file.read_text())
+        self.assertEqual([body(line)["type"] for line in lines if "$index_1" in body(line).values()], ["write_ok", "ryw_read"])
+
     def test_an_interrupted_recording_keeps_its_numbers(self):
         with Terminal([CLIENT, "--replayable", "--node", NODE, "--timeout-ms=60000"], cwd=self.folder,
                       env={**ENVIRONMENT, "HOME": str(self.folder), "TMPDIR": str(self.folder)}) as terminal:

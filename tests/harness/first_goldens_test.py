@@ -71,6 +71,10 @@ class Exchanges(FirstGoldens):
             self.file.write_text(line)
             self.assertEqual("--template exchanges" in self.harness(2, "replay", "t"), leads, line)
 
+    def test_a_conflict_in_the_first_line_does_not_lead_to_the_template(self):
+        self.file.write_text('<<<<<<< HEAD\n{"start": ["n1"]}\n')
+        self.assertNotIn("template", self.harness(2, "replay", "t"))
+
     def test_a_mistake_below_the_first_line_does_not_lead_to_the_template(self):
         for line in "<<<<<<< HEAD", '{"type": "write"}':
             self.file.write_text(f'{{"start": ["n1"]}}\n{line}\n')

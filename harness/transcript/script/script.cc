@@ -69,9 +69,9 @@ absl::StatusOr<Json> ParseObject(std::string_view text, std::string_view hint = 
   }
   absl::StatusOr<Json> json = json::ParseJson(text, json::kNestedLimits);
   if (!json.ok() && !Trimmed(text).starts_with('[')) {
-    const bool is_typo = Trimmed(text).starts_with('{');
+    const bool needs_no_hint = Trimmed(text).starts_with('{') || text.starts_with("<<<<<<<");
     return absl::InvalidArgumentError(
-        Concat("the line is not JSON: ", MessageOf(json.status()), is_typo ? "" : hint));
+        Concat("the line is not JSON: ", MessageOf(json.status()), needs_no_hint ? "" : hint));
   }
   if (!json.ok() || !json->is_object())
     return absl::InvalidArgumentError("a line must be a JSON object");

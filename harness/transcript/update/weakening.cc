@@ -92,8 +92,9 @@ class Acknowledgements {
     for (size_t i = 0; i < script.lines.size(); ++i) {
       const auto* const expected = std::get_if<Expected>(&script.lines[i].step);
       if (expected == nullptr) continue;
-      if (FieldOf(expected->json, "type") == Json::String("write_ok") ||
-          !FieldOf(expected->json, "commit_index").is_null())
+      const Json& type = FieldOf(expected->json, "type");
+      if (type == Json::String("write_ok") ||
+          (type != Json::String("status_ok") && !FieldOf(expected->json, "commit_index").is_null()))
         lines_.push_back(i);
     }
   }
@@ -116,20 +117,46 @@ class Acknowledgements {
   std::vector<size_t> lines_;
 };
 
-// Returns whether the read's line sends a capture of the expected line, or a number that is at
-// least as large as its commit_index.
-bool AreTied(const Json& acknowledgement, const Json& read) {
+// Returns whether the read's line sends a capture of the expected line.
+bool SendsCaptureOf(const Json& acknowledgement, const Json& read) {
   const auto share_capture = [&](std::string_view given, std::string_view sent) {
     const Json& value = FieldOf(acknowledgement, given);
     return value.is_string() && !CaptureName(value.string_value()).empty() &&
            value == FieldOf(read, sent);
   };
-  if (share_capture("commit_index", "last_write_index") || share_capture("session", "session"))
-    return true;
+  return share_capture("commit_index", "last_write_index") || share_capture("session", "session");
+}
+
+// Returns whether the read's line sends a capture of the expected line, or a number that is at
+// least as large as its commit_index.
+bool AreTied(const Json& acknowledgement, const Json& read) {
+  if (SendsCaptureOf(acknowledgement, read)) return true;
   const Json body = cluster::NormalizeReply(*acknowledgement.Find("body"));
   const Json* const index = body.Find("commit_index");
   return index != nullptr && index->is_number() && index->AsInt64() &&
          NeededIndex(*read.Find("body")) >= index->AsInt64();
+}
+
+// Returns false if the change of an expected line breaks that line's tie to the read. If no tie
+// breaks and no line is added, the read is behind on purpose.
+bool KeepsTie(const Json* before, const Json* after, const Json& read) {
+  if (SendsCaptureOf(*before, read)) return SendsCaptureOf(*after, read);
+  return !AreTied(*before, read) ||
+         FieldOf(*before, "commit_index") == FieldOf(*after, "commit_index");
+}
+
+// Returns the keys that a request changes, if its reply has a commit_index.
+std::vector<Json> KeysWrittenBy(const Json& request) {
+  const Json& operations = FieldOf(request, "txn");
+  if (!operations.is_array()) return {FieldOf(request, "key")};
+  std::vector<Json> keys;
+  for (const Json& operation : operations.items()) {
+    if (!operation.is_array() || operation.items().size() < 2) continue;
+    const Json& kind = operation.items()[0];
+    if (kind != Json::String("r") && kind != Json::String("if_index"))
+      keys.push_back(operation.items()[1]);
+  }
+  return keys;
 }
 
 // Returns the keys of a read that sends an index.
@@ -151,9 +178,6 @@ std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script
   };
   const std::vector<size_t> requests = RequestLines(settled.script);
   const Acknowledgements old_lines(before), new_lines(after);
-  const auto index_of = [](const Json* line) {
-    return std::pair(FieldOf(*line, "commit_index"), FieldOf(*line, "session"));
-  };
   std::map<std::pair<std::string, std::string>, Write> last_writes;  // by client and key
   std::map<size_t, std::string> lost;
   for (const RoundTrip& trip : settled.played.round_trips) {
@@ -167,8 +191,10 @@ std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script
       const Json body = cluster::NormalizeReply(*reply.Find("body"));
       const Json* const index = body.Find("commit_index");
       if (index != nullptr && index->is_number() && index->AsInt64() > 0) {
-        last_writes[{client->Canonical(), FieldOf(request, "key").Canonical()}] = {
-            position, index->AsInt64().value_or(0), FieldOf(request, "msg_id").Canonical()};
+        for (const Json& key : KeysWrittenBy(request)) {
+          last_writes[{client->Canonical(), key.Canonical()}] = {
+              position, index->AsInt64().value_or(0), FieldOf(request, "msg_id").Canonical()};
+        }
       }
     }
     for (const Json& key : KeysReadBy(request)) {
@@ -177,10 +203,11 @@ std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script
       if (last == last_writes.end() || sent >= last->second.index) continue;
       const Write& write = last->second;
       const std::vector<const Json*> olds = old_lines.Between(write.position, position, *client);
-      // If the indexes between the two requests stay as they are, the read was meant to be behind.
+      const auto keeps_tie = [&](const Json* old, const Json* now) {
+        return KeepsTie(old, now, typed);
+      };
       if (std::ranges::none_of(olds, [&](const Json* line) { return AreTied(*line, typed); }) ||
-          std::ranges::equal(olds, new_lines.Between(write.position, position, *client), {},
-                             index_of, index_of))
+          std::ranges::equal(olds, new_lines.Between(write.position, position, *client), keeps_tie))
         continue;
       lost[trip.line] = Concat(
           "with the change, this read sends the index ", sent, ", but its client's last write of ",
