@@ -34,11 +34,14 @@ class Deployment(unittest.TestCase):
         self.start(node, f"--force-new-cluster={self.old}")
         return self.write_at_each([node])
 
-    def return_fenced(self, node):
+    def restart_until_logged(self, node, words, *flags):
         node.kill()
-        fences = node.log().count("It does not vote")
-        self.start(node, "--request-timeout-ms=1500")  # longer than several elections
-        wait_for(lambda: node.log().count("It does not vote") > fences, "the fence")
+        before = node.log().count(words)
+        self.start(node, *flags)
+        wait_for(lambda: node.log().count(words) > before, words)
+
+    def return_fenced(self, node):
+        self.restart_until_logged(node, "It does not vote", "--request-timeout-ms=1500")  # time for several elections
 
     def assert_fenced(self, node, new):
         reply = node.ask(type="write", key="x", value=2)
@@ -85,8 +88,9 @@ class Successor(Deployment):
         n1, n2, n3 = self.nodes
         new = self.lose_two_and_let_them_return()
         clusters = " and ".join(sorted([f"{self.old} (n1, n2)", f"{new} (n3)"]))
+        verdict = f"\ndegraded: the nodes belong to different clusters: {clusters}\n"
         for endpoints in [n1, n2, n3], [n3, n2, n1]:
-            wait_for(lambda: self.health(endpoints).endswith(f"\ndegraded: the nodes belong to different clusters: {clusters}\n"))
+            wait_for(lambda endpoints=endpoints: self.health(endpoints).endswith(verdict))
         health = json.loads(self.health(self.nodes, "--json"))
         self.assertEqual((health["state"], health["may_stop"]), ("degraded", False))
 
@@ -96,10 +100,7 @@ class Mistake(Deployment):
         n1, n2, n3 = self.nodes
         new = self.force(n3)
         for node, other in [(n1, n2), (n2, n1)] * 2:
-            node.kill()
-            connections = node.log().count(f"connected to {other.name}")
-            self.start(node)
-            wait_for(lambda: node.log().count(f"connected to {other.name}") > connections)
+            self.restart_until_logged(node, f"connected to {other.name}")
         self.assertEqual(self.write_at_each([n1, n2]), self.old)
         # n2 is no endpoint, and only the second one knows it.
         wait_for(lambda: all(part in self.health([n3, n1]) for part in (f"{self.old} (n1, n2)", f"{new} (n3)")))
