@@ -35,10 +35,12 @@ class CaptureWriter {
       json::Json message = MessageIn(line);
       json::Json* const body = MutableMember(&message, "body");
       const json::Json* const src = message.Find("src");
-      if (body == nullptr || src == nullptr) continue;
+      // A node must get the same bytes again, and --match=bytes takes captures only in this
+      // spelling.
+      if (body == nullptr || src == nullptr || message.Spaced() != lines_[line]) continue;
       if (*src != json::Json::String(kClientName)) {
         NoteReply(line, *body);
-      } else if (message.Spaced() == lines_[line]) {  // a node must get the same bytes again
+      } else {
         UseCaptures(body);
         lines_[line] = message.Spaced();
       }

@@ -6,9 +6,11 @@ import os
 import random
 import re
 import subprocess
+import sys
 import unittest
 
 from harness_case import HarnessCase
+from rig.pages import TOP
 from rig.programs import CLIENT, ENVIRONMENT, HARNESS, NODE, run
 from rig.terminal import Terminal
 
@@ -20,6 +22,13 @@ SESSIONS = {
     "wait": "write x 1; write y 1; hold n2 --until-read; write x 2; use n2; get x; write y 2; get y; get x",
 }
 BARE = "inserted"  # the value of a write that the user has added without its reply
+WITHOUT_SPACES = f"""
+import functools, json, sys
+json.dumps = functools.partial(json.dumps, separators=(",", ":"))
+sys.path.insert(0, {str(TOP / "examples/ryw_nodes")!r})
+from virtual_clock import VirtualClock
+VirtualClock().run()
+"""
 
 
 def parse(text):
@@ -153,6 +162,13 @@ class EditedSessions(HarnessCase):
         self.record("write x 1; status; use n2; get x", "t.jsonl")
         lines = parse(self.file.read_text())
         self.assertEqual([body(line)["type"] for line in lines if "$index_1" in body(line).values()], ["write_ok", "ryw_read"])
+
+    def test_a_recording_of_a_node_that_prints_no_spaces_passes_byte_for_byte(self):
+        (self.folder / "node.py").write_text(WITHOUT_SPACES)
+        node = f"--node='{sys.executable}' -B -S node.py"
+        run(CLIENT, "--replayable", node, "--timeout-ms=60000", "-c", f"record t.jsonl; {SESSIONS['redirect']}", cwd=self.folder)
+        self.assertIn('"type":"ryw_read_ok"', self.file.read_text())
+        self.harness(0, "replay", node, "--match=bytes", "--fail-on-warning", "t")
 
     def test_an_interrupted_recording_keeps_its_numbers(self):
         with Terminal([CLIENT, "--replayable", "--node", NODE, "--timeout-ms=60000"], cwd=self.folder,
