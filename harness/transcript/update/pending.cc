@@ -93,9 +93,10 @@ std::optional<Pending> ReadPending(const std::string& file) {
     if (member == nullptr || !member->is_string()) return std::nullopt;
     *value = member->string_value();
   }
-  if (const Json* const warnings = json->Find("warnings"))
+  if (const Json* const warnings = json->Find("warnings")) {
     ForEachString(*warnings,
                   [&](const std::string& one) { pending.warnings.push_back(ParseWarning(one)); });
+  }
   // What lies beside its transcript may have been moved together with it.
   if (!IsInPendingFolder(file)) {
     pending.transcript = file.substr(0, file.size() - kExtension.size());
