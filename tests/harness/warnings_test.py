@@ -311,11 +311,12 @@ class Reports(InFolder):
 
     def test_the_advised_update_repeats_only_the_flags_that_it_needs(self):
         def advice(*flags):
-            return re.search("accept it with: .*", self.replay(1, [ONE, ask("echo", msg_id=1, echo=1), reply()], *flags))[0]
+            lines = [ONE, ask("ryw_read", msg_id=1, key="x", last_write_index=0), reply(value="new", **OPEN)]
+            return re.search("accept it with: .*", self.replay(1, lines, *flags))[0]
 
         self.assertNotRegex(advice("--match=bytes"), "--match|--timeout-ms")
-        self.assertNotIn("--match", advice(*self.scripted()))
-        self.assertIn("--timeout-ms=60000 --match=bytes", advice("--match=bytes", *self.scripted()))
+        self.assertNotIn("--match", advice(*self.scripted(*["old"] * 20)))
+        self.assertIn("--timeout-ms=60000 --match=bytes", advice("--match=bytes", *self.scripted(*["old"] * 20)))
 
     def test_every_actual_line_shows_what_the_node_sent(self):
         lines = [ONE]
