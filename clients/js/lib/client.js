@@ -4,6 +4,7 @@
 const { Caller } = require("./caller.js");
 const { deletePrefix } = require("./delete_prefix.js");
 const { callerFromEnvironment } = require("./environment.js");
+const { NoEffect } = require("./errors.js");
 const { Follower } = require("./follower.js");
 const { stringify } = require("./json.js");
 const { Locks } = require("./locks.js");
@@ -156,14 +157,14 @@ class Client {
       throw new TypeError("the amount of increment() must be an integer, and a bigint if it is beyond 2^53-1");
     }
     const lifetime = ttlMs === undefined ? [] : [["set_ttl_if_none", key, ttlMs]];
-    const [[, , value]] = await this.txn([["add", text(key, "a key"), by], ...lifetime], rest);
+    const [[, , value]] = await this.#txnWithTtl([["add", text(key, "a key"), by], ...lifetime], 1, rest);
     return value;
   }
 
   /** @param {string} key @param {number} ttlMs @param {import("../index.js").SessionOption} [options] */
   async expire(key, ttlMs, options) {
     if (typeof ttlMs !== "number") throw new TypeError("the ttlMs of expire() must be a number of milliseconds");
-    const [result] = await this.txn([["set_ttl", text(key, "a key"), ttlMs]], options);
+    const [result] = await this.#txnWithTtl([["set_ttl", text(key, "a key"), ttlMs]], 0, options);
     return result.length > 2;
   }
 
@@ -277,6 +278,20 @@ class Client {
     this.#locks.close();
     this.#reads.close();
     this.#caller.close();
+  }
+
+  /**
+   * The user has written no transaction, so a refusal of the TTL at `position` reads like that of `put`.
+   * @param {unknown[][]} operations @param {number} position @param {import("../index.js").SessionOption} [options]
+   */
+  async #txnWithTtl(operations, position, options) {
+    try {
+      return await this.txn(operations, options);
+    } catch (error) {
+      const field = `txn[${position}][2]:`;
+      if (!(error instanceof NoEffect && error.message.startsWith(field))) throw error;
+      throw new NoEffect(error.message.replace(field, "ttl_ms:"), error.problem);
+    }
   }
 
   /** @param {Request} request @param {unknown} given */

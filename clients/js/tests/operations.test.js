@@ -74,6 +74,13 @@ test("expire refuses what put refuses, and a missing lifetime", async (t) => {
   assert.equal((await db.read(key)).version, version);
 });
 
+test("the error for a refused lifetime is that of put, and names no transaction", async (t) => {
+  const { db, key } = await fixture(t);
+  const { name, code, message } = await db.put(key, 1, { ttlMs: 0 }).catch((error) => error);
+  await assert.rejects(db.expire(key, 0), { name, code, message });
+  await assert.rejects(db.increment(key, 1, { ttlMs: 0 }), { name, code, message });
+});
+
 test("one caller takes a value, even null, and even if its answer is lost", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
   await db.put(key, null);

@@ -102,6 +102,15 @@ class Atomic(Case):
         self.assertRaisesRegex(ValueError, "ttl must be", self.db.expire, self.key, None)
         self.assertEqual(self.db.read(self.key).version, entry.version)
 
+    def test_the_error_for_a_refused_lifetime_is_that_of_put_and_names_no_transaction(self):
+        with self.assertRaises(tidemark.NoEffect) as of_put:
+            self.db.put(self.key, 1, ttl=0)
+        for call in self.db.expire, self.db.increment:
+            with self.assertRaises(tidemark.NoEffect) as refused:
+                call(self.key, ttl=0)
+            self.assertEqual((str(refused.exception), refused.exception.code),
+                             (str(of_put.exception), of_put.exception.code))
+
     def test_the_operations_of_a_transaction(self):
         key, other, hour = self.key, self.other, datetime.timedelta(hours=1)
         self.assertEqual(

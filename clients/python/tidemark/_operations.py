@@ -302,11 +302,21 @@ class Operations:
         operations = [("add", _key(key), by)]
         if ttl is not None:
             operations.append(("set_ttl_if_none", key, milliseconds(ttl, "ttl")))
-        return (yield from self.txn(operations, session))[0][2]
+        return (yield from self._txn_with_ttl(operations, 1, session))[0][2]
 
     def expire(self, key: str, ttl: Duration, session: Session) -> Steps[bool]:
-        result, = yield from self.txn([("set_ttl", _key(key), milliseconds(ttl, "ttl"))], session)
+        result, = yield from self._txn_with_ttl([("set_ttl", _key(key), milliseconds(ttl, "ttl"))], 0, session)
         return len(result) > 2
+
+    def _txn_with_ttl(self, operations: Iterable[Sequence[Any]], position: int,
+                      session: Session) -> Steps[list[list[Any]]]:
+        """The user has written no transaction, so a refusal of the TTL at `position` reads like that of `put`."""
+        try:
+            return (yield from self.txn(operations, session))
+        except NoEffect as error:
+            if str(error).startswith(field := f"txn[{position}][2]:"):
+                raise NoEffect("ttl_ms:" + str(error).removeprefix(field), error.problem) from None
+            raise
 
     def take(self, key: str, default: Any, session: Session) -> Steps[Any]:
         result, = yield from self.txn([("delete", _key(key))], session)
