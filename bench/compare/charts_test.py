@@ -58,7 +58,9 @@ class Charts(unittest.TestCase):
         bad_day = texts(images.pop("bad-day.svg"))  # no table has its curves
         self.assertEqual(images, charts_of_the_tables())
         _, *faults = table("bad-day", "docs/internals/benchmarks.md")
-        self.assertIn(f" {max(numbers(row[2] for row in faults)):g} s ", bad_day[0])
+        returns = numbers(row[2] for row in faults if not row[2].startswith("over"))
+        is_late = len(returns) < len(faults)
+        self.assertIn(f" {len(returns)} of {len(faults)} " if is_late else f" {max(returns):g} s ", bad_day[0])
         self.assertLessEqual({row[0] for row in faults}, set(bad_day))
 
     def test_a_bad_day_claims_no_return_that_was_late_and_draws_no_line_where_nothing_was_read(self):
