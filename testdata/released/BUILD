@@ -156,5 +156,6 @@ python_test(
         ("rolling_fbb5706c_test", "fbb5706c"),
         ("rolling_79f7e9b0_test", "79f7e9b0"),
         ("rolling_4135b40f_test", "4135b40f"),
+        ("rolling_492a44cc_test", "492a44cc"),
     ]
 ]

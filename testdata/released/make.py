@@ -511,6 +511,7 @@ SAMPLES_OF_0_9 = {**SAMPLES_OF_0_8, "moving": expiring_markers,
                   "compact": functools.partial(web_sessions, sites=("express", "fastify"), compact=True)}
 SAMPLES_OF_0_10 = {**SAMPLES_OF_0_9, "deletions": waiting_deletions, "lagging": lagging_follower}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
+    "492a44cc": SAMPLES_OF_0_10,
     "4135b40f": SAMPLES_OF_0_10,
     "79f7e9b0": SAMPLES_OF_0_10,
     "fbb5706c": SAMPLES_OF_0_10,
