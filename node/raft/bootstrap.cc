@@ -45,10 +45,8 @@ void Raft::Bootstrap(Time now) {
   if (candidate == nullptr || candidate->ballot != Ballot::kBootstrap) {
     role_ = Candidate{.ballot = Ballot::kBootstrap};
     SetHardState({hard_state_.term.Next(), self()});
-    // Elsewhere a vote may be late because its node did not run yet.
-    if (options_.silent_until_contacted && options_.behavior >= Behavior::kRelease06) {
-      own_election_ = {hard_state_.term, now, now};
-    }
+    // Unless all nodes start at once, a vote may be late because its node did not run yet.
+    if (rules_.times_bootstrap_votes) own_election_ = {hard_state_.term, now, now};
   }
   AskForBootstrap();
 }

@@ -147,7 +147,7 @@ bool Raft::IsCatchingUp(const Progress& peer) const {
   // up to a limit.
   const Duration round_trip =
       std::max(peer.last_answered() - peer.last_followed(), timeouts_.round_trip(LastHeartbeat()));
-  const bool loads = options_.behavior >= Behavior::kRelease08 && ReadsDisk() && IsLoading(peer) &&
+  const bool loads = rules_.keeps_log_for_loading_peer && ReadsDisk() && IsLoading(peer) &&
                      Answers(peer, kTimeoutsPerSnapshot);
   const Duration timeout =
       loads ? kLongestLoad : timeouts + std::min(round_trip * kRoundTrips, timeouts);

@@ -52,7 +52,7 @@ Duration Raft::AckTimeoutFor(Time now, const Progress& peer) const {
 
 // Called with each heartbeat, before its round begins.
 void Raft::PlanPings(Time now) {
-  if (options_.behavior < Behavior::kRelease03) return;
+  if (!rules_.pings_late_peers) return;
   auto& leader = std::get<Leader>(role_);
   // Pings also tell the others to wait longer.
   const bool all = timeouts_.SilenceIsLengthened(now);

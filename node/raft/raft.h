@@ -30,6 +30,7 @@
 #include "node/raft/ready.h"
 #include "node/raft/roles.h"
 #include "node/raft/room.h"
+#include "node/raft/rules.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/start.h"
 #include "node/raft/term_hashes.h"
@@ -192,8 +193,7 @@ class Raft {
   bool HasRoomFor(uint64_t bytes) const { return !loading_ && room_.Has(bytes); }
   // Like HasRoomFor, for new commands, which must leave kReservedRoom free.
   bool HasRoomForCommands(uint64_t bytes) const {
-    return !backpressure_ &&
-           HasRoomFor(bytes + (options_.behavior >= Behavior::kRelease04 ? kReservedRoom : 0));
+    return !backpressure_ && HasRoomFor(bytes + (rules_.reserves_disk_space ? kReservedRoom : 0));
   }
   // Returns whether the uncommitted tail of the log can take a command of `bytes` bytes. Options
   // limits the size of the tail, but one command is always allowed, and a node that is alone() has
@@ -514,6 +514,7 @@ class Raft {
 
   Identity identity_;
   const Options options_;
+  const Rules rules_;
   Random* random_;
 
   HardState hard_state_;

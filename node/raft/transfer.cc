@@ -57,7 +57,7 @@ void Raft::LeaveFullDisk(Time now) {
   const Progress* successor = ChooseSuccessor(now, NodeId());
   if (successor == nullptr) return;
   Index held = successor->match_index();
-  if (options_.behavior >= Behavior::kRelease04) held = std::min(held, HeldByOthers(now));
+  if (rules_.full_disk_transfer_needs_majority) held = std::min(held, HeldByOthers(now));
   if (held < log_.last_index()) return;
   leader.may_leave_full_disk_at = now + kBetweenFullDisks;
   TransferLeadership(now, successor->peer().id);

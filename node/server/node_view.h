@@ -8,6 +8,7 @@
 #include "node/kv/state_machine.h"
 #include "node/raft/raft.h"
 #include "node/server/options.h"
+#include "node/server/rules.h"
 #include "node/server/store_view.h"
 #include "protocol/requests.h"
 
@@ -22,15 +23,12 @@ class NodeView : public StoreView {
  public:
   // All three must outlive this object.
   NodeView(const Options* options, const raft::Raft* raft, const kv::StateMachine* state)
-      : StoreView(state), options_(options), raft_(raft), state_(state) {}
+      : StoreView(state), options_(options), rules_(*options), raft_(raft), state_(state) {}
 
   const Options& options() const { return *options_; }
-  bool Follows(raft::Behavior release) const { return options_->raft.behavior >= release; }
-  // The sizing decides which appends count as work, which shows in recordings and in the timing of
-  // transcripts. Only `serve` has a memory guard, which needs the exact sizing.
+  const Rules& rules() const { return rules_; }
   kv::Sizing sizing() const {
-    const bool exact = Follows(raft::Behavior::kRelease09) && IsServeMode(*options_);
-    return exact ? kv::Sizing::kExact : kv::Sizing::kLoose;
+    return rules_.sizes_values_exactly ? kv::Sizing::kExact : kv::Sizing::kLoose;
   }
   const raft::Raft& raft() const { return *raft_; }
   const raft::Log& log() const { return raft_->log(); }
@@ -71,6 +69,7 @@ class NodeView : public StoreView {
 
  private:
   const Options* const options_;
+  const Rules rules_;
   const raft::Raft* const raft_;
   const kv::StateMachine* state_;
   bool stopping_ = false;

@@ -70,12 +70,6 @@ struct Options {
   std::optional<uint64_t> max_feed_bytes;
 };
 
-// Whether the node runs as `node serve`, and not on stdin. A node on stdin finishes the work of one
-// input before it takes the next, and has no memory guard and no network link to share. Users'
-// transcripts show that node's timing, so the rules for overload and slow links are only for
-// `serve`. Recordings have no field for the mode, but only `serve` limits what a step applies.
-inline bool IsServeMode(const Options& options) { return options.applied_bytes_per_step > 0; }
-
 struct StartParameters {
   raft::Identity identity;  // with the boot id of this start
   uint64_t seed = 0;        // of the random numbers: timeouts, cluster ids, stamps

@@ -91,7 +91,7 @@ bool SessionGate::AdmitSlowly(ClientRequest* request) {
   // Writes would overtake a poll that waits here. Its own table keeps track of them.
   auto* const poll = std::get_if<ChangesRequest>(&request->body);
   if (IsPollWithoutPosition(request->body) && NeedAtGate(*request) > node_.applied() &&
-      node_.Follows(raft::Behavior::kRelease06) &&
+      node_.rules().polls_see_later_writes &&
       !node_.state().history().Skipped(poll->last_write_index.value())) {
     poll->last_write_index = *request->seen_index;
   }
@@ -105,7 +105,7 @@ SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived)
   // A poll that waits here for the node's first data begins after that data. So later writes wait
   // behind it. Otherwise one could be part of the data, and the poll would miss it.
   if (polls_ > 0 && !applied_ && std::holds_alternative<WriteRequest>(request->body) &&
-      node_.Follows(raft::Behavior::kRelease06)) {
+      node_.rules().polls_see_later_writes) {
     return Decision::kWaits;
   }
   const auto tokens = TokensToInherit(request);

@@ -35,7 +35,7 @@ void SnapshotPace::Taken(const kv::StateMachine& state) {
 void SnapshotPace::DiskHas(const NodeView& node, const Room& room) {
   // The operator may have stopped this node to free some space.
   const bool restarted = !std::exchange(knows_room_, true) && !node.log().empty();
-  if (node.Follows(raft::Behavior::kRelease06) && (room.full || (restarted && room.scarce))) {
+  if (node.rules().reserves_space_for_snapshot && (room.full || (restarted && room.scarce))) {
     was_full_ = true;
   }
   scarce_ = room.scarce;
@@ -44,7 +44,7 @@ void SnapshotPace::DiskHas(const NodeView& node, const Room& room) {
 }
 
 void SnapshotPace::Begun(const NodeView& node) {
-  if (nearly_full_ && node.Follows(raft::Behavior::kRelease06)) unaffordable_ = node.applied();
+  if (nearly_full_ && node.rules().reserves_space_for_snapshot) unaffordable_ = node.applied();
 }
 
 // The peak outlives the usual snapshots, because one that is taken near the end of the deletions
@@ -80,7 +80,7 @@ uint64_t SnapshotPace::Distance(const NodeView& node) const {
 raft::Retention SnapshotPace::RetentionOf(const NodeView& node) const {
   const Options& options = node.options();
   uint64_t absent_bytes = LogBytesFor(SizeOfState(node.state()), options) / kPartsOfDistance;
-  if (node.Follows(raft::Behavior::kRelease09) && options.raft.log_on_disk) {
+  if (node.rules().bounds_log_for_absent_peer) {
     absent_bytes = std::min(absent_bytes, kMaxAbsentBytes);
   }
   return {.applied = node.applied(),

@@ -19,7 +19,7 @@ constexpr uint64_t kCopiedPerReplayed = 16;
 }  // namespace
 
 void SnapshotTaker::Worked(size_t bytes, uint64_t work) {
-  if (!node_.Follows(raft::Behavior::kRelease05) || !node_.options().snapshot_state_percent) return;
+  if (!node_.rules().snapshots_by_replay_cost || !node_.options().snapshot_state_percent) return;
   applied_bytes_ += std::max<uint64_t>(work / kCopiedPerReplayed, bytes) - bytes;
   replay_.Applied(node_, bytes);
 }
@@ -32,7 +32,7 @@ void SnapshotTaker::AppliedAtStart(Time now, uint64_t bytes) {
 
 void SnapshotTaker::Replaced() {
   pace_.Taken(node_.state());
-  if (node_.Follows(raft::Behavior::kRelease06)) failed_ = false;
+  if (node_.rules().install_clears_snapshot_failure) failed_ = false;
 }
 
 void SnapshotTaker::DiskHas(const Room& room) {
@@ -42,7 +42,7 @@ void SnapshotTaker::DiskHas(const Room& room) {
 }
 
 bool SnapshotTaker::failed_with_free_space() const {
-  return failed_ && !(met_full_disk_ && node_.Follows(raft::Behavior::kRelease06));
+  return failed_ && !(met_full_disk_ && node_.rules().reserves_space_for_snapshot);
 }
 
 bool SnapshotTaker::needs_space() const {

@@ -101,8 +101,7 @@ class SharedLinkLimit final : public ForwardLimit {
 
 // The old limiter is for recordings of releases before 0.8, and for a node on stdin.
 std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
-  if (node->Follows(raft::Behavior::kRelease08) && IsServeMode(node->options()))
-    return std::make_unique<SharedLinkLimit>(node);
+  if (node->rules().shares_link) return std::make_unique<SharedLinkLimit>(node);
   return NewReleasedLimit(node);
 }
 

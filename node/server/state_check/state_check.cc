@@ -103,7 +103,7 @@ void StateCheck::NotifyLeaderOfDoubt() {
 }
 
 void StateCheck::Connected(const NodeId& peer) {
-  if (node_.Follows(raft::Behavior::kRelease05)) unchecked_.insert(peer);
+  if (node_.rules().checks_state_on_connect) unchecked_.insert(peer);
 }
 
 void StateCheck::Received(const Member& peer, const StateHash& hash) {

@@ -93,7 +93,7 @@ size_t ExpectedResultBytes(const NodeView& node, const protocol::Operation& oper
   constexpr size_t kShortResult = 1'024;
   const auto* const txn = std::get_if<protocol::Txn>(&operation);
   const Options& options = node.options();
-  if (txn == nullptr || !node.Follows(raft::Behavior::kRelease09) || !IsServeMode(options) ||
+  if (txn == nullptr || !node.rules().counts_expected_results ||
       options.max_open_bytes >= Options().max_open_bytes) {
     return 0;
   }

@@ -85,13 +85,13 @@ void Ticker::BeginTerm() {
   const bool inherits = node_.state().ms_until_due().has_value() ||
                         node_.state().first_without_deadline() < term_start.value();
   inherited_at_.reset();
-  if (inherits && node_.Follows(raft::Behavior::kRelease04)) inherited_at_ = node_.now();
+  if (inherits && node_.rules().ticks_around_term) inherited_at_ = node_.now();
 }
 
 // A request to hand over may be refused and repeated, so this tick keeps the usual distance too.
 void Ticker::BeforeHandOver() {
   const bool ticks = node_.state().expiring() > 0 && term_ == node_.raft().term();
-  if (!ticks || !node_.Follows(raft::Behavior::kRelease04)) return;
+  if (!ticks || !node_.rules().ticks_around_term) return;
   if (unapplied_.empty() && node_.now() >= appended_at_ + kMinTickGap) Append();
 }
 

@@ -25,15 +25,15 @@ class ReleasedLimit final : public ForwardLimit {
   Turn Forward(const Read& read) override {
     const Options& options = node_.options();
     ReadWindow& window = windows_[read.kind];
-    const bool is_limited = node_.Follows(raft::Behavior::kRelease05) && IsServeMode(options);
+    const Rules& rules = node_.rules();
     const size_t initial = read.kind == RequestClass::kScan ? kInitialScans : kInitialReads;
     const int64_t cost = CostOf(read, window);
     if (cost > 0 && !bucket_.Admits(node_.now(), cost)) return {.retry_at = node_.NextRetry()};
-    if (is_limited && !window.Admit(read.number, initial)) return {};
+    if (rules.limits_reads_in_flight && !window.Admit(read.number, initial)) return {};
     bucket_.Spend(cost);
     const auto intervals = static_cast<int64_t>(window.bytes_in_flight() / kAnswerBytesPerInterval);
     Duration later = options.raft.election_timeout_min * intervals;
-    if (is_limited && node_.Follows(raft::Behavior::kRelease06))
+    if (rules.backs_off_forwarded_reads)
       later = std::max(later, node_.now() - std::min(read.first_forwarded, node_.now()));
     return {Turn::Action::kAsk, node_.NextRetry() + std::min(later, options.request_timeout / 3)};
   }
@@ -56,11 +56,11 @@ class ReleasedLimit final : public ForwardLimit {
       return;
     }
     windows_[*kind].Answered(AnswerBytes(served));
-    if (node_.Follows(raft::Behavior::kRelease07)) windows_[*kind].Remove(number);
+    if (node_.rules().in_flight_until_answered) windows_[*kind].Remove(number);
   }
   void Forget(uint64_t number, RequestClass kind) override { windows_[kind].Remove(number); }
   void Ended(uint64_t number, RequestClass kind, std::optional<Time> retry_at) override {
-    if (node_.Follows(raft::Behavior::kRelease07) && retry_at)
+    if (node_.rules().in_flight_until_answered && retry_at)
       windows_[kind].Abandon(number, *retry_at);
     windows_[kind].Remove(number);
   }
