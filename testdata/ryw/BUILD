@@ -1,5 +1,5 @@
 load("//testdata:topic.bzl", "topic_suite")
 
-# Reads that follow a write: each row of the protocol's table for ryw_read, without sessions (for
+# Reads that follow a write: each case of the decision table for ryw_read, without sessions (for
 # those see testdata/sessions).
 topic_suite()

@@ -142,7 +142,7 @@ class Pages(unittest.TestCase):
 
     def test_the_excerpt_in_readme_is_the_end_of_a_transcript(self):
         (excerpt,) = examples("README.md", "jsonl")
-        whole = pathlib.Path("testdata/ryw/row4_waits_then_serves.jsonl").read_text(encoding="utf-8")
+        whole = pathlib.Path("testdata/ryw/waits_then_serves.jsonl").read_text(encoding="utf-8")
         self.assertEqual(whole[-len(excerpt) - 1:], f"\n{excerpt}")
 
     def test_readme_and_then_the_tutorial_in_one_checkout(self):
