@@ -1,3 +1,4 @@
+// The path of a write, in eight steps: from its arrival to the `commit_index` in its reply.
 #include "node/server/writes/pending_writes.h"
 
 #include <algorithm>
@@ -31,6 +32,436 @@ constexpr size_t kMaxOpenIds = 65'536;
 
 // How many open requests may have the same id. Each entry with it is compared with all of them.
 constexpr size_t kMaxWithOneId = 64;
+
+// These functions are defined at the end of this file.
+bool NeedsWholeCommand(const protocol::Result& result);
+std::optional<protocol::TooLarge> BeyondByItself(const NodeView& node,
+                                                 const protocol::Operation& operation);
+bool IsAboveLevel(const NodeView& node, const protocol::Operation& operation);
+bool IsForgotten(const kv::StateMachine& state, const protocol::WriteId& id);
+std::vector<NodeId> AwaitedBy(const WriteRequest& request);
+size_t ExpectedResultBytes(const NodeView& node, const protocol::Operation& operation);
+
+}  // namespace
+
+// 1. A write arrives. The write is refused at once if it is too large, or if this node already
+// knows that the write cannot be appended now.
+void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& token, Time latest) {
+  const bool has_clients_id = request.once.has_value();
+  if (const auto beyond = BeyondByItself(node_, request.operation)) {
+    return clients_.Reply(std::move(from),
+                          OfThisTry(TooLarge(ErrorCode::kMalformed, *beyond), has_clients_id));
+  }
+  if (IsAboveLevel(node_, request.operation) && !(has_clients_id && MayBeInALog(*request.once))) {
+    return clients_.Reply(std::move(from),
+                          OfThisTry(NotAppended(node_, Obstacle::kLevel), has_clients_id));
+  }
+  if (has_clients_id && HasManyOpen(*request.once)) {
+    return clients_.Reply(std::move(from),
+                          OfThisTry(TooManyWithOneId(node_, kMaxWithOneId), has_clients_id));
+  }
+  const std::optional<Obstacle> obstacle = KnownObstacle();
+  if (obstacle && !(has_clients_id && MayBeInALog(*request.once))) {
+    return clients_.Reply(std::move(from),
+                          OfThisTry(NotAppended(node_, *obstacle), has_clients_id));
+  }
+  if (auto* opening = std::get_if<protocol::OpenClient>(&request.operation)) {
+    opening->bits = random_bits_.Draw();
+  }
+  std::vector<NodeId> awaited = AwaitedBy(request);
+  Enter(std::move(from),
+        {request.once.value_or(protocol::WriteId()), std::move(request.operation), has_clients_id,
+         token},
+        std::move(awaited), latest);
+}
+
+// 2. The write enters the table, and gets an id under which it is executed at most once. If this
+// node's writer (own_writer.h) is not open yet, the write waits for GiveIdsToWaiting.
+void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft, std::vector<NodeId> awaited,
+                          Time latest) {
+  constexpr size_t kFixed = 384;  // nodes of the maps that contain the write; its id in the payload
+  Pending* const write = pending_.Add(peers_.NewNumber(), node_.NewExpiry());
+  pending_.ExpireBy(write, latest);
+  later_writes_.Arrived(write->number);
+  // Recordings depend on this count, and so on the size of Pending.
+  write->bytes = sizeof(Pending) + kFixed + from.client.size() + HeldBytes(draft.operation);
+  write->bytes += ExpectedResultBytes(node_, draft.operation);
+  write->from = std::move(from);
+  write->awaited = std::move(awaited);
+  bytes_ += write->bytes;
+  if (draft.has_clients_id || writer_.usable()) return GiveIdAndPropose(write, &draft);
+  write->draft = std::make_unique<protocol::Command>(std::move(draft));
+  without_id_.insert(write->number);
+  if (!writer_.opening()) writer_.Open();
+}
+
+void PendingWrites::GiveIdAndPropose(Pending* write, protocol::Command* command) {
+  TM_ASSERT(!write->has_id());
+  if (!command->has_clients_id) command->id = writer_.NewId();
+  write->may_be_in_a_log = command->has_clients_id && MayBeInALog(command->id);
+  write->name = command->id.name();
+  write->payload = kv::Encode(*command);
+  by_id_[write->name].push_back(write->number);
+  ProposeOrForward(write);
+}
+
+// 3. A follower forwards the write to the leader (see forwarded_requests.cc). Without a leader, the
+// write waits for LeaderChanged.
+void PendingWrites::ProposeOrForward(Pending* write) {
+  TM_ASSERT(write->has_id());
+  pending_.ScheduleRetry(write, Time::Never());
+  if (!waiting_for_room_.empty()) waiting_for_room_.erase(write->number);
+  if (node_.leads()) return ProposeOwn(write);
+  const NodeId leader = node_.leader();
+  if (leader.empty()) return;
+  // A leader of an older release could not read it, and would close the connection.
+  if (!log_.MayForward(write->payload)) {
+    const bool refuses =
+        node_.log().configuration() != nullptr && MayRefuse(*write, Obstacle::kLevel);
+    return refuses ? Refuse(write, Obstacle::kLevel)
+                   : pending_.ScheduleRetry(write, node_.NextRetry());
+  }
+  const size_t size = write->payload.size();
+  if (write->bytes_in_window == 0 && !window_.Admit(write->number, size)) {
+    write->has_waited = true;
+    return;
+  }
+  write->bytes_in_window = size;
+  // If this node keeps room for deletions, the leader probably does too.
+  const bool may_fit =
+      log_.disk_full() && node_.raft().HasRoomForCommands(size) && StoresNoValue(write->payload);
+  if (!may_fit && node_.now() < no_room_until_ && MayRefuse(*write, reported_obstacle_)) {
+    return Refuse(write, reported_obstacle_);
+  }
+  SetMayBeInALog(write);
+  pending_.ScheduleRetry(write, window_.NextRetry(size));
+  peers_.Ask(leader, write->number, ForwardWrite{write->payload});
+}
+
+// 4. Or this node leads, and appends the write to its log, once in each term. Raft then replicates
+// and commits the entry.
+void PendingWrites::ProposeOwn(Pending* write) {
+  TM_ASSERT(node_.leads());
+  if (!log_.CanAppend(write->payload)) {
+    const std::optional<Obstacle> obstacle = log_.ObstacleTo(write->payload);
+    if (obstacle && MayRefuse(*write, *obstacle)) return Refuse(write, *obstacle);
+    waiting_for_room_.insert(write->number);
+    const bool polls = obstacle == Obstacle::kTail || log_.AwaitsRemoval(write->payload);
+    if (polls) pending_.ScheduleRetry(write, node_.NextRetry());
+    return;
+  }
+  SetMayBeInALog(write);
+  log_.Propose(write->payload);
+}
+
+// 5. The outcome becomes known, because this node applies the committed entry (server_apply.cc).
+void PendingWrites::Applied(const AppliedCommand& done) {
+  if (const auto* opening = std::get_if<protocol::OpenWriter>(&done.command.operation)) {
+    writer_.Applied(*opening, done.applied.outcome);
+    return GiveIdsToWaiting();
+  }
+  const auto same = by_id_.find(done.command.id.name());
+  if (same == by_id_.end()) return;
+  const auto numbers = same->second;  // a copy, since Finish removes its write
+  bool answered = false;
+  for (const uint64_t number : numbers) {
+    // A client may have sent it very often. The others are proposed again, and the next copy in the
+    // log answers them.
+    if (answered && clients_.output_full()) return;
+    Pending* const write = pending_.Find(number);
+    TM_ASSERT(write != nullptr);
+    // Another command with the same id has its own outcome.
+    if (write->payload != *done.payload) continue;
+    Finish(write, done.command, done.applied);
+    answered = true;
+  }
+}
+
+// 6. Or the leader's answer to a forwarded write brings the outcome first.
+void PendingWrites::Answered(uint64_t number, const protocol::ApplyResult& applied) {
+  Pending* const write = pending_.Find(number);
+  if (write == nullptr || !write->has_id()) return;
+  // If an earlier answer was lost, the write may have been executed, and be forgotten since. The
+  // log has its first copy, which this node will apply.
+  const bool forgotten = std::holds_alternative<protocol::OutcomeForgotten>(applied.outcome.result);
+  if (forgotten && kv::HasClientsId(write->payload)) return;
+  // The same holds for what a transaction has read.
+  if (std::holds_alternative<protocol::ReadsForgotten>(applied.outcome.result)) return;
+  const bool whole = NeedsWholeCommand(applied.outcome.result);
+  const protocol::Command command =
+      whole ? kv::CommandIn(write->payload) : kv::OutlineOf(write->payload);
+  if (!CanComeOf(command.operation, applied.outcome.result)) {
+    return events_.Report(ImpossibleOutcome{});
+  }
+  Finish(write, command, applied);
+}
+
+// 7. The client gets its reply. The index of the write's entry is the reply's `commit_index`.
+void PendingWrites::Finish(Pending* pending, const protocol::Command& command,
+                           const protocol::ApplyResult& applied) {
+  TM_ASSERT(pending->has_id());
+  TM_ASSERT(!pending->is_in_a_snapshot || command.has_clients_id);
+  // A client can construct two operations with the same hash. If it uses one id for both, the
+  // second gets the outcome of the first.
+  if (!CanComeOf(command.operation, applied.outcome.result)) {
+    return Finish(pending, command, {{applied.outcome.index, protocol::SeqReused{}}, std::nullopt});
+  }
+  const protocol::Result& result = applied.outcome.result;
+  const bool forgotten = std::holds_alternative<protocol::OutcomeForgotten>(result);
+  // This is a later copy. A client that was told "forgotten" would conclude that nothing was done.
+  if (forgotten && pending->is_in_a_snapshot) return GiveUp(pending, OutcomeMissed(node_, command));
+  const std::unique_ptr<Pending> write = Remove(pending);
+  if (command.has_clients_id) open_ids_.erase(command.id.name());
+  const bool closed = std::holds_alternative<protocol::WriterClosed>(result);
+  const bool own = writer_.Issued(command);
+  if (own) Release(command.id, result);
+  if (own && (forgotten || closed)) writer_.Abandon();
+  // A closed writer executes nothing more, so the write can be sent again under another id.
+  if (closed) {
+    later_writes_.Answered(write->number, Error{ErrorCode::kAborted}, {});
+    return Enter(std::move(write->from), {{}, command.operation, false, command.session},
+                 std::move(write->awaited));
+  }
+  const auto session = SawTheState(result) ? applied.session : std::nullopt;
+  ReplyBody reply = WriteReply(command, applied.outcome);
+  later_writes_.Answered(write->number, reply, session);
+  const auto* const changes = std::get_if<ChangeMemberOk>(&reply);
+  if (changes != nullptr && !write->awaited.empty()) {
+    return changes_.Add(peers_.NewNumber(), std::move(write->from), std::move(write->awaited),
+                        *changes, session);
+  }
+  clients_.Reply(std::move(write->from), std::move(reply), session);
+}
+
+// 8. Or time passes without an outcome: the write is sent again, or times out.
+void PendingWrites::PassDeadlines() {
+  Expire(node_.now());
+  // Opens the next writer even if no write waits for it, because one will probably come.
+  if (writer_.deadline() <= node_.now()) ProposeOpening();
+  while (Pending* const write = pending_.TakeDue(node_.now())) Retry(write);
+}
+
+// If this node has the entry in its log, it will learn the outcome by applying it. If the entry is
+// replaced there, this node asks again. A log that ends in an earlier term may not be the leader's,
+// and stays so while the disk is full.
+void PendingWrites::Retry(Pending* write) {
+  const bool has_leaders_log = node_.log().last().term == node_.raft().term();
+  const bool seen = !node_.leads() && has_leaders_log && write->has_id() &&
+                    tail_ids_.Has(node_, write->name, kv::HasClientsId(write->payload));
+  if (seen) return pending_.ScheduleRetry(write, node_.NextRetry());
+  ProposeOrForward(write);
+}
+
+void PendingWrites::Expire(Time until) {
+  while (Pending* const write = pending_.NextExpired(until)) {
+    // GiveUp has another error for a write that was appended or forwarded.
+    const Awaited awaited = !write->has_id()    ? Awaited::kRegistration
+                            : node_.leads()     ? Awaited::kLog
+                            : write->has_waited ? Awaited::kLink
+                                                : Awaited::kEntries;
+    GiveUp(write, Expired(node_, awaited));
+  }
+  changes_.Expire(until);
+}
+
+// If the write was proposed, its outcome is kept for a while, because the client may ask for its
+// fate. If it was not, it never happens, and its id is released at once.
+void PendingWrites::GiveUp(Pending* pending, Error error) {
+  TM_ASSERT(pending != nullptr);
+  const std::unique_ptr<Pending> write = Remove(pending);
+  const protocol::Command command =
+      write->has_id() ? kv::OutlineOf(write->payload) : protocol::Command();
+  const bool own = write->has_id() && writer_.Issued(command);
+  later_writes_.Answered(write->number,
+                         write->may_be_in_a_log ? Error{ErrorCode::kIndefinite} : error, {});
+  if (!write->may_be_in_a_log) {
+    if (own) writer_.Release(command.id);
+    return clients_.Reply(std::move(write->from),
+                          OfThisTry(std::move(error), command.has_clients_id));
+  }
+  if (own) writer_.ReleaseLater(command.id);
+  const bool is_open = error.code == ErrorCode::kIndefinite;
+  clients_.Reply(std::move(write->from),
+                 is_open ? std::move(error) : WriteTimedOut(node_, command));
+}
+
+// Every write that has entered the table leaves it here, whatever its outcome.
+std::unique_ptr<PendingWrites::Pending> PendingWrites::Remove(Pending* write) {
+  if (!without_id_.empty()) without_id_.erase(write->number);
+  if (!waiting_for_room_.empty()) waiting_for_room_.erase(write->number);
+  if (write->has_id()) ForgetId(*write);
+  window_.Remove(write->number, write->bytes_in_window);
+  TM_ASSERT(bytes_ >= write->bytes);
+  bytes_ -= write->bytes;
+  return pending_.Remove(write);
+}
+
+// That is the whole path. The rest of this file resumes waiting writes, refuses writes that cannot
+// be appended, and keeps track of ids.
+
+void PendingWrites::LeaderChanged() {
+  if (node_.leader().empty()) return;
+  ProposeOpening();
+  pending_.ForEach([this](Pending* write) {
+    if (write->has_id()) ProposeOrForward(write);
+  });
+}
+
+void PendingWrites::ForwardNext() {
+  if (node_.leads() || node_.leader().empty()) return;
+  // The leader would refuse them.
+  if (node_.now() < no_room_until_ && reported_obstacle_ == Obstacle::kTail) return;
+  while (const std::optional<uint64_t> next = window_.Next()) {
+    ProposeOrForward(pending_.Find(*next));
+  }
+}
+
+void PendingWrites::RetryAppending() {
+  if (!node_.leads()) return;
+  ProposeOpening();
+  for (const uint64_t number : std::exchange(waiting_for_room_, {}))
+    ProposeOrForward(pending_.Find(number));
+}
+
+void PendingWrites::Replaced() {
+  writer_.FindOpeningInState();
+  GiveIdsToWaiting();
+  // The entries that the snapshot stands for are never applied here, so its state has to say what
+  // became of the writes with an id of their client. All others stay pending, and so do those
+  // whose answers are more than a step gives. Retry sends them to the leader again, which looks up
+  // their outcomes.
+  pending_.ForEach([this](Pending* write) {
+    const bool has_clients_id = write->has_id() && kv::HasClientsId(write->payload);
+    if (!has_clients_id || !write->may_be_in_a_log) return;
+    const protocol::Command command = kv::CommandIn(write->payload);
+    if (IsForgotten(node_.state(), command.id)) {
+      return GiveUp(write, OutcomeMissed(node_, command));
+    }
+    if (node_.state().Keeps(command.id, /*of_client=*/true)) write->is_in_a_snapshot = true;
+    if (clients_.output_full()) return;
+    if (const auto known = node_.state().Known(command)) Finish(write, command, *known);
+  });
+}
+
+std::optional<Obstacle> PendingWrites::KnownObstacle() const {
+  if (node_.leads()) return log_.ObstacleToAny();
+  return node_.now() < no_room_until_ ? std::optional(reported_obstacle_) : std::nullopt;
+}
+
+// A write that may be in a log cannot be refused for good. One that has waited in window_ is not
+// refused for a long tail, which the writes before it have caused: it goes on waiting.
+bool PendingWrites::MayRefuse(const Pending& write, Obstacle obstacle) {
+  return !write.may_be_in_a_log && (!write.has_waited || obstacle != Obstacle::kTail);
+}
+
+void PendingWrites::Refuse(Pending* write, Obstacle obstacle) {
+  TM_ASSERT(!write->may_be_in_a_log);
+  GiveUp(write, NotAppended(node_, obstacle));
+}
+
+void PendingWrites::RefuseWithoutId(Obstacle obstacle) {
+  for (const uint64_t number : std::exchange(without_id_, {})) {
+    GiveUp(pending_.Find(number), NotAppended(node_, obstacle));
+  }
+}
+
+// Another copy of this request may still find room, so the write is not refused with a definite
+// error. Writes that arrive from now on are refused before they are forwarded.
+void PendingWrites::CannotAppend(uint64_t number, Obstacle obstacle) {
+  if (obstacle == Obstacle::kQuorum) return RefusedByLeader(number);
+  if (obstacle == Obstacle::kLevel) return;  // says nothing of other writes
+  no_room_until_ = node_.NextRetry();
+  reported_obstacle_ = obstacle;
+  if (writer_.asked_as(number)) RefuseWithoutId(obstacle);
+}
+
+// The operator has to decide, so the answer does not wait for voters that may never come back.
+void PendingWrites::RefusedByLeader(uint64_t number) {
+  Pending* const write = pending_.Find(number);
+  const bool is_change = write != nullptr && write->has_id() && kv::ChangesMembers(write->payload);
+  if (!is_change) return;
+  GiveUp(write, QuorumDoubted(node_, kv::OutlineOf(write->payload)));
+}
+
+void PendingWrites::Suspend() {
+  pending_.ForEach([this](Pending* write) {
+    GiveUp(write, write->may_be_in_a_log ? UntrustedAbout(node_, kv::OutlineOf(write->payload))
+                                         : Untrusted(node_));
+  });
+  changes_.Suspend();
+  TM_ASSERT(by_id_.empty() && without_id_.empty());
+}
+
+void PendingWrites::OpenAhead() {
+  if (!writer_.usable() && !writer_.opening() && !node_.leader().empty()) writer_.Open();
+}
+
+void PendingWrites::Persisted(uint64_t sequence) {
+  if (writer_.Persisted(sequence)) ProposeOpening();
+}
+
+void PendingWrites::ProposeOpening() {
+  if (!writer_.opening()) return;
+  if (const std::optional<Obstacle> obstacle = writer_.Propose()) RefuseWithoutId(*obstacle);
+  GiveIdsToWaiting();
+}
+
+void PendingWrites::GiveIdsToWaiting() {
+  if (!writer_.usable()) return;
+  for (const uint64_t number : std::exchange(without_id_, {})) {
+    Pending* const write = pending_.Find(number);
+    const std::unique_ptr<protocol::Command> draft = std::move(write->draft);
+    GiveIdAndPropose(write, draft.get());
+  }
+}
+
+bool PendingWrites::HasManyOpen(const protocol::WriteId& id) const {
+  const auto same = by_id_.find(id.name());
+  return same != by_id_.end() && same->second.size() >= kMaxWithOneId;
+}
+
+void PendingWrites::SetMayBeInALog(Pending* write) {
+  write->may_be_in_a_log = true;
+  if (!kv::HasClientsId(write->payload)) return;
+  open_ids_.insert(write->name);
+  while (open_ids_.size() > kMaxOpenIds) open_ids_.erase(open_ids_.begin());
+}
+
+bool PendingWrites::MayBeInALog(const protocol::WriteId& id) {
+  return open_ids_.contains(id.name()) || tail_ids_.Has(node_, id.name(), /*of_client=*/true);
+}
+
+void PendingWrites::ForgetId(const Pending& write) {
+  const auto same = by_id_.find(write.name);
+  TM_ASSERT(same != by_id_.end());
+  auto& numbers = same->second;
+  numbers.erase(std::find(numbers.begin(), numbers.end(), write.number));
+  if (numbers.empty()) by_id_.erase(same);
+}
+
+// If the client is told that its write was executed, but not with which result, it may still ask
+// for the fate.
+void PendingWrites::Release(const protocol::WriteId& id, const protocol::Result& result) {
+  if (std::holds_alternative<protocol::ReadsForgotten>(result)) return writer_.ReleaseLater(id);
+  writer_.Release(id);
+}
+
+PendingWrites::PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers,
+                             LogPort* log, StoragePort* storage, EventPort* events,
+                             OpeningBits* bits, LaterWrites* later_writes,
+                             const WriterNumber& writer_number)
+    : node_(*node),
+      clients_(*clients),
+      peers_(*peers),
+      log_(*log),
+      events_(*events),
+      random_bits_(*bits),
+      later_writes_(*later_writes),
+      changes_(node, clients),
+      window_(node),
+      writer_(node, peers, log, storage, events, bits, writer_number) {}
+
+namespace {
 
 // Returns whether the answer quotes the command, or the command must be sent again. For all other
 // results the outline of the command is enough.
@@ -108,407 +539,5 @@ size_t ExpectedResultBytes(const NodeView& node, const protocol::Operation& oper
 }
 
 }  // namespace
-
-PendingWrites::PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers,
-                             LogPort* log, StoragePort* storage, EventPort* events,
-                             OpeningBits* bits, LaterWrites* later_writes,
-                             const WriterNumber& writer_number)
-    : node_(*node),
-      clients_(*clients),
-      peers_(*peers),
-      log_(*log),
-      events_(*events),
-      random_bits_(*bits),
-      later_writes_(*later_writes),
-      changes_(node, clients),
-      window_(node),
-      writer_(node, peers, log, storage, events, bits, writer_number) {}
-
-void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& token, Time latest) {
-  const bool has_clients_id = request.once.has_value();
-  if (const auto beyond = BeyondByItself(node_, request.operation)) {
-    return clients_.Reply(std::move(from),
-                          OfThisTry(TooLarge(ErrorCode::kMalformed, *beyond), has_clients_id));
-  }
-  if (IsAboveLevel(node_, request.operation) && !(has_clients_id && MayBeInALog(*request.once))) {
-    return clients_.Reply(std::move(from),
-                          OfThisTry(NotAppended(node_, Obstacle::kLevel), has_clients_id));
-  }
-  if (has_clients_id && HasManyOpen(*request.once)) {
-    return clients_.Reply(std::move(from),
-                          OfThisTry(TooManyWithOneId(node_, kMaxWithOneId), has_clients_id));
-  }
-  const std::optional<Obstacle> obstacle = KnownObstacle();
-  if (obstacle && !(has_clients_id && MayBeInALog(*request.once))) {
-    return clients_.Reply(std::move(from),
-                          OfThisTry(NotAppended(node_, *obstacle), has_clients_id));
-  }
-  if (auto* opening = std::get_if<protocol::OpenClient>(&request.operation)) {
-    opening->bits = random_bits_.Draw();
-  }
-  std::vector<NodeId> awaited = AwaitedBy(request);
-  Enter(std::move(from),
-        {request.once.value_or(protocol::WriteId()), std::move(request.operation), has_clients_id,
-         token},
-        std::move(awaited), latest);
-}
-
-void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft, std::vector<NodeId> awaited,
-                          Time latest) {
-  constexpr size_t kFixed = 384;  // nodes of the maps that contain the write; its id in the payload
-  Pending* const write = pending_.Add(peers_.NewNumber(), node_.NewExpiry());
-  pending_.ExpireBy(write, latest);
-  later_writes_.Arrived(write->number);
-  write->bytes = sizeof(Pending) + kFixed + from.client.size() + HeldBytes(draft.operation);
-  write->bytes += ExpectedResultBytes(node_, draft.operation);
-  write->from = std::move(from);
-  write->awaited = std::move(awaited);
-  bytes_ += write->bytes;
-  if (draft.has_clients_id || writer_.usable()) return GiveIdAndPropose(write, &draft);
-  write->draft = std::make_unique<protocol::Command>(std::move(draft));
-  without_id_.insert(write->number);
-  if (!writer_.opening()) writer_.Open();
-}
-
-std::unique_ptr<PendingWrites::Pending> PendingWrites::Remove(Pending* write) {
-  if (!without_id_.empty()) without_id_.erase(write->number);
-  if (!waiting_for_room_.empty()) waiting_for_room_.erase(write->number);
-  if (write->has_id()) ForgetId(*write);
-  window_.Remove(write->number, write->bytes_in_window);
-  TM_ASSERT(bytes_ >= write->bytes);
-  bytes_ -= write->bytes;
-  return pending_.Remove(write);
-}
-
-bool PendingWrites::HasManyOpen(const protocol::WriteId& id) const {
-  const auto same = by_id_.find(id.name());
-  return same != by_id_.end() && same->second.size() >= kMaxWithOneId;
-}
-
-void PendingWrites::ForgetId(const Pending& write) {
-  const auto same = by_id_.find(write.name);
-  TM_ASSERT(same != by_id_.end());
-  auto& numbers = same->second;
-  numbers.erase(std::find(numbers.begin(), numbers.end(), write.number));
-  if (numbers.empty()) by_id_.erase(same);
-}
-
-void PendingWrites::GiveIdAndPropose(Pending* write, protocol::Command* command) {
-  TM_ASSERT(!write->has_id());
-  if (!command->has_clients_id) command->id = writer_.NewId();
-  write->may_be_in_a_log = command->has_clients_id && MayBeInALog(command->id);
-  write->name = command->id.name();
-  write->payload = kv::Encode(*command);
-  by_id_[write->name].push_back(write->number);
-  ProposeOrForward(write);
-}
-
-void PendingWrites::GiveIdsToWaiting() {
-  if (!writer_.usable()) return;
-  for (const uint64_t number : std::exchange(without_id_, {})) {
-    Pending* const write = pending_.Find(number);
-    const std::unique_ptr<protocol::Command> draft = std::move(write->draft);
-    GiveIdAndPropose(write, draft.get());
-  }
-}
-
-void PendingWrites::OpenAhead() {
-  if (!writer_.usable() && !writer_.opening() && !node_.leader().empty()) writer_.Open();
-}
-
-void PendingWrites::Persisted(uint64_t sequence) {
-  if (writer_.Persisted(sequence)) ProposeOpening();
-}
-
-void PendingWrites::ProposeOpening() {
-  if (!writer_.opening()) return;
-  if (const std::optional<Obstacle> obstacle = writer_.Propose()) RefuseWithoutId(*obstacle);
-  GiveIdsToWaiting();
-}
-
-// Without a leader the write waits until there is one.
-void PendingWrites::ProposeOrForward(Pending* write) {
-  TM_ASSERT(write->has_id());
-  pending_.ScheduleRetry(write, Time::Never());
-  if (!waiting_for_room_.empty()) waiting_for_room_.erase(write->number);
-  if (node_.leads()) return ProposeOwn(write);
-  const NodeId leader = node_.leader();
-  if (leader.empty()) return;
-  // A leader of an older release could not read it, and would close the connection.
-  if (!log_.MayForward(write->payload)) {
-    const bool refuses =
-        node_.log().configuration() != nullptr && MayRefuse(*write, Obstacle::kLevel);
-    return refuses ? Refuse(write, Obstacle::kLevel)
-                   : pending_.ScheduleRetry(write, node_.NextRetry());
-  }
-  const size_t size = write->payload.size();
-  if (write->bytes_in_window == 0 && !window_.Admit(write->number, size)) {
-    write->has_waited = true;
-    return;
-  }
-  write->bytes_in_window = size;
-  // If this node keeps room for deletions, the leader probably does too.
-  const bool may_fit =
-      log_.disk_full() && node_.raft().HasRoomForCommands(size) && StoresNoValue(write->payload);
-  if (!may_fit && node_.now() < no_room_until_ && MayRefuse(*write, reported_obstacle_)) {
-    return Refuse(write, reported_obstacle_);
-  }
-  SetMayBeInALog(write);
-  pending_.ScheduleRetry(write, window_.NextRetry(size));
-  peers_.Ask(leader, write->number, ForwardWrite{write->payload});
-}
-
-// If this node has the entry in its log, it will learn the outcome by applying it. If the entry is
-// replaced there, this node asks again. A log that ends in an earlier term may not be the leader's,
-// and stays so while the disk is full.
-void PendingWrites::Retry(Pending* write) {
-  const bool has_leaders_log = node_.log().last().term == node_.raft().term();
-  const bool seen = !node_.leads() && has_leaders_log && write->has_id() &&
-                    tail_ids_.Has(node_, write->name, kv::HasClientsId(write->payload));
-  if (seen) return pending_.ScheduleRetry(write, node_.NextRetry());
-  ProposeOrForward(write);
-}
-
-void PendingWrites::ForwardNext() {
-  if (node_.leads() || node_.leader().empty()) return;
-  // The leader would refuse them.
-  if (node_.now() < no_room_until_ && reported_obstacle_ == Obstacle::kTail) return;
-  while (const std::optional<uint64_t> next = window_.Next()) {
-    ProposeOrForward(pending_.Find(*next));
-  }
-}
-
-// While this node leads, it proposes each write only once.
-void PendingWrites::ProposeOwn(Pending* write) {
-  TM_ASSERT(node_.leads());
-  if (!log_.CanAppend(write->payload)) {
-    const std::optional<Obstacle> obstacle = log_.ObstacleTo(write->payload);
-    if (obstacle && MayRefuse(*write, *obstacle)) return Refuse(write, *obstacle);
-    waiting_for_room_.insert(write->number);
-    const bool polls = obstacle == Obstacle::kTail || log_.AwaitsRemoval(write->payload);
-    if (polls) pending_.ScheduleRetry(write, node_.NextRetry());
-    return;
-  }
-  SetMayBeInALog(write);
-  log_.Propose(write->payload);
-}
-
-void PendingWrites::SetMayBeInALog(Pending* write) {
-  write->may_be_in_a_log = true;
-  if (!kv::HasClientsId(write->payload)) return;
-  open_ids_.insert(write->name);
-  while (open_ids_.size() > kMaxOpenIds) open_ids_.erase(open_ids_.begin());
-}
-
-std::optional<Obstacle> PendingWrites::KnownObstacle() const {
-  if (node_.leads()) return log_.ObstacleToAny();
-  return node_.now() < no_room_until_ ? std::optional(reported_obstacle_) : std::nullopt;
-}
-
-bool PendingWrites::MayBeInALog(const protocol::WriteId& id) {
-  return open_ids_.contains(id.name()) || tail_ids_.Has(node_, id.name(), /*of_client=*/true);
-}
-
-// A write that may be in a log cannot be refused for good. One that has waited in window_ is not
-// refused for a long tail, which the writes before it have caused: it goes on waiting.
-bool PendingWrites::MayRefuse(const Pending& write, Obstacle obstacle) {
-  return !write.may_be_in_a_log && (!write.has_waited || obstacle != Obstacle::kTail);
-}
-
-void PendingWrites::Refuse(Pending* write, Obstacle obstacle) {
-  TM_ASSERT(!write->may_be_in_a_log);
-  GiveUp(write, NotAppended(node_, obstacle));
-}
-
-void PendingWrites::RefuseWithoutId(Obstacle obstacle) {
-  for (const uint64_t number : std::exchange(without_id_, {})) {
-    GiveUp(pending_.Find(number), NotAppended(node_, obstacle));
-  }
-}
-
-// Another copy of this request may still find room, so the write is not refused with a definite
-// error. Writes that arrive from now on are refused before they are forwarded.
-void PendingWrites::CannotAppend(uint64_t number, Obstacle obstacle) {
-  if (obstacle == Obstacle::kQuorum) return RefusedByLeader(number);
-  if (obstacle == Obstacle::kLevel) return;  // says nothing of other writes
-  no_room_until_ = node_.NextRetry();
-  reported_obstacle_ = obstacle;
-  if (writer_.asked_as(number)) RefuseWithoutId(obstacle);
-}
-
-// The operator has to decide, so the answer does not wait for voters that may never come back.
-void PendingWrites::RefusedByLeader(uint64_t number) {
-  Pending* const write = pending_.Find(number);
-  const bool is_change = write != nullptr && write->has_id() && kv::ChangesMembers(write->payload);
-  if (!is_change) return;
-  GiveUp(write, QuorumDoubted(node_, kv::OutlineOf(write->payload)));
-}
-
-void PendingWrites::RetryAppending() {
-  if (!node_.leads()) return;
-  ProposeOpening();
-  for (const uint64_t number : std::exchange(waiting_for_room_, {}))
-    ProposeOrForward(pending_.Find(number));
-}
-
-void PendingWrites::Suspend() {
-  pending_.ForEach([this](Pending* write) {
-    GiveUp(write, write->may_be_in_a_log ? UntrustedAbout(node_, kv::OutlineOf(write->payload))
-                                         : Untrusted(node_));
-  });
-  changes_.Suspend();
-  TM_ASSERT(by_id_.empty() && without_id_.empty());
-}
-
-void PendingWrites::Applied(const AppliedCommand& done) {
-  if (const auto* opening = std::get_if<protocol::OpenWriter>(&done.command.operation)) {
-    writer_.Applied(*opening, done.applied.outcome);
-    return GiveIdsToWaiting();
-  }
-  const auto same = by_id_.find(done.command.id.name());
-  if (same == by_id_.end()) return;
-  const auto numbers = same->second;  // a copy, since Finish removes its write
-  bool answered = false;
-  for (const uint64_t number : numbers) {
-    // A client may have sent it very often. The others are proposed again, and the next copy in the
-    // log answers them.
-    if (answered && clients_.output_full()) return;
-    Pending* const write = pending_.Find(number);
-    TM_ASSERT(write != nullptr);
-    // Another command with the same id has its own outcome.
-    if (write->payload != *done.payload) continue;
-    Finish(write, done.command, done.applied);
-    answered = true;
-  }
-}
-
-void PendingWrites::Replaced() {
-  writer_.FindOpeningInState();
-  GiveIdsToWaiting();
-  // The entries that the snapshot stands for are never applied here, so its state has to say what
-  // became of the writes with an id of their client. All others stay pending, and so do those
-  // whose answers are more than a step gives. Retry sends them to the leader again, which looks up
-  // their outcomes.
-  pending_.ForEach([this](Pending* write) {
-    const bool has_clients_id = write->has_id() && kv::HasClientsId(write->payload);
-    if (!has_clients_id || !write->may_be_in_a_log) return;
-    const protocol::Command command = kv::CommandIn(write->payload);
-    if (IsForgotten(node_.state(), command.id)) {
-      return GiveUp(write, OutcomeMissed(node_, command));
-    }
-    if (node_.state().Keeps(command.id, /*of_client=*/true)) write->is_in_a_snapshot = true;
-    if (clients_.output_full()) return;
-    if (const auto known = node_.state().Known(command)) Finish(write, command, *known);
-  });
-}
-
-void PendingWrites::Answered(uint64_t number, const protocol::ApplyResult& applied) {
-  Pending* const write = pending_.Find(number);
-  if (write == nullptr || !write->has_id()) return;
-  // If an earlier answer was lost, the write may have been executed, and be forgotten since. The
-  // log has its first copy, which this node will apply.
-  const bool forgotten = std::holds_alternative<protocol::OutcomeForgotten>(applied.outcome.result);
-  if (forgotten && kv::HasClientsId(write->payload)) return;
-  // The same holds for what a transaction has read.
-  if (std::holds_alternative<protocol::ReadsForgotten>(applied.outcome.result)) return;
-  const bool whole = NeedsWholeCommand(applied.outcome.result);
-  const protocol::Command command =
-      whole ? kv::CommandIn(write->payload) : kv::OutlineOf(write->payload);
-  if (!CanComeOf(command.operation, applied.outcome.result)) {
-    return events_.Report(ImpossibleOutcome{});
-  }
-  Finish(write, command, applied);
-}
-
-void PendingWrites::Finish(Pending* pending, const protocol::Command& command,
-                           const protocol::ApplyResult& applied) {
-  TM_ASSERT(pending->has_id());
-  TM_ASSERT(!pending->is_in_a_snapshot || command.has_clients_id);
-  // A client can construct two operations with the same hash. If it uses one id for both, the
-  // second gets the outcome of the first.
-  if (!CanComeOf(command.operation, applied.outcome.result)) {
-    return Finish(pending, command, {{applied.outcome.index, protocol::SeqReused{}}, std::nullopt});
-  }
-  const protocol::Result& result = applied.outcome.result;
-  const bool forgotten = std::holds_alternative<protocol::OutcomeForgotten>(result);
-  // This is a later copy. A client that was told "forgotten" would conclude that nothing was done.
-  if (forgotten && pending->is_in_a_snapshot) return GiveUp(pending, OutcomeMissed(node_, command));
-  const std::unique_ptr<Pending> write = Remove(pending);
-  if (command.has_clients_id) open_ids_.erase(command.id.name());
-  const bool closed = std::holds_alternative<protocol::WriterClosed>(result);
-  const bool own = writer_.Issued(command);
-  if (own) Release(command.id, result);
-  if (own && (forgotten || closed)) writer_.Abandon();
-  // A closed writer executes nothing more, so the write can be sent again under another id.
-  if (closed) {
-    later_writes_.Answered(write->number, Error{ErrorCode::kAborted}, {});
-    return Enter(std::move(write->from), {{}, command.operation, false, command.session},
-                 std::move(write->awaited));
-  }
-  const auto session = SawTheState(result) ? applied.session : std::nullopt;
-  ReplyBody reply = WriteReply(command, applied.outcome);
-  later_writes_.Answered(write->number, reply, session);
-  const auto* const changes = std::get_if<ChangeMemberOk>(&reply);
-  if (changes != nullptr && !write->awaited.empty()) {
-    return changes_.Add(peers_.NewNumber(), std::move(write->from), std::move(write->awaited),
-                        *changes, session);
-  }
-  clients_.Reply(std::move(write->from), std::move(reply), session);
-}
-
-// If the client is told that its write was executed, but not with which result, it may still ask
-// for the fate.
-void PendingWrites::Release(const protocol::WriteId& id, const protocol::Result& result) {
-  if (std::holds_alternative<protocol::ReadsForgotten>(result)) return writer_.ReleaseLater(id);
-  writer_.Release(id);
-}
-
-void PendingWrites::LeaderChanged() {
-  if (node_.leader().empty()) return;
-  ProposeOpening();
-  pending_.ForEach([this](Pending* write) {
-    if (write->has_id()) ProposeOrForward(write);
-  });
-}
-
-void PendingWrites::Expire(Time until) {
-  while (Pending* const write = pending_.NextExpired(until)) {
-    // GiveUp has another error for a write that was appended or forwarded.
-    const Awaited awaited = !write->has_id()    ? Awaited::kRegistration
-                            : node_.leads()     ? Awaited::kLog
-                            : write->has_waited ? Awaited::kLink
-                                                : Awaited::kEntries;
-    GiveUp(write, Expired(node_, awaited));
-  }
-  changes_.Expire(until);
-}
-
-void PendingWrites::PassDeadlines() {
-  Expire(node_.now());
-  // Opens the next writer even if no write waits for it, because one will probably come.
-  if (writer_.deadline() <= node_.now()) ProposeOpening();
-  while (Pending* const write = pending_.TakeDue(node_.now())) Retry(write);
-}
-
-// If the write was proposed, its outcome is kept for a while, because the client may ask for its
-// fate. If it was not, it never happens, and its id is released at once.
-void PendingWrites::GiveUp(Pending* pending, Error error) {
-  TM_ASSERT(pending != nullptr);
-  const std::unique_ptr<Pending> write = Remove(pending);
-  const protocol::Command command =
-      write->has_id() ? kv::OutlineOf(write->payload) : protocol::Command();
-  const bool own = write->has_id() && writer_.Issued(command);
-  later_writes_.Answered(write->number,
-                         write->may_be_in_a_log ? Error{ErrorCode::kIndefinite} : error, {});
-  if (!write->may_be_in_a_log) {
-    if (own) writer_.Release(command.id);
-    return clients_.Reply(std::move(write->from),
-                          OfThisTry(std::move(error), command.has_clients_id));
-  }
-  if (own) writer_.ReleaseLater(command.id);
-  const bool is_open = error.code == ErrorCode::kIndefinite;
-  clients_.Reply(std::move(write->from),
-                 is_open ? std::move(error) : WriteTimedOut(node_, command));
-}
 
 }  // namespace tidemark::server
