@@ -151,6 +151,7 @@ struct Flags {
   bool stock_replies = false;
   bool maelstrom = false;
   bool fast_reads = false;
+  bool wait_from_reply = false;
 };
 
 void Describe(CLI::App* app, Flags* flags) {
@@ -189,6 +190,9 @@ void Describe(CLI::App* app, Flags* flags) {
   flags::DescribeTimes(app, &flags->node);
   app->add_flag("--fast-reads", flags->fast_reads,
                 "confirm linearizable reads in one round trip where that is safe, as `serve` does");
+  app->add_flag("--wait-from-reply", flags->wait_from_reply,
+                "redirect a read only after a reply from the leader has shown that this follower "
+                "lags, as `serve` does. --follower-wait-ms then counts from that reply");
   app->add_option("--bootstrap-delay-ms", flags->bootstrap_delay_ms,
                   "how long the first request that needs a leader waits before a new cluster is "
                   "bootstrapped")
@@ -258,6 +262,7 @@ stdio::StdioOptions ToOptions(const Flags& flags, bool seed_given) {
   options.server.raft.newest_level = server::kBatchLevel;
   options.server.bootstrap_delay = Duration::Millis(flags.bootstrap_delay_ms);
   options.server.raft.fast_reads = flags.fast_reads;
+  options.server.wait_from_reply = flags.wait_from_reply;
   if (flags.maelstrom) {
     options.server.bootstrap_after = options.server.bootstrap_delay;
     options.server.raft.silent_until_contacted = true;

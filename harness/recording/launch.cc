@@ -48,6 +48,7 @@ Launch LaunchOf(const server::Options& options, bool stock_replies) {
     args.insert(args.end(), {"--learners", absl::StrJoin(raft.learners, ",")});
   }
   if (raft.fast_reads) args.emplace_back("--fast-reads");
+  if (options.wait_from_reply) args.emplace_back("--wait-from-reply");
   if (!raft.preferred_leaders.empty()) {
     args.insert(args.end(), {"--prefer-leader", absl::StrJoin(raft.preferred_leaders, ",")});
   }

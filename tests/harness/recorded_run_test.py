@@ -130,7 +130,7 @@ class OwnNodes(InFolder):
                           {"advance_ms": 700},
                           message("c2", node, "read", msg_id=len(lines), key="x"), {"advance_ms": 300}]
             lines += [{"advance_ms": 700}, fault]
-        args = ["--maelstrom", "--heartbeat-ms", "80"]
+        args = ["--maelstrom", "--heartbeat-ms", "80", "--wait-from-reply"]
         self.record(args, lines, seed=77)
         for how in "--requests", "--golden":
             made = self.merge(how, "recorded/")

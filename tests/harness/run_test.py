@@ -121,6 +121,10 @@ class Run(Case):
         said = self.verdict(0, NODE, *BRIEF, "--durable", "--workload=ryw", "--", "--maelstrom")
         self.assertRegex(said, "Faults: .*restarts")
 
+    def test_tidemark_passes_with_the_read_rule_of_serve(self) -> None:
+        said = self.verdict(0, NODE, *BRIEF, "--workload=ryw", "--", "--wait-from-reply", "--fast-reads")
+        self.assertRegex(said, "^PASSED  ryw")
+
     def test_both_verdict_lines_say_that_a_single_node_has_no_follower(self) -> None:
         lines = self.verdict(0, example("ignores_index.py"), *BRIEF, "--nodes=1", "--workload=ryw", "--strict").splitlines()
         self.assertRegex(lines[0], r"\d+ scenarios skipped.*no follower was tested")
