@@ -1,17 +1,18 @@
 """Prints the end of tools/test's output, and exits with that tool's status.
 
-    summary.py EVENTS TESTS RULES STATUS [EXPECTED_SKIPS]
+    summary.py EVENTS TESTS RULES STATUS SLOWEST [EXPECTED_SKIPS]
 
 EVENTS has Bazel's build events, and STATUS is Bazel's exit status. TESTS has the XML of a query for all tests among the
 targets. Each of those tests must have run, unless one of its tags or an option of the user excludes it. RULES has
 the XML of all rules, one of which must run each file of tests in the tree. Tests among these rules that are not among
-the targets count as left out. If RULES is empty, neither applies.
+the targets count as left out. If RULES is empty, neither applies. SLOWEST is the number of slowest tests to list.
 """
 
 import json
 import re
 import sys
 import urllib.parse
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -58,6 +59,7 @@ class Summary:
         self.failed: set[str] = set()
         self.broken: set[str] = set()
         self.skipped: dict[str, str] = {}
+        self.durations_ms: Counter[str] = Counter()
 
     def add(self, event: dict[str, Any]) -> None:
         kind, identity = next(iter(event["id"].items()))
@@ -71,6 +73,7 @@ class Summary:
             self.add_skip(label, skip)
         if "testSummary" in event:
             (self.passed if event["testSummary"]["overallStatus"] in ("PASSED", "FLAKY") else self.failed).add(label)
+            self.durations_ms[label] = int(event["testSummary"].get("totalRunDurationMillis", 0))
         elif "aborted" in event or (kind == "targetCompleted" and not event.get("completed", {}).get("success")):
             self.broken.add(label)
 
@@ -103,6 +106,12 @@ class Summary:
         lines = [(len(others), "test{} left out; " + way + "`tools/test --config=full` runs all tests"),
                  (filtered, "test{} left out by your filters")]
         return [f"{count} {text.format(' was' if count == 1 else 's were')}" for count, text in lines if count]
+
+    def print_slowest(self, count: int) -> None:
+        if slowest := self.durations_ms.most_common(count):
+            print("The slowest tests:")
+            for label, ms in slowest:
+                print(f"{ms / 1000:6.0f} s  {label}")
 
     def finish(self, status: int, tests_path: str, rules_path: str) -> int:
         self.failed |= self.selected & self.broken
@@ -138,10 +147,12 @@ class Summary:
         return status or (1 if self.failed or not (self.passed or self.skipped) else 0)
 
 
-def main(events_path: str, tests_path: str, rules_path: str, status: str, expected_skips: str | None = None) -> int:
+def main(events_path: str, tests_path: str, rules_path: str, status: str, slowest: str,
+         expected_skips: str | None = None) -> int:
     summary = Summary(expected_skips)
     for event in events_in(events_path):
         summary.add(event)
+    summary.print_slowest(int(slowest))
     return summary.finish(int(status), tests_path, rules_path)
 
 

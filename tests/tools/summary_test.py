@@ -1,15 +1,18 @@
 """What tools/test installs and selects, and what it makes of tests that have not run. Bazel and tools/setup are stand-ins."""
 import json
+import os
 import shutil
 import subprocess
 import unittest
+from unittest import mock
 
 from rig.programs import temporary_folder, write_program
 
 STAND_INS = {
     "setup": 'echo "setup $*" >>calls',
     "which_bazel": "echo tools/bazel",
-    "bazel": '[ "$1" != query ] || if [ "$3" = //... ]; then exec cat rules; else exec cat tests; fi\n'
+    "bazel": '[ "$1" != query ] || case $3 in *"${RENAMED:-none}"*) echo "no such target $RENAMED" >&2; exit 7 ;; esac\n'
+             '[ "$1" != query ] || if [ "$3" = //... ]; then exec cat rules; else exec cat tests; fi\n'
              'echo "$*" >arguments; for word; do case $word in --build_event_json_file=*) cp events "${word#*=}" ;; esac; done',
 }
 SKIPPED_CASES = ["[  SKIPPED ] File.KeepsOwner (2 ms)", "OK (skipped=1)", "# skipped 2", "ℹ skipped 1", "..SKIPPED: no nginx"]
@@ -24,7 +27,7 @@ class Summary(unittest.TestCase):
         for name, text in STAND_INS.items():
             write_program(self.dir / "tools" / name, f"#!/bin/sh\n{text}\n")
 
-    def summary(self, log, *arguments, status=0, not_run=(), elsewhere=(), options=()):
+    def summary(self, log, *arguments, status=0, not_run=(), elsewhere=(), options=(), more_events=()):
         """Returns what tools/test prints if one test passes with this log.
 
         `not_run` has one tag of each other test among the targets, and `elsewhere` of each test in the rest of the tree.
@@ -39,7 +42,7 @@ class Summary(unittest.TestCase):
         output = {"name": "test.log", "uri": (self.dir / "log").as_uri()}
         events = [{"id": {"optionsParsed": {}}, "optionsParsed": {"cmdLine": options}},
                   {"id": {"testResult": test}, "testResult": {"testActionOutput": [output]}},
-                  {"id": {"testSummary": test}, "testSummary": {"overallStatus": "PASSED"}}]
+                  {"id": {"testSummary": test}, "testSummary": {"overallStatus": "PASSED"}}, *more_events]
         (self.dir / "events").write_text("\n".join(map(json.dumps, events)))
         done = subprocess.run(["tools/test", *arguments], cwd=self.dir, capture_output=True, encoding="utf-8", check=False)
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
@@ -81,6 +84,24 @@ class Summary(unittest.TestCase):
             self.assertTrue(without_slow)
             self.assertIn("//testdata:transcripts", targets)
             self.assertNotIn("//...", targets)
+
+    def test_a_run_of_all_tests_fails_if_a_main_test_has_been_renamed(self):
+        for label in "//tests/docs:typed_test", "//tests/harness:page_test":  # the list adds one, and takes the other away
+            with mock.patch.dict(os.environ, RENAMED=label):
+                self.assertRegex(self.summary("", "//...", status=1), "(?s)^.*main_tests.*\n1 passed, 1 failed\n$")
+                self.assertEqual(self.summary("", "//a:test"), "1 passed, 0 failed\n")
+
+    def test_the_ten_slowest_tests_are_listed_on_request_before_the_last_line(self):
+        events = [{"id": {"testSummary": {"label": f"//a:{seconds}"}},
+                   "testSummary": {"overallStatus": "FAILED" if seconds == 100 else "PASSED",
+                                   "totalRunDurationMillis": str(seconds * 1000)}}
+                  for seconds in (3, 100, 1, 9, 20, 4, 5, 6, 7, 8, 2)]
+        slowest = [f"{seconds:6} s  //a:{seconds}" for seconds in (100, 20, 9, 8, 7, 6, 5, 4, 3, 2)]
+        verdict = ["failed: //a:100", "11 passed, 1 failed"]
+        said = self.summary("", "--slowest", "--expected-skips=", status=1, more_events=events)
+        self.assertEqual(said.splitlines(), ["The slowest tests:", *slowest, *verdict])
+        self.assertNotIn("--slowest", (self.dir / "arguments").read_text())
+        self.assertEqual(self.summary("", status=1, more_events=events).splitlines(), verdict)
 
     def test_options_that_choose_tests_choose_among_all_tests(self):
         for option in ("--clients", "--config=full", "--config full", "--config=asan", "--config=tsan", "--config=hosts",
