@@ -20,6 +20,7 @@ REPEATED = "etcd, repeated local read"
 LEADERS_COST = "leader's CPU per write, relative to the voters alone"
 TOTAL_READS = "reads per second beside 1,000 writes per second, computed"
 MIXED_READS = "reads per second with 5 % writes, computed"
+NOISE = 2  # the factor by which the time of a local read varies between rounds
 WIDTH, LEFT, TOP, LONGEST_BAR, ROW = 720, 200, 46, 370, 21
 
 Series = Mapping[str, Sequence[float]]
@@ -87,15 +88,16 @@ def bars(title: str, subtitle: str, groups: Mapping[str, Sequence[Bar]], unit: s
 
 
 def own_write(cases: Sequence[str], series: Series) -> str:
-    """The small chart of README: the correct reads of `distance`, in the cases with the longest round trip."""
-    round_trip_ms = cases[-1].split()[0]
-    groups = {"The writer is beside the " + ("leader, and tells the reader in no time" if "writer" in case else "reader"): [
-        Bar(name, series[name][i], colour_of(name)) for name in (TOKEN, REPEATED, ETCD) if name in series]
-        for i, case in enumerate(cases) if case.split()[0] == round_trip_ms}
-    ours, *theirs = next(iter(groups.values()))
-    return bars(f"Read your own write in {short(ours.value)} ms, or in {short(min(bar.value for bar in theirs))} ms with etcd",
-                f"The median time of a correct read, at a follower with a round trip of {round_trip_ms} ms to the leader.",
-                groups, " ms", lower_wins=True)
+    """The small chart of README: the case of `distance` with the longest round trip and the writer beside the reader.
+
+    The chart names no winner, because the local reads differ by little more than noise."""
+    case = max(i for i, name in enumerate(cases) if "writer" not in name)
+    reads = [Bar(name, series[name][case], colour_of(name), "may miss the write" * (name == SERIALIZABLE))
+             for name in (TOKEN, SERIALIZABLE, REPEATED, ETCD)]
+    is_as_fast = series[TOKEN][case] <= NOISE * series[SERIALIZABLE][case]
+    return document(f"{'As fast as' if is_as_fast else 'Slower than'} etcd's stale read, but never misses your write",
+                    f"The median time to read your own write, at a follower with a round trip of {cases[case].split()[0]} ms "
+                    "to the leader.", *panel({"": reads}, TOP, " ms", winner=""))
 
 
 def distance(cases: Sequence[str], series: Series) -> str:

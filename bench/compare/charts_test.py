@@ -72,12 +72,13 @@ class Charts(unittest.TestCase):
         shown = texts(charts.distance(["50 ms"], {charts.TOKEN: [2], charts.SERIALIZABLE: [1], charts.ETCD: [100]}))
         self.assertEqual(shown[-5::2], ["2.0 ms (fastest)", "1.0 ms (may miss the write)", "100 ms"])
 
-    def test_the_headline_names_the_fastest_correct_read_of_etcd(self):
-        shown = texts(charts.own_write(["0 ms from the leader", "50 ms from the leader", "50 ms, writer beside the leader"], {
-            charts.TOKEN: [9, 2, 3], charts.REPEATED: [9, 4, 25], charts.ETCD: [9, 100, 101], charts.SERIALIZABLE: [1, 1, 1]}))
-        self.assertEqual(shown[0], "Read your own write in 2.0 ms, or in 4.0 ms with etcd")
-        self.assertEqual(shown[-7::2], ["The writer is beside the leader, and tells the reader in no time",
-                                        "3.0 ms (fastest)", "25 ms", "100 ms"])
+    def test_the_headline_has_one_case_and_claims_only_what_the_figures_show(self):
+        for token_ms, claim in (2, "As fast as"), (3, "Slower than"):
+            shown = texts(charts.own_write(["0 ms round trip", "50 ms round trip", "50 ms, writer beside the leader"], {
+                charts.TOKEN: [9, token_ms, 7], charts.REPEATED: [9, 4, 25], charts.ETCD: [9, 100, 200],
+                charts.SERIALIZABLE: [9, 1, 8]}))
+            self.assertEqual(shown[0], f"{claim} etcd's stale read, but never misses your write")
+            self.assertEqual(shown[4::2], [f"{token_ms}.0 ms", "1.0 ms (may miss the write)", "4.0 ms", "100 ms"])
 
     def test_another_contender_can_win(self):
         shown = texts(charts.ratios([("reads", "Redis GET", 0.5)]))
