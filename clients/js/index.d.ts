@@ -67,6 +67,10 @@ export interface WriteOptions extends SessionOption {
   ttlMs?: number;
 }
 
+export interface ExpireOptions extends SessionOption {
+  ttlMs: number;
+}
+
 export interface PutOptions extends DeleteOptions, WriteOptions {
   ifAbsent?: boolean;
 }
@@ -269,6 +273,8 @@ export class Client {
    */
   increment(key: string, by?: number | bigint, options?: WriteOptions): Promise<number | bigint>;
   /** Makes the key expire `ttlMs` from now, and keeps its value. Returns whether the key existed. */
+  expire(key: string, options: ExpireOptions): Promise<boolean>;
+  /** @deprecated The number means milliseconds, and not seconds as in Redis. Call `expire(key, { ttlMs })` instead. */
   expire(key: string, ttlMs: number, options?: SessionOption): Promise<boolean>;
   /** Deletes the key and returns its value, or undefined if it was missing. Only one caller gets the value. */
   take<T = any>(key: string, options?: SessionOption): Promise<T | undefined>;

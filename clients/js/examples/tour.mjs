@@ -11,7 +11,7 @@ await session.run(async () => {
   const entry = await db.put("tour/theme", "dark");
   await db.compareAndSet("tour/theme", entry, "light", { ttlMs: 60_000 });
   console.log("changes:", (await changes.next()).value.value, (await changes.next()).value.value);
-  await db.expire("tour/theme", 600_000);
+  await db.expire("tour/theme", { ttlMs: 600_000 });
   for await (const { key, value } of db.scan("tour/")) console.log("scan:", key, value);
   console.log("mirror:", await db.mirror("tour/").get("tour/theme"));
 });

@@ -55,7 +55,7 @@ class Connection {
       socket.setNoDelay(true).setKeepAlive(true, 1000);
       this.#send(this.#request);
     });
-    socket.on("data", (bytes) => this.receive(bytes)); // unless the socket has the option `onread`
+    socket.on("data", (bytes) => this.receive(bytes)); // on Deno, where the socket has no option `onread`
     socket.on("end", () => this.receive());
     socket.on("error", (error) => this.#fail(error));
     socket.on("close", () => this.#fail(new Error("the connection was closed")));

@@ -14,6 +14,8 @@ const IDLE_MS = 60_000; // a node waits for 120 s
 const [CALL_DIAL_MS, PROBE_DIAL_MS] = [5000, 250];
 // All sockets read into this buffer, which spares each response the way through a readable stream.
 const INPUT = Buffer.allocUnsafe(1 << 16);
+// Deno before 2.8 throws if a socket has the option `onread`, so on Deno responses arrive as "data" events.
+const USES_ONREAD = !process.versions.deno;
 
 class Endpoint {
   #url;
@@ -152,8 +154,9 @@ class Endpoint {
       return true; // false would pause the socket
     };
     const options = {
-      host: this.#host, port: this.#port, lookup, autoSelectFamily: true, onread: { buffer: INPUT, callback },
+      host: this.#host, port: this.#port, lookup, autoSelectFamily: true,
       autoSelectFamilyAttemptTimeout: isUrgent ? CALL_DIAL_MS : PROBE_DIAL_MS,
+      ...(USES_ONREAD && { onread: { buffer: INPUT, callback } }),
     };
     const [isSecure, servername] = [this.#url.protocol === "https:", net.isIP(this.#host) ? undefined : this.#host];
     const socket = isSecure ? connectTls({ ...options, servername, ...tls }) : net.connect(options);

@@ -110,7 +110,8 @@ test("every call refuses an unknown option", async (t) => {
     ...["get", "read", "delete", "scan", "count", "changes", "mirror"].map((name) => () => db[name](key, options)),
     () => db.txn([], options), () => db.compareAndDelete(key, null, options), () => new Client("a", options),
     () => db.getMany([key], options), () => db.increment(key, 1, options), () => db.take(key, options),
-    () => db.update(key, () => 1, options), () => db.deletePrefix(key, options), () => db.expire(key, 1, options),
+    () => db.update(key, () => 1, options), () => db.deletePrefix(key, options),
+    () => db.expire(key, { ttlMs: 1, ...options }),
     () => mirror.get(key, options), () => mirror.items(options), () => mirror.wait(options),
   ]) await assert.rejects(async () => call(), /^TypeError: there is no option misspelt/);
   assert.throws(() => new Client("a", { maxConnections: 0 }), TypeError);

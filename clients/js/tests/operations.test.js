@@ -2,9 +2,11 @@
 // Batch reads, counters, expire, take, update and deletePrefix.
 
 const assert = require("node:assert/strict");
+const { execFile } = require("node:child_process");
 const { test } = require("node:test");
+const { promisify } = require("node:util");
 const { ConditionFailed, MayHaveHappened, NoEffect, Session } = require("../index.js");
-const { CUT, HOUR, bare, fixture, problem, then, times } = require("./support.js");
+const { CUT, HOUR, bare, fixture, nodes, problem, then, times } = require("./support.js");
 
 test("getMany tells a missing key from null, in one request of the session", async (t) => {
   const { db, through, proxy, prefix } = await fixture(t);
@@ -50,11 +52,11 @@ test("increment neither rounds nor overflows", async (t) => {
 
 test("expire replaces the lifetime, keeps the value, and creates no key", async (t) => {
   const { db, key } = await fixture(t);
-  assert.deepEqual([await db.expire(key, HOUR), await db.read(key)], [false, undefined]);
+  assert.deepEqual([await db.expire(key, { ttlMs: HOUR }), await db.read(key)], [false, undefined]);
   await db.put(key, null);
   for (const hours of [2, 5, 1]) {
     const session = new Session();
-    assert.deepEqual([await db.expire(key, hours * HOUR, { session }), session.wrote], [true, true]);
+    assert.deepEqual([await db.expire(key, { ttlMs: hours * HOUR, session }), session.wrote], [true, true]);
     const { value, ttlMs } = await db.read(key, { session });
     assert.deepEqual([value, Math.round(ttlMs / HOUR)], [null, hours]);
   }
@@ -65,19 +67,52 @@ test("expire refuses what put refuses, and a missing lifetime", async (t) => {
   const { version } = await db.put(key, 1);
   for (const ttlMs of [0, -1, 1.5, 2 ** 60]) {
     await assert.rejects(db.put(key, 2, { ttlMs }), NoEffect);
-    await assert.rejects(db.expire(key, ttlMs), NoEffect);
+    await assert.rejects(db.expire(key, { ttlMs }), NoEffect);
   }
-  for (const ttlMs of [undefined, null, NaN, Infinity, "60", { ttlMs: HOUR }]) {
-    await assert.rejects(db.expire(key, ttlMs), TypeError);
+  for (const ttlMs of [undefined, null, NaN, Infinity, "60"]) {
+    await assert.rejects(db.expire(key, { ttlMs }), TypeError);
   }
-  await assert.rejects(db.expire(1, HOUR), TypeError);
+  for (const options of [undefined, null, "60", { ttl: 60 }]) {
+    await assert.rejects(db.expire(key, options), /^TypeError.*needs the option ttlMs/);
+  }
+  await assert.rejects(db.expire(key, { ttlMs: HOUR }, { session: new Session() }), /^TypeError.*in one object/);
+  await assert.rejects(db.expire(1, { ttlMs: HOUR }), TypeError);
   assert.equal((await db.read(key)).version, version);
+});
+
+test("a bare number in expire still means milliseconds, and causes one warning in a process", async (t) => {
+  const { key } = await fixture(t);
+  const program = `const [library, endpoints, key] = process.argv.slice(-3);
+    const [{ Client, Session }, warnings] = [require(library), []];
+    for (const file of Object.keys(require.cache)) delete require.cache[file];
+    const ofSecondCopy = new (require(library).Client)(endpoints);
+    const [db, session] = [new Client(endpoints), new Session()];
+    process.on("warning", (warning) => warnings.push(String(warning)));
+    (async () => {
+      await db.put(key, 1);
+      await db.expire(key, { ttlMs: ${HOUR} });
+      const warningsBefore = warnings.length;
+      const existed = [await db.expire(key + "/missing", 1), await ofSecondCopy.expire(key, ${2 * HOUR}),
+        await db.expire(key, ${5 * HOUR}, { session })];
+      const refusal = await db.expire(key, 1, { misspelt: 1 }).catch(String);
+      const hours = Math.round((await db.read(key)).ttlMs / ${HOUR});
+      console.log(JSON.stringify({ warningsBefore, existed, wrote: session.wrote, refusal, hours, warnings }));
+    })()`;
+  const words = ["-e", program, require.resolve("../index.js"), nodes.endpoints.join(), key];
+  const env = { ...process.env, NODE_OPTIONS: "" }; // without no_warnings.js, which would fail the process
+  const { warnings, ...results } = JSON.parse((await promisify(execFile)(process.execPath, words, { env })).stdout);
+  assert.deepEqual(results, {
+    warningsBefore: 0, existed: [false, true, true], wrote: true, refusal: "TypeError: there is no option misspelt",
+    hours: 5,
+  });
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0], /^DeprecationWarning: .*milliseconds.*ttlMs/);
 });
 
 test("the error for a refused lifetime is that of put, and names no transaction", async (t) => {
   const { db, key } = await fixture(t);
   const { name, code, message } = await db.put(key, 1, { ttlMs: 0 }).catch((error) => error);
-  await assert.rejects(db.expire(key, 0), { name, code, message });
+  await assert.rejects(db.expire(key, { ttlMs: 0 }), { name, code, message });
   await assert.rejects(db.increment(key, 1, { ttlMs: 0 }), { name, code, message });
 });
 
