@@ -91,6 +91,9 @@ class Page(unittest.TestCase):
         wait_for(lambda: [reads > 0 for reads in self.numbers("td:nth-child(7)")] == [True, True])
         for line in self.browser.find_elements("css selector", "polyline"):
             self.assertNotEqual(line.get_dom_attribute("points").split()[0], "0,20", "the curve begins at zero")
+        # This line names the release, which would outdate the picture in the manual.
+        self.assertRegex(self.texts("#about")[0], r"seen from n2, release \d")
+        self.browser.execute_script("document.querySelector('#about').style.visibility = 'hidden'")
         backgrounds = set()
         for name, scheme, width in ("light", "light", 1000), ("dark", "dark", 1000), ("phone", "dark", 320):
             self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
