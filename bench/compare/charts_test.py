@@ -14,6 +14,7 @@ sys.path.insert(0, "bench/compare")
 import charts
 
 IMAGES = pathlib.Path("docs/images")
+DRAWINGS = {"programs.svg", "write_and_reads.svg"}  # these show no figures
 
 
 def table(scenario, file="docs/performance.md"):
@@ -54,7 +55,7 @@ def texts(chart):
 
 class Charts(unittest.TestCase):
     def test_the_images_have_the_figures_of_the_tables(self):
-        images = {file.name: file.read_text(encoding="utf-8") for file in IMAGES.glob("*.svg")}
+        images = {file.name: file.read_text(encoding="utf-8") for file in IMAGES.glob("*.svg") if file.name not in DRAWINGS}
         bad_day = texts(images.pop("bad-day.svg"))  # no table has its curves
         self.assertEqual(images, charts_of_the_tables())
         _, *faults = table("bad-day", "docs/internals/benchmarks.md")

@@ -85,6 +85,19 @@ class Links(unittest.TestCase):
     def test_readme_leads_to_every_page(self):
         self.assertEqual(unreachable(self.top), [])
 
+    def test_the_index_lists_every_page(self):
+        docs = self.top / "docs"
+        listed = {target for _, target, _ in links(docs / "README.md")}
+        self.assertEqual(set(docs.rglob("*.md")) - listed, {docs / "README.md"})
+
+    def test_each_function_in_the_drawing_of_a_request_is_in_a_file_that_the_design_links_to(self):
+        drawing = (self.top / "docs/images/write_and_reads.svg").read_text(encoding="utf-8")
+        sources = {target.name: target for _, target, _ in links(self.top / "docs/internals/design.md")}
+        steps = re.findall(r">(\w+\.cc): (\w+)<", drawing)
+        self.assertGreater(len(steps), 10)
+        for name, function in steps:
+            self.assertTrue(re.search(rf"(?m)^\w.*\b{function}\(", sources[name].read_text(encoding="utf-8")), (name, function))
+
     def test_what_is_broken_is_found(self):
         texts = {
             "README.md": "[a](docs/a.md#slow-is-dead) [b](docs/a.md#code) [c\nd](docs/c.md) [e](https://example.org)",
