@@ -9,6 +9,11 @@
 
 namespace tidemark::transcript {
 
+std::vector<Warning> Appended(std::vector<Warning> all, const std::vector<Warning>& more) {
+  all.insert(all.end(), more.begin(), more.end());
+  return all;
+}
+
 std::vector<Warning> Renumbered(std::vector<Warning> warnings, std::string_view from,
                                 std::string_view to) {
   if (warnings.empty() || from == to) return warnings;

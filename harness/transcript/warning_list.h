@@ -10,6 +10,8 @@
 
 namespace tidemark::transcript {
 
+std::vector<Warning> Appended(std::vector<Warning> all, const std::vector<Warning>& more);
+
 // Gives warnings about one version of a transcript the line numbers of another version.
 std::vector<Warning> Renumbered(std::vector<Warning> warnings, std::string_view from,
                                 std::string_view to);

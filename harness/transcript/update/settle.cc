@@ -155,4 +155,10 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
                                        warnings[0].line, ", ", warnings[0].text));
 }
 
+void NumberAsIn(const std::string& text, Settled* settled) {
+  const LineMap number_of(settled->script.bytes, text);
+  for (ScriptLine& line : settled->script.lines) line.number = number_of(line.number);
+  for (Warning& step : settled->played.not_carried_out) step.line = number_of(step.line);
+}
+
 }  // namespace tidemark::transcript

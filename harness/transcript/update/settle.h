@@ -30,6 +30,9 @@ struct Settled {
 // their clients.
 absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confirmations);
 
+// Gives the last run the line numbers of the user's file `text`, for a report.
+void NumberAsIn(const std::string& text, Settled* settled);
+
 }  // namespace tidemark::transcript
 
 #endif  // TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_SETTLE_H_

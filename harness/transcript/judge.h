@@ -1,0 +1,48 @@
+// Turns a run of one transcript into a verdict and a text for the user.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_JUDGE_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_JUDGE_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "harness/transcript/player.h"
+#include "harness/transcript/replay.h"
+#include "harness/transcript/script/script.h"
+
+namespace tidemark::transcript {
+
+// Returns the lines with a blank line above them, or an empty text if there are none.
+inline std::string Paragraph(const std::string& lines) { return lines.empty() ? "" : "\n" + lines; }
+
+class Judge {
+ public:
+  // Both arguments must outlive this object.
+  Judge(const std::string& path, const ReplayOptions& options) : path_(path), options_(options) {}
+
+  Replayed Run(const Script& script, const Played& played) const;
+  // `status` is an error of ParseScript.
+  Replayed Unreadable(const absl::Status& status) const;
+  // Returns BestHint as a paragraph.
+  std::string Hint(const Script& script, const Played& played,
+                   const std::string& otherwise = "") const;
+  void AddWarnings(std::vector<Warning> warnings, Replayed* replayed) const;
+
+ private:
+  Replayed Passed(const Played& played) const;
+  Replayed AssertsSomething(const Script& script) const;
+  std::string About(const absl::Status& status) const;
+  std::string Stderrs(const Script& script) const;
+
+  const std::string& path_;
+  const ReplayOptions& options_;
+};
+
+// Returns whether the history checker has found a wrong reply.
+inline bool Violates(const Played& played) {
+  return played.mismatch && played.mismatch->kind == Mismatch::Kind::kViolation;
+}
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_JUDGE_H_

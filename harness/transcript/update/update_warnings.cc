@@ -1,0 +1,55 @@
+#include "harness/transcript/update/update_warnings.h"
+
+#include <set>
+#include <string>
+
+#include "common/base/concat.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/report.h"
+#include "harness/transcript/update/doubts.h"
+#include "harness/transcript/update/weakening.h"
+#include "harness/transcript/warning_list.h"
+
+namespace tidemark::transcript {
+namespace {
+
+// Marks the warnings that do not hold for the user's version.
+std::vector<Warning> WarningsOfText(const Script& before, const Script& after) {
+  std::set<std::string> known;
+  for (const Warning& warning : before.warnings) known.insert(warning.text);
+  std::vector<Warning> warnings = after.warnings;
+  for (Warning& warning : warnings) {
+    if (!known.contains(warning.text)) warning.text.insert(0, "with the change, ");
+  }
+  return warnings;
+}
+
+std::vector<Warning> CrashWarnings(const std::vector<Change>& changes) {
+  std::vector<Warning> warnings;
+  for (const Change& crash : NewCrashes(changes)) {
+    warnings.push_back(
+        {static_cast<int>(crash.new_line),
+         Concat("the change records a crash: ", HowItEnded(ParseLines({*crash.after})[0]),
+                ". A repaired node would then fail. If you do not mean that, fix the node")});
+  }
+  return warnings;
+}
+
+}  // namespace
+
+std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Change>& changes,
+                                      const Settled& settled, bool real_clock) {
+  const std::vector<Warning> early =
+      real_clock ? WritesBeforeElection(settled.script, settled.played, changes)
+                 : std::vector<Warning>();
+  std::vector<Warning> doubts =
+      Appended(Appended(settled.warnings, early), WeakenedReplies(before, settled));
+  std::set<int> requests;  // each keeps only its first warning, which is the most specific
+  std::erase_if(doubts, [&](const Warning& doubt) { return !requests.insert(doubt.line).second; });
+  return Appended(
+      Appended(Appended(WarningsOfText(before, settled.script), settled.played.warnings), doubts),
+      Appended(OvertakenRequests(settled.script, settled.played, changes),
+               Renumbered(CrashWarnings(changes), settled.text, settled.script.bytes)));
+}
+
+}  // namespace tidemark::transcript

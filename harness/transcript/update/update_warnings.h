@@ -1,0 +1,19 @@
+// Collects the warnings that a failed replay, an update and a review show.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_UPDATE_WARNINGS_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_UPDATE_WARNINGS_H_
+
+#include <vector>
+
+#include "harness/transcript/script/script.h"
+#include "harness/transcript/update/changes.h"
+#include "harness/transcript/update/settle.h"
+
+namespace tidemark::transcript {
+
+// `changes` lead from `before` to `settled.text`. The line numbers are those of `settled.script`.
+std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Change>& changes,
+                                      const Settled& settled, bool real_clock);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_UPDATE_WARNINGS_H_
