@@ -13,6 +13,7 @@
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/text/atomic_file.h"
+#include "harness/recording/open_status.h"
 #include "harness/report/page.h"
 #include "harness/report/read_replay.h"
 #include "harness/transcript/script/fill_in.h"
@@ -30,9 +31,16 @@ std::string QuoteSessionLine(const std::string& line) {
   return json.ok() ? transcript::EscapeLiteral(*json).Spaced() : line;
 }
 
+// With --match=bytes, a line with a pattern matches only a reply that is spaced as ours are.
+std::string OpenStatusIn(const std::string& line) {
+  if (line.find("\"status_ok\"") == std::string::npos) return line;
+  const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
+  return json.ok() && json->Spaced() == line ? recording::WithOpenStatus(*json).Spaced() : line;
+}
+
 void QuoteSession() {
   for (std::string line; std::getline(std::cin, line);) {
-    std::cout << QuoteSessionLine(line) << '\n' << std::flush;
+    std::cout << OpenStatusIn(QuoteSessionLine(line)) << '\n' << std::flush;
   }
 }
 

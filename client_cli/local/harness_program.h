@@ -18,7 +18,7 @@ absl::StatusOr<std::string> FindHarness();
 bool CanGetHarness();
 
 // Makes a transcript of a session, piece by piece: strings that look like patterns are written so
-// that they stand for themselves.
+// that they stand for themselves, and a status is left open for the fields of later releases.
 class SessionQuoter {
  public:
   // Each of `lines` ends with a newline. The first call starts the harness.

@@ -11,6 +11,7 @@
 #include "harness/recording/golden/golden.h"
 #include "harness/recording/golden/idle_faults.h"
 #include "harness/recording/golden/stage.h"
+#include "harness/recording/open_status.h"
 #include "harness/transcript/script/fill_in.h"
 #include "harness/transcript/script/pattern.h"
 
@@ -121,7 +122,8 @@ class Take {
     if (!caught_up_ || stage_.Now() > stated_)
       Write(AdvanceLine((stage_.Now() - stated_).ToMillis()));
     stated_ = stage_.Now();
-    for (const Json& message : heard) Write(transcript::EscapeLiteral(message).Spaced());
+    for (const Json& message : heard)
+      Write(WithOpenStatus(transcript::EscapeLiteral(message)).Spaced());
     caught_up_ = true;
   }
 

@@ -14,6 +14,7 @@
 #include "harness/recording/golden/idle_faults.h"
 #include "harness/recording/golden/stage.h"
 #include "harness/recording/message_text.h"
+#include "harness/recording/open_status.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/script/fill_in.h"
@@ -260,7 +261,7 @@ class Serializer {
       lines.push_back(Input(index));
       if (answered) {
         (*expecting)[lines.size()] = index;
-        lines.push_back(Expected(index).Spaced());
+        lines.push_back(WithOpenStatus(Expected(index)).Spaced());
       } else {
         wait(std::max(quiet_, kAskAgainAfter));
         if (request.msg_id) unanswered.push_back(UnansweredLine(request));
