@@ -29,6 +29,7 @@
 #include "cluster/virtual_world.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/process/names.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::cli {
@@ -42,6 +43,16 @@ std::string DescribeFailure(const absl::Status& status, const cluster::WorldOpti
     if (!words.empty()) ConcatTo(&text, "\n  ", node, ": ", words);
   }
   return text;
+}
+
+std::string HowToRecordWithoutClock() {
+  const char* const harness = NameOf(Program::kHarness);
+  return Concat(
+      "\n--replayable needs a node with the virtual clock. To get a transcript with any other "
+      "node,\n",
+      "leave out --replayable, and record the node itself:\n", "  --node '", harness,
+      " record --out DIR/ -- PROGRAM'\n", "After the session, run:\n  ", harness,
+      " merge --golden --node PROGRAM DIR/ >FILE");
 }
 
 void Greet(const Flags& flags, const std::vector<std::string>& nodes, bool resumed) {
@@ -121,7 +132,10 @@ int RunReplayable(const Flags& flags, const std::vector<std::string>& program,
   const Duration delay = std::exchange(options.delay, Duration::Millis(1));
   cluster::VirtualWorld world(options);
   if (absl::Status status = world.StartAndInit(options.names); !status.ok()) {
-    return CannotStart(DescribeFailure(status, options));
+    const bool may_lack_clock =
+        !flags.node.empty() && !world.follows_clock() && !absl::IsNotFound(status);
+    return CannotStart(
+        Concat(DescribeFailure(status, options), may_lack_clock ? HowToRecordWithoutClock() : ""));
   }
   world.Inject(cluster::Delay{delay}).IgnoreError();
   // The user need not find out at the end of the session.
