@@ -61,9 +61,9 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
   options.play.trace = arguments.trace;
   options.play.strict = arguments.strict;
   // By default an update compares bytes, so that what it writes passes in either mode. Other nodes
-  // than ours may format JSON in any way, and patterns cannot stand for that.
+  // than ours may format JSON in any way, and a line with a pattern cannot stand for that.
   if (arguments.update && arguments.player.match.empty() && !options.play.real_clock) {
-    options.play.match = transcript::MatchMode::kBytes;
+    options.play.match = transcript::MatchMode::kBytesIfPossible;
   }
   options.update = arguments.update;
   options.fail_on_warning = arguments.fail_on_warning;

@@ -27,6 +27,9 @@ struct Outlook {
 Outlook PlayOn(const std::string& path, const ReplayOptions& options, const Script& script,
                const Played& played);
 
+// Explains Settled::needed_line, if there is one, with the line numbers of `before`.
+std::string AdviceOnNeededLine(const std::string& before, const Settled& settled);
+
 // Returns what to do about a node that has ended where the transcript expects no such exit, or an
 // empty text.
 std::string AdviceOnExit(const Settled& settled, const std::vector<Change>& changes);

@@ -45,6 +45,7 @@ TEST_F(ReplayAdviceTest, NoUpdateIsOfferedForACrash) {
   for (const Lines& lines : {Lines{kThree, kExit}, Lines{kThree, kExit, kExitedCleanly}}) {
     EXPECT_FALSE(FailsWith(lines, "UPDATE"));
     EXPECT_TRUE(Printed("n1 exited with status 3. Fix the node")) << replayed_.text;
+    EXPECT_FALSE(Printed("the change")) << replayed_.text;
     EXPECT_FALSE(PendingOf(path_));
   }
 }
@@ -79,9 +80,10 @@ TEST_F(ReplayAdviceTest, ARefusedUpdateDescribesTheUsersFile) {
       << replayed_.text;
 }
 
-TEST_F(ReplayAdviceTest, OnlyAnExitAmongTheChangesWithholdsTheUpdateForAnOpenRequest) {
-  EXPECT_TRUE(FailsWith({kThree, kEcho, kIgnored}, "accept it with: UPDATE"));
-  EXPECT_FALSE(FailsWith({kThree, kEcho, kIgnored, kExit}, "UPDATE"));
+TEST_F(ReplayAdviceTest, OnlyAnExitAmongTheChangesWithholdsTheReviewForAnOpenRequest) {
+  options_.keep_pending = true;
+  EXPECT_TRUE(FailsWith({kThree, kEcho, kIgnored}, "To accept or refuse"));
+  EXPECT_FALSE(FailsWith({kThree, kEcho, kIgnored, kExit}, "To accept or refuse"));
   EXPECT_TRUE(Printed("n1 exited with status 3. Fix the node")) << replayed_.text;
 }
 
@@ -112,7 +114,9 @@ TEST_F(ReplayAdviceTest, AnUpdateThatCannotReachTheEndIsNeitherAdvisedNorWritten
 }
 
 TEST_F(ReplayAdviceTest, MoreTimeIsAdvisedOnlyIfItBringsAnAnswer) {
-  EXPECT_TRUE(FailsWith({kThree, kIgnored, kRemind}, "To let time pass"));
+  options_.keep_pending = true;
+  EXPECT_TRUE(FailsWith({kThree, kIgnored, kRemind}, "To accept or refuse"));
+  EXPECT_FALSE(FailsWith({kThree, kIgnored}, "To accept or refuse"));
   EXPECT_FALSE(FailsWith({kThree, kIgnored}, "UPDATE"));
   EXPECT_TRUE(FailsWith({kThree, kRemind}, "To let time pass"));
   const std::string never = R"({"never": {"src": "n1", "dest": "c1", "body": "<any>"}})";

@@ -14,6 +14,7 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/text/one_line.h"
+#include "harness/transcript/lines.h"
 #include "harness/transcript/update/changes.h"
 
 namespace tidemark::transcript {
@@ -81,6 +82,13 @@ std::string BestHint(const Script& script, const Played& played, const PlayOptio
   if (!played.run.ok() || !played.mismatch) return otherwise;
   if (!played.spelling_advice.empty()) return played.spelling_advice + "\n";
   const Mismatch& mismatch = *played.mismatch;
+  if (options.match == MatchMode::kBytes && mismatch.kind == Mismatch::Kind::kDiffers &&
+      HasPattern(std::get<Expected>(script.lines[mismatch.line].step).json)) {
+    const Json came = ParseLines({mismatch.actual})[0];
+    if (came.is_object() && came.Spaced() != mismatch.actual)
+      return "With a pattern, --match=bytes needs a reply with \": \" and \", \". Use "
+             "--match=json.\n";
+  }
   const bool is_unanswered = mismatch.kind == Mismatch::Kind::kUnanswered;
   if (is_unanswered && !otherwise.empty()) return otherwise;
   std::string hint = is_unanswered ? SilenceHint(script, mismatch) : "";

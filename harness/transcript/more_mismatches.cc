@@ -47,9 +47,8 @@ std::string HeadlineOf(std::string_view path, const Change& change, size_t count
 // Returns the message that came for each expected line of the new text, by the line's number.
 std::map<size_t, std::string> MessagesByLine(const Settled& settled) {
   std::map<size_t, std::string> messages;
-  const absl::StatusOr<Script> script = ParseScript(settled.text);
-  if (!script.ok()) return messages;
-  for (const ScriptLine& line : script->lines) {
+  const Script script = *ParseScript(settled.text);
+  for (const ScriptLine& line : script.lines) {
     const size_t next = messages.size();
     if (std::holds_alternative<Expected>(line.step) && next < settled.messages.size())
       messages[line.number] = settled.messages[next];

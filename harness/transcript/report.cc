@@ -159,7 +159,8 @@ class Reporter {
     if (actual.ok()) {
       const std::string end = expected.Find("exit") == nullptr ? HowItEnded(*actual) : "";
       if (!end.empty()) return {{TheLine().text, {}}, {mismatch_.actual, {}}, {end}};
-      Difference difference = DiffJson(expected, *actual);
+      Difference difference =
+          DiffJson(ParseLines({WithReleaseOf(*actual, expected.Spaced())})[0], *actual);
       if (!difference.fields.empty()) return difference;
     }
     Difference difference = DiffBytes(ExpectedText(TheLine()), mismatch_.actual);

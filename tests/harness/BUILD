@@ -52,6 +52,7 @@ script_tests(
         },
         end_of_input_test = {"data": CLIENT},
         flags_test = {"data": CLIENT + ["//:tools/token"]},
+        golden_promises_test = {"data": CLIENT},
         # It also limits the time for drawing.
         page_benchmark = {
             "data": STALE_READ,

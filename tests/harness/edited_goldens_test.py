@@ -104,7 +104,11 @@ class LostIndexes(GoldenCase):
 
     def test_a_capture_follows_the_old_msg_id_if_only_the_requests_are_renumbered(self):
         write, _, read = self.case(2)
-        self.assert_lost([*self.BEGIN, ask("write", 1, key="y", value=1), write, self.case(1)[1], read])
+        lines = [*self.BEGIN, ask("write", 1, key="y", value=1), write, self.case(1)[1], read]
+        self.assert_lost(lines)
+        self.assertIn("correct the in_reply_to", self.replay(1, lines, *STRICT_UPDATE))
+        lines[-2]["body"]["in_reply_to"] = 2
+        self.replay(0, lines, *STRICT_UPDATE)
 
     def test_a_read_may_ask_for_an_old_index_on_purpose(self):
         first = self.case(1)
@@ -115,6 +119,101 @@ class LostIndexes(GoldenCase):
                        ask("ryw_read", 3, key="x", last_write_index="$index")]):
             with self.subTest(lines):
                 self.replay(0, [*self.BEGIN, *lines], *STRICT_UPDATE)
+
+
+class UnusedCaptures(GoldenCase):
+    BEGIN = ONE, {"in_turn": True}
+    case = staticmethod(LostIndexes.case)
+
+    def assert_stays(self, lines, words):
+        self.assertRegex(self.replay(1, lines, *STRICT_UPDATE), words)
+        self.assertRegex(self.replay(0, lines, "--update"), words)
+        self.assertRegex(self.harness(0, "replay", "t"), words)
+
+    def test_an_update_replaces_the_capture_of_a_deleted_read_and_a_replay_only_warns(self):
+        lines = [*self.BEGIN, *self.case(1, "$index_1")[:2], *self.case(3, "$index_2", "$index_2"), reply(value=3)]
+        self.assertIn('"$index_1" is used nowhere else, so it matches any value. If', self.replay(0, lines))
+        self.replay(0, lines, *STRICT_UPDATE)
+        self.assertIsInstance(self.lines()[3]["body"]["commit_index"], int)
+        self.assertEqual(self.lines()[4:], lines[4:])
+
+    def test_a_capture_that_looks_mistyped_stays(self):
+        for name in "$idx", "$index_2":
+            self.assert_stays([*self.BEGIN, *self.case(1), reply(**{"value": name})], 'did you mean "[$]index"')
+
+    def test_a_capture_stays_if_a_later_read_sends_an_older_index(self):
+        half_renamed = self.case(3, "$index_2")
+        for between in [], self.case(5, "<any>")[:2]:
+            self.assert_stays([*self.BEGIN, *self.case(1), *half_renamed[:2], *between, half_renamed[2]],
+                              '"[$]index_2" is used nowhere else')
+        for other in {**half_renamed[2], "src": "c2"}, ask("ryw_read", 4, key="y", last_write_index="$index"):
+            self.replay(0, [*self.BEGIN, *self.case(1), *half_renamed[:2], other], *STRICT_UPDATE)
+
+    def test_a_capture_that_the_update_leaves_unused_is_replaced_at_once_with_a_warning(self):
+        lines = [ONE, ask("echo", 1, echo=1), reply(echo="$same"), ask("echo", 2, echo=2), reply(echo="$same")]
+        self.assertIn('with the change, "$same" is used nowhere else', self.replay(0, lines, "--update"))
+        self.assertEqual(self.lines()[2::2], [reply(echo=1), reply(echo=2)])
+
+    def test_a_capture_stays_if_its_value_varies(self):
+        node = self.node(VARIANT % "def reply(self, r, **body): super().reply(r, **body, id=__import__('os').getpid())")
+        lines = [ONE, OLD, reply(id="$id")]
+        self.assertIn("used nowhere else", self.replay(0, lines, "--update", node))
+        self.assertEqual(self.lines(), lines)
+
+
+class NeededLines(GoldenCase):
+    def test_an_update_names_the_line_that_it_cannot_remove(self):
+        _, acknowledgement, read = LostIndexes.case(1)
+        lines = [ONE, ECHO, reply(type="echo_ok", in_reply_to=9), acknowledgement, read]
+        self.assertIn("line 4, which answers no request", self.replay(1, lines, "--update"))
+        self.assertEqual(self.lines(), lines)
+
+    def test_an_update_does_not_remove_all_expected_lines(self):
+        lines = [ONE, reply(type="echo_ok", in_reply_to=9)]
+        self.assertIn("would remove all expected lines", self.replay(1, lines, "--update"))
+        self.assertEqual(self.lines(), lines)
+
+    def test_a_review_does_not_accept_only_the_removal_of_a_line_that_moves(self):
+        lines = [THREE, OLD, WAIT, ECHO, reply(type="echo_ok"), reply(type="write_ok", commit_index="$index"),
+                 ask("ryw_read", 2, key="x", last_write_index="$index"), reply(value="old")]
+        for keys in "ra", "rs":
+            self.replay(1, lines)
+            with Terminal([HARNESS, "review"], cwd=self.folder) as terminal:
+                for key in keys:
+                    terminal.until("q quit")
+                    terminal.press(key)
+                terminal.until("would make it invalid")
+                terminal.until_closed()
+            self.assertEqual(self.lines(), lines)
+
+    def test_an_explicit_match_of_bytes_names_the_spacing_as_the_cause(self):
+        node = self.node(VARIANT % "def send(self, dest, body): print(__import__('json').dumps("
+                         "{'src': self.name, 'dest': dest, 'body': body}, separators=(',', ':')), flush=True)")
+        for flags in [], ["--update"]:
+            said = self.replay(1, [ONE, OLD, reply(type="write_ok")], node, "--match=bytes", *flags)
+            self.assertIn("Use --match=json", said)
+
+
+class Releases(GoldenCase):
+    STATUS = ask("status")
+    EARLIER = reply(type="status_ok", version="0.1.20")
+
+    def test_the_release_number_of_a_status_matches_any_other(self):
+        self.replay(0, [ONE, self.STATUS], "--update")
+        lines = self.lines()
+        lines[-1]["body"]["version"] = "0.1.20"
+        for flag in "--match=json", "--match=bytes", "--update":
+            self.replay(0, lines, flag)
+            self.assertEqual(self.lines(), lines)
+        lines[-1]["body"]["term"] = 99
+        self.assertNotIn("body.version", self.replay(1, lines))
+        self.replay(0, [ONE, self.STATUS, ECHO, {"any_order": True}, reply(type="echo_ok"), self.EARLIER])
+
+    def test_any_other_version_must_be_the_same(self):
+        self.replay(1, [ONE, self.STATUS, reply(type="status_ok", version="old")])
+        status = self.EARLIER["body"]
+        self.replay(1, [ONE, ask("echo", echo={**status, "version": "0.2.0"}), reply(echo=status)])
+        self.replay(0, [ONE, {"never": self.EARLIER}, self.STATUS, self.EARLIER])
 
 
 class BrokenNodes(GoldenCase):

@@ -141,7 +141,8 @@ class EditedSessions(HarnessCase):
                     self.assertEqual(list(untied_reads(lines)), [], lines)
                 else:
                     self.assertEqual(lines, files[name], said)
-                    self.assertRegex(said, rf"{name}.jsonl:\d+: (warning: |\$\w+ has no value)")
+                    report = said.split(f"FAILED  edited/{name}.jsonl")[1].split("\nFAILED  ")[0]
+                    self.assertRegex(report, r":\d+: (warning: |\$\w+ has no value)|Other lines depend on line")
                     self.assertNotRegex(name, r"^(captures_.*|ryw)_insert_\d", said)
         self.assertIn("under a new name", said)
 
@@ -169,6 +170,13 @@ class EditedSessions(HarnessCase):
         run(CLIENT, "--replayable", node, "--timeout-ms=60000", "-c", f"record t.jsonl; {SESSIONS['redirect']}", cwd=self.folder)
         self.assertIn('"type":"ryw_read_ok"', self.file.read_text())
         self.harness(0, "replay", node, "--match=bytes", "--fail-on-warning", "t")
+
+    def test_a_node_without_the_virtual_clock_is_shown_another_way_to_record(self):
+        def failure(node):
+            return run(CLIENT, "--replayable", "--node", node, "-c", "write x 1", status=3).stderr
+
+        self.assertRegex(failure(TOP / "examples/ryw_nodes/right.py"), "(?s)harness record .*merge --golden")
+        self.assertNotIn("merge", failure("/no/such/node"))
 
     def test_an_interrupted_recording_keeps_its_numbers(self):
         with Terminal([CLIENT, "--replayable", "--node", NODE, "--timeout-ms=60000"], cwd=self.folder,

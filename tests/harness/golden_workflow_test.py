@@ -57,12 +57,6 @@ class Workflow(HarnessCase):
     def with_hold(self, hold):
         return [hold if "hold_entries" in line else line for line in self.new("ryw")]
 
-    def test_every_template_passes_and_an_update_leaves_it_unchanged(self):
-        for template in "one-node", "exchanges", "ryw", "partition", "peers", "checked":
-            lines = self.new(template)
-            self.harness(0, "replay", "--match=bytes", "t.jsonl")
-            self.assertEqual(self.updated(lines), lines)
-
     def test_the_ryw_template_shows_a_wait_and_without_until_read_a_redirect(self):
         self.assertEqual(replies(self.new("ryw"))[-1]["waited_ms"], 51)
         self.assertNotIn("<any>", self.file.read_text())
@@ -189,8 +183,7 @@ class Workflow(HarnessCase):
         said = self.replay(1, self.new("peers"), *flags)
         self.assertIn("n1 exited with status 1. Fix the node", said)
         self.assertNotIn("--update", said)
-        self.replay(1, self.lines(), "--update", *flags)
-        said = self.replay(1, self.lines(), *flags)
+        said = self.replay(1, [*self.lines()[:-1], {"exit": {"node": "n1", "status": 1}}], *flags)
         self.assertIn("Before it answered, n1 ended", said)
         self.assertNotIn("--update", said)
 

@@ -19,12 +19,12 @@ size_t HashBelow(size_t place, std::string_view text) {
 }
 
 // Calls `take` with each scalar, and a hash of the scalar and its keys. Positions in lists are left
-// out of the hash, because a list may be in any order.
+// out of the hash, because a list may be in any order. So are versions, which may differ (match.h).
 void ForEachScalar(const Json& value, size_t place,
                    const std::function<void(const Json&, size_t hash)>& take) {
   if (value.is_object()) {
     for (const auto& [key, member] : value.members())
-      ForEachScalar(member, HashBelow(place, key), take);
+      if (key != "version") ForEachScalar(member, HashBelow(place, key), take);
   } else if (value.is_array()) {
     for (const Json& item : value.items()) ForEachScalar(item, place, take);
   } else {

@@ -42,7 +42,8 @@ std::vector<size_t> Comparer::PairUp(const std::vector<size_t>& lines,
   const std::vector<Json> jsons = ParseLines({actual.begin(), actual.end()});
   const auto matches = [&](size_t line, size_t message) {
     Captures captures = CapturesIn(JsonOf(lines[line]), captures_);
-    if (mode_ == MatchMode::kBytes) return Compare(lines[line], actual[message], &captures);
+    if (mode_ != MatchMode::kJson || actual[message].find("status_ok") != std::string::npos)
+      return Compare(lines[line], actual[message], &captures);
     return SameJson(JsonOf(lines[line]), jsons[message], &captures);
   };
   const auto may_replace = [&](size_t line, size_t message) {

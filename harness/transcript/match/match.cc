@@ -13,6 +13,7 @@
 #include "common/text/text_file.h"
 #include "harness/transcript/match/assign.h"
 #include "harness/transcript/match/member_index.h"
+#include "harness/transcript/script/regex.h"
 
 namespace tidemark::transcript {
 
@@ -72,13 +73,13 @@ bool SameMember(const Json* expected, const Json* actual, std::string_view membe
 }
 
 bool MatchesBytes(std::string_view expected, const Json& json, std::string_view actual,
-                  Captures* captures) {
+                  MatchMode mode, Captures* captures) {
   const bool may_have_patterns = expected.find("\"<") != std::string_view::npos ||
                                  expected.find("\"$") != std::string_view::npos;
   if (!may_have_patterns || !HasPattern(json)) return expected == actual;
   absl::StatusOr<Json> parsed = json::ParseJson(actual, json::kNestedLimits);
-  if (!parsed.ok() || parsed->Spaced() != actual || !SameJson(json, *parsed, captures))
-    return false;
+  if (!parsed.ok() || !SameJson(json, *parsed, captures)) return false;
+  if (parsed->Spaced() != actual) return mode == MatchMode::kBytesIfPossible;
   return WithPatterns(json, *std::move(parsed), captures).Spaced() == expected;
 }
 
@@ -99,7 +100,25 @@ Json OpenWithPatterns(const Json& expected, Json actual, Captures* captures) {
   return Json::Object(std::move(members));
 }
 
+// Returns the release number of a status_ok, in quotation marks; otherwise an empty text.
+std::string ReleaseIn(const Json& message) {
+  const Json* const body = message.Find("body");
+  const Json* const version = body == nullptr ? nullptr : body->Find("version");
+  static const Regex* const kRelease = new Regex(R"("[0-9]+\.[0-9]+\.[0-9]+")");
+  if (version == nullptr || body->Find("type") == nullptr) return "";
+  const bool is_status = *body->Find("type") == Json::String("status_ok");
+  return is_status && kRelease->Matches(version->Spaced()) ? version->Spaced() : "";
+}
+
 }  // namespace
+
+std::string WithReleaseOf(const Json& other, std::string line) {
+  const std::string release = ReleaseIn(other);
+  if (release.empty()) return line;
+  const std::string own = ReleaseIn(json::ParseJson(line, json::kNestedLimits).value_or(Json()));
+  const size_t at = line.find(own, line.find("\"version\""));
+  return own.empty() || at == line.npos ? line : line.replace(at, own.size(), release);
+}
 
 bool IsOpen(const Json& expected) {
   const Json* further = expected.Find(kFurther);
@@ -123,8 +142,9 @@ bool SameJson(const Json& expected, const Json& actual, Captures* captures) {
 bool Matches(std::string_view expected, const Json& json, std::string_view actual, MatchMode mode,
              Captures* captures) {
   actual = WithoutLastBlanks(actual);  // no line of a transcript has them
-  if (mode == MatchMode::kBytes) return MatchesBytes(expected, json, actual, captures);
-  absl::StatusOr<Json> parsed = json::ParseJson(actual, json::kNestedLimits);
+  const std::string came = WithReleaseOf(json, std::string(actual));
+  if (mode != MatchMode::kJson) return MatchesBytes(expected, json, came, mode, captures);
+  absl::StatusOr<Json> parsed = json::ParseJson(came, json::kNestedLimits);
   return parsed.ok() && SameJson(json, *parsed, captures);
 }
 

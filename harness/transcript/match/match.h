@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_MATCH_MATCH_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_MATCH_MATCH_H_
 
+#include <string>
 #include <string_view>
 
 #include "common/json/json.h"
@@ -14,8 +15,13 @@ namespace tidemark::transcript {
 //
 // In both modes an expected string may be a pattern (pattern.h), and an expected object with the
 // member "...": "<any>" may have further members. (In kBytes, what is compared with such a line
-// must be spelled as nodes spell, with ": " and ", ".)
-enum class MatchMode { kJson, kBytes };
+// must be spelled as nodes spell, with ": " and ", ". kBytesIfPossible compares any other spelling
+// with such a line as JSON.)
+enum class MatchMode { kJson, kBytes, kBytesIfPossible };
+
+// If both messages are a status_ok with a version such as "1.2.3", returns `line` with the version
+// of `other`. So Matches accepts a status of any release.
+std::string WithReleaseOf(const json::Json& other, std::string line);
 
 // Returns whether the expected object has the member "...": "<any>", which stands for any further
 // members.

@@ -169,6 +169,7 @@ struct Warning {
   // A second line, if the text names one. The text has "$0" in place of its number, so that both
   // lines can be renumbered.
   int cited_line = 0;
+  std::string spare_capture = {};  // if it is about an unused capture that does not look mistyped
 };
 
 struct Script {

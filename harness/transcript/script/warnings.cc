@@ -24,6 +24,14 @@ using Warnings = std::vector<Warning>;
 // For each capture's name, the line of each of its occurrences.
 using Occurrences = std::map<std::string, std::vector<const ScriptLine*>>;
 
+// Returns what $index_1 and $index_2 have in common: their stem, and the key in front of them.
+std::string SeriesOf(const std::string& name, const std::string& line) {
+  const size_t key_end = line.rfind('"', line.find(Concat("\"$", name, "\"")) - 1);
+  const size_t key = line.rfind('"', key_end - 1) + 1;
+  return Concat(line.substr(key, key_end - key), " ",
+                name.substr(0, name.find_last_not_of("_0123456789") + 1));
+}
+
 // Allows more errors than DidYouMean, because names get abbreviated, such as $index to $idx.
 std::string SuggestCapture(const std::string& name, const Occurrences& captures) {
   constexpr size_t kMaxName = 32;
@@ -35,6 +43,8 @@ std::string SuggestCapture(const std::string& name, const Occurrences& captures)
     const size_t errors = TypingErrors(name, other);
     if (errors == 0 || errors >= fewest || 2 * errors > std::max(name.size(), other.size()))
       continue;
+    const ScriptLine& own = *captures.at(name)[0];
+    if (lines[0] == &own || SeriesOf(other, lines[0]->text) == SeriesOf(name, own.text)) continue;
     fewest = errors;
     suggestion = Concat(" (did you mean \"$", other, "\"?)");
   }
@@ -57,10 +67,11 @@ void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
   for (const auto& [name, lines] : captures) {
     if (lines.size() > 1 || !std::holds_alternative<Expected>(lines[0]->step)) continue;
     comparisons += captures.size();
-    warnings->push_back(
-        {lines[0]->number, Concat("\"$", name, "\" is used nowhere else, so it matches any value",
-                                  comparisons <= 10'000 ? SuggestCapture(name, captures) : "",
-                                  R"(. If you mean any value, write "<any>")")});
+    const std::string suggestion = comparisons <= 10'000 ? SuggestCapture(name, captures) : "";
+    warnings->push_back({lines[0]->number,
+                         Concat("\"$", name, "\" is used nowhere else, so it matches any value",
+                                suggestion, R"(. If you mean any value, write "<any>")"),
+                         0, suggestion.empty() ? name : ""});
   }
 }
 

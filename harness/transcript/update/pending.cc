@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/process/workspace_path.h"
 #include "common/text/text_file.h"
@@ -312,6 +313,14 @@ absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisio
     if (decisions[i] != Decision::kRefuse) kept.push_back(changes[i]);
   }
   const std::string text = ApplyChanges(*now, accepted);
+  for (const std::string& version : {text, ApplyChanges(*now, kept)}) {
+    const absl::Status invalid = ParseScript(version).status();
+    if (invalid.ok() || !ParseScript(*now).ok()) continue;
+    return absl::FailedPreconditionError(
+        Concat(pending.transcript,
+               " was not updated, because these changes would make it invalid at line ",
+               MessageOf(invalid)));
+  }
   if (text != *now) {
     absl::Status status = WriteFileAtomically(pending.transcript, text);
     if (!status.ok()) return status;

@@ -56,7 +56,8 @@ enum class Decision { kAccept, kRefuse, kSkip };
 
 // Writes the accepted changes into the transcript and keeps those that were skipped. There is one
 // decision for each of FindChanges(pending.before, pending.after). Errors: those of ReadUnchanged,
-// unless all changes are refused; what the system reports.
+// unless all changes are refused; FailedPrecondition if the transcript would become invalid; what
+// the system reports.
 absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisions);
 
 }  // namespace tidemark::transcript

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "common/base/concat.h"
-#include "common/base/status_text.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/update/changes.h"
 #include "harness/transcript/update/doubts.h"
@@ -52,10 +51,22 @@ int MaxRounds(const std::string& text, const PlayOptions& options) {
 // came in a run, too.
 std::string Tolerant(const Script& played, std::string rewritten, bool seen) {
   absl::StatusOr<Script> script = ParseScript(rewritten);
-  if (!script.ok()) return rewritten;  // the next round reports it
   if (seen) script = ParseScript(InCommon(played, *script));
   if (script.ok()) script = ParseScript(LeaveNumbersOpen(played, *script));
-  return script.ok() ? LeaveOrderOpen(played, *script) : rewritten;
+  if (script.ok()) script = ParseScript(LeaveOrderOpen(played, *script));
+  return script.ok() ? script->bytes : rewritten;
+}
+
+// If the changes make `after` invalid, for example because a capture loses its value, takes back
+// the first harmful change and all later ones. Returns the number of that change's line, or 0.
+int KeepValid(const std::string& before, std::string* after) {
+  if (ParseScript(*after).ok()) return 0;
+  const std::vector<Change> changes = FindChanges(before, *after);
+  const auto harmful = std::ranges::partition_point(changes, [&](const Change& change) {
+    return ParseScript(ApplyChanges(before, {changes.data(), &change + 1})).ok();
+  });
+  *after = ApplyChanges(before, {changes.begin(), harmful});
+  return LineMap(before, *after)(static_cast<int>(harmful->line));
 }
 
 // Returns a line that is only in `after`.
@@ -102,6 +113,7 @@ std::vector<std::string> MessagesOf(const Played& played) {
 }  // namespace
 
 absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confirmations) {
+  const PlayOptions as_replay = options;
   options.tolerant = options.skips_orphans = true;
   const std::string original = text;
   bool seen = false;
@@ -111,11 +123,7 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
   int removals = 0;
   for (int rounds = MaxRounds(text, options), passed = 0; rounds >= 0;) {
     absl::StatusOr<Script> script = ParseScript(text);
-    if (!script.ok() && text == original) return script.status();
-    if (!script.ok()) {
-      return absl::InvalidArgumentError(
-          Concat(" the updated file would be invalid at its line ", MessageOf(script.status())));
-    }
+    if (!script.ok()) return script.status();
     Played played = Play(*script, options);
     if (const std::optional<size_t> line = Flooded(*script, played.blocks)) {
       return absl::UnavailableError(
@@ -133,7 +141,17 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
       messages = MessagesOf(played);
       if (options.real_clock) reads.Add(*script, played, changed);
       last = std::exchange(text, std::move(rewritten.text));
+      const int needed_line = KeepValid(last, &text);
+      const bool is_stuck = needed_line != 0 || (changed && text == last);
       if (changed && options.real_clock) text = Tolerant(*script, std::move(text), seen);
+      if (is_stuck) {  // a replay stops at the line that cannot be changed, and so shows the cause
+        Settled stuck{.text = text,
+                      .script = *ParseScript(text),
+                      .messages = messages,
+                      .needed_line = needed_line};
+        stuck.played = Play(stuck.script, as_replay);
+        if (stuck.played.mismatch) return stuck;
+      }
       // Without a line that waited in vain, everything else happens earlier.
       seen = rewritten.removed <= rewritten.added;
     }

@@ -1,9 +1,15 @@
 #include "harness/transcript/update/update.h"
 
+#include <algorithm>
 #include <filesystem>
+#include <map>
+#include <optional>
+#include <set>
 #include <system_error>
+#include <utility>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/one_line.h"
@@ -12,11 +18,13 @@
 #include "harness/transcript/files.h"
 #include "harness/transcript/hints.h"
 #include "harness/transcript/judge.h"
+#include "harness/transcript/match/pairing.h"
 #include "harness/transcript/update/changes.h"
 #include "harness/transcript/update/line_diff.h"
 #include "harness/transcript/update/pending.h"
 #include "harness/transcript/update/settle.h"
 #include "harness/transcript/update/update_warnings.h"
+#include "harness/transcript/update/weakening.h"
 #include "harness/transcript/warning_list.h"
 
 namespace tidemark::transcript {
@@ -30,38 +38,77 @@ class Updater {
     const absl::StatusOr<Script> original = ParseScript(before);
     if (!original.ok()) return judge_.Unreadable(original.status());
     absl::StatusOr<Settled> settled = Settle(before, options_.play, options_.confirmations);
-    if (absl::IsUnavailable(settled.status())) {
+    if (!settled.ok())
       return {Verdict::kMismatch, OneLine(Concat(path_, ": ", MessageOf(settled.status()))) + "\n"};
-    }
-    if (!settled.ok()) return judge_.Unreadable(settled.status());
     const Script& script = settled->script;
     const std::vector<Change> changes = FindChanges(before, settled->text);
-    const std::vector<Warning> warnings =
+    std::vector<Warning> warnings =
         WarningsOfUpdate(*original, changes, *settled, options_.play.real_clock);
-    const bool refuses = options_.fail_on_warning && !warnings.empty() && settled->text != before;
-    if (!settled->finished || refuses) return Refuse(*original, changes, warnings, &*settled);
-    if (settled->text != before && WasEdited(before, settled->text)) {
+    if (!Passes(*settled)) return Refuse(before, changes, warnings, &*settled);
+    const std::string text = WithoutSpareCaptures(*original, *settled, &warnings);
+    if (options_.fail_on_warning && !warnings.empty() && text != before)
+      return Refuse(before, changes, warnings, &*settled);
+    if (text != before && WasEdited(before, text)) {
       return {Verdict::kMismatch,
               Concat(OneLine(path_), " has been changed since the update began, so it was not ",
                      "updated. Run the update again.\n")};
     }
-    Replayed replayed = Write(before, settled->text, script, settled->played);
-    judge_.AddWarnings(Renumbered(warnings, script.bytes, settled->text), &replayed);
+    Replayed replayed = Write(before, text, script, settled->played);
+    judge_.AddWarnings(Renumbered(warnings, script.bytes, text), &replayed);
     return replayed;
   }
 
  private:
+  static bool Passes(const Settled& settled) {
+    return settled.finished && !settled.played.mismatch &&
+           (settled.script.expects || settled.played.checked);
+  }
+
+  // Replaces the unused captures, and drops the warnings about those that the user has left unused.
+  // A capture stays if a read misses the index of its write, because nothing else warns of that.
+  std::string WithoutSpareCaptures(const Script& original, const Settled& settled,
+                                   std::vector<Warning>* warnings) const {
+    const std::set<size_t> missed = WritesAheadOfReads(settled.played);
+    const std::map<size_t, size_t> requests = PairReplies(settled.script).requests;
+    std::map<std::string, std::string> values;
+    std::vector<Warning> left;
+    for (const Warning& warning : *warnings) {
+      const std::string name = "$" + warning.spare_capture;
+      const std::optional<json::Json> value = ValueOf(name, settled.played.last_captures);
+      const auto request = requests.find(warning.line - 1);
+      if (!value || (request != requests.end() && missed.contains(request->second))) {
+        left.push_back(warning);
+        continue;
+      }
+      values[Concat("\"", name, "\"")] =
+          options_.play.real_clock ? R"("<any>")" : EscapeLiteral(*value).Spaced();
+      if (std::ranges::count(original.warnings, warning.spare_capture, &Warning::spare_capture) ==
+          0)
+        left.push_back(
+            {warning.line, Concat("with the change, \"", name, "\" is used nowhere else, ",
+                                  "so it is replaced. Check the line that has used it")});
+    }
+    if (values.empty()) return settled.text;
+    const absl::StatusOr<Settled> again =
+        Settle(absl::StrReplaceAll(settled.text, values), options_.play, options_.confirmations);
+    if (!again.ok() || !Passes(*again)) return settled.text;  // one of the values varies
+    *warnings = std::move(left);
+    return again->text;
+  }
+
   // Reports why the update was not written, in terms of the file that the user still has.
-  Replayed Refuse(const Script& original, const std::vector<Change>& changes,
+  Replayed Refuse(const std::string& before, const std::vector<Change>& changes,
                   const std::vector<Warning>& warnings, Settled* settled) const {
-    NumberAsIn(original.bytes, settled);
-    Script& script = settled->script;
+    NumberAsIn(before, settled);
+    const Script& script = settled->script;
     const Played& played = settled->played;
-    script.expects |= original.expects;
     Replayed replayed = judge_.Run(script, played);
+    if (settled->finished && !played.mismatch && !Passes(*settled) && !changes.empty())
+      replayed.text.insert(0, "The update would remove all expected lines, with this result:\n");
+    replayed.text += Paragraph(AdviceOnNeededLine(before, *settled));
     replayed.text +=
         judge_.Hint(script, played, played.mismatch ? AdviceOnExit(*settled, changes) : "");
-    judge_.AddWarnings(Renumbered(warnings, script.bytes, original.bytes), &replayed);
+    judge_.AddWarnings(Renumbered(warnings, script.bytes, before), &replayed);
     ConcatTo(&replayed.text, OneLine(path_), " was not updated.\n");
     return replayed;
   }
@@ -74,13 +121,13 @@ class Updater {
     return !now.ok() || (*now != before && *now != after);
   }
 
-  // Writes the updated file, and reports what has changed and what is still wrong.
+  // Writes the updated file, and reports what has changed.
   Replayed Write(const std::string& before, const std::string& text, const Script& script,
                  const Played& played) const {
     Replayed replayed = judge_.Run(script, played);
-    std::string hint = judge_.Hint(script, played);
-    if (hint.empty() && AddsError(FindChanges(before, text)))
-      hint = Paragraph(HoldHint(script, script.lines.size()));
+    const std::string hint = AddsError(FindChanges(before, text))
+                                 ? Paragraph(HoldHint(script, script.lines.size()))
+                                 : "";
     replayed.text += hint.empty() && text != before ? RaceHint(played) : hint;
     if (options_.keep_pending) ForgetPending(path_);
     if (text == before) return replayed;

@@ -151,12 +151,14 @@ TEST_F(ReplayTest, AnUpdateLetsTimeRunOnUntilAllIsAnswered) {
           R"({"src": "n1", "dest": "c1", "body": {"type": "remind_ok", "in_reply_to": 3, "msg_id": 2, "echo": 1, "at_ms": 50}})"}));
 }
 
-TEST_F(ReplayTest, AnUpdateSaysWhatIsNotAnsweredAndWritesTheRest) {
+TEST_F(ReplayTest, AnUpdateSaysWhatIsNotAnsweredAndWritesNothing) {
   options_.update = true;
   const std::string nobody =
       R"({"src": "c1", "dest": "n1", "body": {"type": "ask", "msg_id": 2, "peer": "n9", "echo": "q"}})";
   EXPECT_EQ(Play({kThree, nobody, kEcho}), Verdict::kMismatch);
-  EXPECT_TRUE(Printed(":2: this request is not answered") && Printed("updated ")) << replayed_.text;
+  EXPECT_TRUE(Printed(":2: this request is not answered") && Printed("was not updated"))
+      << replayed_.text;
+  EXPECT_EQ(Split(*ReadWholeFile(path_)), (Lines{kThree, nobody, kEcho}));
   EXPECT_FALSE(Printed("To let time pass")) << "an update has done that: " << replayed_.text;
   options_.update = false;
   EXPECT_EQ(
@@ -183,6 +185,11 @@ TEST_F(ReplayTest, TimeDoesNotRunOnWhereAPeerThatIsPlayedWasSpokenTo) {
   const std::string one = R"({"start": ["n1"], "nodes": ["n1", "n2"]})";
   EXPECT_EQ(Play({one, kAsk, kRemind}), Verdict::kMismatch);
   EXPECT_TRUE(Printed("This transcript plays n2.")) << replayed_.text;
+  options_.update = false;
+  options_.keep_pending = true;
+  EXPECT_EQ(Play({one, kAsk, kRemind}), Verdict::kMismatch);
+  EXPECT_TRUE(Printed("To accept or refuse the changes")) << replayed_.text;
+  ASSERT_EQ(Decide(PendingOf(path_).value_or(Pending()), {Decision::kAccept}), absl::OkStatus());
   EXPECT_EQ(
       Split(*ReadWholeFile(path_)),
       (Lines{

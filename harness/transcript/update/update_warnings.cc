@@ -38,18 +38,21 @@ std::vector<Warning> CrashWarnings(const std::vector<Change>& changes) {
 }  // namespace
 
 std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Change>& changes,
-                                      const Settled& settled, bool real_clock) {
+                                      const Settled& settled, bool real_clock, bool is_offered) {
   const std::vector<Warning> early =
       real_clock ? WritesBeforeElection(settled.script, settled.played, changes)
                  : std::vector<Warning>();
-  std::vector<Warning> doubts =
-      Appended(Appended(settled.warnings, early), WeakenedReplies(before, settled));
+  std::vector<Warning> doubts = Appended(settled.warnings, early);
+  std::vector<Warning> of_text = Renumbered(before.warnings, before.bytes, settled.script.bytes);
+  if (is_offered) {
+    doubts = Appended(doubts, WeakenedReplies(before, settled));
+    of_text = Appended(WarningsOfText(before, settled.script),
+                       Renumbered(CrashWarnings(changes), settled.text, settled.script.bytes));
+  }
   std::set<int> requests;  // each keeps only its first warning, which is the most specific
   std::erase_if(doubts, [&](const Warning& doubt) { return !requests.insert(doubt.line).second; });
-  return Appended(
-      Appended(Appended(WarningsOfText(before, settled.script), settled.played.warnings), doubts),
-      Appended(OvertakenRequests(settled.script, settled.played, changes),
-               Renumbered(CrashWarnings(changes), settled.text, settled.script.bytes)));
+  return Appended(Appended(of_text, settled.played.warnings),
+                  Appended(doubts, OvertakenRequests(settled.script, settled.played, changes)));
 }
 
 }  // namespace tidemark::transcript

@@ -11,8 +11,10 @@
 namespace tidemark::transcript {
 
 // `changes` lead from `before` to `settled.text`. The line numbers are those of `settled.script`.
+// Unless the changes are offered to the user, no warning speaks of them.
 std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Change>& changes,
-                                      const Settled& settled, bool real_clock);
+                                      const Settled& settled, bool real_clock,
+                                      bool is_offered = true);
 
 }  // namespace tidemark::transcript
 

@@ -83,6 +83,14 @@ const Json& FieldOf(const Json& message, std::string_view name) {
   return field == nullptr ? kNull : *field;
 }
 
+// Returns 0 if the message has no commit_index.
+int64_t CommitIndexOf(const Json& message) {
+  if (FieldOf(message, "commit_index").is_null()) return 0;
+  const Json body = cluster::NormalizeReply(*message.Find("body"));
+  const Json* const index = body.Find("commit_index");
+  return index != nullptr && index->is_number() ? index->AsInt64().value_or(0) : 0;
+}
+
 // The expected lines of one version that acknowledge a write. They are found by their position,
 // because an edit may have left them with the in_reply_to of another request.
 class Acknowledgements {
@@ -131,10 +139,8 @@ bool SendsCaptureOf(const Json& acknowledgement, const Json& read) {
 // least as large as its commit_index.
 bool AreTied(const Json& acknowledgement, const Json& read) {
   if (SendsCaptureOf(acknowledgement, read)) return true;
-  const Json body = cluster::NormalizeReply(*acknowledgement.Find("body"));
-  const Json* const index = body.Find("commit_index");
-  return index != nullptr && index->is_number() && index->AsInt64() &&
-         NeededIndex(*read.Find("body")) >= index->AsInt64();
+  const int64_t index = CommitIndexOf(acknowledgement);
+  return index > 0 && NeededIndex(*read.Find("body")) >= index;
 }
 
 // Returns false if the change of an expected line breaks that line's tie to the read. If no tie
@@ -167,71 +173,97 @@ std::vector<Json> KeysReadBy(const Json& request) {
   return type == Json::String("batch_read") && keys.is_array() ? keys.items() : std::vector<Json>();
 }
 
+struct AcknowledgedWrite {
+  size_t line = 0;  // of the request
+  int64_t index = 0;
+  Json msg_id;
+};
+
+// Calls `take(line, request, writes)` for each key of each read, with the writes of that key which
+// the read's client has sent before. `take` may remove writes.
+template <typename Take>
+void ForEachRead(const Played& played, const Take& take) {
+  std::map<std::pair<std::string, std::string>, std::vector<AcknowledgedWrite>> writes;
+  for (const RoundTrip& trip : played.round_trips) {
+    const std::vector<Json> messages = ParseLines({trip.request, trip.reply});
+    const Json& request = messages[0];
+    const Json* const client = request.Find("src");
+    if (client == nullptr) continue;
+    if (const int64_t index = CommitIndexOf(messages[1]); index > 0) {
+      for (const Json& key : KeysWrittenBy(request))
+        writes[{client->Canonical(), key.Canonical()}].push_back(
+            {trip.line, index, FieldOf(request, "msg_id")});
+    }
+    for (const Json& key : KeysReadBy(request))
+      take(trip.line, request, writes[{client->Canonical(), key.Canonical()}]);
+  }
+}
+
 // Returns a text for each read whose index is now below that of its client's last write of the
 // key, although `before` has tied the two together; by the index of its line in `settled.script`.
 std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script& after,
                                               const Settled& settled) {
-  struct Write {
-    size_t position = 0;  // in RequestLines
-    int64_t index = 0;
-    std::string msg_id;
-  };
   const std::vector<size_t> requests = RequestLines(settled.script);
   const Acknowledgements old_lines(before), new_lines(after);
-  std::map<std::pair<std::string, std::string>, Write> last_writes;  // by client and key
   std::map<size_t, std::string> lost;
-  for (const RoundTrip& trip : settled.played.round_trips) {
-    const std::vector<Json> messages =
-        ParseLines({trip.request, trip.reply, settled.script.lines[trip.line].text});
-    const Json &request = messages[0], &reply = messages[1], &typed = messages[2];
-    const Json* const client = request.Find("src");
-    if (client == nullptr) continue;
-    const size_t position = std::ranges::lower_bound(requests, trip.line) - requests.begin();
-    if (!FieldOf(reply, "commit_index").is_null()) {
-      const Json body = cluster::NormalizeReply(*reply.Find("body"));
-      const Json* const index = body.Find("commit_index");
-      if (index != nullptr && index->is_number() && index->AsInt64() > 0) {
-        for (const Json& key : KeysWrittenBy(request)) {
-          last_writes[{client->Canonical(), key.Canonical()}] = {
-              position, index->AsInt64().value_or(0), FieldOf(request, "msg_id").Canonical()};
-        }
-      }
-    }
-    for (const Json& key : KeysReadBy(request)) {
-      const auto last = last_writes.find({client->Canonical(), key.Canonical()});
-      const int64_t sent = NeededIndex(*request.Find("body")).value_or(0);
-      if (last == last_writes.end() || sent >= last->second.index) continue;
-      const Write& write = last->second;
-      const std::vector<const Json*> olds = old_lines.Between(write.position, position, *client);
-      const auto keeps_tie = [&](const Json* old, const Json* now) {
-        return KeepsTie(old, now, typed);
-      };
-      if (std::ranges::none_of(olds, [&](const Json* line) { return AreTied(*line, typed); }) ||
-          std::ranges::equal(olds, new_lines.Between(write.position, position, *client), keeps_tie))
-        continue;
-      lost[trip.line] = Concat(
-          "with the change, this read sends the index ", sent, ", but its client's last write of ",
-          "that key (msg_id ", write.msg_id, ") has the index ", write.index, ", so the read no ",
-          "longer has to see that write. Capture the write's commit_index under a new name, and ",
-          "send that name with this read");
-    }
-  }
+  ForEachRead(settled.played, [&](size_t line, const Json& read, const auto& writes) {
+    const int64_t sent = NeededIndex(*read.Find("body")).value_or(0);
+    if (writes.empty() || sent >= writes.back().index) return;
+    const AcknowledgedWrite& write = writes.back();
+    const Json typed = ParseLines({settled.script.lines[line].text})[0];
+    const size_t from = std::ranges::lower_bound(requests, write.line) - requests.begin();
+    const size_t to = std::ranges::lower_bound(requests, line) - requests.begin();
+    const std::vector<const Json*> olds = old_lines.Between(from, to, *read.Find("src"));
+    const auto tied =
+        std::ranges::find_if(olds, [&](const Json* old) { return AreTied(*old, typed); });
+    const auto keeps_tie = [&](const Json* old, const Json* now) {
+      return KeepsTie(old, now, typed);
+    };
+    if (tied == olds.end() ||
+        std::ranges::equal(olds, new_lines.Between(from, to, *read.Find("src")), keeps_tie))
+      return;
+    const Json& answered = FieldOf(**tied, "in_reply_to");
+    lost[line] =
+        Concat("with the change, this read sends the index ", sent,
+               ", but its client's last write of ", "that key (msg_id ", write.msg_id.Canonical(),
+               ") has the index ", write.index, ", so the read no longer has to see that write. ",
+               answered.is_number() && answered != write.msg_id
+                   ? "If you have renumbered requests, correct the in_reply_to of their replies. "
+                     "Else capture"
+                   : "Capture",
+               " the write's commit_index under a new name, and send that name with this read");
+  });
   return lost;
 }
 
 }  // namespace
 
+std::set<size_t> WritesAheadOfReads(const Played& played) {
+  std::set<size_t> lines;
+  ForEachRead(played, [&](size_t, const Json& read, auto& writes) {
+    for (const char* const field : {"last_write_index", "session"}) {
+      const std::optional<int64_t> sent =
+          NeededIndex(Json::Object({{field, FieldOf(read, field)}}));
+      for (; sent && !writes.empty() && writes.back().index > *sent; writes.pop_back())
+        lines.insert(writes.back().line);
+    }
+  });
+  return lines;
+}
+
 std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settled) {
   if (settled.text == before.bytes) return {};
-  const absl::StatusOr<Script> after = ParseScript(settled.text);
-  if (!after.ok()) return {};
+  const Script after = *ParseScript(settled.text);
   const std::vector<size_t> requests = RequestLines(settled.script);
   const std::map<size_t, std::string> stale =
       FindStaleReads(settled.script, settled.played.round_trips);
   const std::string remedy =
       ". If you do not mean that, leave this change out, and check your edit and the node";
-  std::map<size_t, std::string> texts = FindLostIndexes(before, *after, settled);
-  for (const ChangedReply& reply : ChangedReplies(before, *after)) {
+  std::map<size_t, std::string> texts = FindLostIndexes(before, after, settled);
+  for (const ChangedReply& reply : ChangedReplies(before, after)) {
+    if (reply.before != nullptr && reply.after != nullptr &&
+        std::get<Expected>(reply.before->step).json == std::get<Expected>(reply.after->step).json)
+      continue;  // only the spacing changes
     const size_t line = requests[reply.position];
     if (stale.contains(line) && reply.after != nullptr) {
       texts[line] = Concat("the change records a stale read: ", stale.at(line), remedy);
