@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
 #include "client_cli/output/keys.h"
 #include "client_cli/parse/words.h"
 #include "common/text/character.h"
@@ -25,55 +28,57 @@ std::vector<std::string> CommandNames(Mode mode) {
   return names;
 }
 
-std::vector<std::string> ArgumentsOf(std::string_view command,
-                                     const std::vector<std::string>& nodes, Mode mode) {
+// Returns the options that the command's help names in its usage, and in the lines of its details
+// that begin with an option. Other lines also mention the options of other commands.
+std::vector<std::string> OptionsOf(const CommandHelp& command) {
+  if (command.name == "keys") return OptionsOf(*FindCommand("scan"));
+  std::string listed(command.usage);
+  for (const absl::string_view line : absl::StrSplit(std::string(command.details), '\n')) {
+    if (absl::StartsWith(line, "    --")) listed.append(line.data(), line.size());
+  }
+  std::vector<std::string> options;
+  for (const absl::string_view word : absl::StrSplit(listed, absl::ByAnyChar(" [],:"))) {
+    std::string option(word);
+    const bool is_known =
+        std::ranges::count(options, option) + std::ranges::count(kOptionsOfAll, option) > 0;
+    if (option.size() > 2 && option.starts_with("--") && !is_known) {
+      options.push_back(std::move(option));
+    }
+  }
+  return options;
+}
+
+// Returns the command's arguments that are neither options nor keys.
+std::vector<std::string> WordsOf(std::string_view command, const std::vector<std::string>& nodes,
+                                 Mode mode) {
   if (command == "help") return CommandNames(mode);
   if (command == "session") return {"reset"};
   if (command == "members") {
-    std::vector<std::string> words = {"add",       "remove",  "replace", "promote",     "demote",
-                                      "--learner", "--force", "--wait",  "--if-missing"};
+    std::vector<std::string> words = {"add", "remove", "replace", "promote", "demote"};
     words.insert(words.end(), nodes.begin(), nodes.end());
     return words;
   }
-  if (command == "get") {
-    return {"--leader",   "--explain", "--index",         "--last-write-index",
-            "--max-wait", "--meta",    "--max-staleness", "--if-behind"};
-  }
-  if (command == "mget") return {"--leader", "--meta", "--max-staleness", "--if-behind"};
-  if (command == "increment") return {"--ttl"};
-  if (command == "lock") return {"--ttl", "--max-wait"};
   if (command == "txn") return {std::begin(kOperationWords), std::end(kOperationWords)};
-  if (command == "read") return {"--meta"};
-  if (command == "write") return {"--ttl", "--if-index", "--file", "--json-file"};
-  if (command == "delete") return {"--if-index"};
-  if (command == "backup")
-    return {"check", "--session", "--keep", "--metrics-file", "--fail-on-foreign"};
-  if (command == "export") return {"--prefix"};
-  if (command == "keys" || command == "scan" || command == "count") {
-    std::vector<std::string> words = {"--start",  "--end",           "--after",
-                                      "--leader", "--max-staleness", "--if-behind"};
-    if (command != "count") words.insert(words.end(), {"--limit", "--reverse", "--meta"});
-    return words;
-  }
-  if (command == "watch") {
-    return {"--key",       "--since",         "--limit",    "--for",
-            "--keys-only", "--max-staleness", "--if-behind"};
-  }
+  if (command == "backup") return {"check"};
   if (command == "use") {
     std::vector<std::string> words = nodes;
     words.insert(words.end(), {"leader", "follower"});
     return words;
   }
-  if (command == "hold") {
-    std::vector<std::string> words = nodes;
-    words.emplace_back("--until-read");
-    return words;
-  }
   for (std::string_view takes_nodes :
-       {"status", "kill", "restart", "partition", "lag", "transfer"}) {
+       {"status", "kill", "restart", "partition", "lag", "hold", "transfer"}) {
     if (command == takes_nodes) return nodes;
   }
   return {};
+}
+
+std::vector<std::string> ArgumentsOf(std::string_view typed_command,
+                                     const std::vector<std::string>& nodes, Mode mode) {
+  const CommandHelp* const command = FindCommand(typed_command);
+  if (command == nullptr) return {};
+  std::vector<std::string> arguments = WordsOf(command->name, nodes, mode);
+  for (std::string& option : OptionsOf(*command)) arguments.push_back(std::move(option));
+  return arguments;
 }
 
 // Resolves an alias.
@@ -154,10 +159,9 @@ std::vector<std::string> Completions(std::string_view line_before_cursor,
       std::min(line_before_cursor.find_first_not_of(" \t"), line_before_cursor.size());
   const std::string_view line = line_before_cursor.substr(begin);
   const size_t blank = line.find_first_of(" \t");
-  std::vector<std::string> candidates =
-      blank == std::string_view::npos
-          ? CommandNames(mode)
-          : ArgumentsOf(NameOfCommand(line.substr(0, blank)), nodes, mode);
+  std::vector<std::string> candidates = blank == std::string_view::npos
+                                            ? CommandNames(mode)
+                                            : ArgumentsOf(line.substr(0, blank), nodes, mode);
   std::string word(WordBefore(line));
   if (blank == std::string_view::npos) absl::AsciiStrToLower(&word);
   // They would bury the command's own options in each list.

@@ -1,8 +1,12 @@
 #include "client_cli/terminal/completion.h"
 
+#include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_split.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::cli {
@@ -46,6 +50,30 @@ TEST(Completions, OfWhatElseACommandTakes) {
   }
   EXPECT_EQ(Completions("members re", Nodes()), (Texts{"remove", "replace"}));
   EXPECT_EQ(Completions("members remove n", Nodes()), Nodes());
+}
+
+TEST(Completions, OfOptions) {
+  EXPECT_EQ(Completions("import f --if", Nodes()), Texts{"--if-missing"});
+  EXPECT_EQ(Completions("lock a --c", Nodes()), Texts{"--conflict-exit-code"});
+  EXPECT_EQ(Completions("write x 1 --tr", Nodes()), Texts{"--trace"});
+  EXPECT_EQ(Completions("write x 1 --m", Nodes()), Texts{}) << "the help mentions get --meta";
+  EXPECT_EQ(Completions("keys --", Nodes()), Completions("scan --", Nodes()));
+}
+
+TEST(Completions, OfEachOptionInTheHelpOfEachCommand) {
+  const std::set<std::string> of_something_else = {"write --meta", "hold --node", "members --wipe",
+                                                   "record --replayable", "diagram --replayable"};
+  for (const CommandHelp& command : AllCommands()) {
+    const std::string help = HelpText(command.name);
+    for (const absl::string_view word : absl::StrSplit(help, absl::ByAnyChar(" \n[](),.:;`"))) {
+      const std::string option(word);
+      if (option.size() <= 2 || !option.starts_with("--")) continue;
+      const std::string line = Concat(command.name, " ", option);
+      EXPECT_EQ(std::ranges::count(Completions(line, Nodes()), option),
+                of_something_else.contains(line) ? 0 : 1)
+          << line;
+    }
+  }
 }
 
 TEST(Completions, TheWordThatIsTyped) {
