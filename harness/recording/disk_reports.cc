@@ -64,6 +64,7 @@ absl::Status DiskReports::Take(const server::Input& input) {
           [](const server::SnapshotStored&) { return absl::OkStatus(); },
           [](const server::Backpressure&) { return absl::OkStatus(); },
           [](const server::HistorySize&) { return absl::OkStatus(); },
+          [](const server::Fenced&) { return absl::OkStatus(); },
           [](const server::Draining&) { return absl::OkStatus(); },
           [](const server::Stopping&) { return absl::OkStatus(); }},
       input);

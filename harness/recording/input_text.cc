@@ -81,6 +81,9 @@ std::string InputText(const NodeId& node, const server::Input& input) {
           [](const server::HistorySize& size) {
             return Concat("it may keep ", size.bytes, " bytes of changes");
           },
+          [](const server::Fenced& fenced) {
+            return std::string(fenced.reason.empty() ? "it is no longer fenced" : "it is fenced");
+          },
           [](const server::Draining&) {
             return std::string("it is going to stop, and lets no request wait for a change");
           },

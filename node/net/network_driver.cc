@@ -231,6 +231,10 @@ std::vector<server::Input> NetworkDriver::TakeInputs() {
   MailboxContents of_peers = mailbox_.TakeAll();
   peers_->Handle(&of_peers);
   std::vector<server::Input> inputs = Unpack(std::move(of_peers));
+  // The hellos may have begun or ended a fence. The core must know that before it takes a request.
+  if (const std::string& why = peers_->links().WhyFenced(); why != node_->server().fence_reason()) {
+    inputs.insert(inputs.begin(), server::Fenced{why});
+  }
   RefillRequests();
   // Last, so that the step sees every sign of life that has arrived before it looks at the clock.
   for (server::Input& input : Unpack(urgent_mailbox_.TakeAll())) inputs.push_back(std::move(input));
@@ -385,10 +389,6 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
                !node_->had_data()) {
       ConcatTo(&error->text, ". ", BootstrapAdvice(options_));
     }
-  }
-  if (error != nullptr && error->reason == protocol::Reason::kNoLeader &&
-      !peers_->links().WhyFenced().empty()) {
-    ConcatTo(&error->text, ". ", peers_->links().WhyFenced());
   }
   if (error != nullptr && error->reason == protocol::Reason::kDataFull) {
     ConcatTo(&error->text, " (`", NameOf(Program::kClient), protocol::phrases::kLimitCommand, ")");

@@ -64,6 +64,7 @@ constexpr CaseLabel LabelOf(const LogEntries*) { return {17, "log_entries"}; }
 constexpr CaseLabel LabelOf(const HistorySize*) { return {18, "history_size"}; }
 constexpr CaseLabel LabelOf(const SnapshotStored*) { return {19, "snapshot_stored"}; }
 constexpr CaseLabel LabelOf(const Backpressure*) { return {20, "backpressure"}; }
+constexpr CaseLabel LabelOf(const Fenced*) { return {21, "fenced"}; }
 inline constexpr Alternatives<Input> kInputs([](const auto* input) { return LabelOf(input); });
 
 template <typename Visitor>
@@ -180,6 +181,12 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Backpressure> pressure) {
   auto& [on] = pressure;
   visit.Bool("on", on);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, Fenced> fenced) {
+  auto& [reason] = fenced;
+  visit.OptionalText("reason", reason);
 }
 
 }  // namespace tidemark::server

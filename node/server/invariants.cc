@@ -21,6 +21,7 @@ void CheckState(const Server& server, const OpenRequests& open) {
   TM_ASSERT(server.has_keys() || !server.raft().leads());
   // A node that does not trust its state has refused all requests.
   TM_ASSERT(server.sound() || open.all() == 0);
+  TM_ASSERT(server.fence_reason().empty() || open.all() == 0);
 }
 
 // Returns whether an error with this reason shows something of the state.

@@ -133,11 +133,17 @@ struct Backpressure {
   bool on = false;
 };
 
+// This node is fenced from now on (node/net/peers/links/fence.h), so its data is obsolete. The node
+// ends the open requests, and refuses all new ones except for `status` and `members`.
+struct Fenced {
+  std::string reason;  // for the errors; empty if the fence has ended
+};
+
 using Input =
     std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
                  DeadlinePassed, Persisted, Room, SliceAccepted, SnapshotTaken, SnapshotBytes,
                  PieceWritten, SnapshotReceived, TransferLeadership, Stopping, Draining, ClientLeft,
-                 LogEntries, HistorySize, SnapshotStored, Backpressure>;
+                 LogEntries, HistorySize, SnapshotStored, Backpressure, Fenced>;
 
 // --- Output -------------------------------------------------------------------------------------
 

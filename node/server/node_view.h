@@ -3,6 +3,8 @@
 #define TIDEMARK_NODE_SERVER_NODE_VIEW_H_
 
 #include <cstdint>
+#include <string>
+#include <utility>
 
 #include "common/base/time.h"
 #include "node/kv/state_machine.h"
@@ -59,8 +61,12 @@ class NodeView : public StoreView {
 
   // Whether requests are answered before their time has passed.
   bool stopping() const { return stopping_; }
+  // See the input Fenced.
+  bool fenced() const { return !fence_reason_.empty(); }
+  const std::string& fence_reason() const { return fence_reason_; }
 
   void set_stopping() { stopping_ = true; }
+  void set_fence_reason(std::string reason) { fence_reason_ = std::move(reason); }
   // Replaces the state machine.
   void set_state(const kv::StateMachine* state) {
     state_ = state;
@@ -73,6 +79,7 @@ class NodeView : public StoreView {
   const raft::Raft* const raft_;
   const kv::StateMachine* state_;
   bool stopping_ = false;
+  std::string fence_reason_;
 };
 
 }  // namespace tidemark::server

@@ -121,6 +121,7 @@ std::string WhyUntrusted(const NodeView& node) {
   if (node.raft().lost_entry()) {
     return node.self() + " stops, because its disk was rolled back to an older state";
   }
+  if (node.fenced()) return node.fence_reason();
   return node.self() + " serves nothing, because its data differs from that of other nodes";
 }
 
@@ -251,6 +252,13 @@ Error QuorumDoubted(const NodeView& node, const protocol::Command& change) {
 
 Error Untrusted(const NodeView& node) {
   const bool removed(node.raft().removed_at());
+  // After a force by mistake, a healthy node that restarts can be fenced for a moment.
+  if (node.fenced() && !removed) {
+    return {.code = ErrorCode::kUnavailable,
+            .text = Concat(WhyUntrusted(node), "; ", phrases::kNothingDone,
+                           " try again, or ask another node"),
+            .reason = Reason::kNoLeader};
+  }
   const char* const advice = removed
                                  ? ". Stop this one, or empty its directory before it joins again"
                                  : ", and see this one's log";

@@ -41,7 +41,8 @@ protocol::Error NotAppended(const NodeView& node, Obstacle obstacle);
 // The leader has refused `change`, of the members, because too few voters would answer after it.
 // Another copy of the request may still be accepted.
 protocol::Error QuorumDoubted(const NodeView& node, const protocol::Command& change);
-// This node's state differs from the others', or may differ, or its disk was rolled back.
+// This node's state differs from the others', or may differ, or its disk was rolled back, or the
+// node is fenced.
 protocol::Error Untrusted(const NodeView& node);
 // The same for `write`, which was proposed, so that its outcome is open.
 protocol::Error UntrustedAbout(const NodeView& node, const protocol::Command& write);

@@ -254,6 +254,7 @@ inline std::string Word(const server::Input& input) {
                  [](const server::SnapshotStored&) -> std::string { return "stored"; },
                  [](const server::Backpressure&) -> std::string { return "?"; },
                  [](const server::HistorySize&) -> std::string { return "?"; },
+                 [](const server::Fenced&) -> std::string { return "?"; },
                  [](const server::ClientLeft&) -> std::string { return "?"; },
                  [](const server::LogEntries& found) { return found.problem; },
                  [](const server::Draining&) -> std::string { return "?"; }},

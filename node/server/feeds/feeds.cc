@@ -314,8 +314,9 @@ void Feeds::AddHeader(Subscriber* subscriber, FeedOk* page) const {
   }
 }
 
-void Feeds::EndAll(const std::string& why) {
-  const Error error = Unavailable(Reason::kCancelled, why);
+void Feeds::EndAll(const std::string& why) { EndAllWith(Unavailable(Reason::kCancelled, why)); }
+
+void Feeds::EndAllWith(const Error& error) {
   while (!subscribers_.empty()) End(subscribers_.begin(), error);
   for (Question& question : std::exchange(questions_, {})) {
     clients_.Reply(std::move(question.from), Error(error));

@@ -53,6 +53,7 @@ class Feeds {
   // Answers all open requests with an error, so that the subscribers go elsewhere. `why` continues
   // a sentence that begins with the name.
   void EndAll(const std::string& why);
+  void EndAllWith(const protocol::Error& error);
 
   Time deadline() const { return deadline_; }
   size_t subscribers() const { return subscribers_.size(); }

@@ -73,6 +73,8 @@ class PendingWrites {
   void Expire(Time until);
   // Opens a writer before any write needs one, if a leader is known.
   void OpenAhead();
+  // Whether this node knows that a write with this id of a client may still be executed.
+  bool MayBeInALog(const protocol::WriteId& id);
 
   bool has_writer() const { return writer_.usable(); }
   Time deadline() const {
@@ -125,8 +127,6 @@ class PendingWrites {
   void ProposeOwn(Pending* write);
   void SetMayBeInALog(Pending* write);
   std::optional<Obstacle> KnownObstacle() const;
-  // `id` is that of a client.
-  bool MayBeInALog(const protocol::WriteId& id);
   static bool MayRefuse(const Pending& write, Obstacle obstacle);
   // Refuses a write that was never proposed.
   void Refuse(Pending* write, Obstacle obstacle);

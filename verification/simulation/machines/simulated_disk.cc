@@ -288,27 +288,28 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
   const auto note = [this](const raft::Snapshot& snapshot) {
     snapshot_ = std::max(snapshot_, snapshot.last_included);
   };
-  std::visit(
-      Overloaded{[&](const server::SnapshotTaken& taken) {
-                   if (taken.snapshot) note(*taken.snapshot);
-                 },
-                 [&](const server::SnapshotReceived& installed) {
-                   // A null `machine` means that the load failed. This disk never corrupts data, so
-                   // a load can fail only on a node that drops its keys before loading.
-                   TM_ASSERT(installed.machine != nullptr || loads_in_place_);
-                   if (installed.machine != nullptr) note(installed.snapshot);
-                 },
-                 // These install nothing.
-                 [](const server::SliceAccepted&) {}, [](const server::SnapshotBytes&) {},
-                 [](const server::LogEntries&) {}, [](const server::PieceWritten&) {},
-                 [](const server::Persisted&) {}, [](const server::Room&) {},
-                 [](const server::DeadlinePassed&) {}, [](const protocol::ClientRequest&) {},
-                 [](const server::PeerMessage&) {}, [](const server::PeerConnected&) {},
-                 [](const server::PeerDisconnected&) {}, [](const server::TransferLeadership&) {},
-                 [](const server::Stopping&) {}, [](const server::ClientLeft&) {},
-                 [](const server::Draining&) {}, [](const server::HistorySize&) {},
-                 [](const server::SnapshotStored&) {}, [](const server::Backpressure&) {}},
-      news);
+  std::visit(Overloaded{[&](const server::SnapshotTaken& taken) {
+                          if (taken.snapshot) note(*taken.snapshot);
+                        },
+                        [&](const server::SnapshotReceived& installed) {
+                          // A null `machine` means that the load failed. This disk never corrupts
+                          // data, so a load can fail only on a node that drops its keys before
+                          // loading.
+                          TM_ASSERT(installed.machine != nullptr || loads_in_place_);
+                          if (installed.machine != nullptr) note(installed.snapshot);
+                        },
+                        // These install nothing.
+                        [](const server::SliceAccepted&) {}, [](const server::SnapshotBytes&) {},
+                        [](const server::LogEntries&) {}, [](const server::PieceWritten&) {},
+                        [](const server::Persisted&) {}, [](const server::Room&) {},
+                        [](const server::DeadlinePassed&) {}, [](const protocol::ClientRequest&) {},
+                        [](const server::PeerMessage&) {}, [](const server::PeerConnected&) {},
+                        [](const server::PeerDisconnected&) {},
+                        [](const server::TransferLeadership&) {}, [](const server::Stopping&) {},
+                        [](const server::ClientLeft&) {}, [](const server::Draining&) {},
+                        [](const server::HistorySize&) {}, [](const server::SnapshotStored&) {},
+                        [](const server::Backpressure&) {}, [](const server::Fenced&) {}},
+             news);
 }
 
 void SimulatedDisk::Do(const storage::SnapshotTask& task, Work* work) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::net {
 namespace {
@@ -52,11 +53,12 @@ bool Fence::Hear(const Hello& theirs) {
   }
   if (!reason_.empty() || !Fences(theirs)) return false;
   reason_ =
-      Concat(own.node.id, " is fenced, because ", theirs.node.id, " has forced the new cluster ",
+      Concat(own.node.id, " is fenced, because ", theirs.node.id, protocol::phrases::kForcedCluster,
              HexOf(theirs.cluster), " in place of ", HexOf(own.cluster));
-  context_->Log(logging::Level::kWarning,
-                Concat(reason_, ". It does not vote and accepts no writes. ", WayOut(own, theirs)),
-                "fence");
+  context_->Log(
+      logging::Level::kWarning,
+      Concat(reason_, ". It does not vote and serves no reads or writes. ", WayOut(own, theirs)),
+      "fence");
   return true;
 }
 

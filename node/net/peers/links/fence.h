@@ -3,6 +3,7 @@
 //
 // A fenced node has no links, and refuses all connections. To the core that is a partition. Refused
 // calls are repeated and carry hellos, so the node still learns when one of its peers is cleared.
+// The core also refuses the node's clients meanwhile (server::Fenced).
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_FENCE_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_FENCE_H_
 
