@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <utility>
 
 #include "client/reply.h"
 #include "common/base/assert.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::client {
 namespace {
@@ -22,6 +24,16 @@ constexpr int kErrorsBeforePause = 5;
 Duration PauseAfter(int failures) {
   constexpr int kDoublings = 6;
   return std::min(kMaxPause, kFirstPause * (int64_t{1} << std::min(failures, kDoublings)));
+}
+
+// A plan without repetitions counts on the node to wait for a leader. A fenced node refuses at
+// once, although it may be fenced only for a moment. So it is asked again for about two seconds.
+bool MayBeFencedBriefly(const protocol::Reply& reply, int failures) {
+  constexpr int kRepetitions = 7;
+  const protocol::Error* const error = ErrorIn(reply);
+  return failures < kRepetitions && CertaintyOf(reply) == Certainty::kNoEffect &&
+         error->reason == protocol::Reason::kNoLeader &&
+         error->text.find(protocol::phrases::kForcedCluster) != std::string::npos;
 }
 
 }  // namespace
@@ -170,8 +182,12 @@ void Attempts::OnReply(Reply reply, Time now) {
   const bool says_less = !result_.decided && certainty != Certainty::kUnknown && result_.reply &&
                          (CertaintyOf(result_.reply->typed) == Certainty::kUnknown ||
                           IsLackOfOneNode(result_.reply->typed));
+  if (MayBeFencedBriefly(reply.typed, asked.candidate.failures)) {
+    AskAgain(asked.candidate, Duration::Millis(pause), now);
+  } else if (!result_.decided && !refused) {
+    Repeat(asked.candidate, Duration::Millis(pause), now);
+  }
   if (!says_less) result_.reply = std::move(reply);
-  if (!result_.decided && !refused) Repeat(asked.candidate, Duration::Millis(pause), now);
   TakeHeldRefusal();
 }
 
@@ -211,6 +227,10 @@ void Attempts::OnFailure(Problem problem, Time now) {
 
 void Attempts::Repeat(Candidate candidate, Duration pause, Time now) {
   if (!plan_.repeat) return given_up_.push_back(candidate);
+  AskAgain(candidate, pause, now);
+}
+
+void Attempts::AskAgain(Candidate candidate, Duration pause, Time now) {
   candidate.not_before = now + std::max(pause, PauseAfter(candidate.failures));
   ++candidate.failures;
   candidates_.push_back(candidate);
