@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "common/net/address.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::cli {
 namespace {
@@ -45,10 +47,22 @@ std::string ClusterName(ClusterId cluster) {
   return name;
 }
 
+// Only the error of a read shows a fence. A replica may just pass on the error of its upstream.
+std::optional<Health::Fence> FenceOf(const Probe& probe) {
+  constexpr std::string_view kPhrase = protocol::phrases::kForcedCluster;
+  const size_t phrase = probe.problem.rfind(kPhrase);
+  if (phrase == std::string::npos || !probe.status || IsReplica(probe)) return std::nullopt;
+  const std::string rest = probe.problem.substr(phrase + kPhrase.size());
+  return Health::Fence{ClusterName(probe.status->cluster), OneLine(rest.substr(0, rest.find(' ')))};
+}
+
 // A status says more than a read that was not answered.
 std::string ProblemOf(const Probe& probe, const Probe* informed) {
   if (!probe.status) return probe.problem.empty() ? "it has not told its status" : probe.problem;
   const protocol::StatusOk& status = *probe.status;
+  if (const std::optional<Health::Fence> fence = FenceOf(probe)) {
+    return Concat("it is fenced by the new cluster ", fence->successor);
+  }
   if (IsOfAnotherCluster(probe, informed)) return "it belongs to another cluster";
   if (IsReplica(probe)) return probe.problem;
   if (status.diverged) return "its state differs from the others'";
@@ -101,6 +115,10 @@ std::string VerdictOnClusters(const Health& health) {
 std::string Verdict(const Health& health) {
   if (!health.clusters.empty()) return VerdictOnClusters(health);
   if (IsUnknown(health)) return "this client was denied access, so it cannot check the cluster";
+  // One of the ways out is to restart the voters, so the usual advice would be wrong.
+  if (!health.serves && !health.fences.empty() && health.unable_to_return.empty()) {
+    return "no member is ready, and the fenced nodes need one of the remedies above";
+  }
   if (health.voters == 0) return "no node has told who the members are";
   if (health.through_replica) {
     return "a quorum serves reads through the replica. Before you stop a node, run `health` with "
@@ -117,6 +135,15 @@ std::string Verdict(const Health& health) {
                 health.changing ? ", while the members change"
                 : health.serves ? ", because no majority would be left"
                                 : "");
+}
+
+std::string WaysOut(const Health::Fence& fence) {
+  return Concat("To move a fenced node to the new cluster, start it with --join=", fence.successor,
+                " and add it as a member.\n"
+                "If the new cluster is a mistake, a fenced node resumes as soon as it reaches a "
+                "member that has had a leader.\n"
+                "If no member has, stop the nodes of cluster ",
+                fence.successor, " and then restart those of cluster ", fence.replaced, ".\n");
 }
 
 // Returns an empty text if the data is far from its limit. The state stays "healthy", because the
@@ -286,6 +313,10 @@ const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Prob
 Health JudgeHealth(const std::vector<Probe>& probes) {
   Health health;
   health.certificate_warnings = CertificateWarnings(probes);
+  for (const Probe& probe : probes) {
+    if (std::optional<Health::Fence> fence = FenceOf(probe))
+      health.fences.insert(*std::move(fence));
+  }
   if (std::vector<ClusterId> clusters = ClustersOfMembers(probes); clusters.size() > 1) {
     health.clusters = std::move(clusters);
     JudgeSeveralClusters(probes, &health);
@@ -354,6 +385,7 @@ std::string RenderHealth(const Health& health) {
   for (const std::string& warning : health.certificate_warnings) {
     ConcatTo(&text, "warning: ", warning, "\n");
   }
+  for (const Health::Fence& fence : health.fences) text += WaysOut(fence);
   return Concat(text, StateOf(health), ": ", Verdict(health));
 }
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -46,7 +47,14 @@ struct Health {
     bool is_unknown = false;  // `problem` lies between it and this client
     ClusterId cluster = {};   // only if there are several `clusters`
   };
+  // Nodes of the cluster `replaced` are fenced, because the cluster `successor` was forced.
+  struct Fence {
+    std::string replaced;
+    std::string successor;
+    auto operator<=>(const Fence&) const = default;
+  };
   std::vector<Node> nodes;
+  std::set<Fence> fences;
   // Empty unless the members at the endpoints belong to several clusters. Then each node is judged
   // in its own cluster, the voters of all are counted together, and no leader is named.
   std::vector<ClusterId> clusters;

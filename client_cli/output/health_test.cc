@@ -7,6 +7,7 @@
 #include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::cli {
 namespace {
@@ -60,6 +61,57 @@ void Force(Probe* probe) {
   probe->status->cluster = ClusterId(8);
   probe->status->role = protocol::Role::kLeader;
   std::erase_if(probe->members->members, [&](const auto& one) { return one.node != probe->name; });
+}
+
+void Fence(Probe* probe) {
+  probe->status->leader = "";
+  probe->problem = Concat(probe->name, " is fenced, because n3", protocol::phrases::kForcedCluster,
+                          "00000008 in place of 00000007; nothing was done: try again");
+}
+
+constexpr char kWaysOut[] =
+    "To move a fenced node to the new cluster, start it with --join=00000008 and add it as a "
+    "member.\n"
+    "If the new cluster is a mistake, a fenced node resumes as soon as it reaches a member that "
+    "has had a leader.\n"
+    "If no member has, stop the nodes of cluster 00000008 and then restart those of cluster "
+    "00000007.\n";
+
+TEST(Health, FencedNodesGetBothWaysOutAndNoAdviceAgainstARestart) {
+  std::vector<Probe> probes = ProbesOf(3);
+  Fence(&probes[0]);
+  Fence(&probes[1]);
+  probes[2] = {.name = "db3:7411", .problem = "it cannot be reached"};
+  const std::string end = Concat(
+      kWaysOut,
+      "unavailable: no member is ready, and the fenced nodes need one of the remedies above");
+  EXPECT_EQ(RenderHealth(JudgeHealth(probes)),
+            "n1  voter  not ready: it is fenced by the new cluster 00000008\n"
+            "n2  voter  not ready: it is fenced by the new cluster 00000008\n"
+            "n3  voter  not ready: it cannot be reached\n" +
+                end);
+  // Nodes that have applied nothing since their restart list no members.
+  for (Probe& probe : probes) probe.members.reset();
+  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::EndsWith(end));
+}
+
+TEST(Health, AFencedNodeLeavesTheVerdictOnAClusterThatServes) {
+  std::vector<Probe> probes = ProbesOf(3);
+  Fence(&probes[1]);
+  EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+              ::testing::EndsWith(Concat(kWaysOut,
+                                         "degraded: 2 of 3 voters are ready; do not stop a voter "
+                                         "now, because no majority would be left")));
+  Force(&probes[2]);
+  EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+              ::testing::HasSubstr(Concat(kWaysOut, "degraded: the nodes belong to different")));
+}
+
+TEST(Health, AReplicaThatPassesOnTheErrorOfAFencedNodeIsNotFenced) {
+  std::vector<Probe> probes = ProbesOf(1);
+  Fence(&probes[0]);
+  probes[0].status->role = protocol::Role::kReplica;
+  EXPECT_TRUE(JudgeHealth(probes).fences.empty());
 }
 
 TEST(Health, TwoClustersAreNamedWithTheirNodesInAnyOrderOfTheEndpoints) {

@@ -3,14 +3,20 @@
 node/net/peers/links/fence_test.cc has the orders in which their hellos may arrive.
 """
 
+import contextlib
 import json
 import re
+import signal
+import socket
 import unittest
 
 import loopback
 from loopback import wait_for
 from rig.nodes import Node, decided
 from rig.programs import CLIENT, NODE, run
+
+# No test waits so long, so each answer that a test gets is not that of a timeout.
+NO_TIMEOUT = "--request-timeout-ms=600000"
 
 
 class Deployment(unittest.TestCase):
@@ -41,12 +47,15 @@ class Deployment(unittest.TestCase):
         wait_for(lambda: node.log().count(words) > before, words)
 
     def return_fenced(self, node):
-        self.restart_until_logged(node, "It does not vote", "--request-timeout-ms=1500")  # time for several elections
+        self.restart_until_logged(node, "It does not vote", NO_TIMEOUT, "--stale-if-error-ms=any")
+
+    def assert_refusal(self, error, new):
+        self.assertEqual((error.get("code"), error.get("reason")), (11, "no_leader"), error)
+        self.assertIn(f"the new cluster {new} in place of {self.old}", json.dumps(error))
 
     def assert_fenced(self, node, new):
-        reply = node.ask(type="write", key="x", value=2)
-        self.assertEqual(reply.get("reason"), "no_leader", reply)
-        self.assertIn(f"the new cluster {new} in place of {self.old}", reply["text"])
+        self.assert_refusal(node.ask(type="write", key="x", value=2), new)
+        self.assertEqual(node.ask(type="status")["leader"], None)
         self.assertFalse(node.is_ready())
 
     def health(self, nodes, *flags):
@@ -74,11 +83,79 @@ class Successor(Deployment):
         self.assertEqual(self.write_at_each([n1, n3]), new)
         self.assert_fenced(n2, new)
 
+    def test_a_fenced_node_refuses_all_but_what_shows_its_own_state(self):
+        n1, _, n3 = self.nodes
+        new = self.lose_two_and_let_them_return()
+        token = n3.write("x", "new")
+        for body in [{"type": "read", "key": "x"},
+                     {"type": "ryw_read", "key": "x", "last_write_index": 0, "prefer_follower": True},
+                     {"type": "ryw_read", "key": "x", "session": token}, {"type": "scan"},
+                     {"type": "batch_read", "keys": ["x"]}, {"type": "changes", "key": "x"}, {"type": "open"},
+                     {"type": "delete", "key": "x"}, {"type": "backup"}, {"type": "transfer_leader"},
+                     {"type": "feed", "kind": "subscribe", "loads": True}]:
+            with self.subTest(body):
+                self.assert_refusal(n1.ask(**body), new)
+        for method, target, body in [("GET", "/v1/keys/x", None), ("GET", "/v1/keys", None), ("PUT", "/v1/keys/x", 2),
+                                     ("GET", "/v1/changes?key=x", None), ("GET", "/v1/backup", None),
+                                     ("GET", "/readyz", None), ("GET", "/readyz?member=true", None)]:
+            with self.subTest(target):
+                response = n1.web.ask(method, target, body)
+                self.assertEqual((response.status, response.headers["Retry-After"]), (503, "1"))
+                self.assert_refusal(response.json, new)
+        self.assertIn("n1 is fenced", run(CLIENT, "--connect", n1.client, "get", "x", status=1).stderr)
+        self.assertEqual(run(CLIENT, "--connect", f"{n1.client},{n3.client}", "get", "x").stdout, '"new"\n')
+        for kind in "status", "members":
+            self.assertEqual(n1.ask(type=kind)["type"], f"{kind}_ok")
+        for target in "/v1/status", "/v1/members", "/metrics", "/livez":
+            self.assertEqual(n1.web.get(target).status, 200, target)
+
+    def test_the_fence_ends_open_requests_watches_and_streams(self):
+        n1, n2, n3 = self.nodes
+        n1.kill()
+        n2.kill()
+        new = self.force(n3)
+        n3.kill()
+        self.start(n1, NO_TIMEOUT)
+        connection = self.enterContext(socket.create_connection((n1.host, n1.client_port), loopback.TIMEOUT))
+        waiting = [{"type": "write", "key": "x", "value": 2}, {"type": "read", "key": "x"},
+                   {"type": "changes", "key": "x", "max_wait_ms": 60000}]
+        for number, body in enumerate(waiting):
+            connection.sendall(json.dumps({"msg_id": number, **body}).encode() + b"\n")
+        stream = self.enterContext(contextlib.closing(n1.web.connect()))
+        stream.request("GET", "/v1/changes?key=x", headers={"Accept": "text/event-stream"})
+        wait_for(lambda: n1.metrics()["open_requests"] == len(waiting) + 1)
+        self.start(n3, f"--force-new-cluster={self.old}")
+        events = stream.getresponse().read().decode()
+        self.assert_refusal(json.loads(events.partition("event: problem\ndata: ")[2]), new)
+        connection.shutdown(socket.SHUT_WR)
+        replies = [json.loads(line) for line in self.enterContext(connection.makefile("rb"))]
+        self.assertCountEqual([reply["in_reply_to"] for reply in replies], range(len(waiting)))
+        for reply in replies:
+            self.assert_refusal(reply, new)
+
+    def test_a_read_replica_passes_over_a_fenced_upstream(self):
+        n1, _, n3 = self.nodes
+        self.lose_two_and_let_them_return()
+        token = n3.write("x", "new")
+        replica = Node(self.stack, "r1")
+        replica.start_replica([n1.client])
+        wait_for(lambda: "n1 is fenced" in replica.log())
+        self.assertFalse(replica.is_ready())
+        replica.kill()
+        replica.start_replica([n1.client, n3.client])
+        wait_for(replica.is_ready)
+        self.assertEqual(replica.read("x", token), ("new", "r1"))
+
     def test_old_nodes_stay_fenced_without_the_successor_until_they_are_restarted(self):
         n1, n2, n3 = self.nodes
         new = self.lose_two_and_let_them_return()
         n3.kill()
         self.assert_fenced(n1, new)
+        health = self.health(self.nodes)
+        self.assertEqual(health.count(f"it is fenced by the new cluster {new}"), 2, health)
+        self.assertIn(f"--join={new}", health)
+        self.assertIn(f"stop the nodes of cluster {new} and then restart those of cluster {self.old}", health)
+        self.assertNotIn("do not stop", health)
         for node in n1, n2:
             node.kill()
             self.start(node)
@@ -104,6 +181,27 @@ class Mistake(Deployment):
         self.assertEqual(self.write_at_each([n1, n2]), self.old)
         # n2 is no endpoint, and only the second one knows it.
         wait_for(lambda: all(part in self.health([n3, n1]) for part in (f"{self.old} (n1, n2)", f"{new} (n3)")))
+
+    def test_a_fenced_node_serves_again_once_a_healthy_member_has_cleared_it(self):
+        n1, n2, n3 = self.nodes
+        new = self.force(n3)
+        n2.process.send_signal(signal.SIGSTOP)
+        self.return_fenced(n1)
+        self.assert_fenced(n1, new)
+        n2.process.send_signal(signal.SIGCONT)
+        self.assertEqual(self.write_at_each([n1, n2]), self.old)
+        wait_for(n1.is_ready)
+
+    def test_the_only_voter_is_never_fenced(self):
+        n1, n2, n3 = self.nodes
+        for node in n2, n3:
+            run(CLIENT, "--connect", n1.client, "--timeout-ms=100000", "members", "demote", node.name, "--wait")
+        n2.kill()  # it would clear n1
+        self.force(n3)
+        for _ in range(3):
+            self.restart_until_logged(n1, "n3 is in cluster")
+            self.assertEqual(self.write_at_each([n1]), self.old)
+        self.assertNotIn("is fenced", n1.log())
 
 
 class Restore(Deployment):
