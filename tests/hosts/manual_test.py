@@ -403,6 +403,10 @@ class Recovery(Deployment):
         for node in other, "n3":
             self.own.type(filled(block("recover#a-new-cluster-from-one-survivor", "members add"),
                                  {"10.0.0.1": self.nodes[survivor].address, "n2 10.0.0.2": f"{node} {self.nodes[node].address}"}))
+        self.await_health()
+        self.nodes[survivor].type(filled(block("recover#a-new-cluster-from-one-survivor", "OLD_ID"), {"OLD_ID": old_id}))
+        self.await_output(self.nodes[survivor], inline("recover#a-new-cluster-from-one-survivor", "journalctl"),
+                          f"While the flag is set, nodes of cluster {old_id} that return")
         for node in survivor, other:
             self.await_health()
             self.nodes[node].type(inline("install#the-service", "restart"))
