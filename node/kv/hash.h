@@ -1,4 +1,4 @@
-// Hashes of texts in the state. They are the same in every process.
+// Hash functions for strings in the replicated state. They give the same result in every process.
 #ifndef TIDEMARK_NODE_KV_HASH_H_
 #define TIDEMARK_NODE_KV_HASH_H_
 
@@ -12,26 +12,26 @@
 
 namespace tidemark::kv {
 
-// The hash of a text that grows at its end. Growing it costs only the added bytes: n appends to a
-// list hash O(n) bytes instead of O(n²).
+// An incremental hash of a text that grows at its end. Only the added bytes are hashed, so n
+// appends cost O(n) instead of O(n²).
 class GrowingTextHash {
  public:
   explicit GrowingTextHash(uint64_t seed) : state_(seed) {}
-  // Continues a hash that had reached `state` after a text of `text_bytes` bytes.
+  // Resumes a hash from its saved `state` and the length of the text hashed so far.
   GrowingTextHash(uint64_t state, size_t text_bytes)
       : state_(state), taken_(text_bytes == 0 ? 0 : (text_bytes - 1) / kWordBytes * kWordBytes) {}
 
   uint64_t state() const { return state_; }
 
-  // `text` is the whole text. It must begin with the text of the last call, except for that text's
-  // last byte: an append replaces the bracket that closes a list.
+  // Updates the hash after `text` has grown. The earlier text must be unchanged, except for its
+  // last byte: an append overwrites a list's closing bracket.
   void Grow(std::string_view text) {
     for (; taken_ + kWordBytes < text.size(); taken_ += kWordBytes) {
       state_ = HashStep(state_, FewBytesAt(text.data() + taken_, kWordBytes));
     }
   }
 
-  // The hash of `text`, which must be the text of the last Grow.
+  // Returns the hash of `text`, which must be the text last passed to Grow.
   uint64_t Finish(std::string_view text) const {
     const uint64_t tail = FewBytesAt(text.data() + taken_, text.size() - taken_);
     return HashFinish(HashStep(HashStep(state_, tail), text.size()));
@@ -41,7 +41,8 @@ class GrowingTextHash {
   static constexpr size_t kWordBytes = 8;
 
   uint64_t state_;
-  size_t taken_ = 0;  // bytes included in state_: whole words, never the text's last byte
+  // The bytes hashed into state_: whole 8-byte words, never the text's last byte.
+  size_t taken_ = 0;
 };
 
 inline uint64_t HashText(uint64_t seed, std::string_view text) {
@@ -50,8 +51,8 @@ inline uint64_t HashText(uint64_t seed, std::string_view text) {
   return hash.Finish(text);
 }
 
-// Ends the program if what is stored is not what was written. A snapshot of it would replace the
-// log from which the next start can restore it.
+// Aborts if data in memory is corrupt. This keeps a corrupt snapshot from replacing the log, so a
+// restart can still recover the data.
 inline void AssertIntact(bool is_intact) {
   TM_ASSERT(is_intact &&
             "data has changed in memory, which may be faulty. The disk has the right data: test "

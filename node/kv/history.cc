@@ -42,7 +42,8 @@ Session History::Inherit(Session session) const {
   const auto parent = std::ranges::find(parents(), session.cluster, &Parent::cluster);
   if (parent == parents().end()) return session;
   session.cluster = cluster_;
-  // However far the parent has gone on, its session must not name an entry of a successor.
+  // Cap the index, so that a token of the old cluster cannot name an entry written after the
+  // restore.
   session.index = std::min(session.index, parent->last + kSkippedByRestore);
   return session;
 }
@@ -73,12 +74,13 @@ Verdict History::Judge(const Session& session, LogIndex end) const {
 }
 
 uint64_t History::Hash(uint64_t seed) const {
-  // Without parents it must be the hash that earlier releases compute.
+  // parents_hash_ is 0 unless the cluster was restored from a backup, so other clusters hash as in
+  // earlier releases.
   return HashFinish(HashStep(HashStep(seed, runs_hash_ ^ parents_hash_), cluster_));
 }
 
 const TermRun* History::RunAt(LogIndex index) const {
-  if (!runs_.empty() && index > runs_.back().first) return &runs_.back();  // as for most tokens
+  if (!runs_.empty() && index > runs_.back().first) return &runs_.back();  // the common case
   const auto behind =
       std::upper_bound(runs_.begin(), runs_.end(), index,
                        [](LogIndex sought, const TermRun& run) { return sought < run.first; });

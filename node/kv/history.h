@@ -1,6 +1,5 @@
-// The terms of the log and the id of the cluster. They suffice to decide for any session whether it
-// belongs to this history. This is part of the replicated state and knows applied entries only, so
-// an uncommitted entry cannot influence a verdict.
+// The cluster id and the first index of each term, used to check whether a session token comes from
+// this log. This is replicated state: it covers only applied entries.
 #ifndef TIDEMARK_NODE_KV_HISTORY_H_
 #define TIDEMARK_NODE_KV_HISTORY_H_
 
@@ -12,51 +11,59 @@
 
 namespace tidemark::kv {
 
-// A restore skips this many indexes after its backup, because the lost history has used them.
+// After a restore from a backup, the log skips this many indexes, because the original cluster may
+// have used them after the backup was taken.
 inline constexpr protocol::LogIndex kSkippedByRestore = protocol::LogIndex{1} << 32;
 
 class History {
  public:
   History() = default;
-  // Continues `base` without changing it. `base` must outlive this object and must not change.
+  // Creates a copy-on-write fork of `base`, which must outlive this object and must not change.
   explicit History(const History* base);
 
-  // The entry at `first` is the first entry of `term` and carries `stamp`. Indexes and terms must
-  // rise from call to call.
+  // Records that the entry at `first` begins `term`, whose random id is `stamp`. Indexes and terms
+  // must rise from call to call.
   void BeginTerm(protocol::LogIndex first, uint64_t term, uint32_t stamp);
-  // A configuration of `cluster` was applied.
+  // Sets the cluster id when a configuration entry is applied.
   void SetCluster(uint32_t cluster) { cluster_ = cluster; }
-  // This history continues a backup of `parent`. REQUIRES: this is not a fork.
+  // Records that this cluster was restored from a backup of `parent`. REQUIRES: this is not a
+  // copy-on-write fork.
   void AddParent(const Parent& parent);
 
   uint32_t cluster() const { return cluster_; }
-  // All terms in order. REQUIRES: this is not a fork.
+  // All terms in order. REQUIRES: this is not a copy-on-write fork.
   const std::vector<TermRun>& terms() const;
-  // The oldest first. Their terms are among those above.
+  // The clusters from whose backups this cluster was restored, directly or indirectly, oldest
+  // first. terms() includes their terms.
   const std::vector<Parent>& parents() const { return base_ ? base_->parents_ : parents_; }
-  // Whether a restore has skipped `index`: who has seen it has seen what is lost.
+  // Whether `index` lies in the range that a restore from a backup skipped. If a client has seen
+  // such an index, it has seen writes that the restore lost.
   bool Skipped(protocol::LogIndex index) const;
-  // Returns what a parent's session claims in the name of this cluster, so that Judge accepts it
-  // exactly if the backup covered it. Any other session is returned as it is.
+  // Converts a session token issued before a restore from a backup, so that this cluster can check
+  // it. The result passes the check only if the backup included the token's log entry. Returns
+  // other tokens unchanged.
   protocol::Session Inherit(protocol::Session session) const;
-  // No term has begun yet, so there are no sessions.
+  // Whether no term has begun yet, in which case no session tokens exist.
   bool empty() const { return Last() == nullptr; }
-  // The session of a client that has seen everything up to `index`, which must have been applied.
-  // REQUIRES: `index` is not before the first entry of the first term. O(log terms).
+  // Returns the session token for the applied entry at `index`. REQUIRES: `index` is not before the
+  // first entry of the first term. O(log terms).
   protocol::Session At(protocol::LogIndex index) const;
-  // The stamp of the term of `index`, or 0 if no term had begun there. O(log terms).
+  // Returns the stamp (random id) of the term that contains `index`, or 0 before the first term.
+  // O(log terms).
   uint32_t StampAt(protocol::LogIndex index) const;
-  // Whether `session` belongs to this history. `end` is the last applied index. Compares the
-  // cluster first. kFromFuture means that the session's index is beyond `end`; the caller must know
-  // whether that is final (it is at a leader that has confirmed its leadership, and at a command's
-  // place in the log) or whether this node is merely behind. O(log terms).
+  // Checks whether the token `session` comes from this log, comparing the cluster id first. `end`
+  // is the last applied index. O(log terms).
+  //
+  // Returns kFromFuture if the token's index is beyond `end`. That proves the token invalid while
+  // applying a command, or at a leader that has confirmed its leadership. Otherwise this node may
+  // merely be behind.
   protocol::Verdict Judge(const protocol::Session& session, protocol::LogIndex end) const;
 
-  // Included in the hash of the state. O(1).
+  // Returns this history's part of the state hash. O(1).
   uint64_t Hash(uint64_t seed) const;
 
  private:
-  // The run that contains `index`, or nullptr if `index` is before the first run.
+  // Returns the term that contains `index`, or nullptr if `index` is before the first term.
   const TermRun* RunAt(protocol::LogIndex index) const;
   const TermRun* Last() const;
 

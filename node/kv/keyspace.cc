@@ -16,10 +16,10 @@ using protocol::Page;
 
 namespace {
 
-// Counting this many keys takes about two milliseconds.
+// The most keys that a count-only scan counts per page. That takes about two milliseconds.
 constexpr size_t kMaxCounted = 250'000;
 
-// Items lie all over the memory, so they are fetched this far ahead.
+// A scan prefetches this many items ahead, because items are scattered in memory.
 constexpr size_t kItemsAhead = 8;
 
 }  // namespace
@@ -30,7 +30,8 @@ std::optional<KeyMeta> Keyspace::MetaOf(const Item& item) const {
   const LogIndex mod_index = std::max(version.mod_index, versions_->from);
   KeyMeta meta{mod_index, history_.StampAt(mod_index), std::nullopt};
   if (version.ttl_ms != 0) meta.ttl_ms = version.ttl_ms;
-  // A key lives until the entry that deletes it, so something always remains.
+  // Report a TTL of at least 1 ms, because a key past its deadline still exists until a log entry
+  // deletes it.
   if (version.deadline_ms != 0) {
     meta.ttl_ms = std::max(version.deadline_ms, clock_ms() + 1) - clock_ms();
   }
@@ -58,7 +59,6 @@ Page Keyspace::ReadBatch(const protocol::BatchRead& batch) const {
   return page;
 }
 
-// The size of the page bounds the time that this takes.
 Page Keyspace::Scan(const protocol::Scan& scan) const {
   TM_ASSERT(scan.limit > 0);
   Page page;
@@ -70,7 +70,7 @@ Page Keyspace::Scan(const protocol::Scan& scan) const {
   }
   const uint64_t around = BytesAroundItem(scan.meta);
   const size_t max = std::min({scan.limit, kMaxPageLimit, limits_.answer / around + 1});
-  // One more tells whether this is the last page.
+  // Select one extra item to find out whether this is the last page.
   const std::vector<const Item*> items = data_.Select(scan, max + 1);
   uint64_t bytes = 0;
   for (; page.count < std::min(max, items.size()); ++page.count) {

@@ -1,6 +1,6 @@
-// The part of a state that reads look at: keys, their versions, and the history that judges
-// sessions. A StateMachine changes it by commands, and the copy of a read replica by a feed of
-// changes.
+// The part of the state that reads use: keys, their versions, and the term history for checking
+// session tokens. A StateMachine updates it by applying commands, and a read replica from the
+// changes that its upstream sends.
 #ifndef TIDEMARK_NODE_KV_KEYSPACE_H_
 #define TIDEMARK_NODE_KV_KEYSPACE_H_
 
@@ -22,32 +22,34 @@ class Keyspace {
 
   const Data& data() const { return data_; }
   const History& history() const { return history_; }
-  // Those of the last configuration.
+  // The size limits of the last applied configuration.
   const Limits& limits() const { return limits_; }
-  // Whether kLevelOfVersions is reached. Only a faulty peer can cause that without a history.
+  // Whether keys have versions. Returns false before the first term, even if a faulty peer has
+  // enabled versions that early.
   bool has_versions() const { return versions_ && !history_.empty(); }
 
-  // The version of `item`; nullopt below kLevelOfVersions.
+  // Returns the version of `item`, or nullopt if the cluster's feature level has no versions.
   std::optional<protocol::KeyMeta> MetaOf(const Item& item) const;
-  // The first page of what `scan` selects: at least one key if there is any, and otherwise no more
-  // than limits().answer bytes. A count is by pages too. REQUIRES: this is not a fork.
+  // Returns the first page of `scan`: at most limits().answer bytes, but at least one key if any
+  // matches. Counts are paginated too. REQUIRES: this is not a copy-on-write fork.
   protocol::Page Scan(const protocol::Scan& scan) const;
   protocol::Page ReadBatch(const protocol::BatchRead& batch) const;
 
-  // The time of this state, which only ticks move, and how many keys are to expire.
+  // clock_ms() is the replicated clock, which advances only through tick entries in the log.
+  // expiring() counts the keys with a TTL.
   uint64_t clock_ms() const { return versions_ ? versions_->clock_ms : 0; }
   size_t expiring() const { return data_.expiring(); }
-  // Of all keys and values.
+  // The total size of all keys and values.
   uint64_t bytes() const { return data_.bytes(); }
-  // What they count towards the limit for the data.
+  // The size that counts towards the data limit, including a fixed overhead per key.
   uint64_t data_bytes() const { return data_.bytes() + data_.size() * kDataBytesPerKey; }
 
-  // As in Data. Between these calls nothing may scan or defragment.
+  // Begin and end a bulk load of keys. Do not scan or defragment in between.
   void BeginLoad() { data_.BeginLoad(); }
   void EndLoad(RunBoth run_both = RunInTurn) { data_.EndLoad(run_both); }
 
-  // Does a slice of the work of giving back memory, as Data::Defragment. It changes no result and
-  // no hash, so each node does it when it likes, and forks stay valid.
+  // Does one step of memory defragmentation. That changes no result and no hash, so each node may
+  // call this at any time, and forks stay valid.
   void Defragment() { data_.Defragment(); }
   bool untidy() const { return data_.untidy(); }
   void set_sizing(Sizing sizing) { data_.set_sizing(sizing); }

@@ -31,7 +31,8 @@ WantedMember* Find(std::string_view node, Members* members) {
   return place == members->end() || place->node != node ? nullptr : &*place;
 }
 
-// Those that are replaced do not count, since they leave.
+// Whether `members` has a voter. Voters that are being replaced do not count, since they will
+// leave.
 bool HasVoter(const Members& members) {
   return std::any_of(members.begin(), members.end(), [](const WantedMember& member) {
     return member.role == MemberRole::kVoter && member.replaced_by.empty();
@@ -56,7 +57,8 @@ Result Remove(std::string_view node, Members* members) {
   return Done{};
 }
 
-// If the node was to replace another one itself, the new one does that now.
+// Adds `change.by` as the successor of `change.node`, and of any node that `change.node` was itself
+// replacing.
 Result Replace(const ChangeMember& change, Members* members) {
   const MemberRole role = Find(change.node, members)->role;
   Result added = Add({change.by, role, change.peer_address, change.client_address, {}}, members);

@@ -1,4 +1,4 @@
-// Changes of the membership, as the state machine executes them.
+// Executes membership changes in the state machine.
 #ifndef TIDEMARK_NODE_KV_MEMBERSHIP_H_
 #define TIDEMARK_NODE_KV_MEMBERSHIP_H_
 
@@ -10,16 +10,15 @@
 
 namespace tidemark::kv {
 
-// Executes `change`, which stands in the log at `index`. Returns Done, or MemberRefused if nothing
-// was changed.
+// Executes `change`, the log entry at `index`. Returns Done, or MemberRefused if nothing was
+// changed.
 protocol::Result Execute(protocol::LogIndex index, const protocol::ChangeMember& change,
                          Membership* membership);
 
-// The cluster has a configuration with these members now. Removes from `membership` those that were
-// to leave when another one had taken their place, if that has happened.
+// Removes from `membership` each node whose replacement is complete: the Raft configuration
+// `configured` contains its successor, and no longer the node itself.
 void ForgetReplaced(const std::vector<WantedMember>& configured, Membership* membership);
 
-// A hash of everything in `membership`.
 uint64_t HashMembership(const Membership& membership);
 
 }  // namespace tidemark::kv

@@ -81,13 +81,14 @@ std::optional<ApplyResult> StateMachine::Known(const Command& command) const {
   const uint64_t hash = HashOperation(command.operation);
   if (kept->operation_hash.value_or(hash) != hash) return std::nullopt;
   Outcome outcome = writers_.Of(command.has_clients_id).OutcomeFor(*kept, command.operation);
-  // Whoever applies the first entry of this command still learns what it has read.
+  // If the values that the transaction read have been evicted, the stored result is incomplete, so
+  // return none. The requesting node gets them when it applies the original log entry.
   if (std::holds_alternative<ReadsForgotten>(outcome.result)) return std::nullopt;
   const Verdict verdict = command.session.has_value()
                               ? history_.Judge(*command.session, last_applied_)
                               : Verdict::kHolds;
-  // A retry may have seen more than this state has, and then its answer must contain a session that
-  // is newer still. A refusal contains none, whatever the retry has seen.
+  // Return no result if the retry's session token is newer than this state, because the reply must
+  // carry a token at least as new. A stored SessionRefused needs no token, so it is exempt.
   const bool refused = std::holds_alternative<SessionRefused>(outcome.result);
   if (verdict == Verdict::kFromFuture && !refused) return std::nullopt;
   ApplyResult applied{std::move(outcome), std::nullopt};
@@ -170,8 +171,8 @@ void StateMachine::CheckBase() const {
   TM_ASSERT(base_ == nullptr || base_->last_applied_ == base_applied_);
 }
 
-// The id is looked up first: a command that was executed before has its outcome, whatever `verdict`
-// says of its session now.
+// Returns the command's stored result, or else executes or refuses the command. A retry gets its
+// stored result even if `verdict` rejects its session token.
 Outcome StateMachine::Settle(LogIndex index, const Command& command, Verdict verdict) {
   if (const auto* opening = std::get_if<OpenWriter>(&command.operation)) {
     return Outcome{index, writers_.Open(index, *opening)};
@@ -236,7 +237,8 @@ Result StateMachine::Execute(const Delete& deletion) {
   return Done{};
 }
 
-// Only a faulty peer appends one below the level of versions, whose snapshots could not hold it.
+// Sets the data size limit. Does nothing before key versions are enabled, because snapshots cannot
+// store the limit until then. Only a faulty peer would send it that early.
 Result StateMachine::Execute(const SetLimit& limit) {
   if (versions_) versions_->max_data_bytes = limit.max_data_bytes;
   return Done{};
@@ -247,20 +249,21 @@ Result StateMachine::Execute(const protocol::LimitKeptReads& limit) {
   return Done{};
 }
 
-// What does not grow is allowed even beyond the limit, which may have been set below the data.
+// A write that does not grow the data is allowed even if the data already exceeds the limit.
 bool StateMachine::ExceedsDataLimit(int64_t growth) const {
   if (max_data_bytes() == 0 || growth <= 0) return false;
   return data_bytes() + static_cast<uint64_t>(growth) > max_data_bytes();
 }
 
 bool StateMachine::ExceedsDataLimit(std::string_view key, std::string_view value) const {
-  if (max_data_bytes() == 0) return false;  // spares the look-up
+  if (max_data_bytes() == 0) return false;  // no limit, so skip the key lookup
   const std::optional<std::string_view> before = data_.Get(key);
   return ExceedsDataLimit(
       GrowthOf(key, before ? std::optional(before->size()) : std::nullopt, value.size()));
 }
 
-// Below the level of versions none is stored, since snapshots of that level have none.
+// Below feature level kLevelOfVersions, stores the key without a version, because snapshots of that
+// level have none.
 void StateMachine::Put(std::string_view key, std::string_view text, uint64_t ttl_ms) {
   const KeyVersion version = versions_ ? KeyVersion{last_applied_, ttl_ms, 0} : KeyVersion();
   if (data_.Put(key, text, version) != last_applied_) NoteChange(key, Change::Kind::kWrite);

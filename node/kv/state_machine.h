@@ -29,8 +29,8 @@ namespace tidemark::kv {
 struct ChangedKey {
   std::string key;
   protocol::Change::Kind kind = protocol::Change::Kind::kWrite;
-  // If the entry has only appended to the value or set its lifetime: the version and the size that
-  // the value had before. Otherwise zero.
+  // The key's previous version (`base`) and value size, if the log entry only appended to the value
+  // or set its TTL. Otherwise zero.
   protocol::LogIndex base = 0;
   size_t base_bytes = 0;
   bool operator==(const ChangedKey&) const = default;
@@ -46,95 +46,100 @@ class StateMachine : public Keyspace {
   // changes.
   explicit StateMachine(const StateMachine* base);
 
-  // Executes `command`, which stands in the log at `index`, and returns the result. Indexes must
-  // rise from call to call. If the command's id already has an outcome, that outcome is returned
-  // and nothing is executed (dissertation §6.3). Otherwise the command's session is checked against
-  // the entries before `index`.
+  // Executes `command`, the log entry at `index`, and returns the result. Indexes must rise from
+  // call to call. If a result is already stored under the command's id, returns that result and
+  // executes nothing (dissertation §6.3). Otherwise checks the command's session token against the
+  // entries before `index`.
   protocol::ApplyResult Apply(protocol::LogIndex index, const protocol::Command& command);
-  // The result of `command` if it has been applied already: what Apply would return for it now,
-  // without a new log entry. nullopt if its outcome is not kept, if its id belongs to another
-  // operation, or if its session has seen more than this state: only a later place in the log can
-  // judge that.
+  // Returns the stored result of an already applied `command`, so that a retry needs no new log
+  // entry. Returns nullopt if:
+  // - no result is stored, or a transaction's read values were evicted,
+  // - the command's id was used for another operation, or
+  // - its session token is newer than this state, unless the result is SessionRefused.
   std::optional<protocol::ApplyResult> Known(const protocol::Command& command) const;
-  // Whether Known could find anything for a command with this id.
+  // Whether a result is stored under this write id.
   bool Keeps(const protocol::WriteId& id, bool of_client) const {
     return FindKept(id, of_client) != nullptr;
   }
-  // BeginTerm: the entry at `index` is the first of `term`. Configure: the entry at `index` is a
-  // configuration of `cluster`, whose limits apply to all entries after it. One entry may be both,
-  // but neither is a command.
+  // These apply log entries that are not commands. Call BeginTerm for the first entry of a term.
+  // Call Configure for a configuration entry, whose `limits` apply to all later entries. One entry
+  // may need both calls.
   void BeginTerm(protocol::LogIndex index, uint64_t term, uint32_t stamp);
   void Configure(protocol::LogIndex index, uint32_t cluster, const Limits& limits);
-  // The configuration at `index`, the last one that was passed to Configure, has these members,
-  // sorted by name. If it `founds` a cluster, they become its membership.
+  // Updates the membership from the configuration entry at `index`, which was just passed to
+  // Configure. `members` is sorted by name. If the entry `founds` a cluster, `members` becomes the
+  // membership.
   void ConfigureMembers(protocol::LogIndex index, std::vector<WantedMember> members, bool founds);
-  // That configuration has this level. A lower one than level() changes nothing.
+  // Raises the cluster's feature level to that of the configuration just applied. Never lowers it.
   void ReachLevel(uint32_t level);
-  // This state is a backup's, which ends at `last`, and a new cluster is to go on from it. Makes
-  // its cluster a parent, and forgets all writers.
+  // Prepares a state loaded from a backup for use by a new cluster. Records the old cluster's id
+  // and the backup's `last` index, and discards all writer ids and their stored results.
   void BecomeParent(protocol::LogIndex last);
 
   // The value of `key` (canonical text), or nullopt if the key is missing. Valid until the next
   // call of a non-const function.
   std::optional<std::string_view> Get(std::string_view key) const;
-  // The version of `key`; nullopt if the key is missing, or below kLevelOfVersions.
+  // Returns the version of `key`, or nullopt if the key is missing or the cluster's feature level
+  // has no versions.
   std::optional<protocol::KeyMeta> MetaOf(std::string_view key) const;
   using Keyspace::MetaOf;
-  // The keys that the entry at last_applied() has changed, each once, in the order of their first
-  // changes. Empty in a fork, below kLevelOfVersions, and in a state that was just loaded.
+  // Returns the keys that the last applied entry changed, each once, ordered by first change. The
+  // list is empty in a copy-on-write fork, just after loading, and until the cluster has enabled
+  // key versions.
   std::span<const ChangedKey> changed() const { return {changed_.data(), changes_}; }
-  // What that entry has cost beyond its own size, because it is a tick or has copied values: the
-  // size of entries that would have taken as long to apply.
+  // The extra work that the last applied entry caused by expiring keys, assigning deadlines or
+  // copying values. The unit is the work of applying one byte of an ordinary entry.
   uint64_t extra_work() const { return extra_work_; }
 
   uint32_t level() const { return versions_ ? kLevelOfVersions : 1; }
-  // The index of the first write whose deadline no tick has fixed yet; 0 if there is none.
+  // Returns the log index of the oldest write whose TTL has not been converted into a deadline yet,
+  // or 0. Tick entries in the log do that conversion.
   protocol::LogIndex first_without_deadline() const;
-  // How much time a tick must carry to delete a key; nullopt if no deadline is fixed.
+  // Returns how far the replicated clock must advance for the next key to expire, or nullopt if no
+  // key has a deadline.
   std::optional<uint64_t> ms_until_due() const;
 
-  // The highest index that was passed to any of the above.
+  // The index of the last applied log entry, of any kind.
   protocol::LogIndex last_applied() const { return last_applied_; }
   size_t size() const;
-  // The limit for data_bytes(); 0 if there is none.
+  // The limit for data_bytes(), the size of the stored data; 0 if there is none.
   uint64_t max_data_bytes() const { return versions_ ? versions_->max_data_bytes : 0; }
-  // The limit for writers().clients().read_bytes(); 0 if there is none.
+  // The size limit for the values that transactions have read, which are stored to answer clients'
+  // retries. 0 means no limit.
   uint64_t max_kept_read_bytes() const { return versions_ ? versions_->max_kept_read_bytes : 0; }
   const Writers& writers() const;
   const History& history() const;
-  // The nodes that the cluster is to consist of. Empty before the first configuration.
+  // The nodes that the operator wants in the cluster. Empty before the first configuration.
   const Membership& membership() const { return *membership_; }
   uint64_t membership_hash() const { return membership_hash_; }
 
-  // A hash of everything that later results can depend on. Equal states have equal hashes in every
-  // process. O(1): each command updates it.
+  // Returns a hash of all state that later results can depend on. Equal states have equal hashes in
+  // every process. O(1), because each command updates the hash.
   uint64_t Hash() const;
 
-  // Begins a copy of the current state, which can be written to a file or sent to another node.
-  // There can be one copy at a time, and none of a fork. O(number of terms).
+  // Begins a snapshot of the current state, to be read with NextParts. There can be one snapshot at
+  // a time, and none of a copy-on-write fork. O(number of terms).
   void BeginCopy();
-  // Replaces the contents of `parts` by the next parts of the copy: about `bytes` bytes of keys and
-  // values, but at least one part. Commands may be applied between the calls and do not affect the
-  // copy: what they change is kept aside until it has been copied. What the parts refer to stays
-  // valid until the next call of a non-const function. Returns false with the last parts. REQUIRES:
-  // copying().
+  // Replaces the contents of `parts` by the next parts of the snapshot: about `bytes` bytes of keys
+  // and values, but at least one part. Commands applied between the calls do not affect the
+  // snapshot. The parts' strings stay valid until the next non-const call. Returns false with the
+  // last parts. REQUIRES: copying().
   bool NextParts(size_t bytes, std::vector<StatePart>* parts);
-  // Ends the copy early. REQUIRES: copying().
+  // Ends the snapshot early. REQUIRES: copying().
   void AbandonCopy();
   bool copying() const { return copying_; }
 
-  // Moves all keys into the returned object. The caller frees the keys by destroying that object,
-  // and must not use it for anything else. Afterwards this state machine still answers queries
-  // about its history, members and writers, but must not apply entries or be copied.
+  // Moves all keys into the returned object, which may only be destroyed. Afterwards this state
+  // machine must not apply entries or take snapshots. It can still be queried for its terms,
+  // members and stored write results.
   std::shared_ptr<StateMachine> TakeKeys();
 
  private:
   friend class StateBuilder;
 
   void CheckBase() const;
-  // Begins to apply the entry at `index`.
   void Enter(protocol::LogIndex index);
-  // The outcome under that id, or nullptr.
+  // Returns the result stored under `id`, or nullptr.
   const Outcomes::Kept* FindKept(const protocol::WriteId& id, bool of_client) const;
   StateHead Head() const;
   protocol::Outcome Settle(protocol::LogIndex index, const protocol::Command& command,
@@ -148,31 +153,33 @@ class StateMachine : public Keyspace {
   protocol::Result Execute(const protocol::Tick& tick);
   protocol::Result Execute(const protocol::SetLimit& limit);
   protocol::Result Execute(const protocol::LimitKeptReads& limit);
-  // Whether the limit for the data forbids it to grow by this many bytes, or forbids that write.
+  // Whether growing by `growth` bytes, or writing `value` to `key`, would exceed the data limit.
   bool ExceedsDataLimit(int64_t growth) const;
   bool ExceedsDataLimit(std::string_view key, std::string_view value) const;
   void SetMembership(Membership membership);
 
-  // These execute `op`, which must be possible, and give it the value of its result.
+  // These execute the transaction operation `op`, which must have passed the checks of
+  // WhyImpossible, and store any result in `op->value`.
   void ExecuteOp(protocol::TxnOp* op);
   void Add(protocol::TxnOp* op);
   void Append(const protocol::TxnOp& op);
   void SetTtl(protocol::TxnOp* op);
-  // Leaves one change of each key that a transaction has deleted, or none if the key neither
-  // `existed` before the transaction nor exists now.
+  // Merges the recorded changes of each key that a transaction deleted into one change. Drops that
+  // change if the key exists neither before nor after the transaction.
   void MergeChanges(const std::map<std::string_view, bool>& existed);
   void Put(std::string_view key, std::string_view text, uint64_t ttl_ms = 0);
   void NoteChange(std::string_view key, protocol::Change::Kind kind);
-  // Notes a change that keeps the value of `item`. To be called before the change.
+  // Records an append to `item` or a change of its TTL. Call this before making the change.
   void NoteDelta(const Item& item);
-  // Clears the base of each change whose value `txn` has also replaced.
+  // Marks each key whose value `txn` replaced as fully rewritten, by resetting ChangedKey::base.
   void ClearReplacedBases(const protocol::Txn& txn);
 
-  // The first condition that does not hold, if any.
+  // Returns the first version condition that fails, if any.
   std::optional<protocol::IndexMismatch> Violated(std::string_view key,
                                                   const protocol::Condition& condition) const;
   std::optional<protocol::IndexMismatch> Violated(const protocol::Txn& txn) const;
-  // The two jobs of a tick. They return their share of extra_work().
+  // FixDeadlines assigns deadlines to new keys with a TTL, and DeleteDueKeys deletes expired keys.
+  // Both run on a clock tick, and return their share of extra_work().
   uint64_t FixDeadlines();
   uint64_t DeleteDueKeys();
 
@@ -180,11 +187,12 @@ class StateMachine : public Keyspace {
   protocol::LogIndex base_applied_ =
       0;  // base's last_applied_ at the time of the fork; it must not change
   Writers writers_;
-  SharedValue<Membership> membership_;  // shared with forks, which cost no copy of it
-  uint64_t membership_hash_ = 0;        // of membership_; 0 as long as it is empty
+  SharedValue<Membership> membership_;  // shared with forks, to avoid a copy
+  uint64_t membership_hash_ = 0;        // 0 while membership_ is empty
   protocol::LogIndex last_applied_ = 0;
 
-  // The first `changes_` are changed(). One more may be kept for its memory.
+  // Storage for changed(). Only the first `changes_` elements are valid. One more may be kept so
+  // that its memory can be reused.
   std::vector<ChangedKey> changed_;
   size_t changes_ = 0;
   uint64_t extra_work_ = 0;

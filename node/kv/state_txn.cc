@@ -23,7 +23,8 @@ using protocol::TxnOp;
 
 namespace {
 
-// What is fetched much further ahead has left the processor's caches again when it is needed.
+// How many operations to prefetch at once. Data fetched much earlier would be evicted from the CPU
+// cache before its use.
 constexpr size_t kPrefetchedOps = 32;
 
 void Prefetch(const Data& data, std::span<const TxnOp> ops) {
@@ -65,9 +66,8 @@ Result StateMachine::Execute(const Txn& txn) {
     return *std::move(refusal);
   }
   if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
-  // A transaction that deletes a key may also write that key, and MergeChanges then combines the
-  // changes. For this purpose, `existed` records whether each deleted key existed beforehand. A
-  // transaction that only deletes changes each key at most once, so it needs no merging.
+  // Record in `existed` whether each key to be deleted exists beforehand. MergeChanges needs that
+  // if the transaction also writes the key. A transaction that only deletes needs no merging.
   const bool only_deletes = std::ranges::all_of(txn.ops, Deletes);
   std::map<std::string_view, bool> existed;
   for (const TxnOp& op : txn.ops) {
@@ -134,7 +134,8 @@ void StateMachine::ClearReplacedBases(const Txn& txn) {
   }
 }
 
-// The lifetime stays. Otherwise each request would move the end of a rate limit's window.
+// Adds a number to the key's value, and keeps the key's TTL. Otherwise each increment of a
+// rate-limit counter would extend its window.
 void StateMachine::Add(TxnOp* op) {
   const Item* const item = data_.ItemOf(op->key);
   const int64_t before = item == nullptr ? 0 : IntegerIn(item->text()).value_or(0);
@@ -146,7 +147,8 @@ void StateMachine::Add(TxnOp* op) {
   }
 }
 
-// Only a faulty peer sends a lifetime that is out of range, or one below the level of versions.
+// Clamps a TTL that is out of range, and ignores a TTL if the cluster's feature level does not
+// support expiry. Only a faulty peer sends either.
 void StateMachine::SetTtl(TxnOp* op) {
   const int64_t ttl_ms = std::clamp(IntegerIn(std::exchange(op->value, "")).value_or(0), int64_t{1},
                                     int64_t{protocol::kMaxTtlMs});

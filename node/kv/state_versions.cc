@@ -1,4 +1,4 @@
-// What a state has from level 2 on: the versions of keys, conditions on them, and expiry
+// Key versions, conditional writes and expiry, which need cluster feature level 2
 // (docs/internals/consensus.md, versions and expiry).
 #include <algorithm>
 #include <charconv>
@@ -24,19 +24,22 @@ using protocol::TxnOp;
 
 namespace {
 
-// The most that one tick fixes, and the most that it deletes; but at least one key each. These
-// numbers decide what the state is, so other ones need a new level.
+// The most keys and bytes that one clock tick may assign deadlines to. The same limits apply
+// separately to deleting expired keys. At least one key is processed. All nodes must use the same
+// numbers, so changing them needs a new feature level.
 constexpr size_t kKeysPerTick = 1'000;
 constexpr uint64_t kBytesPerTick = uint64_t{4} << 20;
-// What a change takes in an answer beside its key. The changes of one entry are never split.
+// The bytes counted per change in a watch reply, besides its key. Used to limit the keys that
+// expire at once, because one log entry's changes must fit in one reply.
 constexpr uint64_t kAroundChange = 160;
 
-// A key takes about as long as an entry of this size.
+// Processing one key takes about as long as applying a log entry of this many bytes.
 constexpr uint64_t kWorkOfKey = 256;
 
 class TickBudget {
  public:
-  // Returns whether there is room for `item`, and takes it.
+  // Charges `item` to this clock tick's budget of keys and bytes, or returns false if it does not
+  // fit.
   bool Takes(const Item& item) {
     const uint64_t bytes = bytes_ + item.key().size() + item.text().size();
     if (keys_ > 0 && (keys_ == kKeysPerTick || bytes > kBytesPerTick)) return false;
@@ -51,7 +54,8 @@ class TickBudget {
   uint64_t bytes_ = 0;
 };
 
-// The index that a condition of a transaction names; nullopt if a faulty peer has sent no number.
+// Parses the log index in a transaction's condition. Returns nullopt if a faulty peer sent a
+// non-number.
 std::optional<LogIndex> IndexIn(const std::string& text) {
   LogIndex index = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), index);
@@ -61,8 +65,9 @@ std::optional<LogIndex> IndexIn(const std::string& text) {
 
 }  // namespace
 
-// The keys that exist keep the mod_index 0 in their items, which stands for this entry. So raising
-// the level takes no time, and it does not matter which replica has loaded them from a snapshot.
+// Enables key versions if the cluster's feature `level` supports them. Existing keys are not
+// rewritten: their version 0 is reported as this log entry's index. So this takes O(1), and gives
+// the same versions on nodes that loaded a snapshot.
 void StateMachine::ReachLevel(uint32_t level) {
   CheckBase();
   TM_ASSERT(last_applied_ > 0);
@@ -95,7 +100,8 @@ std::optional<IndexMismatch> StateMachine::Violated(const Txn& txn) const {
   return std::nullopt;
 }
 
-// The clock comes first. What it has to catch up on has passed before the new keys were written.
+// Advances the clock before assigning deadlines, so that time which passed before a key was written
+// does not count against its TTL.
 Result StateMachine::Execute(const Tick& tick) {
   if (!versions_) return Done{};
   versions_->clock_ms = std::min(clock_ms() + std::min(tick.elapsed_ms, kMaxTtlMs), kMaxClockMs);
@@ -113,8 +119,8 @@ uint64_t StateMachine::FixDeadlines() {
   return budget.work();
 }
 
-// The clock counts whole milliseconds, and may have been nearly one behind when the deadline was
-// fixed. So it must have passed the deadline, and not only reached it.
+// Deletes a key only when the clock is strictly past its deadline. The clock counts whole
+// milliseconds, and may have been almost 1 ms behind when the deadline was set.
 uint64_t StateMachine::DeleteDueKeys() {
   TickBudget budget;
   uint64_t answer_bytes = 0;

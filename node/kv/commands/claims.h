@@ -1,4 +1,5 @@
-// Which commands can make which claims. A log that says otherwise was written by no correct node.
+// Rules for which operations may carry a write id or a session token. Only a faulty node writes log
+// entries that break them.
 #ifndef TIDEMARK_NODE_KV_COMMANDS_CLAIMS_H_
 #define TIDEMARK_NODE_KV_COMMANDS_CLAIMS_H_
 
@@ -9,13 +10,13 @@
 
 namespace tidemark::kv {
 
-// No id: for what belongs to no writer.
+// Whether `operation` is of a kind that carries no write id.
 inline bool HasNoWriter(const protocol::Operation& operation) {
   return std::holds_alternative<protocol::OpenWriter>(operation) ||
          std::holds_alternative<protocol::Tick>(operation);
 }
 
-// An id of the client's own: for plain writes.
+// Whether `operation` may carry a write id that the client chose itself.
 inline bool MayHaveClientsId(const protocol::Operation& operation) {
   return std::visit(Overloaded{[](const protocol::Write&) { return true; },
                                [](const protocol::Cas&) { return true; },
@@ -31,7 +32,7 @@ inline bool MayHaveClientsId(const protocol::Operation& operation) {
                     operation);
 }
 
-// A session: for what a client asks for in one.
+// Whether `operation` may carry a client's session token.
 inline bool MayHaveSession(const protocol::Operation& operation) {
   return std::visit(Overloaded{[](const protocol::Write&) { return true; },
                                [](const protocol::Cas&) { return true; },

@@ -35,7 +35,7 @@ constexpr size_t kFlagsAt = 1;
 constexpr size_t kIdAt = 2;
 constexpr size_t kIdBytes = 32;
 
-// Counts the bytes of fields, and asserts all that their reader checks.
+// Computes the encoded size of fields, and asserts every condition that the decoder checks.
 class FieldCounter : public ByteFieldWriter<ByteCount> {
  public:
   using Base = ByteFieldWriter<ByteCount>;
@@ -76,7 +76,8 @@ void AppendCommand(const Command& command, Sink* sink) {
   std::visit([&](const auto& operation) { Describe(fields, operation); }, command.operation);
 }
 
-// Most commands end where their optional fields would begin, which is seen without a call.
+// Reads a command's fields. Has() returns early at the end of the input, because most commands omit
+// their optional fields.
 class FieldReader : public ByteFieldReader {
  public:
   using ByteFieldReader::ByteFieldReader;
@@ -86,7 +87,7 @@ class FieldReader : public ByteFieldReader {
   }
 };
 
-// Checks all fields and stores only those that need no memory.
+// Validates all fields, but stores only those that need no allocation.
 class FieldChecker : public FieldReader {
  public:
   using FieldReader::FieldReader;
@@ -116,7 +117,7 @@ uint8_t ReadFlags(const Operation& operation, ByteReader* in) {
   return flags;
 }
 
-// Fills `*result`, which must be a new command.
+// Decodes a command into `*result`, which must be freshly constructed.
 template <typename Visitor>
 void ReadCommand(ByteReader* in, Command* result) {
   Visitor fields(in);
@@ -187,7 +188,7 @@ Command OutlineOf(const SharedBytes& bytes) {
   return outline;
 }
 
-// It is the first field of these operations, so the rest need not be decoded.
+// The key is the first field of a write, cas or delete, so the rest is not decoded.
 std::string_view KeyOf(const SharedBytes& bytes) {
   const bool has_key = IsOfKind<protocol::Write>(bytes) || IsOfKind<protocol::Cas>(bytes) ||
                        IsOfKind<protocol::Delete>(bytes);

@@ -21,38 +21,40 @@
 
 namespace tidemark::kv {
 
-// REQUIRES: a command that Decode accepts (asserted). A wrong one must stop here, before other
-// nodes have it in their logs.
+// Serializes `command`. REQUIRES: Decode would accept the result (asserted), so that an invalid
+// command never reaches other nodes' logs.
 SharedBytes Encode(const protocol::Command& command);
 
-// Decodes a command. DataLoss if `bytes` are not exactly one command; the message names the field
-// that is wrong and its offset.
+// Decodes a command. Returns DataLoss if `bytes` are not exactly one command; the message names the
+// invalid field and its offset.
 absl::StatusOr<protocol::Command> Decode(std::string_view bytes);
 
-// Reads one command from `in` and returns its bytes. Checks all that Decode checks, but does not
-// build the command.
+// Reads one command from `in` and returns its bytes. Validates it like Decode, but does not build
+// the command.
 std::string_view TakeCommand(ByteReader* in);
 
 // The functions below require bytes that Encode or TakeCommand has returned.
 
-// Decodes the command into `*command`, which must be a new one.
+// Decodes the command into `*command`, which must be freshly constructed.
 void DecodeOwn(const SharedBytes& bytes, protocol::Command* command);
 inline protocol::Command CommandIn(const SharedBytes& bytes) {
   protocol::Command command;
   DecodeOwn(bytes, &command);
   return command;
 }
-// The command without its texts and lists, which are empty. Allocates nothing.
+// Decodes the command, but leaves its strings and lists empty. Allocates nothing.
 protocol::Command OutlineOf(const SharedBytes& bytes);
 // The key of a write, cas or delete, as a part of `bytes`. Empty for other commands.
 std::string_view KeyOf(const SharedBytes& bytes);
-// The command's id, and whether it is a client's own. Neither decodes the command.
+// Return the command's write id, and whether the client chose that id, without decoding the whole
+// command.
 protocol::WriteId IdOf(const SharedBytes& bytes);
 bool HasClientsId(const SharedBytes& bytes);
-// The level that a cluster must have reached before the command may be in its log. Decodes it.
+// Returns the feature level that a cluster needs before the command may enter its log. Decodes
+// `bytes`.
 uint32_t LevelOf(const SharedBytes& bytes);
 uint32_t LevelOf(const protocol::Operation& operation);
-// Whether the operation is a ChangeMember, an OpenWriter, a Tick. They do not decode the command.
+// These check the kind of operation without decoding the command.
 bool ChangesMembers(const SharedBytes& bytes);
 bool OpensWriter(const SharedBytes& bytes);
 bool IsTick(const SharedBytes& bytes);

@@ -22,10 +22,10 @@ using protocol::Write;
 
 namespace {
 
-constexpr uint64_t kBrackets = 2;  // an append results in a list with at least one element
+constexpr uint64_t kBrackets = 2;  // the "[" and "]" of the list that an append creates
 
-// Assumes the smallest sizes that the state may lead to: results are empty, and appends create
-// lists of one element.
+// Checks `txn` against the size limits in the best case: all results are empty, and each append
+// creates a one-element list.
 std::optional<TooLarge> BeyondInTxn(const Txn& txn, const Limits& limits) {
   uint64_t answer_bytes = 0;
   for (const TxnOp& op : txn.ops) {

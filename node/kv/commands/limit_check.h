@@ -1,5 +1,5 @@
-// Finds commands that exceed the cluster's limits whatever the state is. The same check runs before
-// a command is proposed and when it is applied.
+// Finds commands that exceed the cluster's size limits regardless of the stored data. The same
+// check runs before a command is proposed and when it is applied.
 #ifndef TIDEMARK_NODE_KV_COMMANDS_LIMIT_CHECK_H_
 #define TIDEMARK_NODE_KV_COMMANDS_LIMIT_CHECK_H_
 
@@ -17,12 +17,12 @@ namespace tidemark::kv {
 std::optional<protocol::TooLarge> BeyondToPut(std::string_view key, uint64_t value_bytes,
                                               const Limits& limits);
 
-// Returns how much more the data counts towards its limit if the value of `key` has `after` bytes
-// instead of `before` (nullopt: the key is missing).
+// Returns the change in the size that counts towards the data limit when the value of `key` goes
+// from `before` bytes (nullopt: a new key) to `after` bytes.
 int64_t GrowthOf(std::string_view key, std::optional<uint64_t> before, uint64_t after);
 
-// Returns the limit for which every replica will refuse `operation`, or nullopt if it is allowed or
-// the state decides. O(operations) for a txn.
+// Returns a size limit that `operation` exceeds regardless of the stored data, or nullopt if there
+// is none. O(operations) for a txn.
 std::optional<protocol::TooLarge> BeyondByItself(const protocol::Operation& operation,
                                                  const Limits& limits);
 

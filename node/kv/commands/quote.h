@@ -1,4 +1,4 @@
-// How errors repeat keys and values.
+// Shortens keys and values for error messages.
 #ifndef TIDEMARK_NODE_KV_COMMANDS_QUOTE_H_
 #define TIDEMARK_NODE_KV_COMMANDS_QUOTE_H_
 

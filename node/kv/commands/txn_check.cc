@@ -30,7 +30,7 @@ constexpr size_t kMaxTtlBytes = 12;  // the digits of kMaxTtlMs
 
 using Get = std::function<std::optional<std::string_view>(std::string_view)>;
 
-// What the checks need to know about a value.
+// The properties of a stored value that a transaction's checks need.
 struct Shape {
   bool exists = false;
   bool is_list = false;
@@ -39,7 +39,7 @@ struct Shape {
 
   bool TakesAppend() const { return !exists || is_list; }
   uint64_t BytesRead() const { return exists ? bytes : kMissing.size(); }
-  // This value with one more element in its list. REQUIRES: TakesAppend().
+  // Returns the shape of this list after appending `element`. REQUIRES: TakesAppend().
   Shape With(const std::string& element) const {
     const uint64_t before = exists ? bytes : kEmptyList.size();
     const uint64_t comma = before > kEmptyList.size() ? 1 : 0;
@@ -54,7 +54,8 @@ class Checker {
   Checker(const Limits& limits, const Get& get, int64_t* growth)
       : limits_(limits), get_(get), growth_(growth) {}
 
-  // Checks the next operation. nullopt: it is possible after those checked before.
+  // Returns the error of `op` if it ran after the operations checked so far, or nullopt if it would
+  // succeed.
   std::optional<Result> Check(const TxnOp& op) {
     switch (op.kind) {
       case TxnOp::Kind::kRead:
@@ -85,7 +86,7 @@ class Checker {
     return it->second;
   }
 
-  // A key that is too large is refused whatever its value is.
+  // Checks the key's size first, so that an oversized key gets the same error whatever its value.
   std::optional<Result> Append(const TxnOp& op) {
     if (const auto beyond = BeyondToPut(op.key, 0, limits_)) return *beyond;
     const Shape& before = At(op.key);
@@ -131,7 +132,8 @@ class Checker {
   const Limits& limits_;
   const Get& get_;
   int64_t* const growth_;
-  // The keys used so far, with their values after the operations checked so far.
+  // The keys that the transaction has used, each with the Shape of its value after the operations
+  // checked so far.
   absl::flat_hash_map<absl::string_view, Shape> shapes_;
   uint64_t answer_bytes_ = 0;
 };

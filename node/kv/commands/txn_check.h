@@ -13,14 +13,13 @@
 
 namespace tidemark::kv {
 
-// Returns the number in a canonical JSON text, or nullopt if it is no integer of 64 bits.
+// Parses canonical JSON as a 64-bit integer. Returns nullopt if it is not one.
 std::optional<int64_t> IntegerIn(std::string_view text);
 
-// Returns the refusal (NotAList, AddRefused or TooLarge) for the first operation of `txn` that is
-// impossible, or nullopt if all are possible. `get` returns the value that a key has before `txn`.
-// This looks at sizes and integers only and copies no values, so it takes O(operations) however
-// much the transaction reads. Adds the GrowthOf its writes to `*growth`. If that is null, a
-// plain write needs no call of `get`.
+// Returns the error (NotAList, AddRefused or TooLarge) of the first operation of `txn` that would
+// fail, or nullopt. `get` returns a key's value before `txn`. Copies no values, so it is
+// O(operations) however much the transaction reads. Adds the change in data size to `*growth`. If
+// `growth` is null, plain writes do not call `get`.
 std::optional<protocol::Result> WhyImpossible(
     const protocol::Txn& txn, const Limits& limits,
     const std::function<std::optional<std::string_view>(std::string_view)>& get, int64_t* growth);

@@ -9,7 +9,8 @@ using protocol::Scan;
 
 namespace {
 
-// Smaller gains are not worth a new region.
+// The indexes are rebuilt only if they have at least this many unused item handles, or this many
+// unused bytes in the expiry queues.
 constexpr size_t kMinUnusedHandles = 16'384;
 constexpr size_t kMinGapsOfQueues = size_t{2} << 20;
 constexpr size_t kKeysPerSlice = 512;
@@ -57,7 +58,8 @@ Item* Arena::MoveItem(Item* item, BlockPool* to, BlockPool* from) {
   return item;
 }
 
-// The deletions pay for the move, so each costs about one moved key.
+// The indexes are rebuilt once about half of their space is unused, so the amortized cost is one
+// moved key per deletion.
 bool Arena::WantsToReindex(size_t keys) const {
   if (next_ != nullptr) return true;
   return region_->ordered->max_size() >= keys + std::max(kMinUnusedHandles, keys) ||

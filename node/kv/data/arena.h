@@ -1,6 +1,6 @@
-// The memory of a state's items, with the indexes that order them. The indexes do not shrink
-// by themselves. So after many deletions all keys move to the indexes of a new region, a few at a
-// time and in their order, and the old region is freed as a whole.
+// An Arena owns the memory of the stored items and their sorted indexes. An index keeps part of its
+// memory when keys are deleted. So after many deletions, the keys are moved a few at a time into
+// new indexes (a new Region), and the old Region is freed.
 #ifndef TIDEMARK_NODE_KV_DATA_ARENA_H_
 #define TIDEMARK_NODE_KV_DATA_ARENA_H_
 
@@ -28,46 +28,47 @@ struct Region {
   }
   Deadlines& Expiring() { return deadlines ? *deadlines : deadlines.emplace(&nodes); }
 
-  BlockPool nodes;  // of the queues, which are searched faster if they lie close together
+  BlockPool nodes;  // memory for the expiry queues' nodes; keeping them adjacent speeds up searches
   std::optional<OrderedKeys> ordered;
-  std::optional<Deadlines> deadlines;  // made when needed
+  std::optional<Deadlines> deadlines;  // created on first use
 };
 
 class Arena {
  public:
-  // That of a fork has no order of keys, and never moves.
+  // `is_ordered` is false for a copy-on-write fork, which keeps no sorted index and never moves
+  // items.
   explicit Arena(bool is_ordered) : region_(std::make_unique<Region>(is_ordered)) {}
 
   ItemPools& pools() { return pools_; }
-  // Where this key is indexed, or is to be.
+  // Returns the region whose indexes contain `key`, or would contain it.
   Region& Of(std::string_view key) {
     return next_ != nullptr && KeyBefore(key, boundary_) ? *next_ : *region_;
   }
 
-  // These work as in OrderedKeys and Deadlines, for all regions.
+  // These forward to the functions of the same names in each region's OrderedKeys or Deadlines.
   void BeginLoad() { region_->ordered->BeginLoad(); }
   void EndLoad(RunBoth run_both) { region_->ordered->EndLoad(run_both); }
   std::vector<const Item*> Select(const protocol::Scan& scan, size_t max) const;
   KeyCount Count(const protocol::Scan& scan, size_t max) const;
   const Item* After(ExpiryQueue queue, const Item* passed) const;
 
-  // Moves an item that is in the indexes to another pool, and returns it there.
+  // Moves `item` to another pool, updates the indexes, and returns the new address.
   Item* MoveItem(Item* item, BlockPool* to, BlockPool* from);
-  // Changes whenever items have moved.
+  // Counts item moves, so that callers can detect stale pointers.
   uint64_t moves() const { return moves_; }
 
-  // Whether a move to a new region has begun, or is worth its cost with this many keys left.
+  // Whether the indexes are being rebuilt, or are worth rebuilding now that `keys` keys remain.
   bool WantsToReindex(size_t keys) const;
-  // Moves the next keys, in less than a millisecond.
+  // Moves the next batch of keys to the new indexes, in less than a millisecond.
   void ReindexSome();
 
  private:
-  // The regions in the order in which `scan` meets them. One of them may be null.
+  // Returns the regions in the order in which `scan` visits them. One may be null.
   std::array<const Region*, 2> RegionsFor(const protocol::Scan& scan) const;
 
   ItemPools pools_;
   std::unique_ptr<Region> region_;
-  std::unique_ptr<Region> next_;  // during a move: has all keys before `boundary_`
+  std::unique_ptr<Region> next_;  // during reindexing, holds the keys before `boundary_`
   std::string boundary_;
   uint64_t moves_ = 0;
 };

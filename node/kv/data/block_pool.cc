@@ -15,17 +15,15 @@
 namespace tidemark::kv {
 namespace {
 
-// Each chunk is twice as large as the one before: a fork that changes only one key needs little
-// memory.
+// Chunks start small and double up to kLargestChunk, so a pool with few items needs little memory.
 constexpr size_t kFirstChunk = 4 << 10;
 constexpr size_t kLargestChunk = 256 << 10;
 constexpr size_t kDoublings = 6;
 static_assert(kFirstChunk << kDoublings == kLargestChunk);
 
-// A large pool asks for huge pages. Otherwise nearly each look-up also misses the TLB, and a start
-// spends a quarter of its time on that and on page faults. A small pool cannot afford the unused
-// part of a huge page, which is resident too. Such a chunk costs the process a mapping or two, so
-// those of a very large pool have several huge pages.
+// Large pools use huge pages, because TLB misses and page faults would otherwise take a quarter of
+// the startup time. Small pools do not, because even a barely used huge page takes 2 MiB of RAM.
+// Very large pools use several huge pages per chunk, to need fewer memory mappings.
 constexpr size_t kHugePage = 2 << 20;
 constexpr size_t kHeldBeforeHugePages = 10 * kHugePage;
 constexpr size_t kHeldBeforeSeveralHugePages = 256 * kHugePage;
@@ -37,8 +35,9 @@ char* NewChunk(size_t bytes) {
   return static_cast<char*>(chunk);
 }
 
-// The allocator keeps freed pages for seconds, and often cannot use them for the next pool. The
-// range is rounded inwards, because the first and the last page may hold other objects.
+// Returns the chunk's pages to the kernel at once, because the allocator keeps freed pages for
+// seconds and often cannot reuse them. Partial pages at either end stay, since they may hold other
+// objects.
 void ReturnPages(std::span<char> chunk) {
   const auto page = static_cast<size_t>(getpagesize());
   const size_t before = -reinterpret_cast<uintptr_t>(chunk.data()) % page;
@@ -49,7 +48,7 @@ void ReturnPages(std::span<char> chunk) {
 void DeleteChunk(std::span<char> chunk) {
   if (chunk.size() >= kLargestChunk) ReturnPages(chunk);
   if (chunk.size() < kHugePage) return ::operator delete(chunk.data());
-  // The allocator may use the range for a few small objects next.
+  // Turn huge pages off, because the allocator may reuse this range for a few small objects.
   (void)madvise(chunk.data(), chunk.size(), MADV_NOHUGEPAGE);
   ::operator delete (chunk.data(), std::align_val_t{kHugePage});
 }
@@ -74,14 +73,14 @@ size_t BlockPool::StepAt(size_t bytes) {
   return bytes <= kCoarse ? kCoarseStep : kWideStep;
 }
 
-// A large block fills a size class of jemalloc, which has four between two powers of two.
+// Rounds a large block up to one of jemalloc's size classes, of which there are four per doubling.
 size_t BlockPool::RoundUp(size_t bytes) {
   const size_t head = bytes > kMaxPooled ? sizeof(Large) : 0;
   const size_t step = bytes > kMaxPooled ? std::bit_floor(head + bytes) / 4 : StepAt(bytes);
   return ((head + bytes + step - 1) & ~(step - 1)) - head;
 }
 
-// jemalloc adds a page to a large block.
+// For a large block, includes the extra page that jemalloc adds.
 size_t BlockPool::Footprint(size_t bytes) {
   constexpr size_t kPage = 4 << 10;
   return RoundUp(bytes) + (bytes > kMaxPooled ? sizeof(Large) + kPage : 0);
@@ -129,8 +128,8 @@ void BlockPool::PushFree(void* block, size_t bytes) {
 void* BlockPool::TakeFresh(size_t bytes) {
   TM_ASSERT(RoundUp(bytes) == bytes);
   if (bytes > fresh_bytes_) {
-    // Divides a larger block that is free. Otherwise the memory of many deleted items could never
-    // be used for smaller ones.
+    // Split a larger free block, if there is one. Otherwise the memory of many deleted items could
+    // never be used for smaller ones.
     for (size_t size = RoundUp(bytes + 1); size <= kMaxPooled; size = RoundUp(size + 1)) {
       char* const block = static_cast<char*>(PopFree(size));
       if (block == nullptr) continue;

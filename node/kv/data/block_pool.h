@@ -1,7 +1,6 @@
-// A memory pool for many small blocks that belong to one owner. General-purpose allocators merge a
-// freed block with its neighbours, and sometimes search tens of thousands of such pieces at once,
-// which takes milliseconds. This pool looks at no more than its size classes, and frees its memory
-// in large chunks.
+// A memory pool for many small blocks that belong to one owner. A general-purpose allocator can
+// stall for milliseconds while it searches and merges free blocks. This pool checks at most one
+// free list per size class, and frees its memory in large chunks.
 #ifndef TIDEMARK_NODE_KV_DATA_BLOCK_POOL_H_
 #define TIDEMARK_NODE_KV_DATA_BLOCK_POOL_H_
 
@@ -15,29 +14,30 @@ namespace tidemark::kv {
 class BlockPool {
  public:
   BlockPool() = default;
-  // For a pool that will soon hold about `expected_bytes`, and so can fill huge pages at once.
+  // Creates a pool that will soon hold about `expected_bytes`, so it may use huge pages from the
+  // start.
   explicit BlockPool(size_t expected_bytes) : expected_bytes_(expected_bytes) {}
   BlockPool(const BlockPool&) = delete;
   BlockPool& operator=(const BlockPool&) = delete;
   // Frees all blocks, including those still in use.
   ~BlockPool();
 
-  // The size of the block that holds `bytes` bytes: at most 7 bytes or a quarter larger.
+  // Rounds `bytes` up to a block size, which is at most 7 bytes or 25% larger.
   static size_t RoundUp(size_t bytes);
-  // The memory that such a block takes.
+  // Returns the memory used by a block of `bytes` bytes, including overhead.
   static size_t Footprint(size_t bytes);
   // Returns a block aligned to 8 bytes. `bytes` must be a result of RoundUp.
   void* Take(size_t bytes);
-  // Takes back a block that came from Take(bytes).
+  // Frees a block that came from Take(bytes).
   void Give(void* block, size_t bytes);
-  // Makes a block of `other` one of this pool's, with the same contents. Returns its new address.
+  // Moves `block` and its contents from `other` to this pool. Returns its new address.
   void* TakeOver(BlockPool* other, void* block, size_t bytes);
 
-  // The bytes of the chunks that it has allocated for blocks of up to kMaxPooled bytes, and how
-  // many of these are in blocks that were taken. Only the destructor frees a chunk.
+  // held() is the total size of the chunks for blocks of up to kMaxPooled bytes. used() is the part
+  // in allocated blocks. Only the destructor frees a chunk.
   size_t held() const { return held_; }
   size_t used() const { return used_; }
-  // The unused bytes between the blocks.
+  // The bytes lost to fragmentation: the unused space between the allocated blocks.
   size_t gaps() const { return held_ - used_ - fresh_bytes_; }
   size_t chunks() const { return chunks_.size(); }
 
@@ -45,7 +45,7 @@ class BlockPool {
   struct Free {
     Free* next;
   };
-  struct Large {  // stands in front of each large block
+  struct Large {  // the header of each large block
     Large* previous;
     Large* next;
   };
@@ -53,7 +53,8 @@ class BlockPool {
   static constexpr size_t kFineStep = 8;
   static constexpr size_t kCoarse = 4096;
   static constexpr size_t kCoarseStep = 64;
-  // Larger blocks have pages of their own, which the general allocator can give back one by one.
+  // Larger blocks come from the general allocator, which can return their pages to the system
+  // individually.
   static constexpr size_t kMaxPooled = 16 << 10;
   static constexpr size_t kWideStep = 256;
   static constexpr size_t kUpToCoarse = kFine / kFineStep + (kCoarse - kFine) / kCoarseStep;

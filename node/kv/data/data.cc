@@ -19,23 +19,24 @@ using protocol::Scan;
 
 namespace {
 
-// Up to this many keys stay in one table: kTables tables would take more memory than the keys.
+// Up to this many keys stay in one hash table, because kTables tables would take more memory than
+// the keys.
 constexpr size_t kFewKeys = 1024;
 
-// A smaller table is not worth shrinking.
+// Hash tables below this capacity are not shrunk.
 constexpr size_t kMinShrunk = 16;
 
-// Enough to pay for a thread.
+// A bulk load gives each parallel task about this many keys, enough to justify a thread.
 constexpr size_t kKeysPerShare = 2048;
 
 constexpr size_t kSweepPerChange = 4;
 constexpr size_t kSweepPerSlice = 4096;
 
-// What a key takes in its table and in the order of keys, and in a queue if it expires.
+// The index memory per key: for the hash table and sorted index, and for the expiry queue.
 constexpr size_t kIndexBytesPerKey = 56;
 constexpr size_t kQueueBytesPerKey = 24;
 
-// Determines the order of a copy, so it must be the same in every process.
+// Returns the hash that orders the keys in a snapshot. It must be the same in every process.
 uint64_t OrderOf(std::string_view key) { return HashText(0, key); }
 
 size_t PartOf(std::string_view key) { return OrderOf(key) >> (64 - kPartBits); }
@@ -52,7 +53,8 @@ struct Data::Slot {
     for (const int at : {0, 64, 128}) __builtin_prefetch(reinterpret_cast<const char*>(item) + at);
   }
 
-  // Equals no slot. Searching for it fetches the items that may have the key, and waits for none.
+  // A dummy lookup key for prefetching. Comparing it with a slot prefetches the slot's item and
+  // returns false.
   struct Probe {
     size_t hash;
   };
@@ -84,20 +86,20 @@ struct Data::Slot {
 class Data::Table : public absl::flat_hash_set<Slot, Slot::Hash, Slot::Equal> {};
 class Data::KeySet : public absl::flat_hash_set<std::string> {};
 
-// What one thread does of a load. No other thread touches its tables.
+// One thread's share of a bulk load. No other thread touches its hash tables.
 struct Data::Share {
   struct Place {
     void* block;
     uint32_t handle;
   };
   std::span<const KeyPart> keys;
-  std::vector<Place> places;  // by key
+  std::vector<Place> places;  // the memory block and index handle for each of `keys`
   size_t first_table = 0;
   size_t end_table = 0;
 
   uint64_t hash = 0;
   uint64_t footprint = 0;
-  std::vector<Item*> left_over;  // of other tables, or there twice
+  std::vector<Item*> left_over;  // duplicates, and items for other threads' tables
 };
 
 Data::Data() : arena_(std::make_unique<Arena>(/*is_ordered=*/true)), tables_(1) {}
@@ -125,7 +127,8 @@ const Item* Data::ItemOf(std::string_view key) const {
   return item != nullptr ? item : Below(key);
 }
 
-// A look-up waits for the table, for its slots and for the item, so each has a pass.
+// A lookup can miss the cache on the table, its slots and the item, so each is prefetched in its
+// own pass.
 void Data::Prefetch(std::span<const std::string_view> keys) const {
   std::array<const Table*, 32> tables{};
   std::array<Slot::Probe, tables.size()> probes{};
@@ -255,7 +258,8 @@ void Data::BeginLoad() {
   arena_->BeginLoad();
 }
 
-// The pool and the indexes serve one thread at a time, but that work touches no item.
+// Allocates memory blocks and index handles on one thread, because the pools and indexes are not
+// thread-safe. The items are then filled in parallel.
 bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
   if (keys.empty()) return true;
   if (tables_.size() == 1 && size_ + keys.size() > kFewKeys) Spread();
@@ -294,7 +298,8 @@ bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
 // loaded together, so they are close together in memory.
 void Data::QueueLoaded(RunBoth run_both) {
   if (expiring_ == 0) return;
-  // Items for the kNew queue fill `places` from the front, and items for kFixed from the back.
+  // Items without a deadline yet fill `places` from the front, and items with a deadline from the
+  // back.
   std::vector<Deadlines::Place> places(expiring_);
   auto new_end = places.begin();
   auto fixed_begin = places.end();
@@ -340,7 +345,7 @@ void Data::EndLoad(RunBoth run_both) { arena_->EndLoad(run_both); }
 void Data::BeginCopy() {
   TM_ASSERT(base_ == nullptr);
   TM_ASSERT(!copy_.has_value());
-  // While the tables are copied one by one, no key may move to another table.
+  // Split the single table now, because no key may change tables during the snapshot.
   if (tables_.size() == 1) Spread();
   copy_.emplace(Copy{});
   copy_->hash = hash_;
@@ -367,7 +372,7 @@ bool Data::NextParts(Slice* slice) {
       copy_->given_hash += HashWithVersion(HashText(order, item->text()), version);
     }
   }
-  // hash_ is updated by each change, so it does not notice if a text changes by itself.
+  // Compare the recomputed hash with the incrementally updated one, to detect memory corruption.
   AssertIntact(copy_->given_hash == copy_->hash);
   return true;
 }
@@ -388,7 +393,8 @@ void Data::Defragment() {
   if (arena_->WantsToReindex(size_)) arena_->ReindexSome();
 }
 
-// Garbage belongs to no table, so it must be gone before anything moves.
+// Does one defragmentation step. Discarded items must be freed first, because they are in no hash
+// table and would be left behind in the old pool.
 void Data::MoveItems() {
   Sweep(kSweepPerSlice);
   if (!garbage_.empty() || !arena_->pools().WantsToMove()) return;
@@ -397,7 +403,9 @@ void Data::MoveItems() {
       [this](size_t table, BlockPool* to, BlockPool* from) { return MoveTable(table, to, from); });
 }
 
-// A busy node copies its state most of the time, so moves cannot wait for the end of a copy.
+// Moves items of `table` to the pool `to`. Also moves the old items that a snapshot in progress
+// still needs. Waiting for the snapshot to end would not work, because a busy node is nearly always
+// writing one.
 size_t Data::MoveTable(size_t table, BlockPool* to, BlockPool* from) {
   size_t work = 0;
   const auto move = [&](Item* item, bool is_indexed) {
@@ -417,7 +425,7 @@ size_t Data::MoveTable(size_t table, BlockPool* to, BlockPool* from) {
   }
   if (copy_->begun && copy_->table == table) {
     copy_->items.clear();
-    BeginTable();  // finds the same items in the same order
+    BeginTable();  // rebuilds the snapshot's list of items, in the same order
   }
   return work;
 }
@@ -430,7 +438,7 @@ MemoryUse Data::memory() const {
 
 size_t Data::pooled_bytes() const { return arena_->pools().held(); }
 
-// A fork is small and never moves, so one pool is enough.
+// A copy-on-write fork uses only one pool, because it is small and never defragmented.
 BlockPool* Data::BlocksOf(std::string_view key) {
   return arena_->pools().Of(base_ != nullptr ? 0 : PartOf(key));
 }
@@ -483,7 +491,7 @@ LogIndex Data::Store(size_t table, const Slot* slot, Item* item) {
     Drop(table, std::exchange(slot->item, item));
     return before;
   }
-  // A snapshot fills one table after the other, and each gets about as many keys as the last.
+  // Loading a snapshot fills the tables in order, so size this table like the previous one.
   if (table > 0 && tables_[table].capacity() == 0)
     tables_[table].reserve(tables_[table - 1].size());
   tables_[table].insert(Slot{item});
@@ -537,7 +545,7 @@ void Data::BeginTable() {
   const auto add = [&](const Item& item) {
     if (Frozen(table, item)) copy_->items.emplace_back(OrderOf(item.key()), &item);
   };
-  // Waiting for each item in turn would take most of the time of a snapshot.
+  // Prefetch the items, because cache misses would otherwise take most of a snapshot's time.
   for (const Slot& slot : tables_[table]) slot.Prefetch();
   for (const Slot& slot : tables_[table]) add(*slot.item);
   copy_->aside[table].ForEach(add);

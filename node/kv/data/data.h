@@ -1,7 +1,7 @@
 // The keys and their values, with a hash over all of them that each change updates. The keys are
 // spread over many small hash tables that grow and shrink one at a time, so no single operation
-// takes long even with millions of keys. An Arena has their memory, an index in the order of the
-// keys, and the queues of those that expire.
+// takes long even with millions of keys. An Arena owns their memory, the sorted index and the
+// expiry queues.
 #ifndef TIDEMARK_NODE_KV_DATA_DATA_H_
 #define TIDEMARK_NODE_KV_DATA_DATA_H_
 
@@ -26,10 +26,11 @@ namespace tidemark::kv {
 class Slice;
 class Arena;
 
-// Gaps and the second copy of a moving pool take at most 1/kBytesPerGap of the items' bytes.
+// Bounds the overhead of fragmentation to 1/kBytesPerGap of the items' size. This includes the
+// temporary memory for defragmenting.
 inline constexpr size_t kBytesPerGap = 6;
 
-// The memory of the keys with their values and indexes, without gaps.
+// The bytes used by keys, values and indexes, excluding fragmentation.
 struct MemoryUse {
   uint64_t present = 0;
   // The temporary memory for sorting the keys during a snapshot load, on top of `present`.
@@ -48,79 +49,84 @@ class Data {
   Data& operator=(Data&&) noexcept;
   ~Data();
 
-  // Applies to later changes, and to later forks. Loaded items are the same with each sizing.
+  // Sets how blocks are sized for later writes and forks. It does not affect items loaded from a
+  // snapshot.
   void set_sizing(Sizing sizing) { sizing_ = sizing; }
 
   // The value of `key`, or nullopt if the key is missing. Valid until the next change.
   std::optional<std::string_view> Get(std::string_view key) const;
-  // The same for its item, or nullptr.
+  // Returns the item of `key`, or nullptr. Valid until the next change.
   const Item* ItemOf(std::string_view key) const;
-  // Fetches what look-ups of these keys will read into the processor's cache, many at a time.
+  // Prefetches into the CPU cache what lookups of `keys` will read.
   void Prefetch(std::span<const std::string_view> keys) const;
-  // The first `max` items that `scan` selects, in its direction, and their number. REQUIRES: this
-  // is not a fork.
+  // Return, or count, the first `max` items that `scan` selects, in scan order. REQUIRES: this is
+  // not a copy-on-write fork.
   std::vector<const Item*> Select(const protocol::Scan& scan, size_t max) const;
   KeyCount CountKeys(const protocol::Scan& scan, size_t max) const;
 
-  // `text` must not point into the values that are stored here. Both return the mod_index that the
-  // key's item had before, or 0.
+  // Sets the value of `key`. `text` must not point into a stored value. Put and Append return the
+  // key's previous mod_index, or 0.
   protocol::LogIndex Put(std::string_view key, std::string_view text,
                          const KeyVersion& version = {});
-  // The key does not expire afterwards. REQUIRES: it is missing or holds a list.
+  // Appends `element` to the list at `key`, and removes any TTL. REQUIRES: the key is missing or
+  // holds a list.
   protocol::LogIndex Append(std::string_view key, std::string_view element,
                             protocol::LogIndex mod_index = 0);
-  // Whether that would not copy `list`, which ItemOf has returned.
+  // Whether Append could add `element` without copying `list`, an item returned by ItemOf.
   bool AppendsInPlace(const Item& list, std::string_view element) const;
   // Returns false if the key is missing.
   bool Erase(std::string_view key);
 
-  // From now on, tells `refs` before a long value is replaced or deleted.
+  // Registers `refs` to be notified before a long value is replaced or deleted.
   void Notify(std::shared_ptr<ValueRefs> refs) const { refs_ = std::move(refs); }
 
-  // The first item of that queue, or nullptr. Valid until the next change.
+  // Returns the first item of an expiry queue, or nullptr. Valid until the next change.
   const Item* FirstIn(ExpiryQueue queue) const;
-  // Moves `item`, which FirstIn has returned, from the first queue to the second.
+  // Sets the deadline of `item`, a result of FirstIn. This moves it from the kNew queue (no
+  // deadline yet) to the kFixed queue (waiting to expire).
   void FixDeadline(const Item& item, uint64_t deadline_ms);
-  // Gives `item`, which ItemOf or FirstIn has returned, a version that expires. Returns the bytes
-  // that had to be copied for this. Only a fork copies a long value.
+  // Sets the `version` of `item`, including a TTL or deadline. `item` must come from ItemOf or
+  // FirstIn. Returns how many value bytes had to be copied. A long value is copied only in a
+  // copy-on-write fork.
   size_t SetExpiring(const Item& item, const KeyVersion& version);
-  // How many keys are in both queues.
+  // The number of keys that have a TTL or deadline.
   size_t expiring() const { return expiring_; }
 
-  // Between these calls a new Data is filled faster, because its keys are sorted only at the end.
-  // Select, CountKeys and Defragment are not allowed meanwhile.
+  // Begins a bulk load of an empty Data, which is faster because keys are sorted only in EndLoad.
+  // Until then, do not call Select, CountKeys or Defragment.
   void BeginLoad();
-  // Adds keys during a load. Many in the order of a copy are added on several cores. Returns false
-  // if a key is there twice; this object must not be used after that.
+  // Adds keys during a bulk load, on several cores if there are many and they are in snapshot
+  // order. Returns false on a duplicate key, after which this object must not be used.
   bool Load(std::span<const KeyPart> keys, RunBoth run_both);
   // Adds the loaded keys that have a TTL to the expiry queues; Load() does not queue them. Between
   // Load() and this call, keys may be added, but not changed or deleted.
   void QueueLoaded(RunBoth run_both);
   void EndLoad(RunBoth run_both = RunInTurn);
 
-  // Begins a copy of the current keys and values, as StateMachine::BeginCopy does. EndCopy ends it,
-  // complete or not. REQUIRES: this is not a fork. O(1).
+  // Begins a snapshot of the current keys and values, to be read with NextParts. EndCopy ends it,
+  // complete or not. REQUIRES: this is not a copy-on-write fork. O(1).
   void BeginCopy();
-  // Adds the next keys and values to `slice`, as they were at BeginCopy and in the order of the
-  // keys' hashes. What is added stays valid until the next call of a non-const function. Returns
-  // true when there are no more. Ends the program if the texts are not those that were stored.
+  // Adds the next keys and values to `slice`, as of BeginCopy and ordered by key hash. They stay
+  // valid until the next non-const call. Returns true when there are no more. Aborts if the data is
+  // corrupt.
   bool NextParts(Slice* slice);
   void EndCopy();
 
-  // Whether Defragment has work.
+  // Whether there is memory for Defragment to release.
   bool untidy() const;
-  // Does a slice of the work of giving back the memory of deleted items, in less than a
-  // millisecond. Items may move, as they may in Put and Append. REQUIRES: this is not a fork.
+  // Does one step, of less than a millisecond, of releasing the memory of deleted items. Items may
+  // move, as in Put and Append. REQUIRES: this is not a copy-on-write fork.
   void Defragment();
 
   size_t size() const { return size_; }
-  // Of all keys and values.
+  // The total size of all keys and values.
   uint64_t bytes() const { return bytes_; }
-  // REQUIRES: this is not a fork.
+  // Returns the memory used by keys, values and indexes. REQUIRES: this is not a copy-on-write
+  // fork.
   MemoryUse memory() const;
-  // The memory that is allocated for small items, with its gaps; see BlockPool.
+  // The bytes that the pools have allocated for small items, including free gaps.
   size_t pooled_bytes() const;
-  // Depends on the keys, values and versions only, not on the changes that led to them.
+  // A hash of the current keys, values and versions, independent of the changes that led to them.
   uint64_t hash() const { return hash_; }
 
  private:
@@ -132,17 +138,18 @@ class Data {
   struct Share;
 
   struct Copy {
-    size_t table = 0;  // all tables before this one have been copied
-    // If `table` has been begun: its items as of BeginCopy, in order, and how many have been
-    // copied.
+    size_t table = 0;  // the snapshot has copied all hash tables before this one
+    // Whether the snapshot has begun to copy the hash table with index `table`. If so, `items`
+    // lists that table's items at the snapshot's start, and `given` counts those already copied.
     bool begun = false;
     std::vector<std::pair<uint64_t, const Item*>> items;
     size_t given = 0;
-    uint64_t hash = 0;        // hash_ as of BeginCopy
-    uint64_t given_hash = 0;  // the same for what has been copied, computed from its texts
-    // Items that were replaced or deleted since BeginCopy and still have to be copied, by table.
+    uint64_t hash = 0;        // the hash of all data when the snapshot began
+    uint64_t given_hash = 0;  // the hash of the items copied so far, recomputed from their bytes
+    // For each hash table, the items that were replaced or deleted after the snapshot began, and
+    // that the snapshot still needs.
     std::vector<ItemList> aside;
-    // The versions as of BeginCopy of the long items that have got another lifetime since.
+    // The original versions of large items whose TTL or deadline changed after the snapshot began.
     std::map<const Item*, KeyVersion> versions;
   };
 
@@ -155,53 +162,56 @@ class Data {
 
   // Returns nullptr if the key is not in `table`.
   const Slot* SlotOf(size_t table, std::string_view key) const;
-  const Item* Find(std::string_view key) const;  // in this object's own tables, or nullptr
-  // Base's item for `key`; nullptr if there is none, or if it was deleted here.
+  const Item* Find(std::string_view key) const;  // ignores a fork's base; nullptr if missing
+  // In a copy-on-write fork, returns the base's item for `key`. Returns nullptr if there is none,
+  // or the fork has deleted it.
   const Item* Below(std::string_view key) const;
-  // From now on base's item for `key` does not count here.
+  // Hides the base's item for `key` from this copy-on-write fork.
   void Cover(std::string_view key);
 
-  // Puts `item` into its table, replacing the item in `slot` (nullptr: there is none). Returns
-  // what Put returns.
+  // Puts `item` into `table`, replacing the item in `slot` unless that is null. Returns the key's
+  // previous mod_index, or 0.
   protocol::LogIndex Store(size_t table, const Slot* slot, Item* item);
-  // The same, but then closes gaps if there are too many, so any item may move.
+  // Like Store, but then defragments if necessary, so any item may move.
   protocol::LogIndex StoreAndDefragment(size_t table, const Slot* slot, Item* item);
   void MoveItems();
   size_t MoveTable(size_t table, BlockPool* to, BlockPool* from);
   void Detach(const Item& item);
-  // Add an item to the sums and queues, and take it out. It is `own` unless it is base's.
+  // Count adds an item to the totals and expiry queues, and Uncount removes it. `own` is false if
+  // the item belongs to the base of a copy-on-write fork.
   void Count(const Item& item);
   void Uncount(const Item& item, bool own = true);
-  // Whether the copy in progress still needs this item of `table`.
+  // Whether the snapshot in progress still needs `item`.
   bool Frozen(size_t table, const Item& item) const;
-  // Disposes of an item that was taken out of `table`: keeps it aside if the copy needs it, deletes
-  // it otherwise.
+  // Frees an item that was removed from `table`, or sets it aside if the snapshot in progress needs
+  // it.
   void Drop(size_t table, Item* item);
   void BeginTable();
   void EndTable();
-  // Empties the list and leaves its items to Sweep, which deletes a few at a time: there may be
-  // very many.
+  // Queues `items` in garbage_. Sweep frees them a few at a time, because there may be very many.
   void Discard(ItemList* items);
   void Sweep(size_t max);
 
   const Data* base_ = nullptr;
   Sizing sizing_ = Sizing::kExact;
-  std::unique_ptr<Arena> arena_;  // of the items in tables_, aside and in garbage_
-  std::vector<Table> tables_;     // by the first bits of the keys' hashes; one table or kTables
-  // Keys of base that have been deleted here. They may have been written again: then they are in
-  // tables_.
-  std::unique_ptr<KeySet> covered_;  // null: none
-  // In each of base's queues: the last item up to which all have been changed or deleted here.
+  std::unique_ptr<Arena> arena_;  // owns the memory of all items
+  // Either one hash table, or kTables tables indexed by the top bits of the key's hash.
+  std::vector<Table> tables_;
+  // In a copy-on-write fork, the base's keys that the fork has deleted. If one is written again,
+  // the new item is in tables_.
+  std::unique_ptr<KeySet> covered_;  // null if there are none
+  // In a copy-on-write fork, the last item that FirstIn skipped in each of the base's expiry
+  // queues. FirstIn skips the items that the fork has changed or deleted.
   mutable std::array<const Item*, 2> passed_{};
-  mutable uint64_t passed_at_move_ = 0;  // base's Arena::moves() for which these are valid
+  mutable uint64_t passed_at_move_ = 0;  // the base's Arena::moves() for which passed_ is valid
   size_t expiring_ = 0;
   size_t size_ = 0;
   uint64_t bytes_ = 0;
-  uint64_t footprint_ = 0;  // of the items, without the indexes
+  uint64_t footprint_ = 0;  // memory used by the items, excluding indexes
   uint64_t hash_ = 0;       // the sum of the items' hashes, so their order does not matter
 
-  // The number of copies begun so far. Each item stores the number that was current when it was
-  // created: an item with a lower number existed when the latest copy began.
+  // The number of snapshots begun so far. Each item records this number when it is created, so an
+  // item with a lower number predates the latest snapshot.
   uint32_t epoch_ = 0;
   std::optional<Copy> copy_;
   std::vector<ItemList> garbage_;

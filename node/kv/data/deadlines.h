@@ -1,4 +1,4 @@
-// The items that expire, in the order in which ticks deal with them.
+// The expiry queues: items with a TTL, in the order in which clock ticks process them.
 #ifndef TIDEMARK_NODE_KV_DATA_DEADLINES_H_
 #define TIDEMARK_NODE_KV_DATA_DEADLINES_H_
 
@@ -32,12 +32,13 @@ class Deadlines {
     }
   };
 
-  // `nodes` must outlive it.
+  // `nodes` must outlive this object.
   explicit Deadlines(BlockPool* nodes)
       : queues_{NewPooledSet<Place>(nodes, std::less<>()),
                 NewPooledSet<Place>(nodes, std::less<>())} {}
 
-  // An item must not change while it is here. REQUIRES: item.expires().
+  // Adds `item` to its expiry queue. The item must not change until it is removed. REQUIRES:
+  // item.expires().
   void Add(const Item& item);
   void Remove(const Item& item);
   // Returns the address of the queue's pointer to `item`, or null if `item` is not queued. The
@@ -47,13 +48,14 @@ class Deadlines {
   // times faster than calling Add for each item.
   void Assign(ExpiryQueue which, std::span<Place> places, RunBoth run_both);
 
-  // The item after `passed` in that queue, or the first if that is null; null if there is none.
+  // Returns the item after `passed` in the queue (the first item if `passed` is null), or null at
+  // the end.
   const Item* After(ExpiryQueue which, const Item* passed) const {
     const Queue& queue = *queues_[static_cast<size_t>(which)];
     const auto at = passed == nullptr ? queue.begin() : queue.upper_bound(PlaceOf(*passed));
     return at == queue.end() ? nullptr : at->item;
   }
-  // The order of two items that belong into the same queue.
+  // Whether `a` comes before `b` in their expiry queue. Both must belong to the same queue.
   static bool Before(const Item& a, const Item& b) { return PlaceOf(a) < PlaceOf(b); }
 
   static Place PlaceOf(const Item& item) {

@@ -13,16 +13,17 @@
 namespace tidemark::kv {
 namespace {
 
-// Bytes that Sizing::kLoose may always waste, even in a small item.
+// With Sizing::kLoose, even a small item may keep this many unused bytes without being reallocated.
 constexpr size_t kSpare = 16;
 
-// The rest of a larger block is no room of its item yet. Sizing::kLoose would call it waste.
+// In blocks up to this size, the padding counts as capacity for the value. Larger blocks have so
+// much padding that Sizing::kLoose would consider them oversized if it counted.
 constexpr size_t kMaxFilled = 1024;
 
-// No text gets close to this: the cluster's limits are far lower.
+// The size limit of an item's key and value. The cluster's own limits are far lower.
 constexpr size_t kMaxBytes = std::numeric_limits<uint32_t>::max();
 
-// Marks the expiry of an item as its ttl_ms. Without it, that is its deadline_ms.
+// If this bit is set, an item's stored expiry is a ttl_ms. Otherwise it is a deadline_ms.
 constexpr uint64_t kNotFixed = uint64_t{1} << 63;
 
 size_t RoomFor(size_t text_bytes, bool expires) {

@@ -12,49 +12,52 @@
 
 namespace tidemark::kv {
 
-// Whether a canonical JSON text is a list. The gateway has validated the text, so its first and
-// last bytes decide.
+// Whether canonical JSON `text` is a list. The text is already validated, so its first and last
+// bytes decide.
 inline bool IsList(std::string_view text) {
   return text.size() >= 2 && text.front() == '[' && text.back() == ']';
 }
 
-// The hash of an item, given that of its key and text. Below kLevelOfVersions it is the latter.
+// Mixes `version` into `hash`, the hash of a key and value. Returns `hash` unchanged if the key has
+// no version.
 uint64_t HashWithVersion(uint64_t hash, const KeyVersion& version);
 
-// Where an item that expires waits for a tick.
+// The two queues in which items with a TTL wait for a clock tick.
 enum class ExpiryQueue {
-  kNew,    // for its deadline to be fixed; by mod_index
-  kFixed,  // to be deleted; by deadline and key
+  kNew,    // waiting for a deadline; ordered by mod_index
+  kFixed,  // waiting to expire; ordered by deadline and key
 };
 
-// How the block of an item is chosen when its value changes.
+// How an item's memory block is sized when its value changes.
 enum class Sizing : uint8_t {
-  // By the item's contents alone, so that equal data takes equal memory at all nodes.
+  // The block size depends only on the contents, so equal data takes equal memory on all nodes.
   kExact,
-  // A list gets room to grow by half, and a value keeps its block until it has shrunk by half.
+  // A list gets 50% spare capacity, and a value keeps its block until it has shrunk by half.
   kLoose,
 };
 
 class BlockPool;
 class Item;
 
-// How many keys a scan selects, up to some limit.
+// The result of counting the keys that a scan selects, up to a limit.
 struct KeyCount {
   size_t count = 0;
-  const Item* last = nullptr;  // that was counted
+  const Item* last = nullptr;  // the last item counted
   bool more = false;
 };
 
 class Item {
  public:
   static constexpr uint32_t kMaxHandle = (uint32_t{1} << 31) - 1;
-  // An item with such a text always has room for a lifetime, so that setting one copies nothing.
+  // A value of at least this size always has space reserved for a TTL, so setting one copies
+  // nothing.
   static constexpr size_t kLongText = 1024;
 
-  // Allocates an item from `blocks`. The owner chooses `epoch`.
+  // Allocates an item from `blocks`. `epoch` is stored for the caller and not interpreted.
   static Item* New(BlockPool* blocks, std::string_view key, std::string_view text, uint32_t epoch,
                    const KeyVersion& version = {});
-  // The same in two steps, of which only the first needs the pool. `key_hash` is HashText(0, key).
+  // Allocate and NewAt split New into two steps, of which only the first uses the pool. `key_hash`
+  // is HashText(0, key).
   static void* Allocate(BlockPool* blocks, const KeyPart& part);
   static Item* NewAt(void* block, const KeyPart& part, uint64_t key_hash, uint32_t epoch);
   // List creates a list with one element; Longer creates a copy of `list` with one more.
@@ -62,9 +65,8 @@ class Item {
                     uint32_t epoch, Sizing sizing);
   static Item* Longer(BlockPool* blocks, const Item& list, std::string_view element, uint32_t epoch,
                       Sizing sizing);
-  // Returns the item's memory to `blocks`.
   void Delete(BlockPool* blocks);
-  // Moves the item into the memory of another pool, and returns it there.
+  // Moves the item to the pool `to`, and returns its new address.
   Item* MoveTo(BlockPool* to, BlockPool* from);
 
   std::string_view key() const { return {bytes(), key_bytes_}; }
@@ -72,20 +74,20 @@ class Item {
   uint32_t epoch() const { return epoch_; }
   bool expires() const { return expires_; }
   KeyVersion version() const;
-  // REQUIRES: if `version` expires, the item does already, or is long, or Fits has said that there
-  // is room.
+  // Sets the version. REQUIRES: the item has space for any TTL or deadline in `version`. That is so
+  // if expires() is true, if the value has at least kLongText bytes, or if Fits has returned true.
   void SetVersion(const KeyVersion& version);
-  // Its name in OrderedKeys.
+  // The id of this item in the sorted index, OrderedKeys.
   uint32_t handle() const { return handle_; }
   void set_handle(uint32_t handle) { handle_ = handle & kMaxHandle; }
-  // The hash of key, text and version.
   uint64_t Hash() const;
-  // The memory that it takes.
+  // The bytes of memory that this item uses, including overhead.
   size_t Footprint() const;
 
-  // Whether a text of `text_bytes` bytes belongs into this block.
+  // Whether this item's block has a suitable size for a value of `text_bytes` bytes.
   bool Fits(size_t text_bytes, bool expires, Sizing sizing) const;
-  // `key_hash` is HashText(0, key()). REQUIRES: Fits(text.size(), version.expires()).
+  // Overwrites the value in place. `key_hash` is HashText(0, key()). REQUIRES: Fits(text.size(),
+  // version.expires()).
   void Assign(uint64_t key_hash, std::string_view text, const KeyVersion& version = {});
 
   bool FitsWith(std::string_view element, Sizing sizing) const;
@@ -100,9 +102,9 @@ class Item {
   static void* Take(BlockPool* blocks, std::string_view key, size_t room);
   static Item* Place(void* block, std::string_view key, size_t room, uint32_t epoch);
   size_t BlockBytesFor(size_t room) const;
-  // Extends the room into the rest of the block, if necessary. REQUIRES: the block is large enough.
+  // Grows the value's capacity to `room` bytes within the current block. REQUIRES: the block is
+  // large enough.
   void Reserve(size_t room);
-  // The size of the list with `element` appended.
   size_t BytesWith(std::string_view element) const;
 
   // The size of the fields below, without the padding after them.
@@ -113,21 +115,21 @@ class Item {
   char* text_begin() { return bytes() + key_bytes_; }
 
   union {
-    uint64_t hash_state_ = 0;  // state of GrowingTextHash
-    Item* next_;               // while in an ItemList
+    uint64_t hash_state_ = 0;  // the GrowingTextHash state of the key and value
+    Item* next_;               // the next item, while this one is in an ItemList
   };
   protocol::LogIndex mod_index_ = 0;
   uint32_t handle_ : 31 = 0;
-  uint32_t expires_ : 1 = 0;  // then the last 8 bytes of the room say when
+  uint32_t expires_ : 1 = 0;  // if set, the last 8 bytes of the capacity hold the expiry
   uint32_t epoch_;
-  uint32_t arena_;  // for the text
+  uint32_t arena_;  // the capacity for the value, in bytes
   uint32_t key_bytes_;
   uint32_t text_bytes_ = 0;
-  // The key and the text follow.
+  // The bytes of the key and the value follow in the same block.
 };
 
-// Items that are no longer part of the state. The link to the next item takes the place of the
-// hash, so the list needs no memory of its own.
+// An intrusive list of removed items. The link overwrites each item's hash state, so the list needs
+// no extra memory.
 class ItemList {
  public:
   bool empty() const { return first_ == nullptr; }

@@ -9,14 +9,15 @@ namespace tidemark::kv {
 namespace {
 
 constexpr size_t kMinGapsOfPool = size_t{256} << 10;
-// A slice of a move takes about as long as copying kBytesPerMove bytes. Each item counts as
-// kWorkOfItem more bytes.
+// One defragmentation step takes about as long as copying this many bytes. Each moved item counts
+// as its size plus kWorkOfItem.
 constexpr size_t kBytesPerMove = size_t{1} << 20;
 constexpr size_t kWorkOfItem = 1'024;
-// A pool moves when it has fewer used bytes than this for each byte of gaps.
+// A pool is defragmented when its gaps exceed both kMinGapsOfPool and 1/kTidyBytesPerGap of its
+// used bytes.
 constexpr size_t kTidyBytesPerGap = 12;
-// Writes help when there are fewer used bytes than this for each byte of gaps. They then close
-// gaps twice as fast as they can make them.
+// When free gaps exceed 1/kUrgentBytesPerGap of the used bytes, writes also do defragmentation
+// work. They remove gaps twice as fast as they can create them.
 constexpr size_t kUrgentBytesPerGap = 10;
 constexpr size_t kMovedPerWritten = 2 * kUrgentBytesPerGap;
 
@@ -28,7 +29,7 @@ BlockPool* ItemPools::Of(size_t part) {
     return next_.get();
   }
   if (pools_[pool] == nullptr) {
-    // A snapshot fills one pool after the other, and each gets about as much as the last.
+    // Loading a snapshot fills the pools in order, so expect as many bytes as in the previous pool.
     const BlockPool* const last = pool > 0 ? pools_[pool - 1].get() : nullptr;
     pools_[pool] = std::make_unique<BlockPool>(last != nullptr ? last->used() : 0);
   }
@@ -73,9 +74,9 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
 
 size_t ItemPools::WorkOf(size_t item_bytes) { return kWorkOfItem + item_bytes; }
 
-// Writes share the work of defragmentation, in proportion to their size. The owed work adds up
-// until it is enough for a call of MoveSome. One call normally does kBytesPerMove of work, but can
-// do more if a hash table is large. In that case, the last call's work serves as the estimate.
+// Each write adds defragmentation work in proportion to its size. Returns how many MoveSome calls
+// the accumulated work amounts to, or 0 if fragmentation is low. One call counts as kBytesPerMove
+// of work, or as the last call's work if that was more.
 size_t ItemPools::MovesOwedFor(size_t item_bytes) {
   owed_work_ += kMovedPerWritten * WorkOf(item_bytes);
   const size_t per_move = std::max(kBytesPerMove, last_work_);

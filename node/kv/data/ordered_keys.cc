@@ -18,18 +18,18 @@ constexpr size_t kMaxLeafSize = 128;
 
 constexpr auto kBytesLess = [](const SortKey& a, const SortKey& b) { return a.BytesBefore(b); };
 
-// How many items ahead of a loop their keys are fetched.
+// Loops prefetch keys this many items ahead.
 constexpr size_t kAhead = 16;
 
 void PrefetchKey(const void* item) {
   __builtin_prefetch(item);
-  __builtin_prefetch(static_cast<const char*>(item) + 63);  // it may be in the next cache line
+  __builtin_prefetch(static_cast<const char*>(item) + 63);  // the key may be in the next cache line
 }
 
 constexpr size_t kWorthAThread = 16'384;
 
-// Moves the entries with lower bytes than a typical one to the front, and returns their number. It
-// has no branch that depends on them, because the processor would guess half of those wrong.
+// Partitions `entries` around a sampled median, and returns the size of the lower part. The loop is
+// branchless, because a branch would be mispredicted half of the time.
 size_t PartitionByBytes(absl::Span<SortKey> entries) {
   std::array<SortKey, 5> sample;
   for (size_t i = 0; i < sample.size(); ++i)
@@ -134,7 +134,7 @@ OrderedKeys::Leaves::iterator OrderedKeys::Split(Leaves::iterator leaf) {
   Leaf& lower = leaf->second;
   Leaf upper{{lower.entries.begin() + kMaxLeafSize / 2, lower.entries.end()}, lower.prefix};
   lower.entries.resize(kMaxLeafSize / 2);
-  lower.entries.shrink_to_fit();  // ascending inserts never fill this half again
+  lower.entries.shrink_to_fit();  // with ascending inserts, the spare capacity would stay unused
   UpdatePrefix(&lower);
   UpdatePrefix(&upper);
   const std::string_view separator = KeyOf(upper.entries.front());
@@ -152,7 +152,8 @@ void OrderedKeys::UpdatePrefix(Leaf* leaf, bool merged) const {
 
 // --- Loading ---
 
-// A sample is enough, because a key without the prefix is only sorted more slowly.
+// Estimates the keys' common prefix from a sample. A key that lacks the prefix is still sorted
+// correctly, only more slowly.
 std::string_view OrderedKeys::LikelyPrefix(const std::vector<bool>& is_free) const {
   constexpr size_t kSamples = 1'000;
   std::string_view first;
@@ -166,7 +167,8 @@ std::string_view OrderedKeys::LikelyPrefix(const std::vector<bool>& is_free) con
   return CommonPrefix(first, first).substr(0, bytes);
 }
 
-// A leaf gets a prefix of its own when it is first split, which spares another pass over the items.
+// Sorts the loaded items into leaves. All leaves initially get the same `prefix`, which saves a
+// pass over the items. A leaf computes its own prefix when it is split or merged.
 void OrderedKeys::EndLoad(RunBoth run_both) {
   TM_ASSERT(loading_ && leaves_.empty());
   loading_ = false;
@@ -177,7 +179,7 @@ void OrderedKeys::EndLoad(RunBoth run_both) {
   RunEach(run_both, 0, entries.size() / kWorthAThread + 1, [&](size_t share) {
     const size_t end = std::min((share + 1) * kWorthAThread, entries.size());
     for (auto handle = static_cast<uint32_t>(share * kWorthAThread); handle < end; ++handle) {
-      // Fetching a free cell's number as an address is harmless.
+      // A free cell holds no pointer, but prefetching an invalid address is harmless.
       if (handle + kAhead < end) PrefetchKey(cells_[handle + kAhead].item);
       entries[handle] = is_free[handle]
                             ? SortKey{.handle = handle}
@@ -198,15 +200,16 @@ void OrderedKeys::EndLoad(RunBoth run_both) {
   for (const SortKey& entry : without_bytes) Insert(*ItemOf(entry));
 }
 
-// Many keys begin alike. Each round reads their items once, where comparing them would read each
-// some twenty times.
+// Sorts by the cached key bytes, then sorts ties by the next bytes. Each round reads an item once,
+// whereas comparing whole keys would read it about twenty times.
 void OrderedKeys::Sort(absl::Span<SortKey> entries, size_t from, RunBoth run_both) const {
   constexpr size_t kFew = 8;
   constexpr size_t kDeepest = 20 * SortKey::kBytes;
   constexpr size_t kWorthPartitioning = 32;
   if (entries.size() >= kWorthPartitioning) {
     const size_t lower = PartitionByBytes(entries);
-    // Very unequal halves are left to std::sort, which no input makes slow.
+    // If the partition is very unbalanced, fall back to std::sort, which has no quadratic worst
+    // case.
     if (std::min(lower, entries.size() - lower) > entries.size() / 64) {
       const RunBoth run = entries.size() >= kWorthAThread ? run_both : RunInTurn;
       return run([&] { Sort(entries.first(lower), from, run); },

@@ -1,9 +1,9 @@
-// The items of a state in the order of their keys (protocol/key_order.h), for scans. Only creations
-// and deletions search it. An item that is moved says so through its handle, in O(1).
+// An index of items sorted by key (protocol/key_order.h), for scans. A write searches it only to
+// create or delete a key. An item that moves in memory is updated in O(1) through its handle.
 //
-// It is a tree of sorted arrays. Items lie all over the memory, so a search that read one for each
-// comparison would mostly wait. An entry therefore has a few bytes of its key: those that follow
-// the common prefix of its array, because the keys of an application begin alike.
+// The index is a tree of sorted arrays. Each entry caches a few bytes of its key, so that most
+// comparisons avoid a cache miss on the item. The cached bytes start after the array's common key
+// prefix, because an application's keys often share one.
 #ifndef TIDEMARK_NODE_KV_DATA_ORDERED_KEYS_H_
 #define TIDEMARK_NODE_KV_DATA_ORDERED_KEYS_H_
 
@@ -30,34 +30,38 @@ class OrderedKeys {
   OrderedKeys(const OrderedKeys&) = delete;
   OrderedKeys& operator=(const OrderedKeys&) = delete;
 
-  // Gives `item` a handle. REQUIRES: its key is not here.
+  // Inserts `item` and assigns its handle. REQUIRES: its key is not in the index.
   void Add(Item* item);
-  // `item` takes the place of `former`, which has the same key.
+  // Replaces `former` by `item`, which has the same key.
   void Move(const Item& former, Item* item);
   void Remove(const Item& item);
 
-  // Between these calls the items have no order, so only the three functions above are allowed.
-  // They are sorted at the end, which is several times as fast. REQUIRES: nothing was added before.
+  // Begins a bulk load. EndLoad sorts all items at once, which is several times as fast. Until
+  // then, searches are not allowed. REQUIRES: nothing was added before.
   void BeginLoad() { loading_ = true; }
-  // Like Add, for an item that is yet to be built at that address. It must get the returned handle.
+  // Allocates a handle for an item that will be constructed at `item`. The caller must store the
+  // handle in it.
   uint32_t Reserve(Item* item);
   void EndLoad(RunBoth run_both);
 
-  // The highest number of items that were here at one time. Their handles keep their memory.
+  // The peak number of items. The memory for their handles is never released.
   size_t max_size() const { return cells_.size(); }
-  // The item with the lowest key, or nullptr.
+  // Returns the item with the lowest key, or nullptr if the index is empty.
   Item* First() const;
-  // Appends the items that `scan` selects, in its direction, until there are `max` in all.
+  // Appends the items that `scan` selects to `items`, in scan order, until `items` has `max`
+  // elements.
   void Select(const protocol::Scan& scan, size_t max, std::vector<const Item*>* items) const;
-  // Counts those items without reading them.
+  // Adds the number of items that `scan` selects to `counted`, up to a total of `max`, without
+  // reading the items.
   void Count(const protocol::Scan& scan, size_t max, KeyCount* counted) const;
 
  private:
   struct Leaf {
     std::vector<SortKey> entries;  // never empty
-    std::string prefix;            // which their bytes leave out
+    std::string prefix;            // the common key prefix, which the entries omit
   };
-  // A place between keys: just before `key`, just after it, or after all that begin with it.
+  // A position in the key order: just before `key`, just after it, or after all keys with that
+  // prefix.
   struct Bound {
     enum class Kind { kBefore, kAfter, kAfterPrefix };
     bool Follows(std::string_view other) const;
@@ -70,11 +74,12 @@ class OrderedKeys {
     bool operator()(std::string_view a, std::string_view b) const { return KeyBefore(a, b); }
     bool operator()(std::string_view a, const Bound& b) const { return b.Follows(a); }
   };
-  // By a separator: no key of a leaf comes before it, and all keys of earlier leaves do.
+  // Maps a separator key to each leaf. The separator is at most the leaf's first key, and above all
+  // keys of earlier leaves.
   using Leaves = std::map<std::string, Leaf, Less>;
   struct Position {
     Leaves::const_iterator leaf;
-    size_t at = 0;  // an entry of `leaf`; zero at the end of all leaves
+    size_t at = 0;  // an index into `leaf`; 0 if `leaf` is the end iterator
     bool operator==(const Position&) const = default;
   };
 
@@ -86,32 +91,33 @@ class OrderedKeys {
 
   Item* ItemOf(const SortKey& entry) const { return cells_[entry.handle].item; }
   std::string_view KeyOf(const SortKey& entry) const { return ItemOf(entry)->key(); }
-  // For a loop that is at `entries[at]`: fetches the items that it will soon read. Waiting for each
-  // in turn would take half of the time of a start.
+  // Prefetches the items that a loop now at `entries[at]` will soon read. Cache misses would
+  // otherwise take half of the startup time.
   void Prefetch(absl::Span<const SortKey> entries, size_t at) const;
 
   void Insert(const Item& item);
   void Erase(const Item& item);
   void MergeWithNextIfSmall(Leaves::iterator leaf);
-  // Moves the upper half of `leaf` into a new leaf, and returns that.
+  // Moves the upper half of `leaf` into a new leaf, and returns the new leaf.
   Leaves::iterator Split(Leaves::iterator leaf);
-  // Gives `leaf` the common prefix of its keys. Its entries must have the bytes after that prefix
-  // already, unless the prefix changes or the leaf is `merged`.
+  // Recomputes the common key prefix of `leaf`. Rebuilds the entries' cached key bytes if the
+  // prefix has changed or the leaf was `merged`.
   void UpdatePrefix(Leaf* leaf, bool merged = false) const;
-  // The prefix that all keys, or nearly all, have.
+  // Returns a prefix that all or nearly all keys share.
   std::string_view LikelyPrefix(const std::vector<bool>& is_free) const;
-  // Sorts entries whose keys agree before byte `from`, and which have the bytes from there on.
+  // Sorts entries whose keys are equal before byte `from`. Each entry must hold its key's bytes
+  // from that offset on.
   void Sort(absl::Span<SortKey> entries, size_t from, RunBoth run_both) const;
 
   // How many entries of `leaf` come before `bound`.
   size_t Search(const Leaf& leaf, const Bound& bound) const;
   Position Seek(const Bound& bound) const;
   std::pair<Position, Position> RangeOf(const protocol::Scan& scan) const;
-  // Calls `visit` with at most `max` entries. Returns whether more follow.
+  // Calls `visit` for at most `max` entries that `scan` selects. Returns whether more follow.
   template <typename Visit>
   bool Walk(const protocol::Scan& scan, size_t max, const Visit& visit) const;
 
-  std::deque<Cell> cells_;  // by handle
+  std::deque<Cell> cells_;  // indexed by handle
   uint32_t free_ = kNoHandle;
   Leaves leaves_;
   bool loading_ = false;

@@ -1,5 +1,5 @@
-// An ordered set that lies in a pool of blocks and ends with that pool. So it leaves no gaps in
-// other memory, and nobody has to visit its nodes to free them, which takes long with millions.
+// An ordered set that is allocated in a BlockPool and freed with it. This avoids fragmenting other
+// memory, and visiting millions of nodes to free them.
 #ifndef TIDEMARK_NODE_KV_DATA_POOLED_SET_H_
 #define TIDEMARK_NODE_KV_DATA_POOLED_SET_H_
 

@@ -12,16 +12,18 @@ using protocol::IsStringKey;
 
 namespace {
 
-// Stands before the length and the text of a key that is no string. UTF-8 has no such byte.
+// The byte with which the SortKey of a non-string key begins, before the key's length and text.
+// UTF-8 never contains this byte.
 constexpr char kNoString = '\xff';
 
-// Whether the bytes of this text are in the order of the keys. Those of escapes are not.
+// Whether comparing the raw bytes of `key` gives the right order. It does not for strings with
+// escapes.
 bool SortsByItsBytes(std::string_view key) {
   if (!IsStringKey(key)) return key.size() <= UINT8_MAX;
   return key[1] != kNoString && key.find('\\') == std::string_view::npos;
 }
 
-// Empty for a key that is no string.
+// Returns a string key without its quotes, or an empty view for other keys.
 std::string_view InsideOf(std::string_view key) {
   return IsStringKey(key) ? key.substr(1, key.size() - 2) : std::string_view();
 }

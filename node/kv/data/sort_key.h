@@ -1,4 +1,5 @@
-// A few bytes of a key as a number. They decide most comparisons without the key itself.
+// A SortKey packs a few bytes of a key into integers, which decide most comparisons without reading
+// the key.
 #ifndef TIDEMARK_NODE_KV_DATA_SORT_KEY_H_
 #define TIDEMARK_NODE_KV_DATA_SORT_KEY_H_
 
@@ -8,18 +9,21 @@
 
 namespace tidemark::kv {
 
-// KeyLess, made strict for texts that are not canonical, which only a faulty peer sends.
+// Compares keys like KeyLess, but breaks ties by raw bytes. Ties occur only for non-canonical JSON
+// from a faulty peer.
 bool KeyBefore(std::string_view a, std::string_view b);
 
-// The bytes with which the insides of two strings begin; empty unless both keys are strings.
+// Returns the common prefix of two JSON string keys, without the quote. Empty unless both keys are
+// strings.
 std::string_view CommonPrefix(std::string_view a, std::string_view b);
 
 struct SortKey {
   static constexpr size_t kBytes = 12;
 
-  // Has the bytes by which `key` is sorted, from byte `from` on.
+  // Builds a SortKey from the bytes of `key` that start at offset `from`.
   static SortKey Of(std::string_view key, uint32_t handle, size_t from = 0);
-  // Has those after `prefix`, a result of CommonPrefix, or none if `key` does not begin with it.
+  // Builds a SortKey from the bytes of `key` after `prefix`, a result of CommonPrefix. If `key`
+  // lacks that prefix, the result holds no bytes.
   static SortKey After(std::string_view prefix, std::string_view key, uint32_t handle);
 
   bool has_bytes() const { return high != 0; }
@@ -27,14 +31,15 @@ struct SortKey {
   bool BytesBefore(const SortKey& other) const {
     return high != other.high ? high < other.high : low < other.low;
   }
-  // Whether BytesBefore gives the order of the two keys. They must agree in the bytes left out.
+  // Whether the cached bytes suffice to order the two keys. REQUIRES: the keys are equal before
+  // those bytes.
   bool Decides(const SortKey& other) const {
     return has_bytes() && other.has_bytes() && !SameBytes(other);
   }
 
   uint64_t high = 0;
   uint32_t low = 0;
-  uint32_t handle = 0;  // of the key's item
+  uint32_t handle = 0;  // the item's handle in OrderedKeys
 };
 
 }  // namespace tidemark::kv

@@ -5,7 +5,7 @@
 namespace tidemark::kv {
 namespace {
 
-// With its counter and its place in the map.
+// The memory of one ValueRef, including its reference count and map node.
 constexpr size_t kBytesOfRef = 192;
 
 }  // namespace

@@ -1,6 +1,6 @@
-// References to long values of a state, which stay valid when the key is overwritten or deleted.
-// Only then is the value copied, once for all who refer to it. An append needs no copy, because
-// each earlier list is a beginning of the present one.
+// References to long stored values, used instead of copies. A value is copied only when its key is
+// overwritten or deleted, and all references share that copy. An append needs no copy, because the
+// old list is a prefix of the new one.
 #ifndef TIDEMARK_NODE_KV_DATA_VALUE_REFS_H_
 #define TIDEMARK_NODE_KV_DATA_VALUE_REFS_H_
 
@@ -15,32 +15,36 @@
 
 namespace tidemark::kv {
 
-// A shorter value is cheaper to copy than to refer to.
+// Only values of at least this size are referenced. A shorter value is cheaper to copy.
 inline constexpr size_t kMinReferredBytes = 256;
 
 struct ValueRef {
   std::string key;
-  protocol::LogIndex index = 0;  // of the last entry for which it was taken
+  protocol::LogIndex index = 0;  // the latest log index for which this reference was taken
   bool is_in_state = true;
-  std::string text;  // once it has left the state, unless it was lost
+  std::string text;  // a copy made on overwrite or deletion; empty if memory was short
 };
 
 class ValueRefs : public std::enable_shared_from_this<ValueRefs> {
  public:
-  // While the copies take more than `max_bytes`, further values are lost instead.
+  // While bytes() exceeds `max_bytes`, overwritten values are dropped instead of copied; see
+  // lost().
   explicit ValueRefs(size_t max_bytes) : max_bytes_(max_bytes) {}
   void set_max_bytes(size_t max_bytes) { max_bytes_ = max_bytes; }
 
-  // REQUIRES: the value of `key` has at least kMinReferredBytes.
+  // Returns a shared reference to the value of `key`, for log entry `index`. REQUIRES: the value
+  // has at least kMinReferredBytes.
   std::shared_ptr<const ValueRef> Take(std::string_view key, protocol::LogIndex index);
-  // The state is about to replace or delete this value.
+  // Call this before replacing or deleting the value `text` of `key`, so that references can copy
+  // it.
   void Detach(std::string_view key, std::string_view text);
 
   // The memory of all references and their copies.
   size_t bytes() const { return bytes_; }
-  // All bytes that were ever copied.
+  // The total bytes copied so far because a referenced value was overwritten or deleted.
   uint64_t copied() const { return copied_; }
-  // References that were taken up to this index may have lost their values.
+  // References taken at or before this log index may have lost their values, because the memory
+  // limit prevented a copy.
   protocol::LogIndex lost() const { return lost_; }
 
  private:

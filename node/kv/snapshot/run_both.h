@@ -1,4 +1,4 @@
-// How the owner of a state lends it more threads. The state starts none itself.
+// Lets the caller supply threads for parallel work. The state machine starts none itself.
 #ifndef TIDEMARK_NODE_KV_SNAPSHOT_RUN_BOTH_H_
 #define TIDEMARK_NODE_KV_SNAPSHOT_RUN_BOTH_H_
 
@@ -8,8 +8,7 @@
 
 namespace tidemark::kv {
 
-// Calls two functions, perhaps at the same time, and returns when both have returned. They may
-// call it again.
+// Calls two functions, possibly in parallel, and waits for both. Calls may be nested.
 using RunBoth = void (*)(absl::FunctionRef<void()>, absl::FunctionRef<void()>);
 
 inline void RunInTurn(absl::FunctionRef<void()> first, absl::FunctionRef<void()> second) {
@@ -17,7 +16,7 @@ inline void RunInTurn(absl::FunctionRef<void()> first, absl::FunctionRef<void()>
   second();
 }
 
-// Calls `work` with each number from `begin` up to `end`, perhaps at the same time.
+// Calls `work` for each number in [begin, end), possibly in parallel.
 inline void RunEach(RunBoth run_both, size_t begin, size_t end,
                     absl::FunctionRef<void(size_t)> work) {
   if (begin == end) return;

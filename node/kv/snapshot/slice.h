@@ -1,4 +1,4 @@
-// Collects parts of a state up to a given size.
+// Collects one batch of snapshot parts, up to a given size.
 #ifndef TIDEMARK_NODE_KV_SNAPSHOT_SLICE_H_
 #define TIDEMARK_NODE_KV_SNAPSHOT_SLICE_H_
 
@@ -13,8 +13,8 @@ namespace tidemark::kv {
 
 class Slice {
  public:
-  // Parts are added to `parts` until they take `bytes` bytes. One part is always added, even if
-  // `bytes` is 0.
+  // Collects snapshot parts in `parts` until they total `bytes` bytes. One part is always accepted,
+  // even if `bytes` is 0.
   Slice(size_t bytes, std::vector<StatePart>* parts)
       : left_(bytes > 0 ? bytes : 1), parts_(parts) {}
 

@@ -36,8 +36,8 @@ namespace {
 
 absl::Status Wrong(const std::string& what) { return absl::InvalidArgumentError(what); }
 
-// Whether writers keep such a result. They keep none that says "not executed here, but perhaps
-// elsewhere".
+// Whether results of this kind are stored to answer retries. A refusal that concerns only one
+// attempt is not stored.
 bool IsKept(const Result& result) {
   return std::visit(
       Overloaded{

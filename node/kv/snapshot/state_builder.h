@@ -1,5 +1,5 @@
-// Builds a state machine from the parts that StateMachine::NextParts returned on another one. Parts
-// come from a file or from another node, so what cannot be part of a valid state is an error.
+// Rebuilds a state machine from the snapshot parts that StateMachine::NextParts produced. The parts
+// come from a file or another node, so they are validated.
 #ifndef TIDEMARK_NODE_KV_SNAPSHOT_STATE_BUILDER_H_
 #define TIDEMARK_NODE_KV_SNAPSHOT_STATE_BUILDER_H_
 
@@ -19,21 +19,23 @@ namespace tidemark::kv {
 
 class StateBuilder {
  public:
-  // `limits` must be those of the machine that the parts come from.
+  // `limits` must equal those of the state machine that produced the snapshot.
   explicit StateBuilder(WriterLimits limits = {});
 
-  // Adds the next part. The parts must come in the order of state_part.h. Returns InvalidArgument,
-  // which says what is wrong, if `part` cannot be next; the builder must not be used after that.
+  // Adds the next snapshot part, in the order given in state_part.h. Returns InvalidArgument if
+  // `part` is invalid here; the builder must not be used after that.
   absl::Status Add(const StatePart& part);
-  // The same for a key whose texts stay valid until AddQueued, which is much faster for many.
+  // Like Add, but batches keys, which is much faster. The strings of `key` must stay valid until
+  // AddQueued.
   absl::Status Queue(const KeyPart& key);
   absl::Status AddQueued(RunBoth run_both);
 
-  // Returns the machine, after all parts have been added. It behaves exactly like the original:
-  // equal commands give equal results and equal hashes. Returns InvalidArgument if parts are
-  // missing, or if the state does not have the hash that its head states. Call this once only.
+  // Returns the state machine, after all snapshot parts have been added. Equal commands give the
+  // same results and hashes as in the original. Returns InvalidArgument if parts are missing, or if
+  // the state's hash differs from the one in the snapshot's header. Call this only once.
   absl::StatusOr<std::shared_ptr<StateMachine>> Finish();
-  // The same, but the caller must still call the machine's EndLoad. It may apply commands first.
+  // Like Finish, but the caller must still call EndLoad on the machine to sort its keys. It may
+  // apply commands first.
   absl::StatusOr<std::shared_ptr<StateMachine>> FinishUnsorted(RunBoth run_both);
 
   // Estimates the peak memory needed to build a state machine from the parts added so far.
@@ -46,7 +48,7 @@ class StateBuilder {
   absl::Status Take(const KeyPart& key);
   absl::Status Check(const KeyPart& key);
   absl::Status TakeTerms(const StateHead& head);
-  // The reason why it cannot be the next part, or nullptr.
+  // Returns why the argument is invalid as the next snapshot part, or nullptr if it is valid.
   const char* Problem(const WriterPart& writer) const;
   const char* Problem(const OutcomePart& part) const;
   const char* Problem(const KeyVersion& version) const;
@@ -54,12 +56,12 @@ class StateBuilder {
   std::shared_ptr<StateMachine> machine_;
   std::optional<StateHead> head_;
   std::vector<KeyPart> queued_;
-  // How many have been added.
   uint64_t writers_ = 0;
   uint64_t outcomes_ = 0;
   bool keys_begun_ = false;
-  std::optional<WriterPart> writer_;  // the last one added
-  // That of the last outcome, or the last one that its writer dropped. The next must be higher.
+  std::optional<WriterPart> writer_;
+  // The last sequence number seen in the snapshot for the current WriterPart, initially its
+  // `last_dropped`. The next OutcomePart must have a higher one.
   std::optional<uint64_t> seq_;
 };
 

@@ -1,4 +1,4 @@
-// Copying a state machine while it continues to execute commands.
+// Takes a snapshot of a state machine while it continues to execute commands.
 #include <memory>
 #include <utility>
 
@@ -9,7 +9,7 @@
 namespace tidemark::kv {
 namespace {
 
-// The approximate size of the head, which grows with the number of terms.
+// Returns the approximate size of the snapshot's header, which grows with the number of terms.
 size_t HeadBytes(const StateHead& head) {
   return 64 + head.terms.size() * sizeof(TermRun) +
          head.membership.members.size() * sizeof(WantedMember);

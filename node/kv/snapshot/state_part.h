@@ -1,6 +1,9 @@
-// The parts of a state, in the form in which it is written to a file or sent to another node. The
-// order is fixed, so equal states give equal parts: a StateHead; then the nodes' writers and then
-// the clients', each by index and followed by its outcomes by seq; then the keys by hash.
+// The parts of a snapshot of the state machine. Their order is fixed, so equal states give equal
+// parts:
+// - the StateHead
+// - the writer ids of nodes and then of clients, by log index, each followed by its stored write
+//   results by sequence number
+// - the keys, by hash
 #ifndef TIDEMARK_NODE_KV_SNAPSHOT_STATE_PART_H_
 #define TIDEMARK_NODE_KV_SNAPSHOT_STATE_PART_H_
 
@@ -22,21 +25,23 @@ struct TermRun {  // consecutive entries of one term
   bool operator==(const TermRun&) const = default;
 };
 
-// The level from which keys have versions and can expire (docs/internals/consensus.md, levels).
+// The cluster feature level from which keys have versions and can expire
+// (docs/internals/consensus.md, levels).
 inline constexpr uint32_t kLevelOfVersions = 2;
-// The clock of a state stops here, so that nothing overflows. No correct leader gets that far.
+// The replicated clock stops at this value, to prevent overflow. No correct leader reaches it.
 inline constexpr uint64_t kMaxClockMs = uint64_t{1} << 60;
 
-// What a state has from kLevelOfVersions on.
+// The state that exists only once the cluster has enabled key versions (kLevelOfVersions).
 struct Versions {
-  protocol::LogIndex from = 0;       // the entry that has reached that level
-  uint64_t clock_ms = 0;             // the sum of all ticks
-  uint64_t max_data_bytes = 0;       // of the last SetLimit
-  uint64_t max_kept_read_bytes = 0;  // of the last LimitKeptReads
+  protocol::LogIndex from = 0;       // the log entry that enabled versions
+  uint64_t clock_ms = 0;             // replicated time, advanced by tick entries
+  uint64_t max_data_bytes = 0;       // set by SetLimit; 0 means no limit
+  uint64_t max_kept_read_bytes = 0;  // set by LimitKeptReads; 0 means no limit
   bool operator==(const Versions&) const = default;
 };
 
-// A cluster from whose backup this one descends. The backup ended at `last`.
+// A cluster from whose backup this cluster was restored, directly or indirectly. The backup ended
+// at log index `last`.
 struct Parent {
   uint32_t cluster = 0;
   protocol::LogIndex last = 0;
@@ -49,25 +54,28 @@ struct StateHead {
   Limits limits;
   Membership membership;
   std::vector<TermRun> terms;
-  uint64_t writers = 0;  // the number of parts of each kind that follow
+  uint64_t writers = 0;  // the counts of writer, outcome and key parts that follow
   uint64_t outcomes = 0;
   uint64_t keys = 0;
-  uint64_t hash = 0;  // StateMachine::Hash of the whole state
+  // The StateMachine::Hash of the whole state, checked after loading.
+  uint64_t hash = 0;
   std::optional<Versions> versions;
   std::vector<Parent> parents;
   bool operator==(const StateHead&) const = default;
 };
 
 struct WriterPart {
-  bool client = false;  // opened by a client, not by a node
+  bool client = false;  // whether a client, not a node, registered this writer id
   protocol::LogIndex index = 0;
-  protocol::OpenWriter opened_as;  // for a client's writer: only `bits` is set
+  // The command that registered this node or client for deduplicated writes. For a client, only the
+  // secret (`bits`) is set.
+  protocol::OpenWriter opened_as;
   bool closed = false;
-  std::optional<uint64_t> last_dropped;  // all outcomes up to this seq have been dropped
+  std::optional<uint64_t> last_dropped;  // results up to this sequence number were discarded
   bool operator==(const WriterPart&) const = default;
 };
 
-// An outcome of the writer that precedes it.
+// The stored result of one write. It belongs to the preceding WriterPart in the snapshot.
 struct OutcomePart {
   uint64_t seq = 0;
   std::optional<uint64_t> operation_hash;
@@ -76,8 +84,9 @@ struct OutcomePart {
 };
 
 struct KeyVersion {
-  protocol::LogIndex mod_index = 0;  // 0: it has not changed since Versions::from
-  // A key that expires has the first until a tick fixes its deadline, and then the second.
+  protocol::LogIndex mod_index = 0;  // 0: the key is unchanged since versions were enabled
+  // The key's TTL, until a clock tick converts it into `deadline_ms`. Zero afterwards, or if the
+  // key does not expire.
   uint64_t ttl_ms = 0;
   uint64_t deadline_ms = 0;
   bool expires() const { return ttl_ms != 0 || deadline_ms != 0; }

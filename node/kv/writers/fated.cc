@@ -40,7 +40,8 @@ struct FateVisitor {
     return Fated{Kind::kCommitted, index};
   }
   Fated operator()(const Opened& /*result*/) const { return Fated{Kind::kCommitted, index}; }
-  // The write was itself a Fate: it is committed, whatever it found out.
+  // A `fate` request asks whether an earlier command took effect. If that command was itself a
+  // `fate` request, it counts as committed.
   Fated operator()(const Fated& /*result*/) const { return Fated{Kind::kCommitted, index}; }
   Fated operator()(const KeyMissing& /*result*/) const { return Refused(Refusal::kKeyMissing); }
   Fated operator()(const CasMismatch& /*result*/) const { return Refused(Refusal::kCasMismatch); }

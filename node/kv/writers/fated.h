@@ -1,4 +1,5 @@
-// Converts the kept outcome of a write into the answer to a Fate.
+// Converts a write's stored result into the reply to a `fate` request, which asks whether the write
+// took effect.
 #ifndef TIDEMARK_NODE_KV_WRITERS_FATED_H_
 #define TIDEMARK_NODE_KV_WRITERS_FATED_H_
 
@@ -6,8 +7,8 @@
 
 namespace tidemark::kv {
 
-// `outcome` must be one that writers keep, so never WriterClosed, OutcomeForgotten, SeqReused or
-// OpeningVoid.
+// Returns whether the write with this `outcome` took effect. REQUIRES: `outcome` is not
+// WriterClosed, OutcomeForgotten, SeqReused or OpeningVoid, which are never stored.
 protocol::Fated FateOf(const protocol::Outcome& outcome);
 
 }  // namespace tidemark::kv

@@ -22,8 +22,7 @@ using protocol::Write;
 
 namespace {
 
-// What is absent adds nothing, so operations of level 1 have the hashes that older releases
-// compute.
+// Absent fields do not change the hash, so operations without them hash as in older releases.
 uint64_t Fold(uint64_t state, const Condition& condition) {
   if (condition.index) state = HashStep(HashStep(state, 1), *condition.index);
   if (condition.stamp) state = HashStep(HashStep(state, 2), *condition.stamp);

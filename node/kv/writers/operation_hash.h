@@ -8,8 +8,8 @@
 
 namespace tidemark::kv {
 
-// Equal operations have equal hashes in every process. Different ones have different hashes, except
-// with a probability of 2⁻⁶⁴.
+// Equal operations have equal hashes in every process. Different operations collide with a
+// probability of 2⁻⁶⁴.
 uint64_t HashOperation(const protocol::Operation& operation);
 
 }  // namespace tidemark::kv

@@ -82,7 +82,7 @@ Outcomes::Outcomes(const Outcomes* base)
       sum_(base->sum_) {}
 
 const Outcomes::Kept* Outcomes::Find(uint64_t seq) const {
-  // Most commands are new, and have the highest seq.
+  // Skip the search for a new command with the highest sequence number, which is the common case.
   const bool is_higher = own_.empty() || seq > own_.rbegin()->first;
   const auto own = is_higher ? own_.end() : own_.find(seq);
   if (own != own_.end()) return &own->second;
@@ -136,8 +136,8 @@ bool Outcomes::NextParts(LogIndex frozen, Progress* progress, KeptReads* reads, 
     last = seq;
     --progress->left;
   };
-  // What is set aside has lower seqs than own_, and only the copy needs it. It may contain outcomes
-  // that were copied before they were dropped: skip those.
+  // Copy the dropped outcomes in aside_ first, since they have the lowest sequence numbers. Skip
+  // those that were copied before they were dropped.
   while (!aside_.empty() && !slice->full()) {
     const auto& [seq, kept] = *aside_.begin();
     if (!last.has_value() || seq > *last) give(seq, kept);

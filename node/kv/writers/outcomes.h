@@ -1,5 +1,5 @@
-// The outcomes of one writer's commands, by seq. Each is kept until the writer says that it has
-// received the answer, or until there is no more room.
+// The stored results of one writer (a node or client that numbers its writes), by sequence number.
+// Each result stays until the writer acknowledges the reply, or until it is evicted.
 #ifndef TIDEMARK_NODE_KV_WRITERS_OUTCOMES_H_
 #define TIDEMARK_NODE_KV_WRITERS_OUTCOMES_H_
 
@@ -19,7 +19,7 @@ class Slice;
 // the same total, so this is a fixed number: sizeof differs between standard libraries.
 inline constexpr size_t kOutcomeBytes = 160;
 
-// Roughly the memory that `outcome` takes. The result decides which outcomes are dropped, so it
+// Returns roughly the memory that `outcome` takes. This decides which outcomes are dropped, so it
 // must be the same on every node, whichever compiler and library built it.
 size_t OutcomeBytes(const protocol::Outcome& outcome);
 
@@ -27,18 +27,18 @@ class Outcomes {
  public:
   struct Kept {
     protocol::Outcome outcome;
-    // HashOperation of the command's operation. nullopt: the outcome applies to any operation
-    // (Cancelled).
+    // The hash of the command's operation, to detect a reused write id. nullopt for a cancelled
+    // write, which matches any operation.
     std::optional<uint64_t> operation_hash;
-    uint64_t hash = 0;  // of all the above, and of the seq
+    uint64_t hash = 0;  // the hash of this outcome, its operation and its sequence number
   };
 
   Outcomes() = default;
   // A copy-on-write fork of `base`, which must outlive it and must not change.
   explicit Outcomes(const Outcomes* base);
 
-  // Whether the outcome of `seq` is no longer known, if there was one. Such a command must never be
-  // executed (again).
+  // Whether `seq` is in the range whose results were discarded. A command with such a sequence
+  // number must not be executed.
   bool Dropped(uint64_t seq) const { return last_dropped_.has_value() && seq <= *last_dropped_; }
   // Returns nullptr if no outcome is kept for `seq`.
   const Kept* Find(uint64_t seq) const;
@@ -54,57 +54,59 @@ class Outcomes {
 
   // REQUIRES: `seq` has not been dropped, and no outcome is kept for it.
   void Add(uint64_t seq, std::optional<uint64_t> operation_hash, const protocol::Outcome& outcome);
-  // Drops the lowest seq that is kept, and all seqs below it. REQUIRES: size() > 0.
+  // Drops the lowest stored outcome, and marks all lower sequence numbers as dropped. REQUIRES:
+  // size() > 0.
   void DropLowest();
   void DropBelow(uint64_t seq) {
     if (!AllDroppedBelow(seq)) DropUpTo(seq - 1);
   }
   bool AllDroppedBelow(uint64_t seq) const { return seq == 0 || Dropped(seq - 1); }
-  // Drops `seq` and all seqs below it.
+  // Drops the stored outcomes with sequence numbers up to and including `seq`.
   void DropUpTo(uint64_t seq);
   const std::optional<uint64_t>& last_dropped() const { return last_dropped_; }
 
-  // Prepares for a copy of the outcomes as of log index `frozen`: of those, the ones that are
-  // dropped from now on are set aside until NextParts has copied them. KeepDropped(0) deletes what
-  // is set aside, and ends this.
+  // Begins a snapshot as of log index `frozen`. Outcomes that the snapshot needs are retained, even
+  // if dropped, until NextParts has copied them. KeepDropped(0) ends this and frees them.
   void KeepDropped(protocol::LogIndex frozen);
-  // How far a copy has come.
+  // The progress of a snapshot through these outcomes.
   struct Progress {
     size_t left = 0;               // how many outcomes are still to be copied
-    std::optional<uint64_t> last;  // the seq that was copied last
+    std::optional<uint64_t> last;  // the last sequence number copied
   };
-  // Adds the next outcomes as of `frozen` to `slice`, with what their transactions have read
-  // according to `reads`. Returns true when there are no more.
+  // Adds the next outcomes as of log index `frozen` to `slice`, including their transactions' read
+  // values from `reads`. Returns true when there are no more.
   bool NextParts(protocol::LogIndex frozen, Progress* progress, KeptReads* reads, Slice* slice);
 
   size_t size() const { return size_; }
   size_t bytes() const { return bytes_; }
-  // Depends only on what is kept and up to where seqs have been dropped.
+  // Hashes the stored outcomes and last_dropped().
   uint64_t Hash(uint64_t seed) const;
 
  private:
   using Map = std::map<uint64_t, Kept>;
 
-  // Base's lowest outcome that has not been dropped here. REQUIRES: this is a fork.
+  // Returns the base's lowest outcome that this copy-on-write fork has not dropped. REQUIRES: this
+  // is a fork.
   Map::const_iterator LowestOfBase() const;
   Map::const_iterator Lowest() const;
-  // Drops the first outcome of own_.
+  // Erases the lowest outcome in own_, or sets it aside if the snapshot in progress needs it.
   void EraseLowestOwn();
-  // Subtracts a dropped outcome from the sums.
+  // Subtracts a dropped outcome from the total count, size and hash.
   void Uncount(const Kept& kept);
 
   const Outcomes* base_ = nullptr;
-  Map own_;  // what was added here; a seq is never both here and in base
-  // All seqs up to this one have been dropped. (The lowest seq not dropped would not do: there is
-  // none once the highest seq has been dropped.)
+  Map own_;  // this object's outcomes; in a fork, disjoint from the base's
+  // The results of all sequence numbers up to this one were dropped. (Storing the first number not
+  // dropped could overflow.)
   std::optional<uint64_t> last_dropped_;
-  // Sums over what is kept, base's outcomes included:
+  // Totals over all stored outcomes, including the base's in a copy-on-write fork:
   size_t size_ = 0;
   size_t bytes_ = 0;
-  uint64_t sum_ = 0;  // of `Kept::hash`
+  uint64_t sum_ = 0;  // the sum of `Kept::hash`
 
-  protocol::LogIndex frozen_ = 0;  // 0: nothing is set aside
-  Map aside_;  // dropped, but still to be copied; all seqs are lower than those in own_
+  protocol::LogIndex frozen_ = 0;  // log index of the snapshot in progress, or 0
+  // Dropped outcomes that the snapshot still needs. Their sequence numbers are below those in own_.
+  Map aside_;
 };
 
 template <typename Visit>

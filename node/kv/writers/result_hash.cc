@@ -29,7 +29,7 @@ using protocol::WriterClosed;
 
 namespace {
 
-// These results contain no data: the index in the variant distinguishes them.
+// These results have no fields to hash. Their index in the variant distinguishes them.
 uint64_t Fold(uint64_t state, const Done&) { return state; }
 uint64_t Fold(uint64_t state, const KeyMissing&) { return state; }
 uint64_t Fold(uint64_t state, const Opened&) { return state; }

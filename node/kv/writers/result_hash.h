@@ -1,4 +1,4 @@
-// Hashes outcomes, for the hash of the state.
+// Hashes the stored results of writes, as part of the state hash.
 #ifndef TIDEMARK_NODE_KV_WRITERS_RESULT_HASH_H_
 #define TIDEMARK_NODE_KV_WRITERS_RESULT_HASH_H_
 
@@ -9,8 +9,8 @@
 
 namespace tidemark::kv {
 
-// The hash of an outcome that is kept for `seq` and for the operation with `operation_hash`
-// (nullopt: any operation). Such hashes may be added up.
+// Hashes a stored write result with its sequence number and `operation_hash` (nullopt: any
+// operation). Such hashes may be summed.
 uint64_t HashOutcome(uint64_t seq, std::optional<uint64_t> operation_hash,
                      const protocol::Outcome& outcome);
 

@@ -9,10 +9,9 @@
 namespace tidemark::kv {
 namespace {
 
-// The memory guard drops a client's stored outcomes by sending an empty transaction with the
-// client's id. The transaction has this sequence number, which is higher than any that a client can
-// send. The numbers must not collide: whichever came second, the guard's transaction or the
-// client's write, would fail with seq_reused.
+// The sequence number of the empty transaction that frees a client's stored results when memory is
+// short. It is higher than any that a client can send, because a collision with a client's write
+// would fail with seq_reused.
 constexpr uint64_t kSeqOfGuard = kMaxCount + 1;
 
 }  // namespace

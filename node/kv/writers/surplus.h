@@ -1,8 +1,7 @@
-// To answer retries, the cluster stores the outcome of each write. A client releases its outcomes
-// by sending `first_unanswered` with a later write. Some clients never do. When memory runs short,
-// the memory guard releases their outcomes for them: it sends an empty transaction with the
-// client's id and a `first_unanswered`. Every Tidemark version can apply such a transaction, so
-// this works in a cluster of mixed versions.
+// Frees stored write results when memory is short. The cluster stores each write's result to answer
+// retries, until the client acknowledges it through `first_unanswered` in a later write. Some
+// clients never do. A node then acknowledges for them, by sending an empty transaction with the
+// client's id. Every Tidemark version can apply that, so it works in a cluster of mixed versions.
 #ifndef TIDEMARK_NODE_KV_WRITERS_SURPLUS_H_
 #define TIDEMARK_NODE_KV_WRITERS_SURPLUS_H_
 

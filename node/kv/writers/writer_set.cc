@@ -23,7 +23,8 @@ using protocol::WriterClosed;
 
 namespace {
 
-// This never changes, and the rest is hashed with each outcome.
+// Hashes a writer's immutable fields. The result is cached, because the writer is rehashed whenever
+// it stores a result.
 uint64_t HashOpened(LogIndex index, const OpenWriter& opened_as) {
   uint64_t state = HashText(HashStep(0, index), opened_as.node);
   state = HashStep(state, opened_as.incarnation);
@@ -65,8 +66,9 @@ void WriterSet::Open(LogIndex index, const OpenWriter& opened_as) {
   if (size_ > limits_.max_writers) ForgetOldest();
 }
 
-// The process that used the writer has ended, so nobody waits for answers. Clients may still ask
-// for fates.
+// Closes a writer id that its node has replaced, as after a restart. Drops the values that its
+// transactions read, since nobody awaits those replies. Keeps the other results, since clients may
+// still ask whether a write took effect.
 void WriterSet::Close(LogIndex index) {
   Writer* writer = Change(index);
   DropReads(*writer, UINT64_MAX);
@@ -87,7 +89,7 @@ Outcome WriterSet::OutcomeFor(const Outcomes::Kept& kept, const Operation& opera
   if (!std::holds_alternative<ReadsForgotten>(kept.outcome.result)) return kept.outcome;
   const LogIndex index = kept.outcome.index;
   const auto* txn = std::get_if<Txn>(&operation);
-  // The answer consists of the command's own operations.
+  // A transaction without reads just echoes its operations, so rebuild the reply from the command.
   if (txn != nullptr && !HasRead(txn->ops)) return Outcome{index, TxnDone{txn->ops}};
   const Outcome* whole = reads_.Find(index);
   return whole == nullptr ? kept.outcome : *whole;
@@ -105,8 +107,8 @@ std::optional<Outcome> WriterSet::Lookup(LogIndex index, const Command& command,
                                          uint64_t operation_hash) {
   const WriteId& id = command.id;
   Writer* writer = Change(id.writer);
-  // Without the right key the answer is the same as for a forgotten writer, and nothing changes
-  // here.
+  // If the writer id is unknown or its secret (`id.key`) is wrong, reply as if the stored result
+  // had been evicted.
   if (writer == nullptr || writer->opened_as.bits != id.key) {
     return Outcome{index, OutcomeForgotten{}};
   }
@@ -210,7 +212,8 @@ Writer* WriterSet::Overlay(LogIndex index) {
 }
 
 LogIndex WriterSet::Oldest() const {
-  // Writers opened here have higher indexes than base's. The others in own_ are overlays of base's.
+  // In a copy-on-write fork, the oldest writer is the base's if any is left, because the fork's new
+  // writers have higher indexes.
   if (base_ != nullptr && OldestOfBase() != base_->own_.end()) return OldestOfBase()->first;
   return own_.begin()->first;
 }
@@ -229,7 +232,8 @@ void WriterSet::ForgetOldest() {
 }
 
 void WriterSet::MakeRoom(LogIndex used) {
-  // A few long texts must not cause any writer to be forgotten.
+  // Drop transactions' stored read values first, so that a few large reads cannot evict all the
+  // stored results of a node or client.
   while (bytes() > limits_.max_bytes && !reads_.empty()) reads_.DropOldest();
   while (bytes_ > limits_.max_bytes && Oldest() != used) ForgetOldest();
   if (bytes_ <= limits_.max_bytes) return;

@@ -1,4 +1,4 @@
-// Copying a set of writers while it continues to be used.
+// Takes a snapshot of a WriterSet while it stays in use.
 #include "common/base/assert.h"
 #include "node/kv/snapshot/slice.h"
 #include "node/kv/writers/writer_set.h"
@@ -9,7 +9,7 @@ using protocol::LogIndex;
 
 namespace {
 
-// The approximate size of a writer without its outcomes.
+// The approximate size in a snapshot of one WriterPart, without its stored results.
 constexpr size_t kWriterBytes = 64;
 
 }  // namespace

@@ -21,7 +21,8 @@ using protocol::WriteName;
 
 namespace {
 
-// Returns the name with the tag that its owner has received.
+// Returns the write id `name` with its tag, the keyed hash that proves that a client was given this
+// id.
 TaggedWriteName Tagged(const WriteName& name, const Writer& writer) {
   return {name.writer, name.seq, TagOf(writer.opened_as.bits, name.writer, name.seq)};
 }
@@ -35,8 +36,8 @@ Writers::Writers(const WriterLimits& limits)
 Writers::Writers(const Writers* base) : nodes_(&base->nodes_), clients_(&base->clients_) {}
 
 Result Writers::Open(LogIndex index, const OpenWriter& opening) {
-  // The latest writer of this incarnation has its highest number, because numbers rise with the log
-  // index and the oldest writers are forgotten first.
+  // Find the latest writer id that this incarnation of the node has registered. It has the highest
+  // `number`, so the earlier ones need no check.
   std::optional<LogIndex> latest;
   nodes_.ForEach([&](LogIndex at, const Writer& writer) {
     const OpenWriter& other = writer.opened_as;
@@ -44,7 +45,7 @@ Result Writers::Open(LogIndex index, const OpenWriter& opening) {
   });
   if (latest.has_value()) {
     if (nodes_.Find(*latest)->opened_as.number >= opening.number) return OpeningVoid{};
-    // Opening the latest writer has already closed all earlier ones.
+    // Close the node's previous writer id. The ids before that were closed when it was registered.
     nodes_.Close(*latest);
   }
   nodes_.Open(index, opening);
@@ -66,14 +67,16 @@ void Writers::Remember(const Command& command, uint64_t operation_hash, const Ou
 }
 
 Fated Writers::Decide(LogIndex index, const WriteName& own, const Fate& fate) {
-  // No two writers were opened at the same index, so it can be in only one of the sets.
+  // Pick the set that has the writer. A writer id is a log index, so it is in at most one of the
+  // two sets.
   WriterSet& set = nodes_.Find(fate.of.writer) != nullptr ? nodes_ : clients_;
   const Writer* writer = set.Find(fate.of.writer);
   if (writer == nullptr || fate.of != Tagged(fate.of.name(), *writer)) return Fated{};
   if (writer->outcomes.Dropped(fate.of.seq) || fate.of.name() == own) return Fated{};
   const Outcomes::Kept* kept = writer->outcomes.Find(fate.of.seq);
   if (kept != nullptr) return FateOf(kept->outcome);
-  // A closed writer executes nothing more anyway.
+  // Store the cancellation, so that the write is refused if it arrives later. A closed writer id
+  // refuses new writes anyway.
   if (!writer->closed) set.Remember(fate.of.name(), std::nullopt, Outcome{index, Cancelled{}});
   return Fated{Fated::Kind::kCancelled};
 }

@@ -1,6 +1,6 @@
-// All writers, and the outcomes of their writes. They ensure that a write that is proposed
-// repeatedly is executed only once (dissertation §6.3). They are part of the replicated state, so
-// only the log may influence them.
+// All writers (nodes or clients that number their writes), and their writes' stored results. These
+// ensure that a retried write is executed only once (dissertation §6.3). They are replicated state,
+// so only the log may influence them.
 #ifndef TIDEMARK_NODE_KV_WRITERS_WRITERS_H_
 #define TIDEMARK_NODE_KV_WRITERS_WRITERS_H_
 
@@ -16,18 +16,18 @@ namespace tidemark::kv {
 
 class Slice;
 
-// Each must be at least 1, and the same on every node, because they decide what is forgotten.
+// Each limit must be at least 1, and equal on all nodes, because it decides what is evicted from
+// the replicated state.
 struct WriterLimits {
-  // How many writers of nodes and of clients are remembered. Those with the lowest index are
-  // forgotten first.
+  // The maximum numbers of writer ids for nodes and for clients. The oldest are evicted first.
   size_t max_writers = 1024;
   size_t max_clients = 65'536;
-  // How many outcomes a writer keeps. The lowest seq is dropped first.
+  // The maximum number of stored results per writer. The lowest sequence number is dropped first.
   size_t max_outcomes = 65'536;
-  // How many bytes (OutcomeBytes) the outcomes of all nodes' writers may take, and those of all
-  // clients' writers. Beyond that, what the oldest transactions have read is dropped first. If
-  // there is nothing of that left, the oldest writer is forgotten. If the oldest writer is the one
-  // that has just received an outcome, its lowest seqs are dropped instead.
+  // The size limit (see OutcomeBytes) for stored write results, applied separately to nodes and to
+  // clients. Beyond it, the values that transactions have read are dropped first, oldest first.
+  // Then the oldest writer ids are evicted with all their results. If the oldest has just stored a
+  // result, it loses only its lowest sequence numbers.
   size_t max_outcome_bytes = size_t{128} << 20;
 };
 
@@ -37,45 +37,45 @@ class Writers {
   // A copy-on-write fork of `base`, which must outlive it and must not change.
   explicit Writers(const Writers* base);
 
-  // Applies a node's opening at `index`, which must be higher than those of all earlier ones.
-  // Returns Opened, and closes the earlier writers of the same node and incarnation. Returns
-  // OpeningVoid and changes nothing if one of these that is still remembered has an equal or higher
-  // number. O(writers).
+  // Registers log `index` as a node's new writer id, under which the node numbers its writes.
+  // `index` must exceed all earlier ones. Closes the earlier ids of the same node incarnation, and
+  // returns Opened. If one of them has an equal or higher `number`, the request is outdated:
+  // returns OpeningVoid and changes nothing. O(writers).
   protocol::Result Open(protocol::LogIndex index, const protocol::OpenWriter& opening);
-  // Opens a client's writer, whose name is `index`. Such a writer is never closed.
+  // Registers `index` as a client's writer id. Unlike a node's, it is never closed.
   protocol::Result OpenClient(protocol::LogIndex index, const protocol::OpenClient& opening);
 
-  // Decides by its id whether `command` may be executed; `operation_hash` is HashOperation of its
-  // operation. Returns nullopt if so: execute it, then call Remember. Returns the kept outcome if
-  // there is one. Otherwise returns the reason (SeqReused, WriterClosed or
-  // OutcomeForgotten), with `index` as its place. Drops all outcomes below id.first_unanswered,
-  // unless the id belongs to another operation or has the wrong key; in these cases nothing
-  // changes.
+  // Deduplicates `command` by its write id. Returns nullopt if the command may be executed: do so,
+  // then call Remember. Otherwise returns its stored outcome, or a refusal at `index` (SeqReused,
+  // WriterClosed or OutcomeForgotten). `operation_hash` is HashOperation of its operation.
+  //
+  // Also drops the outcomes below id.first_unanswered, unless the id was used for another operation
+  // or has the wrong secret.
   std::optional<protocol::Outcome> Lookup(protocol::LogIndex index,
                                           const protocol::Command& command,
                                           uint64_t operation_hash);
 
-  // Keeps the outcome of `command`. REQUIRES: Lookup has just returned nullopt for it, and since
-  // then the command has been executed and nothing else. If the execution itself used up the room
-  // for this id, nothing is kept.
+  // Stores the outcome of `command` for retries, unless executing the command has evicted its write
+  // id. REQUIRES: Lookup has just returned nullopt for it, and only this command was executed
+  // since.
   void Remember(const protocol::Command& command, uint64_t operation_hash,
                 const protocol::Outcome& outcome);
   // Drops the oldest values that clients' transactions have read, until at most `bytes` are left.
   // Their outcomes stay.
   void DropClientsReadsBeyond(size_t bytes) { clients_.DropReadsBeyond(bytes); }
 
-  // Answers `fate`. If the write that it asks for has not arrived, the write is cancelled. `own` is
-  // the name of the command that asks. If that command asks for itself, or the tag does not match
-  // the name, the answer is kUnknown and nothing is cancelled.
+  // Returns whether the write named by `fate` took effect. If that write has not been applied,
+  // cancels it so that it never will be. Returns kUnknown, and cancels nothing, if the write id was
+  // evicted or dropped, fails authentication, or equals `own`, the id of the asking command.
   protocol::Fated Decide(protocol::LogIndex index, const protocol::WriteName& own,
                          const protocol::Fate& fate);
 
-  // Begins a copy of the current writers, as StateMachine::BeginCopy does. EndCopy ends it,
-  // complete or not. `frozen` is the last applied log index.
+  // Begins a snapshot of the writers as of `frozen`, the last applied log index. EndCopy ends it,
+  // complete or not.
   void BeginCopy(protocol::LogIndex frozen);
   bool NextParts(Slice* slice);  // returns true when there are no more parts
   void EndCopy();
-  // Work as in WriterSet.
+  // These load one part of a snapshot; see WriterSet::Restore.
   void Restore(const WriterPart& writer) { Set(writer.client).Restore(writer); }
   void Restore(bool client, protocol::LogIndex writer, const OutcomePart& outcome) {
     Set(client).Restore(writer, outcome);
@@ -84,7 +84,7 @@ class Writers {
   const WriterSet& Of(bool client) const { return client ? clients_ : nodes_; }
   const WriterSet& nodes() const { return nodes_; }
   const WriterSet& clients() const { return clients_; }
-  // Included in the hash of the state; depends on the state only. O(1).
+  // Returns the writers' part of the state hash. O(1).
   uint64_t Hash(uint64_t seed) const { return clients_.Hash(nodes_.Hash(seed)); }
 
  private:
