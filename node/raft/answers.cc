@@ -1,4 +1,4 @@
-// The leader: handles the answers of its peers, and commits entries (§5.3, §5.4.2).
+// The leader's code for handling replies from peers and committing entries (§5.3, §5.4.2).
 #include <variant>
 
 #include "common/base/assert.h"
@@ -7,13 +7,13 @@
 
 namespace tidemark::raft {
 
-// Returns the peer that has answered, in `term`, a message of this leadership. Returns null if the
-// answer is for another leadership; this node may not lead any more then. The caller must call
-// CountAnswer if the answer counts.
+// Returns the Progress of a reply's sender, or null unless the reply answers a message from this
+// node's current leadership. A higher `term` makes this node step down. The caller must call
+// CountAnswer to count the reply.
 Progress* Raft::AnsweringPeer(Time now, const Header& header, Term term, const RoundEcho& echo) {
   if (term > hard_state_.term) AdoptTerm(now, term);
   if (!leads() || term != hard_state_.term) return nullptr;
-  // The answer is for another leadership, perhaps a former one of this node.
+  // Ignore a reply to another leader's message, or to one from this node's earlier term or run.
   if (echo.term != hard_state_.term || echo.boot_id != identity_.boot_id) return nullptr;
   Progress* peer = FindPeer(header.from.id);
   if (peer == nullptr || peer->peer() != header.from) return nullptr;
@@ -21,7 +21,7 @@ Progress* Raft::AnsweringPeer(Time now, const Header& header, Term term, const R
   return echo.round <= rounds.last() ? peer : nullptr;
 }
 
-// The answer shows that the peer has this node's log up to `has`.
+// Records a reply that shows that the peer's log matches this node's up to `has`.
 void Raft::CountAnswer(Time now, const RoundEcho& echo, Index has, Progress* peer) {
   auto& leader = std::get<Leader>(role_);
   const Time followed = peer->last_followed();
@@ -54,8 +54,8 @@ void Raft::HandleAppended(Time now, const RoundEcho& echo, const Appended& appen
   AdvanceCommit(now);
 }
 
-// An answer that proves a rollback does not count. The peer may have elected another leader
-// meanwhile and have forgotten it.
+// Handles a rejected AppendEntries. The reply does not count towards a quorum if it shows that a
+// voter's disk was rolled back. That voter may have forgotten a vote for a newer leader.
 void Raft::HandleConflict(Time now, const RoundEcho& echo, const Conflict& conflict,
                           Progress* peer) {
   if (peer->is_sent_rollback()) return;
@@ -83,7 +83,8 @@ void Raft::ReportSnapshotSent(const Progress& peer, Index match_index) {
                       transfer->snapshot().bytes, transfer->sent_bytes()});
 }
 
-// These answers prove no round, and do not show that the peer is there: the heartbeats do that.
+// Handles a peer's report on how much of a snapshot it has. Such a reply confirms no heartbeat
+// round, so it does not count towards a quorum.
 void Raft::HandleInstallReply(Time now, const Header& header, const InstallReply& reply) {
   const RoundEcho echo{reply.echo.boot_id, reply.echo.term, /*round=*/0};
   Progress* peer = AnsweringPeer(now, header, reply.term, echo);

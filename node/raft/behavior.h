@@ -6,9 +6,9 @@
 
 namespace tidemark::raft {
 
-// Selects the release whose behavior a node reproduces. A recording is rerun with the behavior of
-// the release that made it, so a change to what a node outputs for a given input needs a new value
-// here, and a rule in node/raft/rules.h or node/server/rules.h that is on from that value.
+// Selects which release's behavior a node reproduces, so that a recorded run replays exactly. Any
+// change to a node's output for a given input needs a new value here. It also needs a switch, on
+// from that value, in node/raft/rules.h or node/server/rules.h.
 enum class Behavior : uint8_t {
   kRelease02 = 2,
   kRelease03,

@@ -1,5 +1,5 @@
-// How a cluster begins (docs/internals/consensus.md, bootstrap): with an election that needs every
-// node, each with an empty log. So no two bootstraps can both succeed.
+// Bootstrapping a cluster (docs/internals/consensus.md, bootstrap): an election that needs the vote
+// of every node, each with an empty log. So no two bootstraps can both succeed.
 #include <algorithm>
 #include <set>
 #include <string>
@@ -13,8 +13,8 @@
 
 namespace tidemark::raft {
 
-// The first node that is to vote. It leads the new cluster. If none is to vote, the first node is,
-// since no cluster can do without a voter.
+// Returns the node that bootstraps and first leads a new cluster: the first node that is not a
+// learner. If all are learners, returns the first node, because a cluster needs a voter.
 const NodeId& Raft::Founder() const {
   const auto is_learner = [this](const NodeId& id) {
     return std::binary_search(options_.learners.begin(), options_.learners.end(), id);
@@ -45,7 +45,8 @@ void Raft::Bootstrap(Time now) {
   if (candidate == nullptr || candidate->ballot != Ballot::kBootstrap) {
     role_ = Candidate{.ballot = Ballot::kBootstrap};
     SetHardState({hard_state_.term.Next(), self()});
-    // Unless all nodes start at once, a vote may be late because its node did not run yet.
+    // Measure the votes' latency only in setups where all nodes start at once. Elsewhere a vote may
+    // be late because its node was not running yet.
     if (rules_.times_bootstrap_votes) own_election_ = {hard_state_.term, now, now};
   }
   AskForBootstrap();
@@ -58,7 +59,8 @@ std::vector<NodeId> Raft::bootstrap_awaits() const {
   return {awaited.begin(), awaited.end()};
 }
 
-// Then there is a cluster, which brings this node up to date.
+// Returns whether this node knows a leader or is installing a snapshot. If so, a cluster exists and
+// will bring this node up to date.
 bool Raft::HasALeader() const { return !leader().empty() || InstallsSnapshot(); }
 
 void Raft::ReportMissingVotes(Time now) {
@@ -71,8 +73,8 @@ void Raft::ReportMissingVotes(Time now) {
                          Founder()});
 }
 
-// The request promises the founder's own vote, so it waits for the disk. Nodes that have voted are
-// not asked again.
+// Sends RequestBootstrap to the nodes that have not voted yet. The requests go out only after this
+// node's own vote is on disk.
 void Raft::AskForBootstrap() {
   const auto& votes = std::get<Candidate>(role_).votes;
   for (const NodeId& id : identity_.node_ids) {
@@ -90,7 +92,8 @@ void Raft::HandleRequestBootstrap(Time now, const Header& header, const RequestB
   grants = grants && GrantsVote(header.from, LogPosition{});
   if (grants) {
     CastVote(header.from);
-    // This node may have received messages from a cluster. But it has none of its entries.
+    // Forget any cluster id learned from messages, because this node has none of that cluster's
+    // entries.
     adopted_cluster_ = ClusterId();
   }
   if (log_.empty() && header.from.id == Founder()) {
@@ -99,12 +102,13 @@ void Raft::HandleRequestBootstrap(Time now, const Header& header, const RequestB
   Reply(header, Vote{hard_state_.term, Ballot::kBootstrap, request.term, grants});
 }
 
-// A node with a log does not adopt the founder's term either, because the founder is a member that
-// was emptied.
+// Returns whether this node agrees to bootstrap a new cluster. A node with a log refuses and
+// ignores the sender's term: its cluster already exists, so the sender must have lost its data.
 bool Raft::AgreesToBootstrap(const Header& header, const RequestBootstrap& request) {
   if (!log_.empty()) {
-    // This may be a copy of the request with which the sender became leader. (No node creates a log
-    // that does not begin with a configuration, but a broken peer may have sent one.)
+    // Refuse without a warning if the sender is already a member, because this may be a duplicate
+    // of its original bootstrap request. (Only a faulty peer can cause a log without a
+    // configuration.)
     const Configuration* configuration = log_.configuration();
     if (configuration != nullptr && configuration->Names(header.from)) return false;
     Report(EmptiedFounder{header.from.id});
@@ -127,8 +131,9 @@ void Raft::HandleBootstrapWanted(Time now, const Header& header, const Bootstrap
   Bootstrap(now);
 }
 
-// The node has begun anew, or it was stopped and may do so. The configuration must not name an
-// incarnation that does not exist any more. With the next request it is asked again.
+// Drops the bootstrap vote of a node that has lost its data, or has disconnected and may return
+// without it. Otherwise the first configuration could list a member whose data no longer exists.
+// The next RequestBootstrap asks the node again.
 void Raft::ForgetBootstrapVote(const NodeId& voter) {
   auto* candidate = std::get_if<Candidate>(&role_);
   if (candidate == nullptr || candidate->ballot != Ballot::kBootstrap) return;
@@ -137,7 +142,7 @@ void Raft::ForgetBootstrapVote(const NodeId& voter) {
   if (forgotten > 0) bootstrap_answers_.Forget(voter);
 }
 
-// Returns `member` as a voter with the addresses that it has said last.
+// Returns `member` as a voter, with the addresses that it has last announced.
 ConfiguredMember Raft::Described(const Member& member) const {
   ConfiguredMember described(member);
   if (member == self()) {

@@ -1,4 +1,5 @@
-// Which nodes a bootstrap still lacks. Only the operator is interested: nothing depends on it.
+// Tracks which nodes a bootstrap is still waiting for. Used only for log messages, error replies
+// and the node's status.
 #ifndef TIDEMARK_NODE_RAFT_BOOTSTRAP_ANSWERS_H_
 #define TIDEMARK_NODE_RAFT_BOOTSTRAP_ANSWERS_H_
 
@@ -12,22 +13,21 @@ namespace tidemark::raft {
 
 class BootstrapAnswers {
  public:
-  // A bootstrap has begun or was requested. It needs an answer from each of `others`. Further calls
-  // change nothing.
+  // Starts waiting for an answer from each of `others`, when a bootstrap begins or is requested.
+  // Further calls change nothing.
   void Begin(Time now, std::vector<NodeId> others);
   void Answered(const NodeId& node, bool agrees);
-  // What `node` has answered does not count any more.
+  // Discards the answer of `node`, which counts as silent again.
   void Forget(const NodeId& node);
 
   // The nodes that have not answered, and those that have refused.
   const std::set<NodeId>& silent() const { return silent_; }
   const std::set<NodeId>& refusing() const { return refusing_; }
-  // Returns whether the operator should be told now: one second after the beginning, and then once
-  // a minute.
+  // Returns whether to report to the operator now: one second after Begin, and then once a minute.
   bool ReportIsDue(Time now);
 
  private:
-  Time next_report_ = Time::Never();  // Never: not begun
+  Time next_report_ = Time::Never();  // Never until Begin is called
   std::set<NodeId> silent_;
   std::set<NodeId> refusing_;
 };

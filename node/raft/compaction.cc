@@ -1,4 +1,4 @@
-// Which part of the log leaves memory, and when (§7).
+// Log compaction: decides which entries are dropped from memory, and when (§7).
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -10,23 +10,25 @@
 namespace tidemark::raft {
 namespace {
 
-// This takes a few hundred microseconds.
+// The maximum number of entries to drop in one call, which takes a few hundred microseconds.
 constexpr uint64_t kMaxAtOnce = 4000;
-// How long the leader keeps the snapshot and the log for a peer that makes no progress: this many
-// election timeouts, and this many round trips, which may double the time at most.
+// The leader stops keeping the snapshot and log for a stalled peer after kTimeouts election
+// timeouts plus kRoundTrips round trips. The round trips can at most double the wait.
 constexpr int64_t kTimeouts = 20;
 constexpr int64_t kRoundTrips = 4;
-// To give up a snapshot that was taken for a peer costs much, so that peer may be silent longer.
+// A peer that waits for or loads a snapshot counts as responsive until it has been silent for this
+// many acknowledgement timeouts, because abandoning its snapshot is expensive.
 constexpr int64_t kTimeoutsPerSnapshot = 4;
 // A peer reports no progress while it loads a snapshot, so the leader keeps the log on disk for
 // that peer for up to this long.
 constexpr Duration kLongestLoad = Duration::Millis(600'000);
-// Entries leave memory in portions of this part of Retention::resident_bytes, not in each step.
+// Entries are dropped from memory in batches of Retention::resident_bytes / kPortions, and not in
+// every step.
 constexpr uint64_t kPortions = 64;
 
 constexpr Index kEverything(std::numeric_limits<uint64_t>::max());
 
-// After a transfer the peer continues after the snapshot.
+// Returns the index up to which the peer has the log, or will have it after its snapshot transfer.
 Index HasOrWillHave(const Progress& peer) {
   const SnapshotTransfer* transfer = peer.transfer();
   const Index will = transfer != nullptr ? transfer->snapshot().last_included.index : Index();
@@ -57,15 +59,15 @@ void Raft::CompactLog() {
   if (goal > base) log_.CompactTo(std::min(goal, base.Plus(kMaxAtOnce)));
 }
 
-// Returns up to where entries may leave memory without being in a snapshot.
+// Returns the index up to which entries may be dropped from memory even if no snapshot covers them.
 Index Raft::Releasable() const {
   const uint64_t resident = retention_.resident_bytes;
   if (resident == 0 || log_.bytes() <= resident + resident / kPortions) return Index();
   return std::min({retention_.applied, log_.LastWithBytesAfter(resident), HeldForSnapshots()});
 }
 
-// The entries after the result are a reserve for peers that do not answer now, or that this node
-// may lead later.
+// Returns the highest index that may be dropped while keeping a reserve of recent entries. The
+// reserve is for unresponsive peers, and for followers if this node leads later.
 Index Raft::LastWithoutReserve() const {
   Index last = log_.LastWithBytesAfter(options_.keep_log_bytes);
   if (leads() && retention_.absent_bytes > 0) {
@@ -84,11 +86,9 @@ bool Raft::Answers(const Progress& peer, int64_t timeout_count) const {
          LastHeartbeat();
 }
 
-// Returns the highest log index that may be dropped from memory without harming a snapshot
-// transfer. A peer that gets a snapshot needs the entries after that snapshot next. So the leader
-// keeps those entries while it takes the snapshot, and while the peer loads it. Both can take long,
-// and the peer reports no progress in that time. A leader that can read entries back from disk need
-// not keep them in memory.
+// Returns the highest index that may be dropped from memory while a peer waits for or loads a
+// snapshot. That peer shows no progress meanwhile, but will need the entries after the snapshot.
+// There is no limit if the leader can read entries back from disk.
 Index Raft::HeldForSnapshots() const {
   Index held = kEverything;
   if (!leads() || ReadsDisk()) return held;
@@ -115,7 +115,7 @@ Time Raft::LastHeartbeat() const {
   return std::get<Leader>(role_).heartbeat_deadline - options_.heartbeat;
 }
 
-// Returns the last index up to which no responding peer lacks anything.
+// Returns the index up to which every responsive peer has the log, or will after its snapshot.
 Index Raft::HeldByPeers() const {
   Index held = kEverything;
   const auto* leader = std::get_if<Leader>(&role_);
@@ -127,8 +127,9 @@ Index Raft::HeldByPeers() const {
   return held;
 }
 
-// The same for peers that were sent a snapshot and have made progress recently. For them the log
-// may exceed its limit by what is written during the transfer, but it does not grow after that.
+// Returns the index after which the log must be kept for peers that are catching up (see
+// IsCatchingUp). The log may exceed its size limit for them, but only by what is written during the
+// transfer.
 Index Raft::HeldByThoseCatchingUp() const {
   Index held = kEverything;
   const auto* leader = std::get_if<Leader>(&role_);
@@ -139,12 +140,14 @@ Index Raft::HeldByThoseCatchingUp() const {
   return held;
 }
 
-// A round trip may take longer than an election timeout, and a loss costs several round trips.
+// Returns whether `peer` is catching up and has made progress recently. The time limit includes
+// some round trips, because one round trip may exceed an election timeout, and a lost message costs
+// several.
 bool Raft::IsCatchingUp(const Progress& peer) const {
   if (peer.receiver_watch() == nullptr) return false;
   const Duration timeouts = options_.election_timeout_max * kTimeouts;
-  // This is more than the round trip if the beginning of the round is forgotten, so it counts only
-  // up to a limit.
+  // Estimate the peer's round trip. The estimate is too high if last_followed() is outdated, so it
+  // may at most double the timeout.
   const Duration round_trip =
       std::max(peer.last_answered() - peer.last_followed(), timeouts_.round_trip(LastHeartbeat()));
   const bool loads = rules_.keeps_log_for_loading_peer && ReadsDisk() && IsLoading(peer) &&

@@ -7,8 +7,8 @@
 namespace tidemark::raft {
 namespace {
 
-// In election timeouts. A disk may need a second now and then to flush a large cache, and an
-// election costs one timeout.
+// How long the leader's disk may lag behind a majority, in election timeouts. A disk may need a
+// second now and then to flush a large cache, and an election costs one timeout.
 constexpr int64_t kTimeout = 3;
 constexpr int64_t kMaxTimeout = 10;
 

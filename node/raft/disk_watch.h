@@ -10,23 +10,22 @@ namespace tidemark::raft {
 
 class DiskWatch {
  public:
-  // The leader's log ends at `last`, and its disk has acknowledged everything up to `durable`. A
-  // majority that does not include the leader, and that answers, has everything up to `others` on
-  // disk.
+  // Records the current progress. The leader's log ends at `last`, and its own disk has the log up
+  // to `durable`. A responsive majority without the leader has the log on disk up to `others`.
   void Update(Time now, Index last, Index durable, Index others);
-  // Returns true if for three election timeouts a majority has had an entry on disk that this disk
-  // has not acknowledged. If the majority itself took longer than that, the disk is given as long,
-  // up to ten timeouts: a slow disk among slow disks does not hang.
+  // Returns whether this node's disk hangs: it still lacks an entry that a majority wrote three
+  // election timeouts ago. If the majority itself took longer to write the entry, that time is the
+  // limit instead, up to ten timeouts.
   bool Hangs(Time now, Duration election_timeout) const;
-  // The entry that this disk is watched for; zero if there is none.
+  // Returns the entry that this node's disk is expected to acknowledge; zero if there is none.
   Index watched() const { return watched_; }
 
  private:
-  friend struct StateView;  // raft.h
+  friend struct StateView;  // lets verification tools copy and compare nodes
 
   Index watched_;
-  Time since_;                        // since when the entry is watched
-  Time others_have_ = Time::Never();  // since when a majority has it
+  Time since_;                        // when the wait for the entry `watched_` began
+  Time others_have_ = Time::Never();  // when a majority first had `watched_`
 };
 
 }  // namespace tidemark::raft

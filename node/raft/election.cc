@@ -7,7 +7,8 @@
 
 namespace tidemark::raft {
 
-// A candidate may have learned since it began that an election takes longer than it has allowed.
+// Handles an election timeout by starting an election. A candidate instead extends its deadline if
+// new measurements show that its current election needs more time.
 void Raft::PassElectionDeadline(Time now) {
   auto* const candidate = std::get_if<Candidate>(&role_);
   if (candidate != nullptr && candidate->ballot != Ballot::kPreVote && !IsWritingItsVote()) {
@@ -24,7 +25,8 @@ void Raft::PassElectionDeadline(Time now) {
 
 void Raft::StartElection(Time now) {
   if (!MayCampaign()) return AskWhetherRemoved(now);
-  // A leader must be able to write its term's first entry. Let another node stand.
+  // A leader must be able to write its term's first entry. Without disk space, leave the election
+  // to another node.
   if (!HasRoomToLead()) {
     BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
     return;
@@ -33,8 +35,8 @@ void Raft::StartElection(Time now) {
   Campaign(now, alone() ? Ballot::kElection : Ballot::kPreVote);
 }
 
-// A learner asks for pre-votes that nobody counts. Voters notice in the same way that they were
-// removed while they were down: no member speaks to them any more, but each answers.
+// Makes a learner send pre-vote requests, only to find out whether it was removed while it was
+// down. Members do not contact a removed node, but they answer its requests with Removed.
 void Raft::AskWhetherRemoved(Time now) {
   const Configuration* configuration = log_.configuration();
   const bool learns = configuration != nullptr && configuration->Names(self()) &&
@@ -45,25 +47,29 @@ void Raft::AskWhetherRemoved(Time now) {
   for (const Member& voter : voter_set().Voters()) Send(voter, request, &ready_.send_now);
 }
 
-// Otherwise, if a sync takes longer than an election timeout, the candidate's vote would never be
-// on disk: each timeout would begin a new term, with another vote.
+// Returns whether this candidate's own vote is not on disk yet. It must not start another election
+// then: if a sync takes longer than an election timeout, each timeout would begin a new term, and
+// no vote would ever be durable.
 bool Raft::IsWritingItsVote() const {
   const auto* candidate = std::get_if<Candidate>(&role_);
   return candidate != nullptr && candidate->ballot != Ballot::kPreVote && !HasOwnVoteOnDisk();
 }
 
-// Requires a candidate that has voted for itself.
+// Returns whether this node's vote for itself is on disk. Requires a candidate that has cast that
+// vote.
 bool Raft::HasOwnVoteOnDisk() const {
   return !hard_state_changed_ &&
          persisted_sequence_ >= std::get<Candidate>(role_).own_vote_sequence;
 }
 
-// A node whose disk hangs must not lead if the others can elect somebody without it.
+// Returns whether this node's disk has unacknowledged writes, and the other voters can elect a
+// leader without it. Such a node does not campaign, because its disk may be hung.
 bool Raft::OthersCanReplaceItsDisk() const {
   return DiskIsBehind() && voter_set().CanDoWithout(self());
 }
 
-// If the node's own vote is being written, it stays a candidate in its term.
+// Postpones the election. A candidate whose own vote is being written stays a candidate in its
+// term.
 void Raft::WaitForDisk(Time now) {
   const Time deadline = DrawElectionDeadline(now);
   auto* candidate = std::get_if<Candidate>(&role_);
@@ -82,8 +88,8 @@ void Raft::Campaign(Time now, Ballot ballot) {
   if (ballot != Ballot::kPreVote) SetHardState({term, self()});
   if (ballot != Ballot::kPreVote) own_election_ = {term, now};
   const RequestVote request = RequestFor(ballot, term);
-  // The request promises the candidate's own vote, so it waits for the disk. A pre-vote promises
-  // nothing.
+  // A real vote request is sent only after the candidate's own vote is on disk. A pre-vote request
+  // is sent at once.
   auto* out = ballot != Ballot::kPreVote ? &ready_.send_durable : &ready_.send_now;
   for (const Member& voter : voter_set().Voters()) {
     if (voter.id != self().id) Send(voter, request, out);
@@ -104,7 +110,8 @@ void Raft::CountVotes(Time now) {
     own_election_.asked = now;
   }
   if (!voter_set().Won(votes)) return;
-  // A snapshot may have shown meanwhile that this node's vote has ended.
+  // Check again after a pre-vote, because a snapshot may have shown meanwhile that this node is no
+  // longer a voter.
   const bool may_go_on = candidate.ballot != Ballot::kPreVote || MayCampaign();
   if (!may_go_on || !HasRoomToLead()) return StartElection(now);
   if (candidate.ballot == Ballot::kPreVote) return Campaign(now, Ballot::kElection);
@@ -124,8 +131,8 @@ void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& 
     if (would_vote) YieldToCandidate(now, header.from.id, request);
     return answer(would_vote);
   }
-  // A node that hears from its leader does not vote and does not adopt the term. So a node that was
-  // cut off cannot depose the leader, unless the leader wants that (dissertation §4.2.3).
+  // A node that hears from its leader neither votes nor adopts the term. So a node that was
+  // partitioned cannot depose the leader, except in a leadership transfer (dissertation §4.2.3).
   const bool sticky = request.ballot != Ballot::kTransfer && Sticky(now);
   if (request.term < hard_state_.term || sticky) return answer(false);
   if (request.term > hard_state_.term) AdoptTerm(now, request.term);
@@ -139,8 +146,8 @@ void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& 
   answer(grants);
 }
 
-// The candidate has a configuration in which this node votes, and this node has a newer log without
-// that configuration. It cannot vote for the candidate, so it stands itself, even as a learner.
+// Lets this node campaign, even as a learner, if a candidate with an older log asks for its vote.
+// That candidate may need the vote but cannot get it, so otherwise no node might be elected.
 void Raft::CampaignIfNeeded(Time now, const Header& header, const RequestVote& request) {
   const Configuration* const configuration = log_.configuration();
   const bool has_own = configuration != nullptr && configuration->cluster == cluster();
@@ -153,7 +160,8 @@ void Raft::CampaignIfNeeded(Time now, const Header& header, const RequestVote& r
   }
 }
 
-// After a rollback a log can look more up to date and yet lack what is committed here.
+// Returns whether the candidate's log looks up to date but lacks entries that are committed here,
+// which can happen after a disk rollback.
 bool Raft::RefusesHistory(const Header& header, const RequestVote& request) {
   if (!request.history || request.last < log_.last()) return false;
   const Index last = request.last.index;
@@ -162,10 +170,10 @@ bool Raft::RefusesHistory(const Header& header, const RequestVote& request) {
   return true;
 }
 
-// In a slow cluster everybody's timeout passes during the first node's pre-vote, and all would
-// vote for themselves. So a node that grants a pre-vote waits for that election. Of two that ask at
-// once, the one with the newer log or else the smaller name goes on. A node waits once for each
-// term, because the candidate may be deaf.
+// In a slow cluster, postpones this node's election after it grants a pre-vote, so that the vote is
+// not split. If both nodes are asking for pre-votes, the one with the newer log continues; on a
+// tie, the one with the smaller name. A node yields only once per term, because the candidate may
+// be unable to receive votes.
 void Raft::YieldToCandidate(Time now, const NodeId& candidate, const RequestVote& request) {
   if (!timeouts_.DurableReplyIsLengthened(now) || yielded_in_ >= request.term) return;
   auto* const own = std::get_if<Candidate>(&role_);
@@ -192,14 +200,16 @@ void Raft::CastVote(const Member& candidate) {
   if (hard_state_.voted_for != candidate) SetHardState({hard_state_.term, candidate});
 }
 
-// An election takes a round trip and two syncs. A vote says so even if it comes too late to count.
+// Estimates the round-trip time from a vote, even one that is too late to count. An election takes
+// one round trip and two disk syncs.
 void Raft::MeasureElection(Time now, const Vote& vote) {
   const bool was_written = vote.ballot != Ballot::kPreVote;
   const bool is_own = own_election_.term && vote.asked_term == own_election_.term;
   if (!was_written || !is_own || own_election_.asked > now || !leader().empty()) return;
   const Duration sync = own_election_.asked - own_election_.began;
   timeouts_.RoundTripTook(now, now - sync - own_election_.asked);
-  // Later votes may come from nodes that were started later.
+  // Measure only the first bootstrap vote, because later ones may come from nodes that started
+  // later.
   if (vote.ballot == Ballot::kBootstrap) own_election_ = {};
 }
 
@@ -208,15 +218,16 @@ void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {
   const bool refused_bootstrap = vote.ballot == Ballot::kBootstrap && !vote.granted;
   if (vote.ballot == Ballot::kBootstrap) bootstrap_answers_.Answered(header.from.id, vote.granted);
   if (vote.term > hard_state_.term) {
-    // If a founder was refused because of its term, its next request is in a later term.
+    // Adopt the voter's higher term. If this node is bootstrapping a cluster, its next request then
+    // uses a term that the voter can accept.
     AdoptTerm(now, vote.term);
     return;
   }
   auto* candidate = std::get_if<Candidate>(&role_);
   if (candidate == nullptr || candidate->ballot != vote.ballot) return;
   if (refused_bootstrap) {
-    // In this term the voter may have voted for a former incarnation of this founder. The next
-    // request is in a later term.
+    // Become a follower, so that the next bootstrap attempt uses a later term. The voter may have
+    // spent this term's vote on this node before this node lost its data.
     if (vote.asked_term == hard_state_.term) BecomeFollower({});
     return;
   }

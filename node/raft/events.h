@@ -1,5 +1,5 @@
-// What the operator of a node may have to know about its part in consensus. Only facts:
-// node/log_messages puts them into words. Fields named `leader`, `from` or `peer` are other nodes.
+// Raft events to report to a node's operator. They hold only data; node/log_messages turns them
+// into text. Fields named `leader`, `from` or `peer` are other nodes.
 #ifndef TIDEMARK_NODE_RAFT_EVENTS_H_
 #define TIDEMARK_NODE_RAFT_EVENTS_H_
 
@@ -13,11 +13,11 @@
 
 namespace tidemark::raft {
 
-// --- Who leads. Each change is reported once, as it stands after a step --------------------------
+// --- Leadership. Each change is reported once, at the end of a step ------------------------------
 
 struct BecameLeader {
   Term term;
-  Index index;  // of the term's first entry
+  Index index;  // the index of the term's first entry
   bool operator==(const BecameLeader&) const = default;
 };
 
@@ -25,13 +25,13 @@ struct SteppedDown {
   enum class Why {
     kNewerTerm,          // a newer term has begun
     kNoMajority,         // no majority has answered for an election timeout (CheckQuorum)
-    kDiskHangs,          // DiskHangs says more
-    kRolledBack,         // DiskRolledBack says more
-    kStateDiffers,       // its state is not that of a majority
-    kContradictsCommit,  // SnapshotContradictsLog says more
-    kNoVoter,            // it has no vote any more
+    kDiskHangs,          // this node's disk does not acknowledge writes
+    kRolledBack,         // this node's disk was replaced by an older copy
+    kStateDiffers,       // this node's state differs from the majority's
+    kContradictsCommit,  // a received snapshot conflicts with this node's log
+    kNoVoter,            // this node is no longer a voter
   };
-  Term term;  // in which it led
+  Term term;  // the term in which this node led
   Why why = Why::kNewerTerm;
   bool operator==(const SteppedDown&) const = default;
 };
@@ -51,8 +51,7 @@ struct LeaderReelected {
 
 struct LostLeader {
   NodeId leader;
-  std::optional<Term>
-      newer_term;  // that has begun; absent: nothing came from the leader for too long
+  std::optional<Term> newer_term;  // absent if the term has not changed, as after a timeout
   bool operator==(const LostLeader&) const = default;
 };
 
@@ -78,22 +77,24 @@ struct BootstrapsCluster {
   bool operator==(const BootstrapsCluster&) const = default;
 };
 
-// Somebody needs a leader, and the cluster cannot be bootstrapped without these.
+// A request needs a leader, but the cluster cannot be bootstrapped without the nodes in `silent`
+// and `refusing`.
 struct AwaitsBootstrap {
   std::vector<NodeId> node_ids;
-  std::vector<NodeId> silent;    // have not answered
-  std::vector<NodeId> refusing;  // have said no
-  NodeId founder;                // waits for others, where nobody stands above
+  std::vector<NodeId> silent;    // nodes that have not answered
+  std::vector<NodeId> refusing;  // nodes that have refused
+  NodeId founder;                // the node that runs the bootstrap
   bool operator==(const AwaitsBootstrap&) const = default;
 };
 
-// `from` asked for a bootstrap, and this node has a log already.
+// `from` asked to bootstrap a new cluster, but this node already has a log. So `from` has probably
+// lost its data.
 struct EmptiedFounder {
   NodeId from;
   bool operator==(const EmptiedFounder&) const = default;
 };
 
-// `from` was started for another set of nodes than this one.
+// `from` was started with a different list of nodes than this node.
 struct NodeIdsDiffer {
   NodeId from;
   std::vector<NodeId> theirs;
@@ -101,7 +102,7 @@ struct NodeIdsDiffer {
   bool operator==(const NodeIdsDiffer&) const = default;
 };
 
-// --- Messages that are not believed --------------------------------------------------------------
+// --- Refused messages ----------------------------------------------------------------------------
 
 struct RefusedOtherCluster {
   NodeId from;
@@ -117,8 +118,8 @@ struct RefusedByOtherCluster {
 
 struct RefusedTerm {
   enum class Why {
-    kTooHigh,  // beyond the highest term there is
-    kTooFar,   // no cluster gets there from this node's term
+    kTooHigh,  // the term is above kHighestTerm
+    kTooFar,   // the term is implausibly far above this node's
   };
   NodeId from;
   Term theirs;
@@ -127,21 +128,21 @@ struct RefusedTerm {
   bool operator==(const RefusedTerm&) const = default;
 };
 
-// `from` says that it leads in a term in which this node was elected.
+// `from` claims to lead in a term in which this node was elected.
 struct RefusedSecondLeader {
   NodeId from;
   Term term;
   bool operator==(const RefusedSecondLeader&) const = default;
 };
 
-// `from` sent another entry than the one that this node has at that position.
+// `from` sent an entry that differs from this node's entry with the same index and term.
 struct RefusedOtherEntry {
   NodeId from;
   LogPosition at;
   bool operator==(const RefusedOtherEntry&) const = default;
 };
 
-// A snapshot ends with an entry of a later term than the one in which it was sent.
+// This node refused a snapshot whose last entry has a later term than the message that carried it.
 struct RefusedSnapshot {
   Term last_included;
   Term sent_in;
@@ -150,7 +151,8 @@ struct RefusedSnapshot {
 
 // --- Nodes that the configuration does not name --------------------------------------------------
 
-// This node is unlisted: the cluster knows another incarnation of it, or none.
+// This node is not a member: the configuration lists its name with another incarnation (id of a
+// node's data), or not at all.
 struct IsUnlisted {
   ClusterId cluster;
   Incarnation incarnation;
@@ -162,16 +164,16 @@ struct PeerIsUnlisted {
   bool operator==(const PeerIsUnlisted&) const = default;
 };
 
-// This node had no log, and its cluster did not take it as it was, because of its term or because
-// it had been removed: it is another incarnation now.
+// This node has chosen a new incarnation (id of its data). It had no log, and its cluster rejected
+// the old incarnation, which had too high a term or had been removed.
 struct IncarnationReset {
   Term former_term;
   Incarnation incarnation;
   bool operator==(const IncarnationReset&) const = default;
 };
 
-// `peer` has everything up to this node's snapshot at `index`. `sent_bytes` of the file's
-// `file_bytes` were sent; it is more if some were lost on the way.
+// `peer` has everything up to this node's snapshot at `index`. `sent_bytes` were sent for a file of
+// `file_bytes`; lost pieces make `sent_bytes` larger.
 struct SnapshotSent {
   NodeId peer;
   Index index;
@@ -180,9 +182,9 @@ struct SnapshotSent {
   bool operator==(const SnapshotSent&) const = default;
 };
 
-// --- Levels --------------------------------------------------------------------------------------
+// --- Feature levels ------------------------------------------------------------------------------
 
-// All members know `level`, so this leader raises the cluster to it.
+// All members support feature level `level`, so this leader raises the cluster to it.
 struct RaisesLevel {
   Level level;
   bool operator==(const RaisesLevel&) const = default;
@@ -190,18 +192,18 @@ struct RaisesLevel {
 
 // --- Membership ----------------------------------------------------------------------------------
 
-// This leader changes the members. `joins`: the nodes that become members, or another incarnation
-// of a member; `leaves`: those that will be no members any more; `votes`: the voters after the
-// change.
+// This leader changes the members. `joins` lists the new members, including new incarnations of
+// existing ones. `leaves` lists the departing members, and `votes` the voters after the change.
 struct ChangesMembers {
-  Index index;  // of the configuration
+  Index index;  // the index of the configuration entry
   std::vector<NodeId> joins;
   std::vector<NodeId> leaves;
   std::vector<NodeId> votes;
   bool operator==(const ChangesMembers&) const = default;
 };
 
-// This node is no member any more, as the configuration at `index` says, which is committed.
+// This node was removed from the cluster, by a configuration that is committed at or before
+// `index`.
 struct WasRemoved {
   ClusterId cluster;
   Index index;
@@ -210,13 +212,15 @@ struct WasRemoved {
 
 // --- Disks and histories -------------------------------------------------------------------------
 
-// This leader's disk has not acknowledged an entry that a majority without it has on disk.
+// The other nodes have an entry on a majority of disks, but this leader's own disk has not
+// acknowledged it.
 struct DiskHangs {
   Index waits_for;
   bool operator==(const DiskHangs&) const = default;
 };
 
-// This node lacks `lost`, which it had acknowledged to `leader`. Its log ends with `last`.
+// This node's disk was rolled back: it lacks the entry `lost`, which it had acknowledged to
+// `leader`. Its log ends at `last`.
 struct DiskRolledBack {
   NodeId leader;
   Term leader_term;
@@ -225,7 +229,8 @@ struct DiskRolledBack {
   bool operator==(const DiskRolledBack&) const = default;
 };
 
-// `peer` had acknowledged `lost`, and lacks the entry at `lacks` now.
+// The disk of `peer` was rolled back: it had acknowledged the entry `lost`, but now lacks the entry
+// at index `lacks`.
 struct PeerRolledBack {
   NodeId peer;
   LogPosition lost;
@@ -233,14 +238,14 @@ struct PeerRolledBack {
   bool operator==(const PeerRolledBack&) const = default;
 };
 
-// `leader` says that this node lacks `lost`; it has that entry.
+// `leader` claims that this node has lost the entry `lost`, but this node has it.
 struct RollbackRefuted {
   NodeId leader;
   LogPosition lost;
   bool operator==(const RollbackRefuted&) const = default;
 };
 
-// `leader` has another entry at `index` than this node, where that one is committed.
+// `leader` has a different entry at `index` than the one that this node has committed.
 struct CommittedEntryContradicted {
   NodeId leader;
   Index index;
@@ -253,13 +258,14 @@ struct SnapshotContradictsLog {
   bool operator==(const SnapshotContradictsLog&) const = default;
 };
 
-// No term comes after this one, so this node stands for no election.
+// The term has reached its maximum, so this node starts no more elections.
 struct TermsExhausted {
   Term term;
   bool operator==(const TermsExhausted&) const = default;
 };
 
-// `candidate` has no entry at `index`, or another one than this node has committed there.
+// This node refused its vote, because `candidate` lacks the entry that this node has committed at
+// `index`.
 struct RefusedOtherHistory {
   NodeId candidate;
   Index index;
@@ -268,8 +274,8 @@ struct RefusedOtherHistory {
 
 // --- Timeouts -----------------------------------------------------------------------------------
 
-// The timeouts are longer than the options say, because of what this node has measured. An
-// election is given from `min` to `max`.
+// Measured delays have made the timeouts longer than configured. The timeout of an election is now
+// between `min` and `max`.
 struct TimeoutsLengthened {
   Duration round_trip;
   Duration sync;
@@ -279,7 +285,7 @@ struct TimeoutsLengthened {
   bool operator==(const TimeoutsLengthened&) const = default;
 };
 
-// They are those of the options again.
+// The timeouts are back at their configured values.
 struct TimeoutsRestored {
   bool operator==(const TimeoutsRestored&) const = default;
 };

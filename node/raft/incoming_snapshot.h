@@ -1,5 +1,5 @@
-// The snapshot that this node is being sent. It outlives the leader that sends it, because the next
-// leader may have the same file.
+// The state of the snapshot that this node is receiving. It survives a change of leader, because
+// the next leader may have the same file.
 #ifndef TIDEMARK_NODE_RAFT_INCOMING_SNAPSHOT_H_
 #define TIDEMARK_NODE_RAFT_INCOMING_SNAPSHOT_H_
 
@@ -11,8 +11,8 @@
 
 namespace tidemark::raft {
 
-// What is needed to answer a leader's message later. Only this leader is answered, and only while
-// this node follows it in the message's term.
+// The data needed to reply to a leader's message later. The reply is sent only while this node
+// still follows that leader in the message's term.
 struct LeaderMessage {
   Member leader;
   ProbeEcho echo;
@@ -20,12 +20,12 @@ struct LeaderMessage {
 
 struct IncomingSnapshot {
   Snapshot snapshot;
-  LeaderMessage last_message;  // about this snapshot
-  uint64_t received = 0;       // the disk was given everything before this offset
+  LeaderMessage last_message;  // the last message about this snapshot
+  uint64_t received = 0;       // all bytes before this offset were passed to the disk
   uint64_t written = 0;        // everything before this offset is in the file
   uint64_t unwritten_pieces = 0;
-  // The disk had no room for a piece. The transfer starts again once the disk has answered for the
-  // pieces after it, too.
+  // True if the disk had no space for a piece. The transfer restarts once the disk has also
+  // reported on the later pieces.
   bool failed = false;
 
   void StartOver() {

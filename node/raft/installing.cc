@@ -1,4 +1,4 @@
-// The follower: receives a snapshot and installs it (§7, figure 13).
+// The follower's code for receiving and installing a snapshot (§7, figure 13).
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -20,7 +20,8 @@ void Raft::HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot
   if (!AcceptSender(now, header, message)) return;
   if (ContradictsSnapshot(install)) return HandleContradiction(header.from.id, last.index);
   if (last.index <= commit_index_) {
-    // Every later leader has what is committed here, so the snapshot contains nothing new.
+    // Acknowledge the snapshot without receiving it, because this node has already committed all
+    // its entries.
     incoming_.reset();
     AcknowledgeSnapshot(message, last.index);
     return;
@@ -28,7 +29,8 @@ void Raft::HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot
   if (!Expects(message, install.piece.snapshot)) return;
   const bool next = !incoming_->failed && piece.offset == incoming_->received &&
                     !piece.bytes.empty() && piece.end() <= piece.snapshot.bytes;
-  // An accepted piece is answered once it is written.
+  // Reply at once to a probe (a message without bytes) or to an unexpected piece. An accepted piece
+  // is answered after it is written.
   if (!next) return AnswerInstall();
   incoming_->received = piece.end();
   if (piece.end() == piece.snapshot.bytes) installing_ = piece.snapshot;
@@ -36,17 +38,17 @@ void Raft::HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot
   ready_.snapshot_pieces.push_back(std::move(piece));
 }
 
-// This is found out before anything is written, because this node may have the only copy of what it
-// has committed.
+// Returns whether the snapshot conflicts with this node's committed entries. This is checked before
+// anything is written, because this node may have the only copy of those entries.
 bool Raft::ContradictsSnapshot(const InstallSnapshot& install) const {
   const LogPosition last = install.piece.snapshot.last_included;
   return ContradictsCommitted(last, HistoryHash()) ||
          (install.history && DiffersInCommitted(last.index, *install.history));
 }
 
-// A piece may have been in a socket's buffer for long, so it does not show that its leader is still
-// there. If this node has lost the leader of its term, or does not know it yet, it drops pieces
-// until a heartbeat comes, and the leader sends them again. A newer term is accepted at once.
+// Returns whether to accept a snapshot message from this sender. A sender with a newer term is
+// accepted. One in the current term must already be the known leader, because a snapshot message
+// may be old and does not prove that its sender is alive.
 bool Raft::AcceptSender(Time now, const Header& header, const LeaderMessage& message) {
   if (StillFollows(message)) return true;
   const bool needs_heartbeat = message.echo.term == hard_state_.term && !leads();
@@ -68,15 +70,15 @@ bool Raft::Expects(const LeaderMessage& message, const Snapshot& snapshot) {
   if (!same) incoming_ = IncomingSnapshot{.snapshot = snapshot};
   const LeaderMessage before = std::exchange(incoming_->last_message, message);
   ProbeEcho& echo = incoming_->last_message.echo;
-  // Messages of one leadership may arrive in another order. The latest probe counts.
+  // Messages from one leader may be reordered, so keep the highest probe number.
   const bool goes_on = before.echo.term == echo.term && before.echo.boot_id == echo.boot_id;
   if (goes_on) echo.probe = std::max(echo.probe, before.echo.probe);
   return true;
 }
 
-// Returns whether this node still follows the leader that has sent the message. If it follows
-// another one by now, the message must not be answered: the new leader numbers its probes
-// differently, and asks for itself if it sends the same file.
+// Returns whether this node still follows the leader that sent the message. If not, the message
+// must get no reply: a new leader numbers its probes differently, and sends its own probe if it
+// sends the same file.
 bool Raft::StillFollows(const LeaderMessage& message) const {
   const auto* follower = std::get_if<Follower>(&role_);
   return follower != nullptr && follower->leader == message.leader.id &&
@@ -92,7 +94,8 @@ void Raft::AnswerInstall() {
        &ready_.send_durable);
 }
 
-// No round is proven by this, because the leader's message may be from before the round.
+// Acknowledges the snapshot with an AppendReply. The reply has round 0, so it confirms no heartbeat
+// round, because the leader's message may be older than the current round.
 void Raft::AcknowledgeSnapshot(const LeaderMessage& message, Index last) {
   const RoundEcho echo{message.echo.boot_id, message.echo.term, /*round=*/0};
   Send(message.leader, AppendReply{hard_state_.term, echo, Appended{last}}, &ready_.send_durable);
@@ -100,7 +103,8 @@ void Raft::AcknowledgeSnapshot(const LeaderMessage& message, Index last) {
 
 void Raft::PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_room) {
   if (!had_room) EndInstallation(snapshot);
-  // After the last piece a second answer may come: there was no room to install the file.
+  // A result is expected while some piece is unwritten. A failure is also accepted later, because
+  // the disk reports the last piece a second time if it lacks space to install the file.
   const bool awaited = incoming_ && (incoming_->unwritten_pieces > 0 || !had_room);
   if (!awaited || incoming_->snapshot != snapshot) return;
   if (incoming_->unwritten_pieces > 0) --incoming_->unwritten_pieces;
@@ -122,7 +126,8 @@ bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashe
     incoming_.reset();
   }
   const bool ahead = last > commit_index_;
-  // The messages name the last terms only, and more may have been committed here since they came.
+  // Check again that the snapshot agrees with this node's committed entries. The earlier check
+  // covered only the last few terms, and this node may have committed more since.
   const Index common = std::min(last, commit_index_);
   if (Differ(hashes.At(common), log_.HashAt(common))) {
     HandleContradiction(message ? message->leader.id : NodeId("a leader"), common);
@@ -132,13 +137,14 @@ bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashe
     Report(SnapshotContradictsLog{last});
     StepDown(now, SteppedDown::Why::kContradictsCommit);
   }
-  // The node may have become a new incarnation since the last piece, with a term below the
-  // snapshot's.
+  // Adopt the snapshot's term if it is higher. That can happen if this node has taken a new
+  // identity since the last piece, which resets its term to zero.
   const Term term = snapshot.last_included.term;
   if (ahead && term > hard_state_.term) AdoptTerm(now, term);
   if (ahead) Replace(snapshot, hashes);
   AdoptSnapshot(snapshot);
-  // A new leader is answered after its next heartbeat.
+  // Acknowledge only to the leader that sent the snapshot. A new leader finds out with its next
+  // heartbeat.
   if (message && StillFollows(*message)) AcknowledgeSnapshot(*message, last);
   return ahead;
 }
@@ -168,9 +174,10 @@ void Raft::SnapshotRefused(const Snapshot& snapshot) {
   if (incoming_ && incoming_->snapshot == snapshot) incoming_->StartOver();
 }
 
-// Only the most recently received snapshot can be loaded, because the disk keeps no earlier one.
-// During the load, the node has no keys and cannot apply entries. So the node must not be the
-// leader. It also accepts no new entries, which would pile up in memory.
+// Starts loading `snapshot`, or refuses it and returns false. Only the last snapshot received can
+// be loaded, because the disk keeps no other, and only if it is ahead of the commit index. A leader
+// refuses, because a loading node cannot apply entries. During the load no entries are accepted, as
+// they would pile up in memory.
 bool Raft::BeginLoad(Time now, const Snapshot& snapshot) {
   const bool is_on_disk =
       incoming_ && incoming_->snapshot == snapshot && incoming_->received == snapshot.bytes;
@@ -183,8 +190,8 @@ bool Raft::BeginLoad(Time now, const Snapshot& snapshot) {
   return true;
 }
 
-// `installing_` may already name a later snapshot, of which the disk has every piece too. It stays
-// then, because the disk answers in order.
+// Ends the installation of `snapshot`. If a later snapshot is being installed, that one stays
+// pending until the disk reports on it.
 void Raft::EndInstallation(const Snapshot& snapshot) {
   if (installing_ == snapshot) installing_.reset();
 }

@@ -11,7 +11,7 @@ void CheckState(const Raft& raft, LogPosition last) {
   TM_ASSERT(raft.commit_index() <= last.index);
   TM_ASSERT(raft.durable_index() <= last.index);
   TM_ASSERT(last.term <= raft.term());
-  // Only committed entries leave the log (§7).
+  // Only committed entries are compacted away (§7).
   TM_ASSERT(raft.log().base().index <= raft.commit_index());
   TM_ASSERT(raft.snapshot_index() <= raft.commit_index());
 }
@@ -34,7 +34,7 @@ void CheckTransition(const Raft& raft, LogPosition last, bool same_vote,
   TM_ASSERT(raft.term() >= before.term);
   TM_ASSERT(raft.commit_index() >= before.commit_index);
   if (raft.term() != before.term) return;
-  // One vote a term (§5.2).
+  // A node votes at most once per term (§5.2).
   TM_ASSERT(before.voted_for.id.empty() || same_vote);
   // Leader Append-Only (figure 3).
   if (before.leads && raft.leads()) TM_ASSERT(last.index >= before.last_index);

@@ -1,5 +1,5 @@
-// What must always be true of one node, and of two successive states of it. Checked in each
-// CollectReady, in release builds too.
+// The invariants of one Raft node, and of two successive states of it. Checked in each
+// CollectReady, also in release builds.
 #ifndef TIDEMARK_NODE_RAFT_INVARIANTS_H_
 #define TIDEMARK_NODE_RAFT_INVARIANTS_H_
 
@@ -9,7 +9,7 @@ namespace tidemark::raft {
 
 class Raft;
 
-// What the next check compares with.
+// The values from one invariant check that the next check compares against.
 struct CheckedState {
   Term term;
   Member voted_for;
@@ -18,8 +18,8 @@ struct CheckedState {
   Index commit_index;
 };
 
-// Asserts that the state of `raft` is possible, and that it can follow on `*last`. Then makes
-// `*last` what the next check needs.
+// Asserts that the state of `raft` is valid, and may follow `*last`. Then updates `*last` for the
+// next check.
 void CheckInvariants(const Raft& raft, CheckedState* last);
 
 }  // namespace tidemark::raft

@@ -1,5 +1,5 @@
-// The leader: begins its term, appends commands, sends heartbeats, and steps down when it has lost
-// its followers or its disk hangs.
+// The leader's code for beginning its term, appending commands, sending heartbeats, and stepping
+// down when it has lost its followers or its disk hangs.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -52,8 +52,9 @@ LogPosition Raft::Propose(Payload command) {
   return AppendOwn(std::move(entry))->at;
 }
 
-// Followers whose disks are full acknowledge nothing for a long time. What they are sent meanwhile
-// would be committed long after its clients have given up.
+// Returns whether a command of `bytes` bytes fits under the limit on uncommitted entries. Without
+// the limit, entries would pile up while followers' disks are full, and commit long after their
+// clients gave up.
 bool Raft::TailHasRoomFor(size_t bytes) const {
   TM_ASSERT(leads());
   if (alone()) return true;
@@ -80,16 +81,16 @@ Progress* Raft::FindPeer(const NodeId& id) {
   return const_cast<Progress*>(std::as_const(*this).FindPeer(id));
 }
 
-// Returns whether `peer` has followed this leader within an election timeout. Pongs alone are not
-// enough, since they come from a node whose disk hangs, too.
+// Returns whether `peer` has confirmed this leader within an election timeout. Replies to pings are
+// not enough by themselves, because a node with a hung disk sends them too.
 bool Raft::Follows(Time now, const Progress& peer) const {
   const Duration silence = std::max(std::get<Leader>(role_).timeout, peer.pings().ack_timeout);
   return peer.last_followed() + silence > now &&
          peer.last_answered() + AckTimeoutFor(now, peer) > now;
 }
 
-// Returns what the leader knows about another voter; null if that does not count, because the name
-// belongs to another incarnation now or the disk was rolled back.
+// Returns the Progress of another voter, or null if it does not count towards a quorum. That
+// happens when the voter's data was replaced (a new incarnation) or rolled back.
 const Progress* Raft::CountedPeer(const Member& voter) const {
   for (const Progress& peer : std::get<Leader>(role_).peers) {
     if (peer.peer() == voter) return peer.lost_entry() ? nullptr : &peer;
@@ -97,8 +98,8 @@ const Progress* Raft::CountedPeer(const Member& voter) const {
   return nullptr;
 }
 
-// A name with a new incarnation is another peer: it has nothing of what the former one
-// acknowledged.
+// Records the sender's incarnation (the id of its data). If a known name has a new incarnation, the
+// node has lost its data, and is treated as a new peer that has acknowledged nothing.
 void Raft::UpdateIncarnation(Time now, const Member& peer) {
   Incarnation& known = incarnations_[peer.id];
   if (known == peer.incarnation) return;
@@ -111,7 +112,8 @@ void Raft::UpdateIncarnation(Time now, const Member& peer) {
   if (!log_.configuration()->Names(peer)) Report(PeerIsUnlisted{peer.id});
   auto& leader = std::get<Leader>(role_);
   leader.quorum_deadline.reset();
-  // The former incarnation's answers prove nothing about this one. Two incarnations may take turns.
+  // The peer has come back with other data (a new incarnation), so its progress starts afresh. Save
+  // a voter's old progress, because the node may come back with its old data.
   const bool had_vote = voter_set().Has(progress->peer()) || progress->lost_entry();
   if (had_vote) leader.former.insert_or_assign(progress->peer(), progress->former());
   *progress = Progress(peer, log_.last_index(), Time(), now);
@@ -129,10 +131,9 @@ void Raft::BeginRound(Time now) {
   }
 }
 
-// A peer that has just been sent entries, and has acknowledged them, needs no heartbeat, except in
-// every other interval. So it hears from the leader at least every two intervals. All peers get the
-// heartbeat if two intervals are a large part of an election timeout, or if a read waits for this
-// round.
+// Starts a heartbeat round. It skips peers that have acknowledged new entries since the last
+// heartbeat, so a peer gets a message at least every two intervals. No peer is skipped if a read is
+// waiting, or if the interval exceeds a fifth of the shortest election timeout.
 void Raft::BeginHeartbeat(Time now) {
   auto& leader = std::get<Leader>(role_);
   const bool spares =
@@ -148,9 +149,9 @@ void Raft::BeginHeartbeat(Time now) {
   }
 }
 
-// CheckQuorum (dissertation §6.2): returns when the last sign that a majority followed this leader
-// will be too old. A peer followed when the last round began that it has answered, however late the
-// answer arrived.
+// CheckQuorum (dissertation §6.2): returns when this leader must step down unless a majority
+// confirms it again. A peer's reply counts from the start of the round that it answers, however
+// late the reply arrives.
 Time Raft::QuorumDeadline() const {
   const Duration timeout = std::get<Leader>(role_).timeout;
   const Time followed = voter_set().Followed([&](const Member& voter) {
@@ -175,9 +176,9 @@ void Raft::PassLeaderDeadlines(Time now) {
   BeginHeartbeat(now);
 }
 
-// Returns up to where a majority without this node has the log on disk, counting only nodes that
-// have followed within an election timeout. They can elect another leader. Zero if they are no
-// majority.
+// Returns the index up to which a majority without this node has the log on disk, so that those
+// nodes could elect another leader. Counts only nodes that have followed within an election
+// timeout. Returns zero if they are not a majority.
 Index Raft::HeldByOthers(Time now) const {
   return voter_set().Committed([&](const Member& voter) {
     const Progress* peer = CountedPeer(voter);  // null for this node

@@ -1,6 +1,6 @@
-// Which kinds of entries and commands a leader may append (docs/internals/consensus.md, levels). A
-// cluster begins with the highest level that all its members know. Its leader raises the level once
-// all run a program that knows a higher one.
+// Feature levels: which kinds of entries and commands a leader may append
+// (docs/internals/consensus.md, levels). A cluster starts at the highest level that all its members
+// support. The leader raises the level once all members support a higher one.
 #include <algorithm>
 #include <utility>
 #include <variant>
@@ -13,8 +13,9 @@ namespace tidemark::raft {
 
 namespace {
 
-// The level from which on a kind of entry may be appended. No cluster can do without these, so they
-// need none. Commands have levels of their own, beginning with the first one.
+// Returns the lowest feature level at which this kind of entry may be appended. Every cluster needs
+// these three kinds, so their level is zero. Individual commands have their own levels, starting at
+// kFirstLevel.
 Level LevelOf(const NoOp&) { return {}; }
 Level LevelOf(const ConfigurationEntry&) { return {}; }
 Level LevelOf(const Payload&) { return {}; }
@@ -46,24 +47,26 @@ void Raft::Disconnected(const NodeId& peer) {
   ForgetBootstrapVote(peer);
 }
 
-// The highest level that `node` is taken to know when it becomes a member. Where nodes have no
-// addresses they send no hellos, and all run the same program.
+// Returns the highest feature level that `node` is assumed to support when it becomes a member.
+// Nodes without addresses exchange no hello messages, and are assumed to run the same program.
 Level Raft::LevelKnownBy(const Member& node) const {
   const auto info = peer_infos_.find(node.id);
   if (info != peer_infos_.end() && info->second.node == node) return info->second.newest_level;
   if (node != self() && !options_.peer_address.empty()) return kFirstLevel;
-  // On stdin, a node opens directories of a higher level than it gives to a cluster.
+  // A node that runs on stdin and stdout can open data with a higher feature level than its own
+  // `newest_level`, so use the higher of the two.
   const Configuration* configuration = log_.configuration();
   return std::max(options_.newest_level, configuration == nullptr ? Level() : configuration->level);
 }
 
-// Whether `node` may become a member: it has to apply what the cluster's level allows.
+// Returns whether `node` supports the cluster's feature level, which it must to become a member.
 bool Raft::KnowsLevel(const Member& node) const {
   return log_.configuration()->level <= LevelKnownBy(node);
 }
 
-// Returns the highest level that every member knows, learners included, since they apply the same
-// entries. Zero if one of them is not connected: it may come back with an older program.
+// Returns the highest feature level that every member supports, including learners, which apply the
+// same entries. Returns zero if a member is not connected, because it may come back with an older
+// release.
 Level Raft::LevelOfAll(const Configuration& configuration) const {
   Level of_all = options_.newest_level;
   for (const ConfiguredMember& member : configuration.members) {

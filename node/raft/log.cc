@@ -121,7 +121,7 @@ const Configuration* Log::ConfigurationAt(Index index) const {
 
 Index Log::LastWithBytesAfter(uint64_t bytes) const {
   const uint64_t end = EndAt(last_index());
-  // Most often nothing has changed since the log was last compacted, and the answer is its base.
+  // Fast path: usually nothing has changed since the last compaction, and the result is the base.
   if (entries_.empty() || end - entries_.front().end_bytes < bytes) return base_.index;
   auto beyond = std::partition_point(entries_.begin(), entries_.end(),
                                      [&](const Stored& h) { return end - h.end_bytes >= bytes; });

@@ -17,50 +17,55 @@ namespace tidemark::raft {
 class Log {
  public:
   Log() = default;
-  // `entries` have the indexes after base.index, and terms that never decrease, beginning with
-  // base.term. `configuration` is the latest one up to the base. It may be a later one if `entries`
-  // contain that one, too. `hashes` are those up to the base, at least.
+  // `entries` must start at base.index + 1, and their terms must not decrease or be below
+  // base.term. `configuration` is the latest one up to `base`, or a later one that `entries` also
+  // contain. `hashes` must cover at least the terms up to `base`.
   explicit Log(std::vector<EntryRef> entries, LogPosition base = {},
                std::optional<Configuration> configuration = {}, TermHashes hashes = {});
 
   // Whether there is no history: no entries, and no snapshot that replaces any.
   bool empty() const { return entries_.empty() && !base_.index; }
-  // Zeros if the log is complete from its beginning.
+  // Returns the position after which the log in memory begins; zeros if no entry was dropped.
   const LogPosition& base() const { return base_; }
   Index first_index() const { return base_.index.Next(); }
   Index last_index() const { return last_.index; }
-  // The position of the last entry, which may be the base; zeros if there is none.
+  // Returns the position of the last entry, or base() if no entry is in memory.
   const LogPosition& last() const { return last_; }
-  // Requires base().index <= index <= last_index(). Returns zero for index zero.
+  // Returns the term at `index`; zero for index zero. Requires base().index <= index <=
+  // last_index().
   Term TermAt(Index index) const;
-  // Requires index <= last_index(). It may be before the base; the term is zero if it is not known.
+  // Returns the index and term of an entry, even one before the log's base. The term is zero if it
+  // is unknown. Requires index <= last_index().
   LogPosition PositionAt(Index index) const {
     return {index < base_.index ? hashes_.TermAt(index) : TermAt(index), index};
   }
-  // Requires first_index() <= index <= last_index().
+  // Returns the entry at `index`. Requires first_index() <= index <= last_index().
   const EntryRef& At(Index index) const;
 
   // Returns whether the log has an entry with this index and term, at its base or after it. Every
   // log matches position zero.
   bool Matches(LogPosition position) const;
-  // The same, and the history up to there is not known to differ from the one with `hash`.
+  // Like Matches, but also returns false if the history hash at `position` is known to differ from
+  // `hash`.
   bool Holds(LogPosition position, HistoryHash hash) const {
     return Matches(position) && !Differ(HashAt(position.index), hash);
   }
-  // Requires index <= last_index(). It may be before the base.
+  // Returns the history hash at `index`, which may be before the base. Requires index <=
+  // last_index().
   HistoryHash HashAt(Index index) const { return hashes_.At(index); }
   RecentTerms RecentTermsAt(Index index) const { return hashes_.RecentAt(index); }
-  // Returns the first index after the base that has the same term as `index`. For the base, returns
-  // the base.
+  // Returns the first in-memory index with the same term as `index`. If `index` is the log's base
+  // (the last compacted entry), returns `index`.
   Index FirstOfTermAt(Index index) const;
   // Returns the last index, from the base on, whose term is at most `term`; zero if there is none.
   Index LastAtMost(Term term) const;
 
-  // `entry` must have the next index.
+  // Appends `entry`, which must have the next index.
   void Append(EntryRef entry);
   // Deletes the entry at `index`, which is after the base, and all entries after it.
   void TruncateFrom(Index index);
-  // Makes `index` the base. Requires base().index <= index <= last_index().
+  // Drops the entries up to `index`, which becomes the base. Requires base().index <= index <=
+  // last_index().
   void CompactTo(Index index);
   // Deletes everything. The log continues after `base`.
   void ResetTo(LogPosition base, Configuration configuration, TermHashes hashes = {});
@@ -71,32 +76,34 @@ class Log {
     if (latest_ != nullptr) return &latest_->configuration;
     return base_configuration_ ? &*base_configuration_ : nullptr;
   }
-  // Identifies it: the position of its entry, or that of the base if it comes from there.
+  // Returns the position of the current configuration's entry, or the base if that entry was
+  // compacted.
   LogPosition configured_at() const;
-  // Its index; zero if it is at the base or before.
+  // Returns the index of the current configuration's entry; zero if it is at or before the base.
   Index configuration_index() const {
     return configurations_.empty() ? Index() : configurations_.back();
   }
-  // The latest one up to `index`, or null. Below the base: the one at the base, which is the oldest
-  // that is known.
+  // Returns the latest configuration up to `index`, or null. For an index before the base, returns
+  // the configuration at the base, which is the oldest known.
   const Configuration* ConfigurationAt(Index index) const;
 
-  // The sum of the SizeBytes of all entries, and of those after `index`.
+  // Return the sum of SizeBytes over all entries, and over the entries after `index`.
   uint64_t bytes() const { return BytesAfter(base_.index); }
   uint64_t BytesAfter(Index index) const { return EndAt(last_index()) - EndAt(index); }
-  // Returns the last index that has at least `bytes` bytes of entries after it; the base if there
-  // are fewer in all.
+  // Returns the last index that has at least `bytes` bytes of entries after it, or the base if the
+  // whole log is smaller.
   Index LastWithBytesAfter(uint64_t bytes) const;
 
  private:
-  friend struct StateView;  // raft.h
+  friend struct StateView;  // lets verification tools copy and compare nodes
 
   struct Stored {
     EntryRef entry;
-    Term term;           // the entry's, so that one need not look there
-    uint64_t end_bytes;  // the sum of all entries up to this one, counted from a former base
+    Term term;           // a copy of the entry's term, which saves a dereference
+    uint64_t end_bytes;  // the cumulative size of the entries up to this one
   };
-  // A std::deque finds an element by a shift only if the size is a power of two.
+  // A std::deque indexes with a shift, and not a division, only if the element size is a power of
+  // two.
   static_assert(sizeof(Stored) == 32);
 
   void FindLatestConfiguration();
@@ -109,8 +116,9 @@ class Log {
   uint64_t base_end_bytes_ = 0;
   std::optional<Configuration> base_configuration_;
   std::deque<Stored> entries_;         // a deque, since the log is truncated at both ends
-  std::vector<Index> configurations_;  // their indexes, in ascending order
-  // The last of them. Null if there is none, so that the one at the base is in force.
+  std::vector<Index> configurations_;  // the configuration entries' indexes, ascending
+  // The last configuration entry in the log. Null if there is none; then `base_configuration_`
+  // applies.
   const ConfigurationEntry* latest_ = nullptr;
   TermHashes hashes_;
 };

@@ -1,5 +1,5 @@
-// The entries that a leader has read from its disk for one peer, because they have left its memory
-// (docs/internals/consensus.md, a log that has left memory).
+// The entries that a leader has read back from its disk for one peer, because they are no longer in
+// memory (docs/internals/consensus.md, a log that has left memory).
 #ifndef TIDEMARK_NODE_RAFT_LOG_CURSOR_H_
 #define TIDEMARK_NODE_RAFT_LOG_CURSOR_H_
 
@@ -12,12 +12,12 @@ namespace tidemark::raft {
 
 // A request to read some committed entries from this node's disk.
 struct LogRead {
-  LogPosition prev;  // they follow this entry
+  LogPosition prev;  // read the entries after this one
   bool operator==(const LogRead&) const = default;
 };
 
 struct LogCursor {
-  // Null if that entry is not here.
+  // Returns the entry at `index`, or null if it is not in `entries`.
   const EntryRef* Find(Index index) const {
     if (entries.empty() || index < entries.front()->at.index || index > entries.back()->at.index) {
       return nullptr;
@@ -25,7 +25,7 @@ struct LogCursor {
     return &entries[index.value() - entries.front()->at.index.value()];
   }
 
-  std::vector<EntryRef> entries;  // without a gap
+  std::vector<EntryRef> entries;  // consecutive entries
   std::optional<LogRead> reading;
 };
 

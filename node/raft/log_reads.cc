@@ -1,5 +1,5 @@
-// The leader: reads entries that have left its memory from its disk, for peers that lack them
-// (docs/internals/consensus.md, a log that has left memory).
+// The leader's code for reading entries that are no longer in memory from its disk, for peers that
+// lack them (docs/internals/consensus.md, a log that has left memory).
 #include <algorithm>
 #include <variant>
 
@@ -8,7 +8,8 @@
 namespace tidemark::raft {
 namespace {
 
-// Whether `entries` are some of those that follow `prev` in `log`.
+// Returns whether `entries` is not empty, and has the same indexes and terms as the entries that
+// follow `prev` in `log`.
 bool ContinuesLog(const Log& log, Index prev, absl::Span<const EntryRef> entries) {
   for (const EntryRef& entry : entries) {
     prev = prev.Next();
@@ -19,14 +20,14 @@ bool ContinuesLog(const Log& log, Index prev, absl::Span<const EntryRef> entries
 
 }  // namespace
 
-// Returns null if there is no such entry, or if it has to be read first.
+// Returns the entry at `index`, or null if it does not exist or must first be read from disk.
 const EntryRef* Raft::FindEntry(Progress* peer, Index index) const {
   if (index > log_.last_index()) return nullptr;
   return index > log_.base().index ? &log_.At(index) : peer->cursor().Find(index);
 }
 
-// A peer has one portion of the log at a time. The next one is read while the last messages of this
-// one are on their way.
+// Starts a disk read if the peer needs entries that are not in memory. Each peer buffers one batch;
+// the next is read while the last messages of the current one are in flight.
 void Raft::ReadLogFor(Progress* peer) {
   LogCursor& cursor = peer->cursor();
   const Index next = peer->next_index();
@@ -46,7 +47,7 @@ bool Raft::EntriesRead(const LogRead& read, absl::Span<const EntryRef> entries) 
     LogCursor& cursor = peer.cursor();
     if (cursor.reading != read) continue;
     cursor.reading.reset();
-    if (read.prev.index < SendableBase()) continue;  // the disk was free to drop them
+    if (read.prev.index < SendableBase()) continue;  // the disk may have dropped these entries
     if (ContinuesLog(log_, read.prev.index, entries)) {
       cursor.entries.assign(entries.begin(), entries.end());
     } else {
@@ -56,11 +57,13 @@ bool Raft::EntriesRead(const LogRead& read, absl::Span<const EntryRef> entries) 
   return !failed;
 }
 
-// It never goes back, because the disk drops what lies before it.
+// Advances `readable_base_`, the index after which entries can be sent to peers. It never
+// decreases, because the disk deletes the entries before it.
 void Raft::AdvanceReadableBase() {
   if (!options_.log_on_disk) return;
   const Index base = log_.base().index;
-  // The state of an old release may not name its terms, and a message needs them.
+  // A snapshot from an old release may not record its terms. Entries on disk cannot be sent then,
+  // because AppendEntries needs the previous term.
   const bool knows_terms =
       !snapshot_ || log_.PositionAt(snapshot_index()) == snapshot_->last_included;
   const Index needed =

@@ -1,5 +1,5 @@
-// The leader changes the members of the cluster with joint consensus (§6; dissertation §4.3;
-// docs/internals/consensus.md, membership), and a node learns that it is no member any more.
+// Membership changes with joint consensus (§6; dissertation §4.3; docs/internals/consensus.md,
+// membership), and how a node learns that it was removed.
 #include <algorithm>
 #include <deque>
 #include <utility>
@@ -21,7 +21,7 @@ std::vector<NodeId> IdsOf(const std::vector<Member>& members) {
   return ids;
 }
 
-// The members of `configuration` that `other` does not have.
+// Returns the nodes of `members` that are not in `other`.
 std::vector<Member> NotIn(const std::vector<ConfiguredMember>& other,
                           const std::vector<ConfiguredMember>& members) {
   std::vector<Member> missing;
@@ -34,8 +34,8 @@ std::vector<Member> NotIn(const std::vector<ConfiguredMember>& other,
   return missing;
 }
 
-// Whether more than half of those have a vote that are to have one in the end. Otherwise, if all
-// members are replaced, the first new voter would be alone for a while.
+// Returns whether `next` has more than half of the desired number of voters. Without this check, if
+// all members are replaced, the first new voter would be the only one for a while.
 bool HasEnoughVoters(const Configuration& next, const Membership& wanted) {
   const auto wanted_voters =
       std::count_if(wanted.members.begin(), wanted.members.end(), [](const WantedMember& member) {
@@ -46,8 +46,8 @@ bool HasEnoughVoters(const Configuration& next, const Membership& wanted) {
   return voters * 2 > wanted_voters;
 }
 
-// Adds to `next`, which is sorted, whoever of `current` would leave, and gives back the votes that
-// would be taken.
+// Undoes the removals and demotions in the sorted list `next`: adds back the members of `current`
+// that it lacks, and restores their votes.
 void KeepVotes(const std::vector<ConfiguredMember>& current, std::vector<ConfiguredMember>* next) {
   for (const ConfiguredMember& member : current) {
     const auto place = std::lower_bound(
@@ -82,8 +82,8 @@ const Configuration* Raft::CommittedConfiguration() const {
   return log_.ConfigurationAt(commit_index_);
 }
 
-// A configuration is proposed only if the one before it is committed, and an entry of this term too
-// (dissertation §4.1). So there is never more than one change at a time.
+// A configuration may be proposed only after both the previous configuration and an entry of this
+// term are committed (dissertation §4.1). So at most one change is in progress.
 bool Raft::MayChangeConfiguration() const {
   return term_has_begun() && !transfers() && log_.configuration_index() <= commit_index_;
 }
@@ -95,8 +95,8 @@ void Raft::ContinueChange() {
   current.former ? FinishJointConfiguration() : RaiseLevel();
 }
 
-// Every leader does this with a joint configuration that it finds in its log. The one that began
-// the change may be gone.
+// Appends the final configuration after a joint one. Any leader does this when it finds a joint
+// configuration in its log, because the leader that began the change may be gone.
 void Raft::FinishJointConfiguration() {
   Configuration next = *log_.configuration();
   AddRemoved(NotIn(next.members, next.former->members), &next);
@@ -104,14 +104,15 @@ void Raft::FinishJointConfiguration() {
   AppendConfiguration(std::move(next));
 }
 
-// Called with each heartbeat.
+// Moves the configuration one step towards the desired membership. Called with each heartbeat.
 void Raft::ChangeMembers(Time now) {
   auto& leader = std::get<Leader>(role_);
   std::deque<Index>& lasts = leader.last_at_heartbeats;
   lasts.push_back(log_.last_index());
   size_t kept = 1;
   for (Progress& peer : leader.peers) {
-    // An acknowledgement may take nearly as long as the longest election timeout.
+    // Allow the peer to lag by as many heartbeats as fit into its acknowledgement timeout, because
+    // an acknowledgement may take nearly as long as the longest election timeout.
     const size_t heartbeats = std::max<size_t>(
         1, static_cast<size_t>(AckTimeoutFor(now, peer).us / options_.heartbeat.us));
     kept = std::max(kept, heartbeats);
@@ -139,8 +140,8 @@ void Raft::ChangeMembers(Time now) {
   AppendConfiguration(std::move(next));
 }
 
-// Returns the configuration that is as near to the wanted members as it can be now. As long as too
-// few would vote or answer without those that are to leave, others only join.
+// Returns the configuration that is as close to the desired membership as is safe now. Removals and
+// demotions are postponed while they would leave too few voters, or too few responsive ones.
 Configuration Raft::NextConfiguration(Time now) const {
   const Configuration& current = *log_.configuration();
   TM_ASSERT(!current.former);
@@ -156,14 +157,15 @@ Configuration Raft::NextConfiguration(Time now) const {
   return possible ? next : current;
 }
 
-// Returns nullopt if the node is not to be a member yet, or not any more.
+// Returns the node's entry in the next configuration, or nullopt if it should not be a member yet,
+// or any more.
 std::optional<ConfiguredMember> Raft::NextMember(Time now, const WantedMember& wanted) const {
   const ConfiguredMember* present = log_.configuration()->Find(wanted.node);
   if (HasTakenPlace(wanted)) return std::nullopt;
   if (present == nullptr) return Joining(now, wanted);
   ConfiguredMember next = *present;
   DescribeAddresses(wanted, &next);
-  const Progress* peer = FindPeer(wanted.node);  // null for this node
+  const Progress* peer = FindPeer(wanted.node);  // null if `wanted` is this node
   const bool is_same = peer == nullptr || peer->peer() == present->node;
   if (!is_same && MayReadmit(now, *peer)) next.node = peer->peer();
   if (wanted.role == MemberRole::kLearner) next.role = MemberRole::kLearner;
@@ -172,14 +174,15 @@ std::optional<ConfiguredMember> Raft::NextMember(Time now, const WantedMember& w
   return next;
 }
 
-// Returns whether `peer` has answered this leader within an election timeout. A new leader has not
-// heard anybody yet.
+// Returns whether `peer` has answered this leader within an election timeout. False for all peers
+// of a new leader until they reply.
 bool Raft::IsHeard(Time now, const Progress& peer) const {
   return peer.acked_round() > 0 && Follows(now, peer);
 }
 
-// A node joins as a learner, once it follows this leader. It is promoted when it has caught up
-// (dissertation §4.2.1).
+// Returns the configuration entry for a new node, or nullopt if it cannot join yet. A node joins as
+// a learner once it follows this leader, and is promoted when it has caught up (dissertation
+// §4.2.1).
 std::optional<ConfiguredMember> Raft::Joining(Time now, const WantedMember& wanted) const {
   const Progress* peer = FindPeer(wanted.node);
   if (peer == nullptr || !IsHeard(now, *peer)) return std::nullopt;
@@ -190,20 +193,21 @@ std::optional<ConfiguredMember> Raft::Joining(Time now, const WantedMember& want
   return joining;
 }
 
-// Returns whether the member that replaces this one has its role, or gets it in this change.
+// Returns whether the node that replaces `wanted` has the required role, or gets it in this change.
 bool Raft::HasTakenPlace(const WantedMember& wanted) const {
   if (wanted.replaced_by.empty()) return false;
   const ConfiguredMember* replacement = log_.configuration()->Find(wanted.replaced_by);
   if (replacement == nullptr) return false;
-  // The replacement may have been promoted since it was named. It may also be this leader.
+  // The replacement may have been promoted since the request. It may also be this leader, which has
+  // no Progress.
   if (replacement->votes() || replacement->role == wanted.role) return true;
   const Progress* peer = CountedPeer(replacement->node);
   return peer != nullptr && HasCaughtUp(*peer);
 }
 
-// Returns whether a node is still wanted that was replaced before it joined, by one that is a
-// member already. The state machine forgets it with the next configuration, even if that is the
-// same again.
+// Returns whether the desired membership still lists a node that was replaced before it ever
+// joined. The state machine drops such a node only when it applies a configuration entry. So the
+// leader must append one, even if nothing changes.
 bool Raft::WantsReplaced() const {
   const std::vector<WantedMember>& wanted = std::get<Leader>(role_).wanted->members;
   return std::any_of(wanted.begin(), wanted.end(), [this](const WantedMember& one) {
@@ -215,8 +219,9 @@ bool Raft::HasCaughtUp(const Progress& peer) const {
   return !peer.lost_entry() && peer.heartbeats_near() >= options_.heartbeats_to_catch_up;
 }
 
-// If the former incarnation had said anything meanwhile, `peer` would have begun anew. Two
-// processes under one name must not take each other's place again and again.
+// Returns whether `peer`, which has come back with new data, may replace the member with its name.
+// The peer must have caught up first. Any message from the old process restarts the catch-up, so
+// two live processes with one name cannot keep replacing each other.
 bool Raft::MayReadmit(Time now, const Progress& peer) const {
   if (!options_.readmit || log_.configuration()->HasRemoved(peer.peer())) return false;
   const auto& readmitted = std::get<Leader>(role_).readmitted;
@@ -225,8 +230,8 @@ bool Raft::MayReadmit(Time now, const Progress& peer) const {
   return !waits && KnowsLevel(peer.peer()) && HasCaughtUp(peer);
 }
 
-// What a node says of itself counts more than what its operator has said. But another incarnation
-// under its name does not speak for it.
+// Sets the member's addresses. Addresses that the node announces itself override those from the
+// operator, but only if they come from this same incarnation.
 void Raft::DescribeAddresses(const WantedMember& wanted, ConfiguredMember* member) const {
   const auto info = peer_infos_.find(member->node.id);
   const bool spoke = info != peer_infos_.end() && info->second.node == member->node;
@@ -248,23 +253,25 @@ bool Raft::CanLose(Time now, const NodeId& voter) const {
                 [&](const ConfiguredMember& member) { return member.node.id == voter; });
   const bool has_voter = std::any_of(without.members.begin(), without.members.end(),
                                      [](const ConfiguredMember& member) { return member.votes(); });
-  // The state machine refuses to remove the last one.
+  // The last voter needs no check here, because the state machine refuses to remove it.
   if (!has_voter) return true;
-  // A new leader does not know yet who answers. It does before it makes the change.
+  // A new leader counts its peers as responsive even before they reply. That is safe, because it
+  // waits for real replies before it changes the configuration.
   return IsWonBy(without, [&](const Progress& peer) { return Follows(now, peer); });
 }
 
-// Otherwise nothing could be committed after the change, not even another one.
+// Returns whether a majority of `configuration` is responsive. Without one, nothing could be
+// committed after the change, not even another change.
 bool Raft::IsAnsweredByMajorityOf(Time now, const Configuration& configuration) const {
-  // A voter gets no longer timeout than that of CheckQuorum.
+  // Use the CheckQuorum timeout here, even for a peer that has a longer timeout of its own.
   const Duration timeout = std::get<Leader>(role_).timeout;
   return IsWonBy(configuration, [&](const Progress& peer) {
     return IsHeard(now, peer) && peer.last_followed() + timeout > now;
   });
 }
 
-// Returns whether this node and the peers that `answers` accepts are a majority of the members of
-// `configuration`.
+// Returns whether this node and the peers for which `answers` is true are a majority of the voters
+// in `configuration.members`.
 bool Raft::IsWonBy(const Configuration& configuration,
                    absl::FunctionRef<bool(const Progress&)> answers) const {
   std::vector<Member> answering{self()};
@@ -277,7 +284,7 @@ bool Raft::IsWonBy(const Configuration& configuration,
 void Raft::AppendConfiguration(Configuration next) {
   auto& leader = std::get<Leader>(role_);
   leader.quorum_deadline.reset();
-  // Whoever did not take over before may do so after the change.
+  // A node that failed to take over the leadership may succeed after this change.
   leader.did_not_take_over = {};
   const Configuration& current = *log_.configuration();
   Entry entry{{hard_state_.term, log_.last_index().Next()},
@@ -290,8 +297,8 @@ void Raft::AppendConfiguration(Configuration next) {
   AppendOwn(std::move(entry));
 }
 
-// Adds those that were not known when this node became leader. A removed one stays, since it has to
-// be sent the configuration that says so.
+// Adds a Progress for each peer that has none yet. A removed peer keeps its Progress, because it
+// must be sent the configuration that removes it.
 void Raft::AddPeers(Time now) {
   auto& leader = std::get<Leader>(role_);
   auto& peers = leader.peers;
@@ -305,9 +312,9 @@ void Raft::AddPeers(Time now) {
   }
 }
 
-// They say nothing from the moment at which they know that they are removed. A node that is to come
-// back says nothing either before it hears a leader, so it must be called by its former
-// incarnation. One whose addition was taken back may never have been in a configuration.
+// Drops the Progress of peers that are no longer members and have stopped replying, as a removed
+// node does. A node that is to rejoin keeps its Progress, because it waits for the leader to
+// contact it.
 void Raft::ForgetRemovedPeers(Time now) {
   const Configuration* committed = CommittedConfiguration();
   if (committed == nullptr) return;
@@ -325,9 +332,9 @@ void Raft::ForgetRemovedPeers(Time now) {
                 [&](const auto& former) { return committed->HasRemoved(former.first); });
 }
 
-// A voter is. So is a node whose vote ends with the latest configuration, until that is committed:
-// those that will vote may not have it yet, and then they cannot be elected. The node does not
-// count its own vote (dissertation §4.2.2). See also CampaignIfNeeded.
+// Returns whether this node should campaign. Voters do. So does a former voter whose demotion or
+// removal is uncommitted, because it may be the only electable node. It does not count its own vote
+// (dissertation §4.2.2). See also CampaignIfNeeded.
 bool Raft::IsNeededInElections() const {
   if (voter_set().Has(self()) || blocks_election_) return true;
   const Index latest = log_.configuration_index();
@@ -336,8 +343,8 @@ bool Raft::IsNeededInElections() const {
   return before != nullptr && VoterSet(*before).Has(self());
 }
 
-// A leader that has no vote any more leads until the configuration that says so is committed, and
-// does not count itself (dissertation §4.2.2). Then it hands over.
+// Transfers the leadership, or else steps down, after the configuration that takes away this
+// leader's vote is committed. Until then it leads without counting itself (dissertation §4.2.2).
 void Raft::ResignLeadership(Time now) {
   const auto& leader = std::get<Leader>(role_);
   TM_ASSERT(!leader.transfer);
@@ -348,7 +355,8 @@ void Raft::ResignLeadership(Time now) {
 void Raft::HandleRemoved(const Header& header, const Removed& removed) {
   const bool concerns_me = header.to == self() && header.cluster && header.cluster == cluster();
   if (removed.history && DiffersInCommitted(removed.index, *removed.history)) return;
-  // A leader finds out by itself, and hands over first.
+  // A leader ignores the message: it learns of its removal from its own log, and transfers the
+  // leadership first.
   if (concerns_me && !leads()) ObeyRemoval(removed.index);
 }
 
@@ -357,7 +365,7 @@ bool Raft::IsRemovalCommitted() const {
   return committed != nullptr && committed->HasRemoved(self());
 }
 
-// The configuration may be one that this node's own log contains.
+// Detects this node's removal from a committed configuration in its own log.
 void Raft::NoticeRemoval() {
   if (leads() || removed_at_) return;
   if (IsRemovalCommitted()) ObeyRemoval(commit_index_);

@@ -1,4 +1,4 @@
-// The messages between nodes that concern consensus. No field's meaning depends on another field.
+// The consensus messages that nodes exchange.
 #ifndef TIDEMARK_NODE_RAFT_MESSAGES_H_
 #define TIDEMARK_NODE_RAFT_MESSAGES_H_
 
@@ -15,8 +15,8 @@
 
 namespace tidemark::raft {
 
-// Every message between nodes has one. `to.incarnation` is zero if the sender does not know it yet.
-// `cluster` is zero if the sender has no log.
+// The header of every message between nodes. `to.incarnation` is zero if the sender does not know
+// it yet. `cluster` is zero if the sender has no log.
 struct Header {
   Member from;
   Member to;
@@ -24,45 +24,45 @@ struct Header {
   bool operator==(const Header&) const = default;
 };
 
-// What a vote is for.
+// The kind of election that a vote belongs to.
 enum class Ballot {
-  kPreVote,    // "would you vote for me?" Changes nothing at either node (dissertation §9.6)
+  kPreVote,    // "would you vote for me?" Changes no term or vote (dissertation §9.6)
   kElection,   // an election as in the paper (§5.2)
   kBootstrap,  // the first election of a cluster, which needs the votes of all nodes
-  // An election that the leader has asked for. Also those vote that hear the leader (dissertation
-  // §4.2.3).
+  // An election that the leader has requested. Even nodes that hear from the leader may vote in it
+  // (dissertation §4.2.3).
   kTransfer,
 };
 
 struct RequestVote {
-  Ballot ballot = Ballot::kElection;   // not kBootstrap
-  Term term;                           // in which the candidate stands, or would stand
+  Ballot ballot = Ballot::kElection;   // never kBootstrap
+  Term term;                           // the election's term, also in a pre-vote
   LogPosition last;                    // the candidate's last entry
-  std::optional<RecentTerms> history;  // up to there
+  std::optional<RecentTerms> history;  // the term hashes up to `last`
   bool operator==(const RequestVote&) const = default;
 };
 
 struct RequestBootstrap {
   Term term;
-  std::vector<NodeId> node_ids;  // sorted: all nodes of the cluster, as the sender was told
+  std::vector<NodeId> node_ids;  // all nodes in the sender's startup list, sorted
   bool operator==(const RequestBootstrap&) const = default;
 };
 
 struct Vote {
-  Term term;  // the voter's, after it has handled the request
+  Term term;  // the voter's term, after it has handled the request
   Ballot ballot = Ballot::kElection;
-  Term asked_term;  // that of the request
+  Term asked_term;  // the term of the request
   bool granted = false;
   bool operator==(const Vote&) const = default;
 };
 
-// Most messages contain one entry, for which this needs no memory of its own.
+// Most messages contain one entry, which this vector stores without allocating.
 using SentEntries = absl::InlinedVector<EntryRef, 1>;
 
-// Rounds count the leader's messages in this term. The answer repeats the round, so that the leader
-// knows when the follower still followed it (dissertation §6.4). Each term begins with round 1, and
-// a node whose disk was rolled back may lead in the same term again. So a round is identified by
-// three fields: term, boot_id and round.
+// `round` counts the leader's heartbeat rounds in this term. The reply echoes it, so that the
+// leader knows when the follower still followed it (dissertation §6.4). Each term begins with round
+// 1, and a node whose disk was rolled back may lead in the same term again. So a round is
+// identified by three fields: term, boot_id and round.
 struct AppendEntries {
   Term term;
   LogPosition prev;
@@ -73,8 +73,8 @@ struct AppendEntries {
   HistoryHash prev_hash;
 };
 
-// What an answer repeats of the message that it answers. The answer counts only if boot id and term
-// are the leader's own when it arrives (docs/internals/consensus.md, rounds).
+// The fields that a reply echoes from the leader's message. The reply counts only if boot id and
+// term are still the leader's own when it arrives (docs/internals/consensus.md, rounds).
 struct RoundEcho {
   BootId boot_id;
   Term term;
@@ -82,8 +82,9 @@ struct RoundEcho {
   bool operator==(const RoundEcho&) const = default;
 };
 
-// A follower's state at the moment when it sent a question. With it, the leader may be able to
-// confirm a read without a round (docs/internals/consensus.md, a read index without a round).
+// A follower's state at the moment when it sent a read request. With it, the leader may be able to
+// confirm the read without a heartbeat round (docs/internals/consensus.md, a read index without a
+// round).
 struct FollowerState {
   Term term;
   BootId leader_boot_id;
@@ -97,44 +98,44 @@ struct Appended {
   bool operator==(const Appended&) const = default;
 };
 
-// `sent`: an AppendEntries or a Rollback.
+// Returns the fields that the reply to `sent`, an AppendEntries or a Rollback, must echo.
 template <typename Sent>
 RoundEcho EchoOf(const Sent& sent) {
   return {sent.boot_id, sent.term, sent.round};
 }
 
-// The follower has no entry at `prev`, or one of another term. `term` and `first_index` let the
-// leader skip a whole term (§5.3, end). If it has that term from another history, it answers as if
-// its log ended before the term.
+// Rejects an AppendEntries: the follower has no entry at `prev`, or one of another term. `term` and
+// `first_index` let the leader skip a whole term (§5.3, end). If the term matches but the history
+// hash does not, the follower replies as if its log ended before that term.
 struct Conflict {
-  Index prev_index;   // that of the request, so that the leader recognizes a late answer
-  Term term;          // the follower's at prev_index; zero if its log ends before that
-  Index first_index;  // the first one of that term; if the log ends before, the first free index
+  Index prev_index;   // copied from the request, so that the leader recognizes a late reply
+  Term term;          // the follower's term at prev_index; zero if its log ends before that
+  Index first_index;  // the first index of `term`; if the log is too short, its last index + 1
   bool operator==(const Conflict&) const = default;
 };
 
 struct AppendReply {
-  Term term;  // the follower's
+  Term term;  // the follower's term
   RoundEcho echo;
   std::variant<Appended, Conflict> result;
   bool operator==(const AppendReply&) const = default;
 };
 
-// A part of the leader's snapshot, for a peer that needs entries which the leader's log no longer
-// has (§7). Without bytes it is a probe, which asks how much the peer has; `offset` has no meaning
-// then. These messages may wait behind each other for long, so they are no heartbeats and belong to
-// no round: the peer is sent AppendEntries, too.
+// A piece of the leader's snapshot, for a peer that needs entries which the leader's log no longer
+// has (§7). A message without bytes is a probe, which asks how much the peer has; `offset` is
+// unused then. These messages may be queued for a long time, so they do not count as heartbeats:
+// the peer is also sent AppendEntries.
 struct InstallSnapshot {
   Term term;
-  uint64_t probe = 0;  // the number of the last probe that was sent before, or of this one
+  uint64_t probe = 0;  // this probe's number; for a piece, that of the last probe sent
   SnapshotPiece piece;
   BootId boot_id;
-  std::optional<RecentTerms> history;  // up to the snapshot's last entry
+  std::optional<RecentTerms> history;  // the term hashes up to the snapshot's last entry
   bool operator==(const InstallSnapshot&) const = default;
 };
 
-// What an answer about a snapshot repeats, as RoundEcho. `probe` is the highest number that has
-// arrived with this file.
+// The fields that an InstallReply echoes, like RoundEcho. `probe` is the highest probe number
+// received for this file.
 struct ProbeEcho {
   BootId boot_id;
   Term term;
@@ -142,10 +143,10 @@ struct ProbeEcho {
   bool operator==(const ProbeEcho&) const = default;
 };
 
-// How much of a snapshot a peer has. After it has installed the snapshot, it sends an AppendReply
-// of round 0 instead. last_included, bytes and checksum identify the file.
+// A peer's report of how much of a snapshot it has. last_included, bytes and checksum identify the
+// file. After it has installed the snapshot, the peer sends an AppendReply of round 0 instead.
 struct InstallReply {
-  Term term;  // the follower's
+  Term term;  // the follower's term
   ProbeEcho echo;
   LogPosition last_included;
   uint64_t bytes = 0;
@@ -155,8 +156,8 @@ struct InstallReply {
   bool operator==(const InstallReply&) const = default;
 };
 
-// The leader's entry at `committed`, and everything before it, is committed. There is no answer,
-// and it proves no round. If it is lost, the next AppendEntries makes up for it.
+// Tells a follower that the leader's log is committed up to `committed`. It is not acknowledged,
+// and confirms no heartbeat round. If it is lost, the next AppendEntries carries the commit index.
 struct CommitNotice {
   Term term;
   LogPosition committed;
@@ -165,80 +166,82 @@ struct CommitNotice {
 };
 
 // Tells the leader of an older term that a newer one has begun (figure 2: "Reply false if term <
-// currentTerm"). It repeats no round and does not say what became of the leader's message.
+// currentTerm"). It echoes no round, and is not an acknowledgement or a conflict.
 struct NewerTerm {
   Term term;
   bool operator==(const NewerTerm&) const = default;
 };
 
-// A leader's answer to a node that has no log and is in a later term. The configuration does not
-// name that incarnation, so the leader does not adopt its term.
+// Tells a non-voter with an empty log that the leader ignores its higher term. The receiver resets
+// its term and takes a new identity.
 struct Unlisted {
-  Term term;  // the leader's
+  Term term;  // the leader's term
   bool operator==(const Unlisted&) const = default;
 };
 
-// Tells a peer that its disk was rolled back: it had acknowledged the entry `lost`, and its answer
-// to a later round shows that it lacks it. The peer is sent nothing else. If it has the entry after
+// Tells a peer that its disk was rolled back: it had acknowledged the entry `lost`, but a later
+// reply shows that it lacks that entry. The peer is sent nothing else. If it has the entry after
 // all, it answers with an AppendReply.
 struct Rollback {
   Term term;
-  uint64_t round = 0;  // see AppendEntries
+  uint64_t round = 0;  // the leader's heartbeat round, which a reply echoes
   LogPosition lost;
   BootId boot_id;
   HistoryHash lost_hash;
   bool operator==(const Rollback&) const = default;
 };
 
-// The leader hands its leadership over: the receiver is to start an election at once (dissertation
-// §3.10). There is no answer except to a leader of an older term.
+// Tells the receiver to start an election at once, to take over the leadership (dissertation
+// §3.10). The receiver replies only if `term` is outdated.
 struct TimeoutNow {
   Term term;
   LogPosition last;  // the leader's last entry, which the receiver has acknowledged
   bool operator==(const TimeoutNow&) const = default;
 };
 
-// Asks the first node to bootstrap the cluster, because somebody needs a leader.
+// Asks the founder (the node that starts a new cluster) to bootstrap the cluster, because a request
+// needs a leader.
 struct BootstrapWanted {
   std::vector<NodeId> node_ids;
   bool operator==(const BootstrapWanted&) const = default;
 };
 
-// The message was for another incarnation of this node. The header contains the present one.
+// Rejects a message that was addressed to another incarnation (id of a node's data) of this node.
+// The header has the current incarnation.
 struct WrongIncarnation {
   bool operator==(const WrongIncarnation&) const = default;
 };
 
-// The message was from another cluster. The header contains the one to which this node belongs.
+// Rejects a message from another cluster. The header has this node's cluster id.
 struct WrongCluster {
   bool operator==(const WrongCluster&) const = default;
 };
 
-// Answers any message of an incarnation that is no member any more. The configuration at `index`,
-// which is committed, says so.
+// The reply to a message from an incarnation that the cluster has removed. The removal is committed
+// at or before `index`.
 struct Removed {
   Index index;
-  std::optional<RecentTerms> history;  // up to there
+  std::optional<RecentTerms> history;  // the term hashes up to `index`
   bool operator==(const Removed&) const = default;
 };
 
-// A leader's ping for a peer whose answers are late. Neither it nor the Pong waits for
-// entries or for a disk (docs/internals/consensus.md, slow is not dead).
+// A leader's ping to a peer whose replies are late. Neither the Ping nor the Pong queues behind
+// entries or waits for a disk (docs/internals/consensus.md, slow is not dead).
 struct Ping {
   Term term;
   BootId boot_id;
   Time sent_at;         // on the leader's clock
-  Duration round_trip;  // the longest that the leader has measured lately
+  Duration round_trip;  // the longest round trip that the leader has measured recently
   bool operator==(const Ping&) const = default;
 };
 
-// Repeats the first three fields of a Ping. It keeps the leader from stepping down, but confirms no
-// read.
+// The reply to a Ping, whose first three fields it echoes. It keeps the leader from stepping down,
+// but confirms no read.
 struct Pong {
   Term term;
   BootId boot_id;
   Time sent_at;
-  Duration sync;  // the longest that the sender's disk has taken lately
+  Duration sync;  // the sender's longest recent disk sync
   bool operator==(const Pong&) const = default;
 };
 
@@ -247,12 +250,12 @@ using Body =
                  WrongIncarnation, WrongCluster, InstallSnapshot, InstallReply, NewerTerm, Unlisted,
                  CommitNotice, Rollback, TimeoutNow, Removed, Ping, Pong>;
 
-// Returns whether a message must not wait behind entries or snapshots. These messages are short,
-// and need no order among the others.
+// Returns whether a message must not queue behind entries or snapshots. Such messages are short,
+// and may overtake others.
 bool IsUrgent(const Body& body);
 
 struct Message {
-  // Defined in one source: where they are inline, the compiler needs half a second for them.
+  // Defined out of line, because inline they add half a second to each file's compile time.
   Message(Header its_header, Body&& its_body);
   Message(const Member& from, const Member& to, ClusterId cluster, Body&& its_body);
   Message(const Message&);

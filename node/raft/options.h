@@ -30,8 +30,8 @@ struct Options {
   // count equals the number of client requests that may be open at one node.
   uint64_t max_uncommitted_bytes = uint64_t{8} << 20;
   uint64_t max_uncommitted_entries = 32'768;
-  // After a snapshot the log is truncated, but its last keep_log_bytes stay. Entries that a
-  // responding peer still lacks stay too, as long as the log is smaller than max_log_bytes.
+  // When the log is truncated after a snapshot, its last keep_log_bytes are kept. Entries that a
+  // responsive peer lacks are also kept, while the log is smaller than max_log_bytes.
   uint64_t keep_log_bytes = uint64_t{4} << 20;
   uint64_t max_log_bytes = uint64_t{32} << 20;
   // The size of the pieces in which a snapshot is sent, and how many pieces may be in flight.
@@ -57,7 +57,8 @@ struct Options {
   // readmits the same name at most once per `readmit_interval`.
   bool readmit = true;
   Duration readmit_interval = Duration::Millis(10'000);
-  // The highest feature level that this node supports. Lower for a node on stdin and stdout.
+  // The highest feature level (version of the cluster's features) that this node supports. It is
+  // lower for a node that runs on stdin and stdout.
   Level newest_level = kNewestLevel;
   Behavior behavior = Behavior::kNewest;
   // Whether entries dropped from memory (see Retention) can be read back from disk with a LogRead.
@@ -69,11 +70,12 @@ struct Options {
   bool fast_reads = false;
   // The voters that should lead, the best one first. Empty if any voter will do.
   std::vector<NodeId> preferred_leaders;
-  // Whether the answer to any probe since a conflict ends the probing, and not only the answer to
-  // the latest probe. Off on stdin, where users' transcripts observe the timing.
+  // If true, a reply to any probe can end the leader's search for a peer's match index. If false,
+  // only a reply to the latest probe can. False for nodes on stdin, because users' tests depend on
+  // their timing.
   bool any_probe_counts = false;
-  // No further entries are sent to a peer that has not acknowledged this many bytes. Otherwise long
-  // entries overflow the front end's queue for that peer, which drops them.
+  // No further entries are sent to a peer while more than this many bytes are unacknowledged.
+  // Otherwise long entries overflow that peer's send queue, and are dropped.
   std::optional<uint64_t> max_inflight_bytes;
 };
 
@@ -81,9 +83,9 @@ struct Options {
 // entries stay in memory (docs/internals/consensus.md, "a log that has left memory"). If all fields
 // are zero, an entry is dropped only after a snapshot covers it.
 struct Retention {
-  // Entries up to `applied` may be dropped from memory even if no snapshot covers them, but must
-  // stay on disk. The newest `resident_bytes` of the log are never dropped in this way. If
-  // `resident_bytes` is zero, no entry is dropped in this way.
+  // Entries up to `applied` may leave memory before a snapshot covers them; they stay on disk. The
+  // newest `resident_bytes` of the log stay in memory. Zero `resident_bytes` turns this early
+  // eviction off.
   Index applied;
   uint64_t resident_bytes = 0;
   // The leader keeps up to this many bytes of entries for a peer that lacks them, even if the peer

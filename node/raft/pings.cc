@@ -1,5 +1,5 @@
-// Signs of life that wait neither for entries nor for disks, and what they measure
-// (docs/internals/consensus.md, slow is not dead).
+// Pings and pongs: liveness messages that bypass entries and disks, and the latencies that they
+// measure (docs/internals/consensus.md, slow is not dead).
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -10,18 +10,19 @@
 namespace tidemark::raft {
 namespace {
 
-// A heartbeat behind this many bytes may be late, even before anything else has been.
+// A peer with more unacknowledged bytes than this is pinged in advance, because a heartbeat queued
+// behind them may be late.
 constexpr uint64_t kLongOnTheWire = uint64_t{64} << 10;
-// A peer that answers nothing but pings for this long no longer keeps its leader from stepping
-// down.
+// After a peer has answered nothing but pings for this long, its pongs no longer keep the leader
+// from stepping down.
 constexpr Duration kOnlyPongs = Duration::Millis(20'000);
 constexpr int64_t kFarQuicker = 10;
 
 }  // namespace
 
-// Called at each deadline of the leader. After an outage many Pongs arrive at once, and only the
-// last one says how fast the link is. So the latest one counts, and only if the next is not far
-// quicker.
+// Adapts the leader's timeout to the round trips of pings, using one sample per peer and call.
+// Called at each deadline of the leader. A sample is discarded if the next one is far shorter,
+// because it then reflects an outage.
 void Raft::AdaptTimeout(Time now) {
   auto& leader = std::get<Leader>(role_);
   for (Progress& peer : leader.peers) {
@@ -35,8 +36,9 @@ void Raft::AdaptTimeout(Time now) {
   ReportTimeouts(now);
 }
 
-// Elections wait for voters only, so a distant learner does not delay them. One that is to be
-// promoted counts already, or the leader could step down as soon as it needs its answers.
+// Returns whether the peer's latency affects the timeouts. It does for voters. It also does for
+// learners that are to be promoted, so that the timeouts are long enough once their replies are
+// needed.
 bool Raft::AffectsTimeouts(const Member& peer) const {
   const auto* const leader = std::get_if<Leader>(&role_);
   const WantedMember* const wanted =
@@ -45,16 +47,17 @@ bool Raft::AffectsTimeouts(const Member& peer) const {
   return log_.configuration() != nullptr && voter_set().Has(peer);
 }
 
-// How long the leader waits for an acknowledgement before it takes `peer` for absent or behind.
+// Returns how long the leader waits for an acknowledgement before it considers `peer` absent or
+// lagging.
 Duration Raft::AckTimeoutFor(Time now, const Progress& peer) const {
   return std::max(timeouts_.ForDurableReply(now).max, peer.pings().ack_timeout);
 }
 
-// Called with each heartbeat, before its round begins.
+// Decides which peers to ping. Called with each heartbeat, before its round begins.
 void Raft::PlanPings(Time now) {
   if (!rules_.pings_late_peers) return;
   auto& leader = std::get<Leader>(role_);
-  // Pings also tell the others to wait longer.
+  // If the timeout is lengthened, ping all peers, so that they lengthen theirs too.
   const bool all = timeouts_.SilenceIsLengthened(now);
   for (Progress& peer : leader.peers) {
     const Index has = std::max(peer.match_index(), log_.base().index);
@@ -70,8 +73,9 @@ void Raft::SendPing(const Progress& peer) {
        &ready_.send_now);
 }
 
-// The leader of an older term learns the newer one from the answer to its heartbeat. A node that
-// has been contradicted will never take this leader's entries.
+// Answers a leader's Ping. A Ping from an older term is ignored; its sender learns the newer term
+// from the reply to its heartbeat. All Pings are ignored once a leader's log has contradicted this
+// node's committed entries, because this node cannot follow that leader.
 void Raft::HandlePing(Time now, const Header& header, const Ping& ping) {
   if (ping.term < hard_state_.term || contradicted_) return;
   timeouts_.RoundTripTook(now, ping.round_trip);
@@ -80,7 +84,8 @@ void Raft::HandlePing(Time now, const Header& header, const Ping& ping) {
                        follower->leader == header.from.id &&
                        follower->election_deadline != Time::Never();
   if (follows && !timeouts_.SilenceIsLengthened(now)) {
-    // No new timeout is drawn, so that pings do not change which run a seed leads to.
+    // Shift the election deadline without drawing a new random timeout, so that pings do not change
+    // the random sequence of a seeded run.
     const Time sticky_until = std::max(follower->sticky_until, now + options_.election_timeout_min);
     follower->election_deadline =
         sticky_until + (follower->election_deadline - follower->sticky_until);
@@ -97,7 +102,8 @@ void Raft::HandlePong(Time now, const Header& header, const Pong& pong) {
   if (pong.boot_id != identity_.boot_id || pong.sent_at > now) return;
   if (AffectsTimeouts(header.from)) {
     timeouts_.PeersSyncTook(now, pong.sync);
-    // This node may have stepped down because the Pong was late.
+    // If no leader is known, record the round trip here: this node may have stepped down because
+    // this Pong was late.
     if (leader().empty()) timeouts_.RoundTripTook(now, now - pong.sent_at);
   }
   if (!leads() || pong.term != hard_state_.term) return;
@@ -116,7 +122,7 @@ void Raft::SyncTook(Time now, Duration took) {
 }
 
 void Raft::ReportTimeouts(Time now) {
-  // A node that is alone waits for nobody.
+  // Report nothing if this node is a majority by itself, because it waits for no other node.
   if (alone()) return;
   if (std::optional<Event> event = timeouts_.TakeEvent(now)) Report(*std::move(event));
 }

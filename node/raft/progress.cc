@@ -20,9 +20,10 @@ void Progress::Sent(size_t entries, uint64_t bytes, Index commit_index, bool any
   sent_commit_ = std::max(sent_commit_, std::min(commit_index, last));
   if (!replicating()) {
     probe_unanswered_ = probe_is_open_ = true;
-    // A repeated probe also has the newer entries. Under steady writes, a distant peer's answers
-    // would never reach the end of the latest probe.
-    // A probe with entries still demands the first of them, even after an empty probe.
+    // The leader is searching for the peer's match index. The search ends when the peer
+    // acknowledges `probed_`. With `any_probe_counts`, a repeated probe raises `probed_` at most to
+    // its own first entry. Otherwise, under steady writes, `probed_` would rise faster than a
+    // distant peer replies.
     probed_ = any_probe_counts && probed_ ? std::min(std::max(probed_, next_index_), last) : last;
     return;
   }
@@ -65,15 +66,16 @@ void Progress::Matched(Index match_index, const Log& log, Index log_base, uint64
 }
 
 void Progress::Conflicted(const Conflict& conflict, const Log& log) {
-  if (state_ == State::kSnapshot) return;  // the answer is to an earlier message
-  // The peer is not asked behind less than it had, or it would get again what it may have lost.
+  if (state_ == State::kSnapshot) return;  // rejections are normal until the snapshot is installed
+  // Never probe below what the peer has acknowledged, because resending those entries would hide a
+  // rollback of its disk.
   const Index had = std::max(match_index_, acknowledged_.index);
   const bool late = conflict.prev_index <= had || conflict.prev_index >= next_index_;
   if (late) return;
   Index next = conflict.first_index;
   if (conflict.term) {
-    // If this log contains the follower's conflicting term, too, the logs may be equal up to its
-    // end.
+    // If the leader's log also contains the follower's conflicting term, the logs may match up to
+    // the end of that term.
     const Index last = log.LastAtMost(conflict.term);
     if (last && log.TermAt(last) == conflict.term) next = last.Next();
   }
@@ -134,7 +136,7 @@ void Progress::SnapshotWritten(Time now) {
 }
 
 void Progress::EntriesAcknowledged(Time now, const Log& log, Index log_base, uint64_t kept) {
-  // The peer needs another snapshot, which it will be sent.
+  // Nothing to track if the peer is not catching up, is receiving a snapshot, or needs another one.
   if (!receiver_watch_ || transfer_ || match_index_ < log_base) return;
   if (match_index_ < log.base().index) {
     return receiver_watch_->LacksEntries(now, log.last_index().value() - match_index_.value());
@@ -161,8 +163,8 @@ void Progress::AwaitSnapshot() {
   receiver_watch_.reset();
 }
 
-// If the peer has no entry there at all, it says exactly where its log ends. Otherwise first_index
-// only says where the term of its entry begins.
+// Returns the first index that the peer is known to lack. If `conflict.term` is set, `first_index`
+// only says where that term begins in the peer's log, so the result is `prev_index`.
 Index FirstLacking(const Conflict& conflict) {
   return conflict.term ? conflict.prev_index : std::min(conflict.prev_index, conflict.first_index);
 }

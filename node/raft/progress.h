@@ -20,21 +20,22 @@
 
 namespace tidemark::raft {
 
-// What a leader remembers of a peer while another incarnation has its name.
+// The progress that a leader saves for a peer while a node with other data (another incarnation)
+// uses the peer's name.
 struct FormerPeer {
   LogPosition acknowledged;
   uint64_t acknowledged_round = 0;
   std::optional<LogPosition> lost_entry;
 };
 
-// What a leader needs to decide whether to ping a peer, and what it has learned from that.
+// The state with which a leader decides whether to ping a peer, and the results of its pings.
 struct Pings {
-  uint64_t awaited_round = 0;   // of the last heartbeat that the peer was sent
-  uint64_t answered_round = 0;  // the last one that it has answered in any way
-  bool due = false;             // until the next CollectReady
-  Duration round_trip;          // of the last Pong since the last heartbeat
-  Duration round_trip_before;   // the same, a heartbeat earlier
-  Duration ack_timeout;         // how long its acknowledgements may take, as of its last Pong
+  uint64_t awaited_round = 0;   // the round of the last heartbeat sent to the peer
+  uint64_t answered_round = 0;  // the last round that the peer has answered in any way
+  bool due = false;             // the next CollectReady must send a Ping
+  Duration round_trip;          // measured by the last Pong since the last heartbeat
+  Duration round_trip_before;   // `round_trip` as of one heartbeat earlier
+  Duration ack_timeout;         // the timeout for acknowledgements, based on the last Pong
 };
 
 class Progress {
@@ -46,65 +47,68 @@ class Progress {
       : peer_(peer), next_index_(last.Next()), last_followed_(followed), last_answered_(answered) {}
 
   const Member& peer() const { return peer_; }
-  // Set if the peer's disk was rolled back in this term: the peer lacked this entry, which it had
-  // acknowledged. Stays set as long as this leader leads, even if the peer has the entry again.
+  // Returns the acknowledged entry that the peer lost in a disk rollback, if any. Stays set for the
+  // rest of this leadership, even if the peer regains the entry.
   const std::optional<LogPosition>& lost_entry() const { return lost_entry_; }
-  // Whether the peer is sent Rollback and nothing else, because it has not shown since then that it
-  // has the entry.
+  // Returns whether the peer gets only Rollback messages, which tell it that its disk lost
+  // acknowledged entries.
   bool is_sent_rollback() const { return is_sent_rollback_; }
   Index match_index() const { return match_index_; }
   Index next_index() const { return next_index_; }
   uint64_t acked_round() const { return acked_round_; }
-  // When the peer first confirmed this round.
+  // Returns when the peer first confirmed acked_round().
   Time acked_at() const { return acked_at_; }
-  // The beginning of the last round, or the time of the last Ping, that the peer has answered. The
-  // peer followed this leader then or later.
+  // Returns the latest time at which the peer is known to have followed this leader: when the last
+  // heartbeat round or Ping that it has answered began.
   Time last_followed() const { return last_followed_; }
-  // When the peer last answered anything but a Ping in this term. This proves only that it runs.
+  // Returns when the peer last answered anything but a Ping in this term. That proves only that the
+  // peer is running.
   Time last_answered() const { return last_answered_; }
-  // Up to where the peer was told that the entries which it was sent are committed.
+  // Returns the highest commit index that was sent to the peer, capped at the last entry that was
+  // sent to it.
   Index sent_commit() const { return sent_commit_; }
-  // Whether the peer must be sent the current round, and whether it must be sent a CommitNotice
-  // even if entries are on their way. Both until the next CollectReady.
+  // round_due(): the peer must be sent the current heartbeat round. notice_due(): it must be sent a
+  // CommitNotice even if entries are in flight. The next CollectReady clears both.
   bool round_due() const { return round_due_; }
   bool notice_due() const { return notice_due_; }
 
-  // Whether entries from next_index on may be sent now. At most `max_inflight` messages may be
-  // unanswered; while the leader probes, only one. Only the last message may exceed `max_bytes`.
+  // Returns whether entries may be sent now. That needs fewer than `max_inflight` unanswered
+  // messages, with at most `max_bytes` in total. While the leader searches for the match index,
+  // only one message may be unanswered.
   bool MaySendEntries(size_t max_inflight, std::optional<uint64_t> max_bytes) const;
-  // Whether nothing has come back since the last probe, which may still be on its way.
+  // Returns whether no reply has arrived since the last probe, which may still be in flight.
   bool probe_is_open() const { return probe_is_open_; }
   Pings& pings() { return pings_; }
   const Pings& pings() const { return pings_; }
   LogCursor& cursor() { return cursor_; }
   bool replicating() const { return state_ == State::kReplicate; }
-  // The snapshot that the peer is sent, because it needs it before any entry; null if there is
-  // none.
+  // Returns the snapshot transfer to the peer, which must finish before it gets entries; null if
+  // there is none.
   SnapshotTransfer* transfer() { return transfer_ ? &*transfer_ : nullptr; }
   const SnapshotTransfer* transfer() const { return transfer_ ? &*transfer_ : nullptr; }
 
-  // The log does not contain next_index - 1 any more, so the peer is sent this snapshot.
+  // Starts sending `snapshot` to the peer, because the log no longer contains next_index - 1.
   void BeginTransfer(Snapshot snapshot);
-  // The same, but there is nothing to send yet.
+  // Marks the peer as needing a snapshot, without starting a transfer yet.
   void AwaitSnapshot();
   bool awaits_snapshot() const { return state_ == State::kSnapshot && !transfer_; }
-  // From `now` on the peer counts as making progress, although it has not answered yet.
+  // Starts tracking the peer's catch-up afresh, as if the peer had made progress at `now`.
   void RestartWatch(Time now) { receiver_watch_.emplace(now); }
-  // Not null from the peer's first answer about a snapshot, or the first read of the disk for it,
-  // until the peer lacks no more than the log keeps anyway.
+  // Returns the tracker of the peer's progress while it catches up from a snapshot or from entries
+  // on disk, or null. Tracking ends when the peer lacks only entries that the log keeps anyway.
   const ReceiverWatch* receiver_watch() const {
     return receiver_watch_ ? &*receiver_watch_ : nullptr;
   }
-  // The peer has answered how much of the snapshot it has. Requires transfer().
+  // Records that the peer has reported how much of the snapshot it has. Requires transfer().
   void SnapshotWritten(Time now);
-  // The peer has acknowledged entries. The log always keeps its last `kept` bytes. The
-  // leader can send the entries after `log_base`.
+  // Updates the catch-up tracking after an acknowledgement. The log always keeps its last `kept`
+  // bytes. `log_base` is the index after which the leader can send entries.
   void EntriesAcknowledged(Time now, const Log& log, Index log_base, uint64_t kept);
 
-  // The peer was sent a message with `entries` entries after next_index - 1, which have `bytes`,
-  // and with this commit index. See Options for `any_probe_counts`.
+  // Records that the peer was sent a message with `entries` entries from next_index() on, `bytes`
+  // in total, and `commit_index`. See Options for `any_probe_counts`.
   void Sent(size_t entries, uint64_t bytes, Index commit_index, bool any_probe_counts);
-  // The peer was sent a CommitNotice for `committed`.
+  // Records that the peer was sent a CommitNotice for `committed`.
   void SentNotice(Index committed);
   // Whether the peer was sent entries since the last heartbeat and has acknowledged everything.
   // Then a heartbeat would tell neither side anything new.
@@ -113,8 +117,8 @@ class Progress {
     entries_sent_ = false;
     if (transfer_) transfer_->AskForProbe();
   }
-  // To be called with each heartbeat. `near`: the peer answers, and has everything that the leader
-  // had an election timeout ago. `answered`: it has answered since the last heartbeat.
+  // Call this with each heartbeat. `near`: the peer is responsive, and has everything that the
+  // leader had an election timeout ago. `answered`: the peer has replied since the last heartbeat.
   void CountHeartbeat(bool near, bool answered) {
     if (!near || !replicating()) {
       heartbeats_near_ = 0;
@@ -122,53 +126,55 @@ class Progress {
       ++heartbeats_near_;
     }
   }
-  // The number of heartbeats that the peer has answered since it became `near` (see
-  // CountHeartbeat).
+  // Returns how many heartbeats the peer has answered while continuously keeping up with the log
+  // (see CountHeartbeat).
   uint32_t heartbeats_near() const { return heartbeats_near_; }
-  // The peer must be sent the current round.
+  // Schedules a message to the peer with the current heartbeat round.
   void SetRoundDue() { round_due_ = true; }
-  // To be called with each heartbeat: a probe that was lost, or had no effect, may be repeated.
+  // Allows another probe, in case the last one was lost or had no effect. Call it with each
+  // heartbeat.
   void AllowProbe() { probe_unanswered_ = false; }
   void SetNoticeDue() { notice_due_ = true; }
   void NothingDue() { round_due_ = notice_due_ = pings_.due = false; }
 
-  // The peer has answered `round`, which began at `begun`. So it followed this leader then or
-  // later. `begun` is absent if that was so long ago that it proves nothing. The answer shows that
-  // the peer has the log up to `has`. Only an answer that shows everything which the peer had
-  // acknowledged confirms the round: otherwise its disk may have been rolled back.
+  // Records the peer's reply to heartbeat round `round`. `begun` is when that round began, if still
+  // known. The reply shows that the peer has the log up to `has`. If the peer had already
+  // acknowledged more, its disk may have been rolled back, so the reply does not confirm the round.
   void Answered(Time now, uint64_t round, std::optional<Time> begun, Index has);
-  // The peer has answered a Ping that was sent `at` this time.
+  // Records that the peer followed this leader at time `at` or later.
   void Followed(Time at) { last_followed_ = std::max(last_followed_, at); }
-  // The peer's log equals `log`, the leader's, up to `match_index`. `last_round` is the last round
-  // that has begun. match_index() never decreases (figure 2) unless the peer's disk is rolled back.
-  // A peer that has no room for all entries of a probe is probed again. If the peer has reached
-  // `log_base`, the transfer of a snapshot is complete.
+  // Records that the peer's log matches the leader's `log` up to `match_index`. A lower value does
+  // not decrease match_index() (figure 2). Probing ends only once the peer has the probed entries.
+  // A snapshot transfer ends once the peer has reached `log_base`. `last_round` is the latest
+  // heartbeat round.
   void Matched(Index match_index, const Log& log, Index log_base, uint64_t last_round);
-  // The peer lacks the entry before those that it was sent (§5.3). Decreases next_index(), by a
-  // whole term if the hint allows that. A late answer has no effect.
+  // Handles a rejected AppendEntries (§5.3): decreases next_index(), by a whole term if `conflict`
+  // allows that. A late reply has no effect.
   void Conflicted(const Conflict& conflict, const Log& log);
-  // Returns whether this answer to a message of `round` proves that the peer's disk was rolled
-  // back: the peer lacks an entry that it had acknowledged before the round began. It does not
-  // matter what the peer was sent since then, even if it was a snapshot, nor after which entry.
+  // Returns whether this rejection of a message of heartbeat round `round` proves that the peer's
+  // disk was rolled back: the peer lacks an entry that it had acknowledged before the round began.
+  // This holds whatever the peer was sent since then, even a snapshot.
   bool ProvesRollback(const Conflict& conflict, uint64_t round) const;
-  // The disk of a node without a vote was rolled back. That does no harm, since its
+  // Resets the match index of a non-voter whose disk was rolled back. That is harmless, because its
   // acknowledgements do not count.
   void ForgetMatch();
-  // The disk of a voter was rolled back and lacks `lost`. From now on the peer is sent Rollback, in
-  // rounds after `last_round`.
+  // Records that this voter's disk was rolled back and lacks `lost`. From now on the peer is sent
+  // Rollback messages. `last_round` is the latest heartbeat round.
   void MarkRolledBack(LogPosition lost, uint64_t last_round);
-  // The last entry that the peer has acknowledged and that was in the leader's log at that time.
+  // Returns the position of the last entry that the peer has acknowledged. Acknowledgements of
+  // entries that were already compacted away are not recorded.
   LogPosition acknowledged() const { return acknowledged_; }
-  // Another incarnation takes this one's name. If this one comes back, a new Progress begins with
-  // what it had acknowledged: somebody may have put an older copy of its disk in place.
+  // former() returns the state to save when a node with other data (another incarnation) takes this
+  // peer's name. Remember restores that state if this peer comes back, so that a rollback of its
+  // disk is still detected.
   FormerPeer former() const { return {acknowledged_, acknowledged_round_, lost_entry_}; }
   void Remember(const FormerPeer& former, uint64_t last_round);
-  // Returns whether this answer to `round` shows that the peer has the lost entry, because the
-  // right disk is back. Then the peer is sent entries again, as an unlisted node is.
+  // Returns whether this reply shows that a peer has regained the entry that it lost in a disk
+  // rollback. If so, replication resumes, but the peer still does not count towards a quorum.
   bool Recover(const Appended& appended, uint64_t round, uint64_t last_round);
 
  private:
-  friend struct StateView;  // raft.h
+  friend struct StateView;  // lets verification tools copy and compare nodes
 
   enum class State { kProbe, kReplicate, kSnapshot };
   struct Inflight {
@@ -194,7 +200,7 @@ class Progress {
   Index next_index_;
   Index sent_commit_;
   std::deque<Inflight> inflight_;             // the unanswered messages with entries
-  std::optional<SnapshotTransfer> transfer_;  // only in kSnapshot
+  std::optional<SnapshotTransfer> transfer_;  // set only in state kSnapshot
   std::optional<ReceiverWatch> receiver_watch_;
   uint64_t acked_round_ = 0;
   Time acked_at_;

@@ -62,7 +62,8 @@ Raft::Raft(Identity identity, const Options& options, Restored restored, Random*
   if (snapshot_ && snapshot_index() >= commit_index_) {
     TM_ASSERT(log_.Matches(snapshot_->last_included));
     commit_index_ = snapshot_->last_included.index;
-    // The node has crashed while it replaced another history with this snapshot.
+    // If the hashes differ, the node crashed while replacing a different log history with this
+    // snapshot. Finish the replacement.
     if (Differ(log_.HashAt(commit_index_), restored.hashes.At(commit_index_))) {
       Replace(*snapshot_, restored.hashes);
       restored.committed = commit_index_;
@@ -83,18 +84,19 @@ Raft::~Raft() = default;
 
 Admission Raft::Admit(Time now, const Header& header, const Body* body) {
   if (lost_entry_ || removed_at_) return Admission::kRefused;
-  // Never answer a refusal with a refusal, or two nodes would do that for ever. A Ping comes with a
-  // heartbeat, which is answered.
+  // Never answer a refusal with a refusal, or two nodes would loop forever. A Ping needs no
+  // refusal, because the heartbeat that accompanies it gets one.
   const bool may_answer =
       body == nullptr || (!IsRefusal(*body) && !std::holds_alternative<Ping>(*body));
   if (!SameText(header.to.id, self().id) || !Knows(header, body)) return Admission::kRefused;
-  // A node without a log belongs to the cluster of whoever leads it.
+  // A node without a log joins the cluster of any leader that contacts it.
   const bool joins = HasNothing() && body != nullptr && IsLeaders(*body);
   const bool foreign = header.cluster && cluster() && header.cluster != cluster() && !joins;
-  // This comes first: if all others have lost their data since it was removed, it knows none of
-  // their present incarnations.
+  // Tell a removed sender of its removal, even if its message is addressed to an old identity
+  // (incarnation) of this node. Otherwise, once every member has a new identity, no member would
+  // ever tell the sender.
   if (!foreign && RefusesRemoved(header, body)) {
-    // A node that is in doubt about its history must not end another one's.
+    // A node whose own state or log is in doubt must not tell another node that it was removed.
     if (may_answer && !quarantined_ && !contradicted_) {
       Send(header.from, Removed{commit_index_, log_.RecentTermsAt(commit_index_)},
            &ready_.send_now);
@@ -102,7 +104,8 @@ Admission Raft::Admit(Time now, const Header& header, const Body* body) {
     return Admission::kRefused;
   }
   if (header.to.incarnation && header.to.incarnation != self().incarnation) {
-    // The message is for a former incarnation, whose promises this one has not made.
+    // Refuse a message that was meant for this node before it lost its data (an earlier
+    // incarnation), because it no longer has those votes and acknowledgements.
     if (may_answer) Send(header.from, WrongIncarnation{}, &ready_.send_now);
     return Admission::kRefused;
   }
@@ -116,8 +119,9 @@ Admission Raft::Admit(Time now, const Header& header, const Body* body) {
   return Admission::kAdmitted;
 }
 
-// A node may have become a member in an entry that this one does not have yet. It may need this
-// node's vote, or lead this node.
+// Returns whether to accept messages from the sender. Any node of this cluster is accepted, even an
+// unknown one, because this node may lack the entry that added it. Such a node may need this node's
+// vote, or be its leader.
 bool Raft::Knows(const Header& header, const Body* body) const {
   if (!header.from.incarnation || SameText(header.from.id, self().id)) return false;
   const bool of_cluster = header.cluster && header.cluster == cluster();
@@ -125,8 +129,8 @@ bool Raft::Knows(const Header& header, const Body* body) const {
   return of_cluster || leads_here || IsPeer(header.from.id);
 }
 
-// An incarnation that was removed is told so, but only if that is committed. Its messages count as
-// long as it leads: the next leader is elected with its help.
+// Returns whether to refuse the sender because its removal is committed. A removed leader's
+// messages are still accepted, so that it can hand over its leadership.
 bool Raft::RefusesRemoved(const Header& header, const Body* body) const {
   const Configuration* committed = CommittedConfiguration();
   if (committed == nullptr || !committed->HasRemoved(header.from)) return false;
@@ -151,12 +155,13 @@ void Raft::Receive(Time now, const Header& header, Body body) {
                         [&](const Ping& m) { HandlePing(now, header, m); },
                         [&](const Pong& m) { HandlePong(now, header, m); },
                         [&](const Removed& m) {
-                          // Without a log it can come back at once, as another incarnation.
+                          // A removed node without a log can rejoin at once, with a new identity.
                           if (log_.empty()) return HandleUnlisted(now, header, Unlisted{});
                           HandleRemoved(header, m);
                         },
                         [&](const WrongCluster&) { Report(RefusedByOtherCluster{header.from.id}); },
-                        // Admit has noted the sender's incarnation. There is nothing else in it.
+                        // The message carries only the sender's incarnation, which Admit has
+                        // recorded.
                         [](const WrongIncarnation&) {}},
              body);
 }
@@ -217,7 +222,7 @@ Ready* Raft::CollectReady(uint64_t sequence) {
   return &ready_;
 }
 
-// Puts a new incarnation and the hard state before the records of the log.
+// Inserts the records of a new incarnation and of the hard state before this step's log records.
 void Raft::RecordIdentity(uint64_t sequence) {
   auto& records = ready_.records;
   if (std::exchange(hard_state_changed_, false)) {
@@ -255,7 +260,8 @@ void Raft::AdoptTerm(Time now, Term term) {
   TM_ASSERT(term > hard_state_.term);
   if (leads()) StepDown(now, SteppedDown::Why::kNewerTerm);
   SetHardState({term, {}});
-  // A candidate's request does not come from a leader, so the election timeout continues.
+  // A follower keeps its election deadline, because the newer term may come from a candidate and
+  // not from a leader.
   const Time deadline = std::holds_alternative<Follower>(role_)
                             ? std::get<Follower>(role_).election_deadline
                             : DrawElectionDeadline(now);
@@ -287,23 +293,24 @@ Time Raft::DrawDeadline(Time from, TimeoutRange range) {
   return from + Duration{random_->Between(range.min.us, range.max.us)};
 }
 
-// No node would believe a term beyond the highest one.
+// A node at kHighestTerm may not campaign, because all nodes reject higher terms.
 bool Raft::MayCampaign() const {
   return log_.configuration() != nullptr && IsNeededInElections() && !quarantined_ &&
          !removed_at_ && hard_state_.term < kHighestTerm;
 }
 
-// Whether there is room for the entry that begins a term.
+// Returns whether the disk has space for a term's first entry.
 bool Raft::HasRoomToLead() const { return HasRoomFor(RoomFor(Entry{{}, NoOp{}})); }
 
-// A successor that has only the reserved room could write nothing. It would hand over again, until
-// the reserve is used up.
+// Returns whether this node has the disk space to take over as leader, not counting kReservedRoom.
+// A leader with only that reserve could append no command and would hand over again, and each new
+// term would use up some of the reserve.
 bool Raft::HasRoomToTakeOver() const {
   return !filters_commands() && HasRoomForCommands(RoomFor(Entry{{}, NoOp{}}));
 }
 
-// Commands of earlier terms may use the reserved room, because they precede the leader's first
-// entry.
+// Returns whether this follower has disk space for `entry`. Commands of earlier terms may use
+// kReservedRoom, because the follower must store them before it can store the new leader's no-op.
 bool Raft::HasRoomToAccept(const Entry& entry) const {
   if (backpressure_ && std::holds_alternative<Payload>(entry.body)) return false;
   const bool is_new_command =
@@ -312,7 +319,7 @@ bool Raft::HasRoomToAccept(const Entry& entry) const {
   return is_new_command ? HasRoomForCommands(RoomFor(entry)) : HasRoomFor(RoomFor(entry));
 }
 
-// Whether the disk has not acknowledged everything that was written.
+// Returns whether some writes are not yet acknowledged by the disk.
 bool Raft::DiskIsBehind() const {
   return hard_state_changed_ || log_changed_ || persisted_sequence_ < written_sequence_;
 }
@@ -337,8 +344,8 @@ void Raft::MarkRolledBack(Time now, LogPosition lost) {
   lost_entry_ = lost;
 }
 
-// Neither this incarnation nor the configuration in force changes without a record. A removed node
-// reports that it was removed.
+// Reports, once, that this node is not in the configuration. A removed node reports WasRemoved
+// instead. The condition can change only in a step that writes records.
 void Raft::ReportIfUnlisted() {
   if (!unlisted() || log_.configuration()->HasRemoved(self())) {
     reported_unlisted_ = false;
@@ -350,16 +357,16 @@ void Raft::ReportIfUnlisted() {
 
 void Raft::Report(Event&& event) { ready_.events.push_back(std::move(event)); }
 
-// Compares the state after a step with what was reported last. So a leader that is lost and found
-// again within one step is not reported, and nothing is reported twice.
+// Reports a change of leader by comparing the state after a step with the last report. So a leader
+// that is lost and found again within one step is not reported, and nothing is reported twice.
 void Raft::ReportLeaderChange() {
-  // A term has only one leader.
+  // Return early if this node leads and this term's leader was already reported.
   const bool known = reported_leader_.term == hard_state_.term && !reported_leader_.id.empty();
   if (known && leads()) return;
   const NodeId& now = leader();
   const bool same = SameText(now, reported_leader_.id);
   if (same && (now.empty() || reported_leader_.term == hard_state_.term)) return;
-  // BecameLeader and SteppedDown report this node's own leadership.
+  // Skip this node's own leadership, which the events BecameLeader and SteppedDown report.
   const bool own = leads() || (now.empty() && reported_leader_.id == self().id);
   if (!own) ReportLeader(now);
   reported_leader_ = {now, hard_state_.term};

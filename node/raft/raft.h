@@ -1,5 +1,5 @@
-// One node's part in consensus. Its behaviour depends only on its inputs: it does no I/O and has no
-// clock and no random numbers of its own. Section numbers without a name refer to the Raft paper.
+// One Raft node. Its behaviour depends only on its inputs: it does no I/O and has no clock or
+// entropy source of its own. Section numbers without a name refer to the Raft paper.
 //
 // The owner reports what happened through the input functions. It then calls CollectReady, and
 // carries out the returned Ready in the order that Ready describes.
@@ -55,15 +55,15 @@ class Raft {
   // --- Inputs. Call CollectReady after each step ------------------------------------------------
 
   // Checks that a message's sender and receiver have the expected incarnations and clusters, and
-  // remembers the sender's incarnation. A node gets a new incarnation each time it starts without
-  // data (docs/internals/consensus.md, who is in the cluster). `body` is null if the message does
-  // not concern consensus. A refused message must be ignored.
+  // remembers the sender's incarnation. An incarnation is a random id of a node's data: each new
+  // data directory gets a new one (docs/internals/consensus.md, who is in the cluster). `body` is
+  // null if the message does not concern consensus. A refused message must be ignored.
   Admission Admit(Time now, const Header& header, const Body* body);
   // Handles a message that was admitted.
   void Receive(Time now, const Header& header, Body body);
-  // To be called at deadline().
+  // Handles the timers that have expired. Call it at deadline().
   void PassDeadlines(Time now);
-  // The records of step `sequence`, and of all steps before, are on disk.
+  // Reports that the log records of step `sequence`, and of all earlier steps, are on disk.
   void Persisted(Time now, uint64_t sequence);
   // Reports how long a log sync took, so that the timeouts can adapt to a slow disk.
   void SyncTook(Time now, Duration took);
@@ -76,21 +76,22 @@ class Raft {
   uint64_t StartRead(Time now);
   // Like StartRead, for a read index request from `peer` that Admit has just admitted. `state` is
   // the peer's follower_state() when it sent the request, and may confirm the read without a
-  // heartbeat round. The read index is valid only for reads that had reached the peer by then.
+  // heartbeat round. The read index is valid only for reads that reached the peer before it sent
+  // the request.
   uint64_t StartReadFor(Time now, const NodeId& peer, const FollowerState& state);
   // Cancels a read. CollectReady will report it neither as confirmed nor as lost.
   void AbandonRead(uint64_t id);
   // Sends `peer` the entries that it lacks and the commit index, without waiting for a heartbeat.
   // Requires leads().
   void SendCatchUp(const NodeId& peer);
-  // Returns true if `peer` has the committed entry at `index` on disk. In that case the peer is
-  // sent the commit index by the next CollectReady at the latest. Requires leads().
+  // Returns true if `peer` is replicating normally and has acknowledged the committed entry at
+  // `index`. In that case the peer is sent the commit index by the next CollectReady at the latest.
+  // Requires leads().
   bool NotifyCommitted(const NodeId& peer, Index index);
-  // Transfers the leadership to `to`, or, if `to` is empty, to the voter whose log is the most
-  // complete (dissertation §3.10). transfers() is true until the successor starts an election, or
-  // until an election timeout has passed. Returns false if there is no such voter, or none that has
-  // answered this leader within an election timeout. Returns true and does nothing if a transfer is
-  // already under way, or if the successor has not yet acted on a request made within the last
+  // Transfers the leadership to `to`, or to the best voter if `to` is empty (dissertation §3.10).
+  // transfers() is then true until this node steps down or an election timeout passes. Returns
+  // false if no such voter is responsive, unless one that was asked earlier may still take over.
+  // Starts nothing during a transfer, or if the successor ignored a request within the last
   // kBetweenTransfers. Requires leads().
   bool TransferLeadership(Time now, const NodeId& to);
   // Sets the target membership. `wanted` is the membership stored in the state machine once all
@@ -102,9 +103,9 @@ class Raft {
   void Connected(PeerInfo peer);
   // Reports that the connection to `peer` has ended.
   void Disconnected(const NodeId& peer);
-  // Call this when a request needs a leader. If no cluster exists yet, the founder (the voter with
-  // the smallest id) bootstraps one, and any other node asks the founder to do so. The founder does
-  // nothing if it has received a message from a node that already belongs to a cluster.
+  // Starts a new cluster if none exists; call it when a request needs a leader. The voter with the
+  // smallest id does the bootstrap, unless it has heard from an existing cluster. Other nodes ask
+  // that voter to do it.
   void Bootstrap(Time now);
 
   // Reports that `snapshot`, which covers only committed entries, is on disk. From now on it is
@@ -116,10 +117,11 @@ class Raft {
   void SnapshotWritten(Snapshot snapshot);
   // Sets how much of the log is kept. Takes effect at the next CollectReady.
   void SetRetention(const Retention& retention) { retention_ = retention; }
-  // Answers a SnapshotRead. An empty piece means that the file no longer exists.
+  // Delivers the bytes that a SnapshotRead asked for. An empty piece means that the file no longer
+  // exists.
   void SnapshotBytes(const SnapshotPiece& piece);
-  // Answers a LogRead. Returns false if a peer is waiting for the entries, but `entries` is empty
-  // or does not match this log. That peer is sent a new snapshot instead.
+  // Delivers the entries that a LogRead asked for. Returns false if a peer is waiting for them, but
+  // `entries` is empty or does not match this log. That peer is sent a snapshot instead.
   bool EntriesRead(const LogRead& read, absl::Span<const EntryRef> entries);
   // Reports that the incoming snapshot is written up to offset `end`. If `had_room` is false, the
   // disk was full and has deleted all that it had received of this snapshot.
@@ -130,32 +132,31 @@ class Raft {
   // ahead of the applied index and belongs to the log's history. `hashes` are the term hashes
   // stored in the snapshot's state.
   bool SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashes& hashes = {});
-  // `snapshot` is complete but damaged. It must be sent again.
+  // Reports that the received `snapshot` is damaged, so the leader must send it again.
   void SnapshotRefused(const Snapshot& snapshot);
-  // Call this before dropping the state machine's keys in order to load `snapshot`. The snapshot
-  // must be complete on disk. If this node no longer needs the snapshot, the call refuses the
-  // snapshot and returns false. Otherwise the node appends no entries and starts no election until
-  // EndLoad.
+  // Call this before dropping the state machine's keys in order to load `snapshot`. Refuses the
+  // snapshot and returns false if this node leads, no longer needs the snapshot, or does not have
+  // all of it on disk. Otherwise the node appends no entries and starts no election until EndLoad.
   bool BeginLoad(Time now, const Snapshot& snapshot);
   void EndLoad() { loading_ = false; }
   // While backpressure is on, this node appends no commands to its log, as leader or as follower.
   void SetBackpressure(bool on) { backpressure_ = on; }
   bool has_backpressure() const { return backpressure_; }
-  // Reports that, once the records of step `sequence` are written, the disk has room for `bytes`
-  // bytes of entries, as counted by RoomFor. Until the first call, room is unlimited. A node
-  // without room still votes and answers, but starts no election and appends no entries. `full`
-  // means that the disk cannot make more room; a leader then hands over to another node.
+  // Reports that the disk has space for `bytes` more bytes of entries (as counted by RoomFor) after
+  // the records of step `sequence`. Until the first call, space is unlimited. A node without space
+  // still votes and answers, but starts no election and appends no entries. `full` means that the
+  // disk is full; a leader then hands over to another node.
   void SetRoom(uint64_t sequence, uint64_t bytes, bool full = false);
-  // While a filter is set, a new command that fails it is treated as if the disk had no room.
+  // A predicate for new commands. A command that fails it is treated as if the disk were full.
   using CommandFilter = bool (*)(const Payload&);
   void SetCommandFilter(CommandFilter filter) { command_filter_ = filter; }
   bool filters_commands() const { return command_filter_ != nullptr; }
   bool PassesFilter(const Payload& command) const {
     return !filters_commands() || command_filter_(command);
   }
-  // Call this when the node's state differs from that of a majority. The node steps down, and does
-  // not start an election until it is restarted. It still votes and acknowledges entries, because
-  // its log is not in doubt.
+  // Call this when the node's state differs from a majority's, or its committed log from a
+  // leader's. The node steps down, and starts no more elections. It still votes and acknowledges
+  // entries.
   void Quarantine(Time now);
   // Call this when the node's disk was rolled back and lacks the entry `lost`, which it once had.
   // The node may have forgotten votes and acknowledgements, so from now on it sends nothing,
@@ -183,15 +184,16 @@ class Raft {
   const Log& log() const { return log_; }
   // The newest snapshot on disk.
   const std::optional<Snapshot>& snapshot() const { return snapshot_; }
-  // The index of that snapshot's last entry; zero if there is no snapshot.
+  // The index of the newest snapshot's last entry; zero if there is no snapshot.
   Index snapshot_index() const { return snapshot_ ? snapshot_->last_included.index : Index(); }
-  // The lowest index that a new snapshot must cover for a waiting peer; zero if no peer is waiting.
+  // Returns the lowest index that a new snapshot must cover, if a peer is waiting for one;
+  // otherwise zero.
   Index wanted_snapshot() const;
-  // The disk must keep the entries after this index, for the next start or for a peer.
+  // Returns the index after which the disk must keep the entries, for a restart or for a peer.
   Index disk_base() const { return std::min(SendableBase(), snapshot_index()); }
   // Returns whether the disk has room for `bytes` bytes of entries (as counted by RoomFor).
   bool HasRoomFor(uint64_t bytes) const { return !loading_ && room_.Has(bytes); }
-  // Like HasRoomFor, for new commands, which must leave kReservedRoom free.
+  // Like HasRoomFor, but for new commands, which must leave kReservedRoom bytes of disk space free.
   bool HasRoomForCommands(uint64_t bytes) const {
     return !backpressure_ && HasRoomFor(bytes + (rules_.reserves_disk_space ? kReservedRoom : 0));
   }
@@ -214,10 +216,10 @@ class Raft {
   // then the leader does not know which of them are committed. Requires leads().
   bool term_has_begun() const { return commit_index_ >= std::get<Leader>(role_).no_op_index; }
   bool quarantined() const { return quarantined_; }
-  // The lost entry that was passed to MarkRolledBack.
+  // Returns the entry that this node has lost in a disk rollback (see MarkRolledBack), if any.
   const std::optional<LogPosition>& lost_entry() const { return lost_entry_; }
-  // The index of the configuration that removed this incarnation; zero if it was not removed. A
-  // removed node sends nothing and ignores all messages.
+  // Returns a committed index at or before which this node was removed from the cluster; zero if it
+  // was not removed. A removed node sends nothing and ignores all messages.
   Index removed_at() const { return removed_at_; }
   // Whether this node has been up to date at any time since it started: it has led, or its commit
   // index has reached its leader's. If this is false for a removed node, the node was removed while
@@ -231,20 +233,21 @@ class Raft {
   bool Sticky(Time now) const;
   // Whether the log is empty, and this node knows of no existing cluster.
   bool unbootstrapped() const { return log_.empty() && !cluster(); }
-  // The nodes that delay a bootstrap, because they have not answered this node or have refused.
-  // Meaningful after Bootstrap, while the log is empty. A node that has agreed to the bootstrap
-  // does not know which other nodes the founder is waiting for, and returns an empty list.
+  // Returns the nodes that hold up this node's bootstrap, because they have refused or not
+  // answered. Meaningful after Bootstrap, while the log is empty. Empty at a node that has agreed
+  // to another node's bootstrap.
   std::vector<NodeId> bootstrap_awaits() const;
-  // Whether this incarnation is missing from the configuration, so that its votes and
-  // acknowledgements do not count.
+  // Whether the configuration lacks this node under its current identity (incarnation). If so, its
+  // votes and acknowledgements do not count.
   bool unlisted() const;
-  // Whether this incarnation is a member, or is about to become one by a bootstrap. False while it
-  // is replacing an earlier incarnation: until that change is committed, the cluster is one node
-  // short.
+  // Returns whether this node is a member. A node without a log counts only if it has no network
+  // address and may still take part in a bootstrap. False after a node has lost its data, until its
+  // readmission is committed.
   bool IsCounted() const;
-  // Whether this node IsCounted, and is a voter.
+  // Returns whether this node is a member (see IsCounted) and a voter.
   bool HasVote() const;
-  // Returns whether another incarnation is known to run under the name of `member`.
+  // Returns whether a node with other data (another incarnation) is known to run under the name of
+  // `member`.
   bool HasResetIncarnation(const Member& member) const;
   // How long to wait for another node before asking it again.
   Duration RetryInterval(Time now) const { return timeouts_.ForSilence(now).min; }
@@ -260,19 +263,19 @@ class Raft {
   bool receives_snapshot() const {
     return installing_ || (incoming_ && incoming_->snapshot.last_included.index > commit_index_);
   }
-  // Requires leads().
+  // Returns the replication progress of each peer. Requires leads().
   const std::vector<Progress>& peers() const;
   // Returns whether the answers of `peer` count: it has a vote, and its disk was not rolled back.
   bool Counts(const Progress& peer) const;
-  // Whether the cluster's level (the version of its features) is at least `level`. Only then may
-  // entries that need `level` be appended, because an older follower could not apply them
+  // Whether the cluster's feature level is at least `level`. Only then may entries that need
+  // `level` be appended, because an older follower could not apply them
   // (docs/internals/consensus.md, levels).
   bool Allows(Level level) const;
   // The number of reads that are not confirmed yet.
   size_t open_reads() const;
   // When to call PassDeadlines.
   Time deadline() const;
-  // Returns the header for a message to `peer` that does not concern consensus.
+  // Returns the header for a non-consensus message to `peer`.
   Header HeaderFor(const NodeId& peer) const;
   // The last step that was reported to Persisted.
   uint64_t persisted_sequence() const { return persisted_sequence_; }
@@ -283,7 +286,7 @@ class Raft {
   friend struct StateView;
   Raft(const Raft&) = default;
 
-  // raft.cc
+  // Defined in raft.cc.
   bool Knows(const Header& header, const Body* body) const;
   bool RefusesRemoved(const Header& header, const Body* body) const;
   bool InstallsSnapshot() const { return installing_.has_value(); }
@@ -304,7 +307,7 @@ class Raft {
   bool HasRoomToLead() const;
   bool HasRoomToTakeOver() const;
   bool HasRoomToAccept(const Entry& entry) const;
-  // Requires a configuration.
+  // Returns the voters of the current configuration, which must exist.
   VoterSet voter_set() const { return VoterSet(*log_.configuration()); }
   // The latest configuration that is committed; null if there is none.
   const Configuration* CommittedConfiguration() const;
@@ -315,7 +318,7 @@ class Raft {
   void ReportLeader(const NodeId& leader);
   Member MemberFor(const NodeId& id) const;
 
-  // terms.cc
+  // Defined in terms.cc.
   bool BelievesTerm(const Header& header, const Body& body);
   bool MayRaiseTerm(const Header& header, const Body& body) const;
   void RefuseTerm(const Header& header, Term term, RefusedTerm::Why why);
@@ -323,7 +326,7 @@ class Raft {
   void HandleUnlisted(Time now, const Header& header, const Unlisted& unlisted);
   void BecomeNewIncarnation(Time now);
 
-  // election.cc
+  // Defined in election.cc.
   void PassElectionDeadline(Time now);
   void StartElection(Time now);
   void AskWhetherRemoved(Time now);
@@ -344,7 +347,7 @@ class Raft {
   void HandleVote(Time now, const Header& header, const Vote& vote);
   void CastVote(const Member& candidate);
 
-  // bootstrap.cc
+  // Defined in bootstrap.cc.
   const NodeId& Founder() const;
   bool IsFounder() const { return Founder() == identity_.self.id; }
   void AskForBootstrap();
@@ -357,14 +360,14 @@ class Raft {
   ConfiguredMember Described(const Member& member) const;
   void CountBootstrapVotes(Time now);
 
-  // levels.cc
+  // Defined in levels.cc.
   bool AllowsKind(const Entry& entry) const;
   Level LevelKnownBy(const Member& node) const;
   bool KnowsLevel(const Member& node) const;
   Level LevelOfAll(const Configuration& configuration) const;
   void RaiseLevel();
 
-  // membership.cc
+  // Defined in membership.cc.
   bool MayChangeConfiguration() const;
   void ContinueChange();
   void FinishJointConfiguration();
@@ -391,7 +394,7 @@ class Raft {
   void NoticeRemoval();
   void ObeyRemoval(Index index);
 
-  // leader.cc
+  // Defined in leader.cc.
   void BecomeLeader(Time now);
   void BeginLeading(Time now, Entry first);
   EntryRef AppendOwn(Entry entry);
@@ -414,7 +417,7 @@ class Raft {
     return peer != nullptr ? (peer->*reached)() : T();
   }
 
-  // pings.cc
+  // Defined in pings.cc.
   void AdaptTimeout(Time now);
   bool AffectsTimeouts(const Member& peer) const;
   Duration AckTimeoutFor(Time now, const Progress& peer) const;
@@ -424,7 +427,7 @@ class Raft {
   void HandlePong(Time now, const Header& header, const Pong& pong);
   void ReportTimeouts(Time now);
 
-  // answers.cc
+  // Defined in answers.cc.
   Progress* AnsweringPeer(Time now, const Header& header, Term term, const RoundEcho& echo);
   void CountAnswer(Time now, const RoundEcho& echo, Index has, Progress* peer);
   void HandleNewerTerm(Time now, const NewerTerm& newer);
@@ -436,21 +439,21 @@ class Raft {
   void HandleInstallReply(Time now, const Header& header, const InstallReply& reply);
   void AdvanceCommit(Time now);
 
-  // reads.cc
+  // Defined in reads.cc.
   uint64_t ConfirmedRound() const;
   void BeginReadRound(Time now);
   Time ReadRoundDeadline() const;
   bool ConfirmsLeadership(const Member& sender, const FollowerState& state) const;
   void ConfirmReads(Time now);
 
-  // transfer.cc
+  // Defined in transfer.cc.
   const Progress* ChooseSuccessor(Time now, const NodeId& to) const;
   void LeaveFullDisk(Time now);
   void SendTimeoutNow();
   void EndTransfer();
   void HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& timeout);
 
-  // sending.cc
+  // Defined in sending.cc.
   bool IsAskedToCatchUp(const Progress& peer) const;
   void SendAppends();
   void SendAppendsTo(Progress* peer, bool must_send);
@@ -463,15 +466,16 @@ class Raft {
   void BeginTransferTo(Progress* peer);
   void SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece);
 
-  // log_reads.cc
+  // Mostly defined in log_reads.cc.
   bool ReadsDisk() const { return options_.log_on_disk && !log_unreadable_; }
-  // A peer that lacks this entry needs a snapshot.
+  // Returns the index after which entries can still be sent. A peer that lacks the entry at this
+  // index needs a snapshot.
   Index SendableBase() const { return ReadsDisk() ? readable_base_ : log_.base().index; }
   const EntryRef* FindEntry(Progress* peer, Index index) const;
   void ReadLogFor(Progress* peer);
   void AdvanceReadableBase();
 
-  // replication.cc
+  // Defined in replication.cc.
   bool AcceptLeader(Time now, const Header& header, Term term);
   void HandleAppendEntries(Time now, const Header& header, AppendEntries& append);
   void HandleCommitNotice(Time now, const Header& header, const CommitNotice& notice);
@@ -488,7 +492,7 @@ class Raft {
   void AppendToLog(EntryRef entry);
   void CommitUpTo(Index index);
 
-  // installing.cc
+  // Defined in installing.cc.
   void HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot& install);
   bool AcceptSender(Time now, const Header& header, const LeaderMessage& message);
   bool Expects(const LeaderMessage& message, const Snapshot& snapshot);
@@ -499,7 +503,7 @@ class Raft {
   void Replace(const Snapshot& snapshot, const TermHashes& hashes);
   void EndInstallation(const Snapshot& snapshot);
 
-  // compaction.cc
+  // Defined in compaction.cc.
   void CompactLog();
   Index Releasable() const;
   Index LastWithoutReserve() const;
@@ -519,16 +523,19 @@ class Raft {
 
   HardState hard_state_;
   bool hard_state_changed_ = false;
-  bool incarnation_changed_ = false;  // both flags: since the last CollectReady
+  bool incarnation_changed_ = false;  // true if the incarnation changed since the last CollectReady
   Log log_;
   Index commit_index_;
-  ClusterId adopted_cluster_;  // learned from messages; used until the log lists this node
+  // The cluster id learned from messages. It is used until the log lists this node.
+  ClusterId adopted_cluster_;
   std::variant<Follower, Candidate, Leader> role_;
-  std::map<NodeId, Incarnation> incarnations_;  // as in the last message of each node
-  // Each node's latest description of itself. Its level is zero while the node is not connected.
+  std::map<NodeId, Incarnation> incarnations_;  // from each node's last message
+  // Each node's latest description of itself. Its feature level is zero while the node is not
+  // connected.
   std::map<NodeId, PeerInfo> peer_infos_;
 
-  // A step that is not on disk yet, and how far the log will be on disk after it.
+  // A step whose records are not on disk yet, and the index up to which the log is durable once
+  // they are.
   struct Unpersisted {
     uint64_t sequence = 0;
     Index last_index;
@@ -541,14 +548,16 @@ class Raft {
 
   std::optional<Snapshot> snapshot_;
   Retention retention_;
-  Index readable_base_;          // later entries can be sent to peers; at most the log's base
+  // The entries after this index can be sent to peers, from disk or memory. At most the log's base.
+  Index readable_base_;
   bool log_unreadable_ = false;  // a LogRead failed; set until the peers have caught up
-  std::vector<Snapshot> kept_snapshots_;  // as last reported in Ready
+  // The snapshots that are being sent to peers, as last reported in Ready.
+  std::vector<Snapshot> kept_snapshots_;
   std::optional<IncomingSnapshot> incoming_;
   // The last snapshot that was received completely, until the disk reports whether it is valid.
   std::optional<Snapshot> installing_;
   Room room_;
-  bool loading_ = false;  // between BeginLoad and EndLoad
+  bool loading_ = false;  // true while a snapshot is loaded, between BeginLoad and EndLoad
   bool backpressure_ = false;
   CommandFilter command_filter_ = nullptr;
   bool quarantined_ = false;
@@ -556,28 +565,30 @@ class Raft {
   std::optional<LogPosition> lost_entry_;
   Index removed_at_;
   bool was_up_to_date_ = false;
-  // What has been reported, so that it is not reported with each message.
+  // These fields record what was reported to the operator, so that it is not repeated with each
+  // message.
   bool reported_unlisted_ = false;
   struct ReportedLeader {
-    NodeId id;  // empty if there was none
+    NodeId id;  // empty if there was no leader
     Term term;
   };
   ReportedLeader reported_leader_;
   BootstrapAnswers bootstrap_answers_;
   std::map<NodeId, Term> refused_terms_;  // the last refused term of each sender
   LogPosition refused_entry_;
-  Term refuted_term_;  // the term in which this node refuted a rollback
+  // The last term in which a leader wrongly claimed that this disk was rolled back.
+  Term refuted_term_;
 
   Timeouts timeouts_;
   OwnElection own_election_;
-  Term yielded_in_;  // see YieldToCandidate
-  // This node has refused its vote to a candidate whose log is behind, so it may have to start an
-  // election itself. Cleared when there is a leader.
+  Term yielded_in_;  // the last term in which this node deferred to another candidate
+  // True if this node must be able to campaign, because it refused its vote to a candidate with an
+  // older log. Cleared when there is a leader.
   bool blocks_election_ = false;
 
-  BootId leader_boot_id_;  // of the last AppendEntries; zero without Options::fast_reads
+  BootId leader_boot_id_;  // from the last AppendEntries; zero without Options::fast_reads
   uint64_t next_read_id_ = 1;
-  std::vector<NodeId> catch_up_requests_;  // see SendCatchUp
+  std::vector<NodeId> catch_up_requests_;  // the peers to send to in the next CollectReady
   Ready ready_;
   CheckedState last_checked_;
 };

@@ -1,4 +1,4 @@
-// The leader: confirms linearizable reads (ReadIndex, dissertation §6.4).
+// The leader's code for confirming linearizable reads (ReadIndex, dissertation §6.4).
 #include <algorithm>
 #include <variant>
 #include <vector>
@@ -9,11 +9,11 @@
 namespace tidemark::raft {
 namespace {
 
-// Rounds for reads overlap only if they take longer than this, so a busy cluster on a fast network
-// still serves many reads with each round.
+// Heartbeat rounds for reads overlap only if they take longer than this. So a busy cluster on a
+// fast network still serves many reads with each round.
 constexpr Duration kMinBetweenRounds = Duration::Millis(2);
 constexpr int64_t kRoundsPerRoundTrip = 16;
-// Peers that hang are not sent ever more.
+// The maximum number of unconfirmed overlapping rounds, so that hung peers are not flooded.
 constexpr uint64_t kMaxOpenRounds = 64;
 
 }  // namespace
@@ -25,9 +25,9 @@ uint64_t Raft::ConfirmedRound() const {
   });
 }
 
-// A read needs the answers of a majority and no more. So only the quickest of those peers are asked
-// that have answered the last confirmed round. If one of them does not answer, the next heartbeat
-// asks all peers.
+// Starts a heartbeat round for reads. A majority is enough, so it contacts only the quickest of the
+// peers that answered the last confirmed round. If one of them does not answer, the next regular
+// heartbeat goes to all peers.
 void Raft::BeginReadRound(Time now) {
   auto& leader = std::get<Leader>(role_);
   if (leader.peers.empty()) return leader.rounds.Begin(now);
@@ -52,7 +52,8 @@ void Raft::BeginReadRound(Time now) {
   TM_ASSERT(asked.is_majority());
 }
 
-// Returns when the reads that wait for a round get it, even if earlier rounds are still open.
+// Returns when to start a heartbeat round for the waiting reads, even if earlier rounds are still
+// unconfirmed.
 Time Raft::ReadRoundDeadline() const {
   const auto& leader = std::get<Leader>(role_);
   const bool awaited = !leader.reads.empty() && leader.reads.back().round > leader.rounds.last();
@@ -64,26 +65,29 @@ std::optional<FollowerState> Raft::follower_state() const {
   return FollowerState{term(), leader_boot_id_, log_.last(), log_.HashAt(log_.last_index())};
 }
 
-// Returns whether `state` proves that no later leader existed when it was sent, and that this
-// node's commit index covers what was acknowledged by then. A later leader needs the vote of this
-// node or of the sender, and neither had given it.
+// Returns whether a follower's `state` confirms a read without a heartbeat round. That requires
+// this node and the sender to form a majority. A newer leader would need a vote from one of the
+// two, so no newer leader existed when `state` was sent. The commit index must also cover all
+// writes acknowledged by then.
 bool Raft::ConfirmsLeadership(const Member& sender, const FollowerState& state) const {
   if (state.term != term()) return false;
   if (state.leader_boot_id != identity_.boot_id) return false;
   if (!term_has_begun()) return false;
   if (log_.configuration_index() > commit_index_) return false;
   if (!voter_set().Won({self(), sender})) return false;
-  // A sender whose disk was rolled back may have forgotten such a vote.
+  // A sender whose disk was rolled back may have forgotten a vote for a later leader.
   const Progress* const peer = CountedPeer(sender);
   if (peer == nullptr) return false;
   return state.last.index >= peer->acknowledged().index && log_.Holds(state.last, state.last_hash);
 }
 
-// The question may have been delayed for any time, so it counts for nothing but itself.
+// Starts a read for `peer`, and confirms it at once if `state` proves the leadership. `state` may
+// be arbitrarily old, so it confirms no other read.
 uint64_t Raft::StartReadFor(Time now, const NodeId& peer, const FollowerState& state) {
   TM_ASSERT(leads());
   if (!ConfirmsLeadership(MemberFor(peer), state)) return StartRead(now);
-  // While writes are in flight, the peer would otherwise learn of the commit only with the next.
+  // Send the peer the commit index now. Otherwise, during ongoing writes, the peer's read would
+  // wait for the next entry to bring that index.
   FindPeer(peer)->SetNoticeDue();
   ready_.confirmed_reads.push_back({next_read_id_, commit_index_});
   return next_read_id_++;
@@ -92,12 +96,13 @@ uint64_t Raft::StartReadFor(Time now, const NodeId& peer, const FollowerState& s
 uint64_t Raft::StartRead(Time now) {
   TM_ASSERT(leads());
   auto& leader = std::get<Leader>(role_);
-  // All entries that earlier leaders have committed are before this term's first entry. So its
-  // index covers them, even while the commit index does not (dissertation §6.4, step 1).
+  // The read index is at least the index of this term's first entry. That index covers all entries
+  // that earlier leaders have committed, even while the commit index does not (dissertation §6.4,
+  // step 1).
   const Index read_index = std::max(commit_index_, leader.no_op_index);
   const uint64_t confirmed = ConfirmedRound();
-  // A round that began before the read arrived proves nothing for it. If a round has not been
-  // answered yet, the read waits for the next one, together with all reads that arrive meanwhile.
+  // A round that began before the read arrived cannot confirm it. If a round is still unconfirmed,
+  // the read waits for the next one, together with all reads that arrive meanwhile.
   const uint64_t round = leader.rounds.last() + 1;
   if (confirmed == leader.rounds.last()) BeginReadRound(now);
   leader.reads.push_back({next_read_id_, read_index, round});

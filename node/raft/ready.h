@@ -30,8 +30,8 @@ struct Ready {
   Ready& operator=(Ready&&) noexcept;
   ~Ready();
 
-  // Must be on disk before `send_durable` is sent. In order: a new incarnation, the hard state,
-  // then entries and log bases.
+  // Records that must be on disk before `send_durable` is sent. In order: a new incarnation, the
+  // hard state, then entries and log bases.
   std::vector<std::variant<HardState, EntryRef, LogBase, NewIncarnation>> records;
   std::vector<Message> send_now;
   std::vector<Message> send_durable;
@@ -41,9 +41,9 @@ struct Ready {
   // caller answers each piece with PieceWritten, and the last piece also with SnapshotInstalled or
   // SnapshotRefused.
   std::vector<SnapshotPiece> snapshot_pieces;
-  // Each is answered by SnapshotBytes.
+  // Reads from snapshot files. The caller answers each with SnapshotBytes.
   std::vector<SnapshotRead> snapshot_reads;
-  // Each is answered by EntriesRead.
+  // Reads from the log on disk. The caller answers each with EntriesRead.
   std::vector<LogRead> log_reads;
   // The snapshots that are being sent, set only when the list changes. Their files must be kept,
   // even if there are newer snapshots.
@@ -51,7 +51,7 @@ struct Ready {
   // Set if a leader's log conflicts with an entry that this node has committed. The logs differ
   // at or before this index. Only the first conflict is reported.
   std::optional<Index> contradicted;
-  std::vector<Event> events;  // for the operator
+  std::vector<Event> events;  // events to report to the operator
 
   bool empty() const;
 };

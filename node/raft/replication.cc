@@ -1,4 +1,4 @@
-// The follower: appends the leader's entries (§5.3).
+// The follower's code for appending the leader's entries (§5.3).
 #include <algorithm>
 #include <cstddef>
 #include <optional>
@@ -11,16 +11,16 @@
 
 namespace tidemark::raft {
 
-// Handles what all messages of a leader have in common. Their term must not be older than this
-// node's. Returns false if the sender cannot be the leader.
+// Does what is common to all messages from a leader: adopts its term and follows it. `term` must
+// not be older than this node's. Returns false if the sender cannot be the leader.
 bool Raft::AcceptLeader(Time now, const Header& header, Term term) {
   if (term > hard_state_.term) AdoptTerm(now, term);
   if (leads()) {
     Report(RefusedSecondLeader{header.from.id, term});
     return false;
   }
-  // The leader has already won, so a vote for it has no effect now. But it is written with the
-  // term: a disk that forgets the vote forgets the term, too.
+  // Record a vote for the leader, although it has already won, so that this node votes for no other
+  // in this term. Vote and term are stored together, so a disk cannot lose just the vote.
   if (hard_state_.voted_for.id.empty()) SetHardState({hard_state_.term, header.from});
   FollowLeader(now, header.from.id);
   return true;
@@ -49,15 +49,15 @@ void Raft::HandleAppendEntries(Time now, const Header& header, AppendEntries& ap
   // "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)."
   CommitUpTo(std::min(append.commit_index, *match));
   if (!was_up_to_date_) {
-    // A leader knows what is committed only once an entry of its own term is (§8).
+    // A leader's commit index is complete only once an entry of its own term is committed (§8).
     const bool leader_knows = log_.Matches({append.term, commit_index_});
     was_up_to_date_ = leader_knows && commit_index_ >= append.commit_index && !IsRemovalCommitted();
   }
   Reply(header, AppendReply{hard_state_.term, EchoOf(append), Appended{*match}});
 }
 
-// If this node has an entry with the same index, term and hash, its log is equal to the leader's up
-// to there (Log Matching). If not, the entry may still be on its way.
+// Commits up to the entry that the notice names, if this node has an entry with the same index,
+// term and hash (Log Matching). Otherwise commits nothing: the entry may still be in flight.
 void Raft::HandleCommitNotice(Time now, const Header& header, const CommitNotice& notice) {
   if (notice.term < hard_state_.term) {
     Reply(header, NewerTerm{hard_state_.term});
@@ -75,17 +75,17 @@ void Raft::HandleCommitNotice(Time now, const Header& header, const CommitNotice
 
 Conflict Raft::ConflictAt(LogPosition prev) const {
   if (prev.index > log_.last_index()) return {prev.index, Term(), log_.last_index().Next()};
-  // There is no entry at index 0, so the peer is wrong about its term.
+  // There is no entry at index 0, so the leader's `prev` term is wrong.
   if (!prev.index) return {prev.index, Term(), Index(1)};
   TM_ASSERT(prev.index >= log_.base().index);
-  // If the term has happened twice, this log has none of the leader's entries of it.
+  // If the term matches but the history hash does not, two leaders have used the same term number.
+  // Report no term then, because this log has none of the current leader's entries of that term.
   const Term term = log_.Matches(prev) ? Term() : log_.TermAt(prev.index);
   return {prev.index, term, log_.FirstOfTermAt(prev.index)};
 }
 
-// The log up to the base is committed, so the leader has the same (Leader Completeness). If a
-// message begins before the base, only the entries after the base matter, and the hash of the
-// others.
+// Removes the entries up to the log's base from `append`, and advances its `prev` and `prev_hash`.
+// Those entries are committed, so the leader has the same (Leader Completeness).
 void Raft::SkipCompacted(AppendEntries* append) const {
   const Index base = log_.base().index;
   if (append->prev.index >= base || append->entries.empty()) return;
@@ -100,10 +100,11 @@ void Raft::SkipCompacted(AppendEntries* append) const {
 }
 
 // "If an existing entry conflicts with a new one (same index but different terms), delete the
-// existing entry and all that follow it. Append any new entries not already in the log." Entries
-// are deleted only then, because a late message must not delete what came after it. Returns up to
-// where the log equals the leader's. This is before the end of the message if the disk has no room
-// for all entries. Returns nullopt if an entry was refused.
+// existing entry and all that follow it. Append any new entries not already in the log." Deleting
+// only on a conflict keeps a late message from removing newer entries.
+//
+// Returns the last index known to match the leader's log, or nullopt if an entry was refused. With
+// a full disk, only some entries may be appended.
 std::optional<Index> Raft::AppendNewEntries(const Header& header, AppendEntries& append) {
   LogPosition at = append.prev;
   HistoryHash hash = append.prev_hash;
@@ -119,7 +120,8 @@ std::optional<Index> Raft::AppendNewEntries(const Header& header, AppendEntries&
   return at.index;
 }
 
-// An entry cannot differ from this node's if that is committed or has the same term and hash
+// Returns whether `entry` must be refused because it differs from this node's entry at that index.
+// A difference is an error if this node's entry is committed, or has the same term and history hash
 // (figure 3, Log Matching).
 bool Raft::RefusesEntry(const Header& header, const Entry& entry, HistoryHash hash) {
   const LogPosition& at = entry.at;
@@ -137,24 +139,28 @@ bool Raft::RefusesEntry(const Header& header, const Entry& entry, HistoryHash ha
   return true;
 }
 
-// Every leader has what is committed here (figure 3, Leader Completeness).
+// Returns whether a leader's entry conflicts with this node's committed log, which every leader
+// must have (figure 3, Leader Completeness).
 bool Raft::ContradictsCommitted(const LogPosition& theirs, HistoryHash hash) const {
   if (!theirs.index) return false;
   if (theirs.index > commit_index_) {
-    // All entries of a term have the same hash.
+    // All entries of one term have the same history hash, so a later entry of the last committed
+    // term can be compared too.
     return theirs.term == log_.TermAt(commit_index_) && Differ(hash, log_.HashAt(commit_index_));
   }
   return Differ(hash, log_.HashAt(theirs.index)) ||
          (theirs.index >= log_.base().index && !log_.Matches(theirs));
 }
 
-// Returns whether a log that ends at `last` is known to have other entries than are committed here.
+// Returns whether another node's log, which ends at `last`, is known to differ from this node's
+// committed entries.
 bool Raft::DiffersInCommitted(Index last, const RecentTerms& theirs) const {
   const Index common = std::min(last, commit_index_);
   return Differ(HashIn(theirs.terms, common), log_.HashAt(common));
 }
 
-// It is not known which of the two is right. This node's state may be one that no cluster ever had.
+// Reports, once, that a leader contradicts this node's committed log. It is unknown which of the
+// two is right, and this node's state may be one that no cluster ever had.
 void Raft::HandleContradiction(const NodeId& leader, Index index) {
   if (std::exchange(contradicted_, true)) return;
   ready_.contradicted = std::min(index, commit_index_);
@@ -166,8 +172,8 @@ void Raft::HandleRollback(Time now, const Header& header, const Rollback& rollba
     Reply(header, NewerTerm{hard_state_.term});
     return;
   }
-  // The message must be about this incarnation, which has acknowledged something in that term. The
-  // log need not name it: that was rolled back too.
+  // Ignore a Rollback message that names no entry or is for another incarnation. Membership is not
+  // checked, because a rolled-back log may not list this node.
   if (header.to != self() || !rollback.lost.index) return;
   if (!AcceptLeader(now, header, rollback.term)) return;
   const LogPosition& lost = rollback.lost;
@@ -179,7 +185,8 @@ void Raft::HandleRollback(Time now, const Header& header, const Rollback& rollba
   MarkRolledBack(now, rollback.lost);
 }
 
-// The right disk is back: it has everything that this node acknowledged to this leader.
+// Tells the leader that this node has the entry that the leader considers lost in a disk rollback.
+// This happens when the up-to-date disk is put back.
 void Raft::RefuteRollback(const Header& header, const Rollback& rollback) {
   if (std::exchange(refuted_term_, rollback.term) != rollback.term) {
     Report(RollbackRefuted{header.from.id, rollback.lost});

@@ -20,10 +20,10 @@ namespace tidemark::raft {
 
 struct Follower {
   NodeId leader;  // empty if it is not known
-  // Until this time the node refuses to vote, because it has heard from a leader recently
-  // (dissertation §4.2.3).
+  // Until this time the node refuses to vote, except in a leadership transfer, because it has heard
+  // from a leader recently (dissertation §4.2.3).
   Time sticky_until;
-  // When to start an election; Never if the node may not stand.
+  // When the election timeout expires; Never if the timer is not running.
   Time election_deadline = Time::Never();
 };
 
@@ -31,17 +31,17 @@ struct Candidate {
   Ballot ballot = Ballot::kPreVote;
   // When to try again; Never during a bootstrap, which is repeated only on request.
   Time deadline = Time::Never();
-  // The step that writes the candidate's own vote. Like any other, it counts once it is on disk.
+  // The step that writes the candidate's own vote, which counts only once it is on disk.
   uint64_t own_vote_sequence = 0;
   std::vector<Member> votes;
 };
 
-// The last election in which a node has voted for itself. It outlives the candidacy, because votes
-// that come too late say how long an election takes.
+// The last election in which this node voted for itself. It is kept after the candidacy ends,
+// because late votes show how long an election takes.
 struct OwnElection {
   Term term;
   Time began;
-  Time asked = Time::Never();  // when its own vote was on disk, so that the requests left
+  Time asked = Time::Never();  // when the own vote was on disk, and the requests were sent
 };
 
 // A linearizable read that waits for the proof that this node still led when the read arrived.
@@ -54,12 +54,12 @@ struct PendingRead {
 // The leader hands its leadership over (dissertation §3.10).
 struct LeadershipTransfer {
   Member to;
-  Time deadline;       // then the leader proposes again
+  Time deadline;       // when the leader gives up and accepts writes again
   bool asked = false;  // `to` had the whole log, and was sent TimeoutNow
 };
 
-// A leader whose disk is full remains the leader for this long before it hands over, and before it
-// tries again. All disks may be full.
+// A leader with a full disk waits this long after its election, and between attempts, before it
+// transfers the leadership, because all disks may be full.
 inline constexpr Duration kBetweenFullDisks = Duration::Millis(10'000);
 // A leader waits this long before it asks a node again that has failed to take over, because writes
 // pause during each attempt.
@@ -69,23 +69,27 @@ struct Leader {
   Index no_op_index;  // this term's first entry
   Rounds rounds;
   Time heartbeat_deadline;
-  Duration timeout;  // the longest timeout for silence, as of the last deadline
-  // What QuorumDeadline has returned; absent if anything has changed since then that it depends on.
+  Duration timeout;  // the CheckQuorum timeout, updated at each deadline
+  // The cached result of QuorumDeadline; absent if it must be recomputed.
   std::optional<Time> quorum_deadline;
   std::vector<Progress> peers;    // sorted by id, without this node
   std::deque<PendingRead> reads;  // ids, rounds and read indexes are in ascending order
   DiskWatch own_disk;
-  // Voters whose names other incarnations have taken in this term. They may come back.
+  // The progress of voters whose name was taken in this term by a node with other data. It is saved
+  // in case the original node comes back.
   std::map<Member, FormerPeer> former;
-  std::optional<LeadershipTransfer> transfer;  // while one is under way
-  Member did_not_take_over;                    // to which the last transfer failed
-  Time may_ask_again_at;                       // the same node
-  Time may_leave_full_disk_at;                 // see LeaveFullDisk
-  // What the state machine says; absent until this term's first entry is applied.
+  std::optional<LeadershipTransfer> transfer;  // set while a transfer is in progress
+  Member did_not_take_over;                    // the target of the last failed transfer
+  Time may_ask_again_at;                       // when that target may be asked again
+  Time may_leave_full_disk_at;                 // the earliest transfer because of a full disk
+  // The desired membership, from the state machine; absent until this term's first entry is
+  // applied.
   std::optional<Membership> wanted;
-  std::deque<Index> last_at_heartbeats;  // the last index at each heartbeat of an election timeout
-  std::map<NodeId, Time> readmitted;     // when each name was last given to another incarnation
-  Time may_overlap_at;  // from then on, a round for reads need not wait for the one before it
+  std::deque<Index> last_at_heartbeats;  // the log's last index at each recent heartbeat
+  // When each name was last given to a node that came back with new data.
+  std::map<NodeId, Time> readmitted;
+  // When the next heartbeat round for reads may start even if earlier rounds are unconfirmed.
+  Time may_overlap_at;
   bool took_over = false;
 };
 

@@ -1,4 +1,4 @@
-// How much room the disk has for entries, as far as the disk has said.
+// Tracks how much disk space is left for log entries, based on the disk's last report.
 #ifndef TIDEMARK_NODE_RAFT_ROOM_H_
 #define TIDEMARK_NODE_RAFT_ROOM_H_
 
@@ -7,29 +7,31 @@
 
 namespace tidemark::raft {
 
-// The room that commands leave free, so that a node whose disk is full can still store the first
-// entries of some ten terms. The smallest segment holds this beside the largest entry.
+// The disk space that commands must leave free, so that a node with a full disk can still store the
+// first entries of about ten terms. The smallest log segment holds this in addition to the largest
+// entry.
 inline constexpr uint64_t kReservedRoom = uint64_t{4} << 10;
 
-// Until Set is called there is always room.
+// Until Set is called, space is unlimited.
 class Room {
  public:
-  // After the records of step `sequence` there is room for `bytes` bytes, and if the disk is `full`
-  // no more is being made. Has no effect if it comes after the same information about a later step.
+  // Records that `bytes` bytes are free after the records of step `sequence`. `full` means that the
+  // disk is full, so the log cannot grow beyond those bytes. The call is ignored if a later step
+  // was already reported.
   void Set(uint64_t sequence, uint64_t bytes, bool full);
-  // Returns whether `bytes` bytes more fit, after everything that was appended since that step.
+  // Returns whether `bytes` more bytes fit, counting all that was appended since the last report.
   bool Has(uint64_t bytes) const { return !known_ || used_ + bytes <= bytes_; }
 
   bool full() const { return full_; }
 
-  // An entry is appended in the current step. EndStep gives the number of that step.
+  // Use() records `bytes` appended in the current step. EndStep() gives that step its number.
   void Use(uint64_t bytes);
   void EndStep(uint64_t sequence);
-  // Set will not be called for a step before `sequence` any more.
+  // Step `sequence` is on disk, so Set will not be called for an earlier step.
   void Persisted(uint64_t sequence);
 
  private:
-  friend struct StateView;  // raft.h
+  friend struct StateView;  // lets verification tools copy and compare nodes
 
   struct Step {
     uint64_t sequence = 0;
@@ -42,9 +44,9 @@ class Room {
   bool full_ = false;
   uint64_t sequence_ = 0;
   uint64_t bytes_ = 0;
-  uint64_t in_flight_ = 0;   // in the current step
-  uint64_t used_ = 0;        // in steps_ and in the current step
-  std::vector<Step> steps_;  // only a few
+  uint64_t in_flight_ = 0;   // bytes appended in the current step
+  uint64_t used_ = 0;        // bytes appended in steps_ and in the current step
+  std::vector<Step> steps_;  // the few steps since the last report
 };
 
 }  // namespace tidemark::raft

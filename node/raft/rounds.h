@@ -1,4 +1,4 @@
-// Counts the rounds of one leadership, and knows when each began (dissertation §6.4).
+// Counts a leader's heartbeat rounds in one term, and records when each began (dissertation §6.4).
 #ifndef TIDEMARK_NODE_RAFT_ROUNDS_H_
 #define TIDEMARK_NODE_RAFT_ROUNDS_H_
 
@@ -12,8 +12,8 @@ namespace tidemark::raft {
 
 class Rounds {
  public:
-  // Remembers the beginning of a round for `keep`. Rounds that begin within `grain` of each other
-  // share one time, that of the first. So memory is limited, however many reads begin rounds.
+  // A round's start time is kept for the duration `keep`. Rounds that begin within `grain` of each
+  // other share the first one's time, which bounds memory however many reads start rounds.
   Rounds(Duration keep, Duration grain) : keep_(keep), grain_(grain) {}
 
   // The last round that has begun; zero if there is none.
@@ -24,9 +24,9 @@ class Rounds {
   std::optional<Time> BegunAt(uint64_t round) const;
 
  private:
-  friend struct StateView;  // raft.h
+  friend struct StateView;  // lets verification tools copy and compare nodes
 
-  // Applies to all rounds from `first` up to the next element's.
+  // The start time of all rounds from `first` up to the next element's `first`.
   struct Begun {
     uint64_t first = 0;
     Time at;

@@ -1,4 +1,4 @@
-// The rules of Raft that are not the same in all releases.
+// Switches for Raft behavior that differs between releases.
 #ifndef TIDEMARK_NODE_RAFT_RULES_H_
 #define TIDEMARK_NODE_RAFT_RULES_H_
 
@@ -13,17 +13,18 @@ struct Rules {
 
   // A slow network or disk lengthens the election timeouts (timeouts.h).
   const bool adapts_timeouts;
-  // A leader pings the peers that are late with their acknowledgements.
+  // A leader pings peers whose acknowledgements are late or may be delayed (pings.cc).
   const bool pings_late_peers;
   // The node that bootstraps a cluster measures how long the votes take, for its timeouts. This
   // needs Options::silent_until_contacted, which is for nodes that are all started at once.
   const bool times_bootstrap_votes;
   // Clients' commands must leave kReservedRoom bytes free on the disk.
   const bool reserves_disk_space;
-  // A leader with a full disk transfers its leadership only if enough other nodes to form a
-  // majority have its whole log.
+  // A leader with a full disk transfers its leadership only if the other nodes that have its whole
+  // log are a majority.
   const bool full_disk_transfer_needs_majority;
-  // A leader keeps its log for a peer that is loading a snapshot.
+  // If the log can be read back from disk, a leader keeps it for up to ten minutes for a peer that
+  // is loading a snapshot.
   const bool keeps_log_for_loading_peer;
   // A leader detects a lost piece of a snapshot from the answer to any probe, and not only from the
   // answer to the latest probe.

@@ -1,4 +1,4 @@
-// The leader: sends its peers entries, commit notices and snapshots (§5.3, §7).
+// The leader's code for sending entries, commit notices and snapshots to its peers (§5.3, §7).
 #include <algorithm>
 #include <utility>
 #include <variant>
@@ -9,8 +9,9 @@
 namespace tidemark::raft {
 namespace {
 
-// A probe that is not answered is repeated with each heartbeat. With more bytes than this the
-// copies could fill a slow link, so it is repeated without its entries.
+// An unanswered probe (an AppendEntries that seeks the peer's match index) is repeated with each
+// heartbeat. Above this many bytes it is repeated without its entries, because the copies could
+// fill a slow link.
 constexpr uint64_t kLongProbe = uint64_t{4} << 10;
 
 }  // namespace
@@ -36,7 +37,8 @@ bool Raft::IsAskedToCatchUp(const Progress& peer) const {
 
 void Raft::SendAppends() {
   auto& leader = std::get<Leader>(role_);
-  // If there are uncommitted entries, one notice is enough when they are committed too.
+  // Send commit notices unprompted only when the whole log is committed. One notice then covers all
+  // the entries.
   const bool idle = commit_index_ == log_.last_index();
   for (Progress& peer : leader.peers) {
     SendAppendsTo(&peer, peer.round_due() || IsAskedToCatchUp(peer));
@@ -95,12 +97,12 @@ void Raft::SendAppend(Progress* peer, bool with_entries) {
     bytes = with_entry;
   }
   peer->Sent(append.entries.size(), bytes, commit_index_, options_.any_probe_counts);
-  // This may be sent before the entries are on the leader's own disk, because the leader counts
-  // itself only after that (dissertation §10.2.1).
+  // Entries may be sent before they are on the leader's own disk, because the leader counts itself
+  // towards a majority only after that (dissertation §10.2.1).
   Send(peer->peer(), std::move(body), &ready_.send_now);
 }
 
-// Does nothing if a message with entries has already told the peer.
+// Sends the commit index, unless an earlier message has already carried it to the peer.
 void Raft::SendCommitNotice(Progress* peer) {
   const Index committed = std::min(commit_index_, peer->next_index().Prev());
   if (!peer->replicating() || peer->sent_commit() >= committed) return;
@@ -110,9 +112,9 @@ void Raft::SendCommitNotice(Progress* peer) {
        &ready_.send_now);
 }
 
-// For a peer that is sent a snapshot. It is asked whether it still has what it has acknowledged. If
-// that is nothing, it is asked for the snapshot's last entry, or for the base while it waits for a
-// snapshot. Until it has that, it answers with a conflict, which proves the round all the same.
+// Sends a heartbeat to a peer that needs a snapshot. Even a rejection shows that the peer follows
+// this leader. `prev` is the peer's last acknowledged entry, if any, so that a disk rollback is
+// detected.
 void Raft::SendHeartbeat(const Progress& peer) {
   const LogPosition needed =
       peer.awaits_snapshot() ? log_.base() : peer.transfer()->snapshot().last_included;
@@ -130,8 +132,8 @@ void Raft::SendHeartbeat(const Progress& peer) {
 }
 
 void Raft::SendSnapshot(Progress* peer, bool must_send) {
-  // A transfer continues even if there is a newer snapshot. But if the peer already has all of it,
-  // the log has been truncated beyond it meanwhile.
+  // Start a snapshot transfer if none is running, or if the peer has the whole snapshot and still
+  // needs compacted entries. A newer snapshot does not interrupt a running transfer.
   const SnapshotTransfer* in_flight = peer->transfer();
   if (in_flight == nullptr || in_flight->snapshot().last_included.index <= peer->match_index()) {
     BeginTransferTo(peer);
@@ -147,15 +149,16 @@ void Raft::SendSnapshot(Progress* peer, bool must_send) {
   }
 }
 
-// The log does not continue the snapshot any more, and its receiver is away. When it is back, it
-// would get the whole file only to need another one.
+// Returns whether to give up a snapshot transfer: the peer is unresponsive, and the entries after
+// that snapshot are gone. The peer would need a second snapshot anyway.
 bool Raft::IsTransferObsolete(const Progress& peer) const {
   return retention_.resident_bytes > 0 && !Answers(peer) &&
          peer.transfer()->snapshot().last_included.index < SendableBase();
 }
 
-// Where entries leave memory all the time, those after the snapshot are kept from this moment on,
-// not only from the peer's first answer. That is not done for a peer that is away.
+// Starts sending the snapshot to `peer`, or makes the peer wait if the snapshot is too old. If
+// entries may leave memory early (Retention::resident_bytes), only a responsive peer gets the
+// snapshot, and the entries after it are kept for that peer.
 void Raft::BeginTransferTo(Progress* peer) {
   const bool releases = retention_.resident_bytes > 0;
   if (snapshot_index() < SendableBase()) return peer->AwaitSnapshot();

@@ -14,21 +14,21 @@ namespace tidemark::raft {
 // `bytes` and `checksum` are zero until the file is written.
 struct Snapshot {
   LogPosition last_included;    // the last entry that has been applied to the state
-  Configuration configuration;  // the latest one up to this entry
+  Configuration configuration;  // the latest configuration up to `last_included`
   uint64_t bytes = 0;           // the size of the file
-  uint64_t checksum = 0;        // of the whole file
+  uint64_t checksum = 0;        // the checksum of the whole file
   bool operator==(const Snapshot&) const = default;
 };
 
 // A request to read a part of a snapshot from this node's disk.
 struct SnapshotRead {
   Snapshot snapshot;
-  uint64_t offset = 0;  // in the file
+  uint64_t offset = 0;  // the offset in the file
   uint64_t bytes = 0;
   bool operator==(const SnapshotRead&) const = default;
 };
 
-// A part of the file. The file is complete with the piece that ends at snapshot.bytes.
+// A part of a snapshot's file. The file is complete with the piece that ends at snapshot.bytes.
 struct SnapshotPiece {
   Snapshot snapshot;
   uint64_t offset = 0;
@@ -37,8 +37,8 @@ struct SnapshotPiece {
   bool operator==(const SnapshotPiece&) const = default;
 };
 
-// A record that deletes the log, which continues after `position`. A snapshot that is on disk
-// replaces the log up to there. `cluster`: to which the snapshot belongs.
+// A record that deletes the log, which then continues after `position`. A snapshot on disk replaces
+// the log up to there. `cluster` is the snapshot's cluster id.
 struct LogBase {
   LogPosition position;
   ClusterId cluster;

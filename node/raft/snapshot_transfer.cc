@@ -13,7 +13,8 @@ bool SnapshotTransfer::Concerns(const InstallReply& reply) const {
 
 uint64_t SnapshotTransfer::Probe() {
   probe_due_ = false;
-  // What is being read will be sent after this message.
+  // Pieces that are still being read from disk will be sent after this probe, so they do not count
+  // as sent.
   const uint64_t sent = reads_.empty() ? next_ : *std::min_element(reads_.begin(), reads_.end());
   ++last_probe_;
   if (probed_.empty() || sent > probed_.back().second) probed_.emplace_back(last_probe_, sent);
@@ -23,8 +24,8 @@ uint64_t SnapshotTransfer::Probe() {
 void SnapshotTransfer::Answered(const InstallReply& reply) {
   TM_ASSERT(Concerns(reply));
   if (reply.offset > snapshot_.bytes || reply.written > reply.offset) return;
-  // Only what was sent before a probe that has arrived can be lost, and only once per probe: what
-  // was sent after it may still be on its way.
+  // Detect lost pieces: the peer has answered a probe, but lacks bytes that were sent before that
+  // probe. Each probe detects a loss at most once.
   const auto has_arrived = [&](const auto& probe) { return probe.first <= reply.echo.probe; };
   while (probed_.size() > 1 && has_arrived(probed_[1])) probed_.erase(probed_.begin());
   const uint64_t expected = !probed_.empty() && has_arrived(probed_[0]) ? probed_[0].second : 0;

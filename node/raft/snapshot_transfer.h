@@ -1,5 +1,6 @@
 // The leader's side of sending a snapshot to one peer: what to read, what to send and what was lost
-// (§7). The peer says how much it has, so a new leader with the same file can continue.
+// (§7). The peer reports how much it has, so a new leader with the same file can resume the
+// transfer.
 #ifndef TIDEMARK_NODE_RAFT_SNAPSHOT_TRANSFER_H_
 #define TIDEMARK_NODE_RAFT_SNAPSHOT_TRANSFER_H_
 
@@ -19,42 +20,41 @@ class SnapshotTransfer {
 
   const Snapshot& snapshot() const { return snapshot_; }
   bool Concerns(const InstallReply& reply) const;
-  // The peer has everything before this offset in its file.
+  // Returns the offset up to which the peer has written the file.
   uint64_t written() const { return written_; }
 
-  // A probe is a message without bytes, which the peer answers with the position that it has
-  // reached. One is due at the beginning and with each heartbeat. Rounds that are begun for reads
-  // need none.
+  // A probe is a message without bytes, which the peer answers with the offset that it has reached.
+  // One is due at the start and with each heartbeat, but not with the extra rounds for reads.
   void AskForProbe() { probe_due_ = true; }
   bool probe_due() const { return probe_due_; }
-  // The peer is sent a probe, and this is its number. Probes have numbers of their own, because
-  // heartbeats reach the peer on another connection and may overtake the pieces.
+  // Records that a probe is being sent, and returns its number. Probes are numbered separately from
+  // heartbeats, which use another connection and may overtake the pieces.
   uint64_t Probe();
   uint64_t last_probe() const { return last_probe_; }
-  // Requires Concerns(reply).
+  // Handles the peer's reply. Requires Concerns(reply).
   void Answered(const InstallReply& reply);
 
-  // Returns what to read next; nullopt if the window is closed. At most `window` pieces of
-  // `piece_bytes` may be on their way from this disk to the peer's file. After a loss it is one
-  // piece until the peer has written one, because its disk may be full.
+  // Returns the next piece to read from disk, or nullopt. At most `window` pieces may be sent but
+  // not yet written by the peer. After a lost piece, the limit is one until the peer writes again,
+  // because its disk may be full.
   std::optional<SnapshotRead> NextRead(uint64_t piece_bytes, uint64_t window);
-  // The disk has answered a read. Returns whether the piece is to be sent; false if nobody waits
-  // for it any more.
+  // The disk has completed a read. Returns whether to send the piece; false if it is no longer
+  // needed.
   bool FinishRead(const SnapshotPiece& piece);
-  // The number of bytes in all pieces that were to be sent.
+  // Returns the total size of the pieces sent so far, including repeated ones.
   uint64_t sent_bytes() const { return sent_bytes_; }
-  // The file could not be read. The transfer starts again with the next probe.
+  // Restarts the transfer at the next probe, because the file could not be read.
   void StartOver();
 
  private:
-  friend struct StateView;  // raft.h
+  friend struct StateView;  // lets verification tools copy and compare nodes
 
   void ContinueFrom(uint64_t offset);
 
   Snapshot snapshot_;
   bool probe_due_ = true;
-  bool position_known_ = false;  // the peer has said what it has
-  bool one_at_a_time_ = false;   // pieces were lost
+  bool position_known_ = false;  // the peer has reported its offset
+  bool one_at_a_time_ = false;   // pieces were lost, so the window is one piece
   uint64_t next_ = 0;            // the offset of the next read
   uint64_t written_ = 0;
   std::vector<uint64_t> reads_;  // the offsets of unanswered reads

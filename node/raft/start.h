@@ -16,7 +16,7 @@ struct Restored {
   HardState hard_state;
   // The state machine has applied the log up to this snapshot or up to `base`, whichever is later.
   std::optional<Snapshot> snapshot;
-  LogPosition base;  // committed
+  LogPosition base;  // the committed position after which `log` begins
   // The entries after `base`. If there is a snapshot, the log reaches at least the snapshot's last
   // included index.
   std::vector<EntryRef> log;
@@ -25,7 +25,8 @@ struct Restored {
   // Hashes of the log's history, taken from the state machine. They also cover the entries that a
   // snapshot has replaced.
   TermHashes hashes;
-  std::optional<Configuration> configuration;  // at the base, if that is beyond the snapshot
+  // The configuration at `base`, if `base` is past the snapshot.
+  std::optional<Configuration> configuration;
 };
 
 struct Identity {

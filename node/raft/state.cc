@@ -1,4 +1,4 @@
-// What a node says about its state.
+// The accessors for a Raft node's state.
 #include <algorithm>
 #include <set>
 #include <variant>
@@ -12,7 +12,8 @@
 namespace tidemark::raft {
 namespace {
 
-// Returns whether `member` takes the place of another incarnation in this configuration.
+// Returns whether `configuration` is a joint one in which `member` replaces a node with the same
+// name but other data (another incarnation).
 bool Readmits(const Configuration* configuration, const Member& member) {
   if (configuration == nullptr || !configuration->former) return false;
   const std::vector<ConfiguredMember>& former = configuration->former->members;
@@ -32,12 +33,13 @@ const NodeId& Raft::leader() const {
 
 ClusterId Raft::cluster() const {
   const Configuration* configuration = log_.configuration();
-  // As it almost always is. Each message asks, so the members are not looked at for nothing.
+  // Fast path for the usual case. Every message calls this function, so avoid searching the
+  // members.
   if (configuration == nullptr || configuration->cluster == adopted_cluster_) {
     return adopted_cluster_;
   }
-  // After a new cluster was forced on one survivor, its log begins with entries of the old cluster.
-  // A node that joins receives these first, and is no member of the old cluster.
+  // After --force-new-cluster, the log begins with entries of the old cluster. A joining node
+  // receives those first, but must not adopt the old cluster's id.
   const bool joins = adopted_cluster_ && unlisted();
   return joins ? adopted_cluster_ : configuration->cluster;
 }
@@ -47,7 +49,8 @@ bool Raft::unlisted() const {
   return configuration != nullptr && !configuration->Names(self());
 }
 
-// On a network, an empty node that has heard nobody may as well be cut off from its cluster.
+// Returns whether this node counts as a member. A networked node without a log does not, because it
+// may be cut off from an existing cluster.
 bool Raft::IsCounted() const {
   const Configuration* configuration = log_.configuration();
   if (configuration == nullptr) {
@@ -64,7 +67,8 @@ bool Raft::HasVote() const {
          !std::binary_search(options_.learners.begin(), options_.learners.end(), self().id);
 }
 
-// A follower knows this only from an open connection. What it has heard otherwise may be old.
+// Returns whether a node with other data runs under the name of `member`. A follower judges only by
+// open connections, because its other information may be outdated.
 bool Raft::HasResetIncarnation(const Member& member) const {
   Member running = self();
   if (member.id != self().id) {
@@ -108,7 +112,7 @@ bool Raft::alone() const {
   const bool founds = options_.may_bootstrap && identity_.node_ids.size() == 1;
   const Configuration* configuration = log_.configuration();
   if (configuration == nullptr) return founds;
-  // There is at least one voter. This is asked for each request.
+  // Fast path for a single member, which must be a voter. Every request calls this function.
   const bool one = configuration->members.size() == 1 && !configuration->former;
   if (one) return configuration->members.front().node == self();
   return voter_set().Won(absl::MakeConstSpan(&self(), 1));

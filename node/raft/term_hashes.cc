@@ -22,8 +22,9 @@ HistoryHash WithTerm(HistoryHash hash, LogPosition first, Stamp stamp) {
   return HistoryHash(std::max<uint64_t>(HashFinish(state), 1));
 }
 
-// Only a faulty peer begins a term with a command. Such a term is left out, as it is by the state
-// machine, from which the hashes are computed again after a snapshot.
+// If `entry` begins a term, returns that term's stamp (random id); otherwise nullopt. A term that
+// begins with a command has no stamp; only a faulty peer causes that. The state machine also leaves
+// such a term out of its hashes.
 std::optional<Stamp> StampIfFirst(Term before, const Entry& entry) {
   using Found = std::optional<Stamp>;
   if (entry.at.term == before) return std::nullopt;
@@ -34,7 +35,7 @@ std::optional<Stamp> StampIfFirst(Term before, const Entry& entry) {
 }
 
 absl::Span<const TermHash> BegunBy(absl::Span<const TermHash> terms, Index index) {
-  if (terms.empty() || terms.back().first <= index) return terms;  // as a rule
+  if (terms.empty() || terms.back().first <= index) return terms;  // the usual case
   const auto later = std::partition_point(terms.begin(), terms.end(),
                                           [&](const TermHash& one) { return one.first <= index; });
   return terms.first(static_cast<size_t>(later - terms.begin()));

@@ -1,4 +1,4 @@
-// The HistoryHash of each entry of a log, also of those that a snapshot has replaced.
+// The HistoryHash of each entry of a log, including entries that a snapshot has replaced.
 #ifndef TIDEMARK_NODE_RAFT_TERM_HASHES_H_
 #define TIDEMARK_NODE_RAFT_TERM_HASHES_H_
 
@@ -9,38 +9,39 @@
 
 namespace tidemark::raft {
 
-// Returns the hash of `entry`, which follows one of term `before` with the hash `hash`. Unknown if
-// that one is.
+// Returns the history hash of `entry`, given the term `before` and the `hash` of the previous
+// entry. The result is unknown (zero) if `hash` is.
 HistoryHash HashAfter(HistoryHash hash, Term before, const Entry& entry);
 
 // Returns whether both hashes are known, and are not the same.
 inline bool Differ(HistoryHash one, HistoryHash other) { return one && other && one != other; }
 
-// Returns the hash at `index`; unknown if that is before the first of `terms`.
+// Returns the history hash at `index`, or zero (unknown) if `index` is before the first of `terms`.
 HistoryHash HashIn(absl::Span<const TermHash> terms, Index index);
 
 class TermHashes {
  public:
-  // A term begins with the entry at `first`, which is behind those of all terms so far.
+  // Records a term that begins with the entry at `first`, which must be after the starts of all
+  // earlier terms.
   void Begin(LogPosition first, Stamp stamp);
-  // `entry` follows the last one, which has term `before`.
+  // Records the next entry of the log. `before` is the term of the previous entry.
   void Append(Term before, const Entry& entry);
-  // Forgets the terms that begin after `last`. If none is left although `last` is an entry, its
-  // hash is unknown, and so are all later ones.
+  // Forgets the terms that begin after `last`. If that leaves a non-empty log without any term, its
+  // hashes become unknown.
   void KeepUpTo(Index last);
 
-  // The hash of the entry at `index`. All logs have the same one at index zero.
+  // Returns the history hash at `index`. All logs have the same hash at index zero.
   HistoryHash At(Index index) const;
-  // Its term; zero if that is not known.
+  // Returns the term of the entry at `index`; zero if it is not known.
   Term TermAt(Index index) const;
-  // The last terms up to the entry at `index`, kMaxRecentTerms at most.
+  // Returns the hashes of the last terms up to `index`, at most kMaxRecentTerms of them.
   RecentTerms RecentAt(Index index) const;
 
  private:
   HistoryHash Last() const;
 
   std::vector<TermHash> terms_;
-  std::vector<Term> numbers_;  // of terms_
+  std::vector<Term> numbers_;  // the term number of each element of terms_
 };
 
 }  // namespace tidemark::raft

@@ -11,7 +11,7 @@ namespace tidemark::raft {
 namespace {
 
 enum class Kind {
-  kOfLeader,     // only leaders send it
+  kOfLeader,     // a message that only leaders send
   kOfBootstrap,  // only nodes that take part in a bootstrap send it
   kRefusal,      // says that a message was refused
   kOther,
@@ -62,12 +62,13 @@ std::optional<RefusedTerm::Why> WarningAbout(const Header& header, const Body& b
   const Term term = TermOf(body);
   if (term > kHighestTerm) return RefusedTerm::Why::kTooHigh;
   const bool far = term > own && term.value() - own.value() > kFarthestJump;
-  // A node without a log has no term to compare with. It accepts what its cluster's leader says.
+  // A node without a log has no term to compare with, so it accepts any jump from a cluster's
+  // leader.
   const bool may_jump = !has_log && header.cluster && IsLeaders(body);
   return far && !may_jump ? std::optional(RefusedTerm::Why::kTooFar) : std::nullopt;
 }
 
-// Returns false if the message must be ignored.
+// Returns whether the message's term is acceptable. If not, the message must be ignored.
 bool Raft::BelievesTerm(const Header& header, const Body& body) {
   if (const auto doubt = WarningAbout(header, body, hard_state_.term, !log_.empty())) {
     RefuseTerm(header, TermOf(body), *doubt);
@@ -79,8 +80,8 @@ bool Raft::BelievesTerm(const Header& header, const Body& body) {
   return false;
 }
 
-// The sender names no cluster, so it has no log. Its term counts if its vote does: if it is a voter
-// of the configuration, or, before there is a configuration, in a bootstrap.
+// Returns whether a sender without a log (its header names no cluster) may raise this node's term.
+// It may if it is a voter in the configuration, or if the message belongs to a bootstrap.
 bool Raft::MayRaiseTerm(const Header& header, const Body& body) const {
   if (log_.configuration() == nullptr) return IsOfBootstrap(body);
   return voter_set().Has(header.from) || std::holds_alternative<RequestBootstrap>(body);
@@ -102,8 +103,9 @@ void Raft::HandleUnlisted(Time now, const Header& header, const Unlisted& unlist
   if (concerns_me && unlisted.term < hard_state_.term) BecomeNewIncarnation(now);
 }
 
-// Nothing is lost, since the log is empty and this incarnation's votes do not count. It has to be
-// another incarnation, because it may vote once more in terms in which this one has voted.
+// Resets this node's term to zero and gives it a new identity (incarnation). After the reset it may
+// vote again in the same terms, which is safe only under a new identity. Nothing is lost, because
+// the log is empty and the old identity's votes do not count.
 void Raft::BecomeNewIncarnation(Time now) {
   TM_ASSERT(log_.empty() && !leads());
   TM_ASSERT(!commit_index_);

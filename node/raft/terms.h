@@ -1,4 +1,4 @@
-// Which messages a node believes, judged by their terms (docs/internals/consensus.md, terms).
+// Rejects messages with implausible terms (docs/internals/consensus.md, terms).
 #ifndef TIDEMARK_NODE_RAFT_TERMS_H_
 #define TIDEMARK_NODE_RAFT_TERMS_H_
 
@@ -11,13 +11,13 @@
 
 namespace tidemark::raft {
 
-// No message brings a node to a later term than this, and no node stands for a later one. Every
-// JSON parser represents terms up to here exactly, and even somewhat larger numbers.
+// The highest term that a node accepts or campaigns in. Every JSON parser represents terms up to
+// this one exactly, with some margin.
 inline constexpr Term kHighestTerm((uint64_t{1} << 53) - (uint64_t{1} << 32));
-// One message raises the term of a node that has a log by this at most.
+// The most by which one message may raise the term of a node that has a log.
 inline constexpr uint64_t kFarthestJump = uint64_t{1} << 32;
 
-// Returns the term to which a message may bring its receiver; zero if it has no term.
+// Returns the term in a message, which its receiver may adopt; zero if it has none.
 Term TermOf(const Body& body);
 
 // Returns whether only leaders send such messages.
@@ -26,7 +26,8 @@ bool IsLeaders(const Body& body);
 // Returns whether the message says that another message was refused.
 bool IsRefusal(const Body& body);
 
-// Returns why a node in term `own` must ignore this message; nullopt if it must not.
+// Returns why a node in term `own` must ignore this message, or nullopt if the message's term is
+// acceptable.
 std::optional<RefusedTerm::Why> WarningAbout(const Header& header, const Body& body, Term own,
                                              bool has_log);
 

@@ -8,7 +8,8 @@ namespace tidemark::raft {
 namespace {
 
 constexpr Duration kHalfLife = Duration::Millis(5'000);
-// What takes longer is rather an outage than slowness, and must not delay a failover without end.
+// Measurements are capped, because a longer delay is an outage rather than slowness, and must not
+// delay failover indefinitely.
 constexpr Duration kMaxMeasured = Duration::Millis(1'500);
 constexpr Duration kMaxNeeded = Duration::Millis(5'000);
 
@@ -55,7 +56,7 @@ Duration Timeouts::ForDurableReplyOf(Duration round_trip, Duration sync) const {
 
 Duration Timeouts::SlowestSync(Time now) const { return std::max(sync(now), peers_sync_.At(now)); }
 
-// One election may fail by chance, with split votes. Each further one doubles the time.
+// One election may fail by chance, through a split vote. Each further failure doubles the timeout.
 Duration Timeouts::NeededForDurableReply(Time now) const {
   Duration needed = NeededWith(round_trip(now), SlowestSync(now));
   for (uint32_t failed = 1; failed < failed_elections_ && needed < kMaxNeeded; ++failed) {
@@ -64,7 +65,8 @@ Duration Timeouts::NeededForDurableReply(Time now) const {
   return std::min(needed, kMaxNeeded);
 }
 
-// They count as restored only well below the options, so that figures near these are reported once.
+// Returns an event when the timeouts become longer or normal again. To avoid flapping, they count
+// as normal only once the configured timeouts would suffice for twice the needed time.
 std::optional<Event> Timeouts::TakeEvent(Time now) {
   const Duration needed = NeededForDurableReply(now);
   const TimeoutRange range = AtLeast(needed);

@@ -1,6 +1,6 @@
-// The election timeouts of a node. They follow the round trips and syncs that it measures, grow
-// after elections that fail, and come down to the options again (docs/internals/consensus.md, slow
-// is not dead). Safety never depends on them.
+// A node's election timeouts. They adapt to the measured round trips and disk syncs, grow after
+// failed elections, and decay back to the configured values (docs/internals/consensus.md, slow is
+// not dead). Safety never depends on them.
 #ifndef TIDEMARK_NODE_RAFT_TIMEOUTS_H_
 #define TIDEMARK_NODE_RAFT_TIMEOUTS_H_
 
@@ -12,14 +12,14 @@
 
 namespace tidemark::raft {
 
-// The longest of some recent durations. It fades to half within five seconds.
+// The maximum of recent durations, which decays with a half-life of five seconds.
 class DecayingMax {
  public:
   void Add(Time now, Duration measured);
   Duration At(Time now) const;
 
  private:
-  friend struct StateView;  // raft.h
+  friend struct StateView;  // lets verification tools copy and compare nodes
 
   Duration peak_;
   Time at_;
@@ -34,35 +34,36 @@ struct TimeoutRange {
 
 class Timeouts {
  public:
-  // They are never below `min`, and always that unless it `adapts`.
+  // The timeouts are never below `min`, and always equal to it if `adapts` is false.
   Timeouts(TimeoutRange min, bool adapts) : min_(min), adapts_(adapts) {}
 
   void RoundTripTook(Time now, Duration took) { Measure(now, took, &round_trip_); }
   void SyncTook(Time now, Duration took) { Measure(now, took, &sync_); }
-  // Kept apart from this node's own, which it tells others. Otherwise two nodes could tell each
-  // other the same figure for ever.
+  // Records a peer's sync time. It is kept apart from this node's own sync time, which is sent to
+  // others, or two nodes could echo one value to each other forever.
   void PeersSyncTook(Time now, Duration took) { Measure(now, took, &peers_sync_); }
   void ElectionFailed() { failed_elections_ += adapts_ ? 1 : 0; }
   void LeaderFound() { failed_elections_ = 0; }
 
   Duration round_trip(Time now) const { return round_trip_.At(now); }
   Duration sync(Time now) const { return sync_.At(now); }
-  // How long a leader and its followers may hear nothing of each other. Disks do not matter, since
-  // pings do not wait for them.
+  // Returns how long a leader and its followers may go without hearing from each other. Disk
+  // latency does not matter, because pings do not wait for the disk.
   TimeoutRange ForSilence(Time now) const;
-  // How long to wait for what two disks must write, one after the other: votes, or entries.
+  // Returns how long to wait for a reply that needs two disk syncs in sequence: a vote, or an
+  // acknowledgement of entries.
   TimeoutRange ForDurableReply(Time now) const;
-  // The longest timeout for a durable reply if the whole cluster were as slow as this.
+  // Returns the maximum of ForDurableReply for a cluster with this round trip and sync time.
   Duration ForDurableReplyOf(Duration round_trip, Duration sync) const;
   bool SilenceIsLengthened(Time now) const { return ForSilence(now) != min_; }
   bool DurableReplyIsLengthened(Time now) const { return ForDurableReply(now) != min_; }
 
-  // Returns an event once when they have become longer, and once when there is no reason for that
-  // any more.
+  // Returns an event once when the timeouts have become longer, and once when they are back to
+  // normal.
   std::optional<Event> TakeEvent(Time now);
 
  private:
-  friend struct StateView;  // raft.h
+  friend struct StateView;  // lets verification tools copy and compare nodes
 
   void Measure(Time now, Duration took, DecayingMax* peak) const;
   Duration SlowestSync(Time now) const;
@@ -74,7 +75,7 @@ class Timeouts {
   DecayingMax round_trip_;
   DecayingMax sync_;
   DecayingMax peers_sync_;
-  uint32_t failed_elections_ = 0;  // since this node last knew a leader
+  uint32_t failed_elections_ = 0;  // counted since this node last knew a leader
   bool reported_ = false;
 };
 

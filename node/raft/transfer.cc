@@ -27,10 +27,9 @@ bool Raft::TransferLeadership(Time now, const NodeId& to) {
   return true;
 }
 
-// Returns the voter that has the most of this log, among those that follow this leader; only `to`
-// can be chosen if that is not empty. A preferred leader that keeps up comes first. The one that
-// has not taken over the last time is the last choice: its state may differ from the others', or
-// its disk may be full. Returns null if there is none.
+// Returns the responsive voter that should take over, or null. If `to` is set, only `to` qualifies.
+// Caught-up preferred leaders rank first, then longer logs. The target of the last failed transfer
+// ranks last, since it may fail again.
 const Progress* Raft::ChooseSuccessor(Time now, const NodeId& to) const {
   const auto& leader = std::get<Leader>(role_);
   const auto rank = [&](const Progress& peer) {
@@ -48,9 +47,9 @@ const Progress* Raft::ChooseSuccessor(Time now, const NodeId& to) const {
   return best;
 }
 
-// Nothing can be written while the leader's disk is full. Another leader helps only if a majority
-// without this node answers and has room. A node whose disk is full, too, does not take over, and
-// mostly lacks what was written last.
+// Transfers the leadership if this leader's disk is full. A responsive majority of other nodes must
+// have the whole log, which suggests that their disks have space. A successor without space
+// refuses.
 void Raft::LeaveFullDisk(Time now) {
   auto& leader = std::get<Leader>(role_);
   if (!room_.full() || leader.transfer || now < leader.may_leave_full_disk_at) return;
@@ -63,7 +62,8 @@ void Raft::LeaveFullDisk(Time now) {
   TransferLeadership(now, successor->peer().id);
 }
 
-// A node that lacks an entry would lose the election, and nobody would lead.
+// Sends TimeoutNow once the successor has the whole log. With a shorter log the successor would
+// lose the election, and no node would lead.
 void Raft::SendTimeoutNow() {
   auto& transfer = std::get<Leader>(role_).transfer;
   if (!transfer || transfer->asked) return;
@@ -83,14 +83,16 @@ void Raft::EndTransfer() {
   Report(TransferFailed{leader.did_not_take_over.id, hard_state_.term});
 }
 
-// The message counts once: the node that obeys it is in a later term from then on.
+// Starts an election at the leader's request. A duplicate TimeoutNow has no effect, because the
+// first one raises the term.
 void Raft::HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& timeout) {
   if (timeout.term < hard_state_.term) {
     Reply(header, NewerTerm{hard_state_.term});
     return;
   }
   if (!AcceptLeader(now, header, timeout.term)) return;
-  // If the logs differ, the leader has gone on meanwhile, or this node's disk was rolled back.
+  // Do not take over if this node's log ends elsewhere: the leader has appended more, or this disk
+  // was rolled back.
   if (log_.last() != timeout.last) return;
   if (!MayCampaign() || !HasRoomToTakeOver() || OthersCanReplaceItsDisk()) return;
   Campaign(now, Ballot::kTransfer);

@@ -72,8 +72,8 @@ size_t Entry::SizeBytes() const {
                     body);
 }
 
-// SizeBytes counts the payload exactly and each member with more than it takes on disk. The
-// constant covers the rest of the record and its frame.
+// SizeBytes counts the payload exactly, and overestimates each member's size on disk. The constant
+// covers the rest of the record and its frame.
 uint64_t RoomFor(const Entry& entry) { return entry.SizeBytes() + 256; }
 
 }  // namespace tidemark::raft

@@ -25,31 +25,32 @@ namespace tidemark::raft {
 // 64 random bits that identify one start of a node, with data or without.
 using BootId = Strong<struct BootIdTag>;
 
-// 32 random bits in the first entry of each term. They distinguish two histories that have reached
-// the same term.
+// 32 random bits in the first entry of each term. They distinguish two different logs that use the
+// same term number.
 using Stamp = Strong<struct StampTag, uint32_t>;
 
-// A running hash of the first index, the number and the stamp of every term up to some entry. After
-// a rollback a term can happen twice, so only logs with equal hashes are equal up to there
-// (docs/internals/consensus.md, two histories). Zero: not known, as in messages of version 1.
+// A running hash of the first index, the number and the stamp (random id) of every term up to some
+// entry. After a disk rollback a term number can be used twice, so two logs match only if their
+// hashes do (docs/internals/consensus.md, two histories). Zero means unknown, as in messages of
+// version 1.
 using HistoryHash = Strong<struct HistoryHashTag>;
 
-// The hash that all entries of one term have, from index `first` on.
+// The history hash that all entries of one term share. `first` is the term's first index.
 struct TermHash {
   Index first;
   HistoryHash hash;
   bool operator==(const TermHash&) const = default;
 };
 
-// The last terms of a log, in order. With them a node that is behind can find out whether this log
-// contains what it has committed.
+// The hashes of a log's last terms, in order. With them, a node that is behind can check whether
+// that log contains its committed entries.
 struct RecentTerms {
   std::vector<TermHash> terms;
   bool operator==(const RecentTerms&) const = default;
 };
 inline constexpr size_t kMaxRecentTerms = 64;
 
-// A member as its configuration describes it. A member alone is a voter without addresses.
+// A member as listed in a configuration. A plain Member converts to a voter without addresses.
 struct ConfiguredMember {
   ConfiguredMember() = default;
   ConfiguredMember(Member the_node, MemberRole its_role = MemberRole::kVoter)
@@ -57,8 +58,8 @@ struct ConfiguredMember {
 
   Member node;
   MemberRole role = MemberRole::kVoter;
-  // Where the other members and the clients reach it: HOST:PORT. Empty where nodes have no
-  // addresses, as under Maelstrom.
+  // The HOST:PORT at which peers and clients reach the member. Empty where nodes have no addresses,
+  // as under Maelstrom.
   std::string peer_address;
   std::string client_address;
 
@@ -66,19 +67,19 @@ struct ConfiguredMember {
   bool operator==(const ConfiguredMember&) const = default;
 };
 
-// What the members of a cluster can do. An entry or a command of a newer kind is appended only if
-// the configuration has the level of that kind (docs/internals/consensus.md, levels).
+// A cluster's feature version. An entry or a command of a newer kind is appended only if the
+// configuration has reached the level of that kind (docs/internals/consensus.md, levels).
 using Level = Strong<struct LevelTag, uint32_t>;
 inline constexpr Level kFirstLevel(1);
-// The highest level that this program knows.
+// The highest feature level that this program supports.
 inline constexpr Level kNewestLevel(4);
 
-// What a node says of itself when somebody connects to it.
+// A node's description of itself, which it sends when a connection opens.
 struct PeerInfo {
   Member node;
   std::string peer_address;
   std::string client_address;
-  Level newest_level;  // the highest that its program knows
+  Level newest_level;  // the highest feature level that the node supports
   bool operator==(const PeerInfo&) const = default;
 };
 
@@ -88,12 +89,13 @@ struct FormerMembers {
   bool operator==(const FormerMembers&) const = default;
 };
 
-// Incarnations that have left a cluster, the latest last. They never become members again.
+// The incarnations that were removed from a cluster, oldest first. While they are listed here, they
+// cannot become members again.
 struct RemovedMembers {
   std::vector<Member> members;
   bool operator==(const RemovedMembers&) const = default;
 };
-// How many of them a configuration remembers.
+// The maximum number of removed incarnations that a configuration remembers.
 inline constexpr size_t kMaxRemoved = 64;
 
 // The members of a cluster, sorted by id, each id once. A configuration is in force for votes and
@@ -103,15 +105,15 @@ struct Configuration {
   std::vector<ConfiguredMember> members;
   Limits limits;
   Level level = kFirstLevel;
-  // Only while the voters are being changed (joint consensus, dissertation §4.3): a majority is one
-  // of these and one of `members`.
+  // The old members, set only while the voters are being changed (joint consensus, dissertation
+  // §4.3). A quorum then needs a majority of both `former` and `members`.
   std::optional<FormerMembers> former;
   std::optional<RemovedMembers> removed;  // absent if there are none
 
-  // The member with this id, of whichever incarnation; null if there is none. A former member is
-  // returned only if there is no other.
+  // Returns the member with this id, of any incarnation, or null. Searches `former` only if
+  // `members` has no such id.
   const ConfiguredMember* Find(const NodeId& id) const;
-  // Whether this very incarnation is a member, as a voter or a learner, perhaps a former one.
+  // Returns whether this exact incarnation is in `members` or `former`, as a voter or a learner.
   bool Names(const Member& member) const;
   bool HasRemoved(const Member& member) const;
   bool operator==(const Configuration&) const = default;
@@ -135,18 +137,20 @@ struct NoOp {
   bool operator==(const NoOp&) const = default;
 };
 
-// The cluster that a forced one replaces, and the last of its entries that the survivor had.
+// After --force-new-cluster: the replaced cluster, and the last of its entries that the surviving
+// node had.
 struct Predecessor {
   ClusterId cluster;
   LogPosition last;
   bool operator==(const Predecessor&) const = default;
 };
 
-// A configuration. That of a bootstrap is also the first entry of its term, so it has a stamp.
+// A configuration as a log entry. If it founds a cluster, it is also the first entry of its term,
+// and so carries the term's random `stamp`.
 struct ConfigurationEntry {
   Configuration configuration;
   Stamp stamp;
-  std::optional<Predecessor> predecessor;  // only if the cluster was forced
+  std::optional<Predecessor> predecessor;  // set only for a forced new cluster
   bool operator==(const ConfigurationEntry&) const = default;
 };
 
@@ -167,14 +171,14 @@ const ConfigurationEntry* ConfigurationIn(const Entry& entry);
 // Returns an upper bound for the bytes that `entry` takes on disk, including its frame.
 uint64_t RoomFor(const Entry& entry);
 
-// A record: from here on the node is this incarnation. It has promised nothing, so its hard state
-// is empty.
+// A log record that gives the node a new incarnation (identity). The new incarnation has cast no
+// vote, so its hard state is empty.
 struct NewIncarnation {
   Incarnation incarnation;
   bool operator==(const NewIncarnation&) const = default;
 };
 
-// What must be on disk before a node answers (figure 2).
+// Raft's persistent state, which must be on disk before the node replies (figure 2).
 struct HardState {
   Term term;
   Member voted_for;  // in this term; the id is empty if there was no vote

@@ -39,7 +39,7 @@ T ReachedByMajority(Members members, absl::FunctionRef<T(const Member&)> of) {
   return *nth;
 }
 
-// Where there are two sets, what both have reached.
+// Returns the highest value that a majority has reached, in both sets if there are two.
 template <typename T>
 T Reached(absl::Span<const Members> sets, absl::FunctionRef<T(const Member&)> of) {
   T reached = ReachedByMajority(sets.front(), of);

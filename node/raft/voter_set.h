@@ -1,5 +1,4 @@
-// Who votes, and whether those who have answered are a majority. Nothing else in the product counts
-// voters; only a bootstrap has a rule of its own, since it needs every node.
+// Quorum arithmetic: which members vote, and whether a set of them is a majority.
 #ifndef TIDEMARK_NODE_RAFT_VOTER_SET_H_
 #define TIDEMARK_NODE_RAFT_VOTER_SET_H_
 
@@ -16,34 +15,36 @@
 
 namespace tidemark::raft {
 
-// The voters of one configuration. A view: what it was made of outlives it.
+// The voters of one configuration. This is a view, so the configuration must outlive it.
 class VoterSet {
  public:
-  // Sorted by id, each id once, at least one of them a voter. The learners among them do not count.
+  // A list of members, sorted by id, with unique ids and at least one voter. Learners are ignored.
   using Members = absl::Span<const ConfiguredMember>;
 
   explicit VoterSet(const Configuration& configuration);
   explicit VoterSet(Members members);
-  // Joint consensus (§6; dissertation §4.3): while a change from `old_members` to `new_members` is
-  // under way, a majority is one of each, for elections, commitment and everything else.
+  // Joint consensus (§6; dissertation §4.3): during a change from `old_members` to `new_members`, a
+  // quorum needs a majority of each, for elections, commitment and everything else.
   VoterSet(Members old_members, Members new_members);
 
-  // Whether `member`, this very incarnation, has a vote.
+  // Returns whether `member`, with this exact incarnation, is a voter.
   bool Has(const Member& member) const;
-  // All that have a vote, each once, sorted.
+  // Returns all voters, sorted and without duplicates.
   std::vector<Member> Voters() const;
 
-  // Whether `votes`, each member once, are a majority (§5.2). Those of others do not count.
+  // Returns whether `votes`, which has no duplicates, is a majority (§5.2). Non-voters are ignored.
   bool Won(absl::Span<const Member> votes) const;
-  // Whether a majority can be had without `member`.
+  // Returns whether the voters other than `member` can form a majority.
   bool CanDoWithout(const Member& member) const;
 
-  // The greatest value that a majority has reached, where `of` says how far a voter has come:
-  // - the index up to which its log is the leader's, on disk (figure 2, matchIndex);
+  // Returns the highest index that a majority has on disk. `of` returns a voter's matchIndex
+  // (figure 2).
   Index Committed(absl::FunctionRef<Index(const Member&)> of) const;
-  // - the last round that it has answered (dissertation §6.4);
+  // Returns the highest heartbeat round that a majority has answered (dissertation §6.4). `of`
+  // returns a voter's last round.
   uint64_t Confirmed(absl::FunctionRef<uint64_t(const Member&)> of) const;
-  // - the last moment at which it is known to have followed (dissertation §6.2, CheckQuorum).
+  // Returns the latest time at which a majority had confirmed this leader (dissertation §6.2,
+  // CheckQuorum). `of` returns one voter's latest confirmation time.
   Time Followed(absl::FunctionRef<Time(const Member&)> of) const;
 
  private:
@@ -51,9 +52,9 @@ class VoterSet {
 
   absl::Span<const Members> sets() const { return {sets_.data(), joint_ ? size_t{2} : size_t{1}}; }
 
-  // Made anew for each question, so it owns no memory.
+  // Spans that own no memory, because a VoterSet is constructed for each query.
   std::array<Members, 2> sets_;
-  bool joint_ = false;  // otherwise there is only the first set
+  bool joint_ = false;  // if false, only sets_[0] is used
 };
 
 // Counts members one after the other until they are a majority.
@@ -61,8 +62,8 @@ class Tally {
  public:
   explicit Tally(const VoterSet& voter_set);
 
-  // Counts `member`, which was not counted before. False: that makes no difference, since it has no
-  // vote, or a majority of those with whom it votes has been counted already.
+  // Counts `member`, which must not have been counted before. Returns whether that brought a
+  // majority closer.
   bool Add(const Member& member);
   bool is_majority() const;
 
