@@ -6,12 +6,13 @@
 namespace tidemark::server {
 namespace {
 
-// While other classes are active, scans get 1/kTimeParts of the time, and so do changes and feeds.
+// While other request classes are active, scans, long polls and feeds to read replicas each get
+// 1/kTimeParts of the time.
 constexpr int64_t kTimeParts = 3;
-// A class counts as active for this long after its last work.
+// A request class counts as active for this long after its last work.
 constexpr Duration kActiveFor = Duration::Millis(100);
-// The time until the next step measures what a step has cost, unless the node was idle or paused
-// meanwhile. So the cost counts as no more than this rate implies.
+// The slowest assumed rate of sending replies. The time between two steps may include idle time, so
+// a step is charged at most the time that its replies would take at this rate.
 constexpr size_t kMinBytesPerMicrosecond = 250;
 
 bool MayBeThrottled(RequestClass kind) {
@@ -29,8 +30,8 @@ bool MayBeThrottled(RequestClass kind) {
 
 }  // namespace
 
-// A write needs several steps. If each of them also counted keys for milliseconds, writes would
-// make progress, but at a small fraction of their rate.
+// Resets the budgets, and throttles expensive request classes while others are active. A write
+// needs several steps, so writes would be very slow if each step also spent milliseconds on a scan.
 void AnswerBudget::BeginStep(Time now) {
   const Time last_step = now_;
   now_ = now;

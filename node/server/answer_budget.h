@@ -1,5 +1,6 @@
-// Limits what one step sends to clients, and to nodes that ask on behalf of theirs, so that no kind
-// of request can starve another (docs/internals/design.md, What clients can make a node hold).
+// Limits how many bytes one server step sends to clients, and to nodes that forward client
+// requests, so that no kind of request can starve another (docs/internals/design.md, What clients
+// can make a node hold).
 #ifndef TIDEMARK_NODE_SERVER_ANSWER_BUDGET_H_
 #define TIDEMARK_NODE_SERVER_ANSWER_BUDGET_H_
 
@@ -11,9 +12,9 @@
 
 namespace tidemark::server {
 
-// Each class has a budget and queues of its own.
+// Each class of requests has its own budget for replies, and its own queues.
 enum class RequestClass {
-  kRead,  // of a key or a few keys, and all requests that are in no other class
+  kRead,  // reads of one or a few keys, and all requests that are in no other class
   kWrite,
   kChanges,
   kScan,
@@ -35,8 +36,8 @@ class PerClass {
 
 class AnswerBudget {
  public:
-  // `interleaves`: new inputs may come while answers wait for a later step. If not, nothing can
-  // starve, so all requests are of one class and are answered in one order.
+  // `interleaves` is true if new inputs may arrive while replies wait for a later step. If it is
+  // false, no request can starve, so all requests share one budget and are answered in order.
   AnswerBudget(size_t bytes_per_step, bool interleaves)
       : bytes_per_step_(bytes_per_step), interleaves_(interleaves) {}
 
@@ -48,21 +49,24 @@ class AnswerBudget {
 
   void BeginStep(Time now);
   void Spend(RequestClass kind, size_t bytes) { accounts_[Effective(kind)].spent += bytes; }
-  // Notes work of this class that sends nothing.
+  // Marks the request class as active, for work that sends no bytes.
   void NoteActive(RequestClass kind) { accounts_[kind].active_at = now_; }
-  // Grants the class a second budget in this step.
+  // Gives the request class a fresh reply budget in this step.
   void Refill(RequestClass kind) { accounts_[kind].spent = 0; }
 
-  // Returns true if answers that contain a value must wait for a later step.
+  // Returns true if the request class has used up this step's reply budget or is throttled. Replies
+  // that contain a value must then wait for a later step.
   bool spent(RequestClass kind) const {
     const Account& account = accounts_[Effective(kind)];
     return account.spent >= bytes_per_step_ || account.throttled;
   }
-  // The earliest time of that step.
+  // Returns the earliest time at which postponed replies of this request class may be sent: when
+  // its throttling ends, or else one microsecond from now.
   Time NextStep(RequestClass kind) const {
     return accounts_[kind].throttled ? accounts_[kind].throttled_until : now_ + Duration{1};
   }
-  // Rises with each step that has used up the class's budget. Its queues take turns by this.
+  // Returns the number of steps in which the request class has used up its reply budget. Callers
+  // use it to rotate which queue they serve first.
   size_t turn(RequestClass kind) const { return accounts_[kind].turn; }
 
  private:

@@ -23,7 +23,8 @@ std::vector<WantedMember> MembersOf(const raft::Configuration& configuration) {
   return members;
 }
 
-// Only a bootstrap and a forced cluster begin a term with their configuration.
+// Returns whether `entry` founds a cluster, by a bootstrap or by --force-new-cluster. Only such a
+// configuration entry begins a term, and so has the term's random `stamp`.
 bool Founds(const raft::ConfigurationEntry& entry) { return static_cast<bool>(entry.stamp); }
 
 }  // namespace
@@ -33,8 +34,8 @@ std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, Term before,
   using Applied = std::optional<AppliedCommand>;
   const Index index = entry.at.index;
   TM_ASSERT(machine->last_applied() < index.value());
-  // The stamp of a term is that of its first entry. Entries from a faulty peer may lack such an
-  // entry, or contain two: then there is no stamp, and no session can name the term.
+  // A term's stamp (its random id) comes from its first entry. A faulty peer may omit the stamped
+  // entry or send two: then the term has no stamp, and no session token can name it.
   const bool begins = before != entry.at.term;
   const auto begin = [&](raft::Stamp stamp) {
     if (begins) machine->BeginTerm(index.value(), entry.at.term.value(), stamp.value());

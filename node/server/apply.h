@@ -1,5 +1,5 @@
-// Applies an entry of the log to the state machine, both for committed entries and for entries that
-// a session proves to be committed.
+// Applies log entries to the state machine: committed entries, and entries that a session token
+// proves to be committed.
 #ifndef TIDEMARK_NODE_SERVER_APPLY_H_
 #define TIDEMARK_NODE_SERVER_APPLY_H_
 
@@ -26,17 +26,16 @@ struct AppliedCommand {
 // of the entry before it, zero for the first one. Returns nullopt if the entry is not a command.
 std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, Term before,
                                          kv::StateMachine* machine);
-// The same for the entry at `index` of `log`.
+// Calls ApplyEntry for the entry at `index` of `log`.
 std::optional<AppliedCommand> ApplyAt(const raft::Log& log, Index index, kv::StateMachine* machine);
 
-// Fetches the keys that the next entries change into the processor's cache: those of at most
-// kPrefetchedEntries of `count`. In a large state, waiting for each key in turn would take a third
-// of the time.
+// The maximum number of log entries whose keys PrefetchKeys loads into the CPU cache in one call.
+// In a large state, cache misses would otherwise take a third of the time.
 inline constexpr size_t kPrefetchedEntries = 32;
 void PrefetchKeys(const kv::StateMachine& machine, size_t count,
                   absl::FunctionRef<const raft::Entry*(size_t)> entry_at);
 
-// Returns the hashes of the terms that `state` has applied; none if it is null.
+// Returns the history hashes of the terms that `state` has applied; empty if `state` is null.
 raft::TermHashes HashesOf(const kv::StateMachine* state);
 
 }  // namespace tidemark::server

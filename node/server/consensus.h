@@ -1,5 +1,5 @@
-// The consensus core, and whether it may have changed. Most steps of a busy node only answer reads,
-// and need not ask consensus what is to be done.
+// Wraps the Raft core and tracks whether it may have changed. Most steps of a busy node only answer
+// reads, and can skip collecting Raft's output.
 #ifndef TIDEMARK_NODE_SERVER_CONSENSUS_H_
 #define TIDEMARK_NODE_SERVER_CONSENSUS_H_
 
@@ -14,18 +14,19 @@ namespace tidemark::server {
 
 class Consensus {
  public:
-  // Takes what raft::Raft takes.
+  // The arguments are those of raft::Raft's constructor.
   Consensus(const raft::Identity& identity, const raft::Options& options, raft::Restored restored,
             Random* random, Time now)
       : raft_(identity, options, std::move(restored), random, now) {}
 
   const raft::Raft& state() const { return raft_; }
-  // For all calls that may change it.
+  // Returns the Raft core for a mutating call, and marks it as changed.
   raft::Raft* Change() {
     changed_ = true;
     return &raft_;
   }
-  // This can wait until something else changes.
+  // Sets how much log is kept. Raft is not marked as changed, because the new limits can wait for
+  // its next change.
   void SetRetention(const raft::Retention& retention) { raft_.SetRetention(retention); }
   // Works as raft::Raft::CollectReady, but returns null if nothing has changed since the last call.
   raft::Ready* CollectReady(uint64_t sequence) {
@@ -37,7 +38,7 @@ class Consensus {
 
  private:
   raft::Raft raft_;
-  bool changed_ = true;  // its start may have caused something
+  bool changed_ = true;  // initially true, because Raft's constructor may have produced output
 };
 
 }  // namespace tidemark::server

@@ -1,5 +1,5 @@
-// Events that the operator of a node may have to know. They contain facts only; node/log_messages
-// puts them into words.
+// Events to report to a node's operator. They hold only data; node/log_messages turns them into
+// text.
 #ifndef TIDEMARK_NODE_SERVER_EVENTS_H_
 #define TIDEMARK_NODE_SERVER_EVENTS_H_
 
@@ -14,7 +14,8 @@ namespace tidemark::server {
 
 // --- The disk ------------------------------------------------------------------------------------
 
-// This node's disk has no more room for entries, or has room again.
+// This node's disk has no space left for log entries, or for the snapshot that would shorten the
+// log. DiskHasRoom reports the recovery.
 struct DiskIsFull {
   bool operator==(const DiskIsFull&) const = default;
 };
@@ -22,12 +23,12 @@ struct DiskHasRoom {
   bool operator==(const DiskHasRoom&) const = default;
 };
 
-// There was no room for a snapshot of this node's state.
+// The disk had no space for a snapshot of this node's state.
 struct SnapshotNotWritten {
   bool operator==(const SnapshotNotWritten&) const = default;
 };
 
-// A snapshot that the leader sent is not what it should be.
+// A snapshot from the leader failed validation.
 struct SnapshotDamaged {
   Index last_included;
   std::string problem;
@@ -61,35 +62,39 @@ struct OwnLogUnreadable {
   bool operator==(const OwnLogUnreadable&) const = default;
 };
 
-// This node has opened a writer that its disk does not remember: its disk was rolled back.
+// The log shows that this node registered as a writer, but its disk has no record of that
+// registration. So the disk was rolled back.
 struct OpeningForgotten {
-  uint64_t opened = 0;      // the writer's number
-  uint64_t remembered = 0;  // the last one on disk; the same number: it was opened with other bits
+  uint64_t opened = 0;  // the number of the registration in the log
+  // The last registration number on disk. It can equal `opened` if the two registrations have
+  // different random bits.
+  uint64_t remembered = 0;
   bool operator==(const OpeningForgotten&) const = default;
 };
 
 // --- States that differ --------------------------------------------------------------------------
 
-// A majority, this node among it, has another state than `peer` at `index`.
+// At `index`, `peer`'s state differs from that of a majority that includes this node.
 struct PeerStateDiffers {
   NodeId peer;
   Index index;
   bool operator==(const PeerStateDiffers&) const = default;
 };
 
-// A majority has another state than this node at `index`: it quarantines itself.
+// At `index`, this node's state differs from the majority's, so this node stops serving requests.
 struct StateDiffers {
   Index index;
   bool operator==(const StateDiffers&) const = default;
 };
 
-// States differ at `index`, and no majority agrees on one: no node serves anything.
+// The nodes' states differ at `index`, and this node has seen no majority agree on one, so it stops
+// serving requests.
 struct NoMajorityOfStates {
   Index index;
   bool operator==(const NoMajorityOfStates&) const = default;
 };
 
-// A majority has this node's state at `index`, after NoMajorityOfStates.
+// After NoMajorityOfStates, a majority turned out to share this node's state at `index`.
 struct MajorityOfStates {
   Index index;
   bool operator==(const MajorityOfStates&) const = default;
@@ -97,7 +102,7 @@ struct MajorityOfStates {
 
 // --- Peers ---------------------------------------------------------------------------------------
 
-// A peer has sent an outcome that a write of this kind cannot have.
+// A peer has returned a result that is impossible for the type of the forwarded write.
 struct ImpossibleOutcome {
   bool operator==(const ImpossibleOutcome&) const = default;
 };

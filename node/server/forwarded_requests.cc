@@ -36,8 +36,8 @@ bool IsInTail(const NodeView& node, const raft::Payload& command) {
   return false;
 }
 
-// Returns whether this opening need not be appended again: it is in the log, or it was applied, or
-// a later one was, which makes it void. O(number of entries that are not applied).
+// Returns whether `command` is a redundant registration of a node as a writer. It is redundant if
+// it is already in the log, or if it or a later one was applied. O(number of unapplied entries).
 bool IsKnownOpening(const NodeView& node, const raft::Payload& command) {
   if (!kv::OpensWriter(command)) return false;
   const protocol::Command decoded = kv::CommandIn(command);
@@ -45,8 +45,8 @@ bool IsKnownOpening(const NodeView& node, const raft::Payload& command) {
          IsInTail(node, command);
 }
 
-// Whether the outcome that the state keeps for `command` is so short that it may be told even if
-// this step has said enough. Otherwise it could wait for long ones again and again.
+// Returns whether the stored outcome of `command` is short enough to send even if this step's reply
+// budget is used up. Otherwise short outcomes could wait indefinitely behind long ones.
 bool HasShortOutcome(const NodeView& node, const raft::Payload& command) {
   constexpr size_t kShort = 1'000;
   const protocol::WriteId id = kv::IdOf(command);
@@ -95,21 +95,23 @@ void ForwardedRequests::Suspend() {
     for (const Postponed& read : std::exchange(postponed_[kind], {}))
       Answer(read.requester, NotLeader{});
   }
-  // Remember the writes in the log. Otherwise each would be appended again when a node repeats its
-  // request.
+  // Keep the proposed writes and drop only their requesters. Otherwise each write would be appended
+  // again when its sender retries.
   for (auto& [name, write] : proposed_) write.requesters.clear();
   ForgetWaitingForRoom();
   waiting_.clear();
 }
 
-// A second copy would do no harm, because its id was used before and the first outcome is returned.
-// But while the first copy is in the log, none is added. Otherwise, if the followers are slow, all
-// nodes repeat their requests, and copies are appended faster than they are committed.
+// Proposes a forwarded write, unless it is already in the log. A duplicate would be harmless,
+// because it returns the first outcome. But with slow followers all nodes retry, and duplicates
+// would be appended faster than they are committed.
 void ForwardedRequests::ProposeFor(const Requester& requester, const ForwardWrite& ask) {
   TM_ASSERT(node_.leads());
-  // No correct node forwards a tick: its time could overlap with that of this leader's ticks.
+  // Ignore a forwarded Tick, a command that advances the replicated clock. No correct node forwards
+  // one, and it could count time that this leader's own ticks also count.
   if (kv::IsTick(ask.command)) return;
-  // An opening gets no answer: its owner asks until it has applied the entry.
+  // Ignore a repeated request to register a node as a writer. It needs no reply: the sender retries
+  // until it has applied the entry.
   if (IsKnownOpening(node_, ask.command)) return;
   if (AnswersFromState(requester, ask.command)) return;
   const protocol::WriteId id = kv::IdOf(ask.command);
@@ -119,21 +121,23 @@ void ForwardedRequests::ProposeFor(const Requester& requester, const ForwardWrit
   if (write == proposed_.end()) write = proposed_.emplace(id.name(), Write{ask.command});
   if (to_append) log_.Propose(ask.command);
   write->second.term = node_.raft().term();
-  // An opening gets no answer, because its owner must apply it before it can use it.
+  // A request to register a node as a writer gets no reply, because that node must apply the entry
+  // itself before it can write.
   if (id.writer == 0) return;
   auto& requesters = write->second.requesters;
   if (std::ranges::count(requesters, requester) == 0) requesters.push_back(requester);
 }
 
-// The node has repeated its request because the first answer is late. If this step has said enough,
-// the node will ask once more, or apply the entry before that.
+// Answers a retried write from its stored outcome; returns false if there is none. A long reply is
+// dropped if this step's budget is spent. The sender then retries, or applies the entry itself.
 bool ForwardedRequests::AnswersFromState(const Requester& requester, const raft::Payload& command) {
   if (kv::OpensWriter(command)) return false;
   if (!node_.state().Keeps(kv::IdOf(command), kv::HasClientsId(command))) return false;
   if (budget_.spent(RequestClass::kWrite) && !HasShortOutcome(node_, command)) return true;
   const protocol::Command decoded = kv::CommandIn(command);
   const std::optional<protocol::ApplyResult> known = node_.state().Known(decoded);
-  // The outcome may be that of another operation with the same hash, which the node would refuse.
+  // The stored outcome may belong to another operation with the same hash. The sender would reject
+  // such an outcome.
   if (!known || !CanComeOf(decoded.operation, known->outcome.result)) return false;
   Answer(requester, *known, RequestClass::kWrite);
   return true;
@@ -143,7 +147,7 @@ void ForwardedRequests::RefuseOrWaitForRoom(const Requester& requester, const Fo
   if (const auto obstacle = log_.ObstacleTo(ask.command)) {
     return Answer(requester, CannotAppend{*obstacle});
   }
-  // Its node asks again.
+  // Drop a command that re-adds a member whose removal is still pending. Its sender retries.
   if (log_.AwaitsRemoval(ask.command)) return;
   if (!MayWaitForRoom(ask)) return Answer(requester, CannotAppend{Obstacle::kTail});
   waiting_for_room_.emplace_back(requester, ask);
@@ -151,8 +155,8 @@ void ForwardedRequests::RefuseOrWaitForRoom(const Requester& requester, const Fo
   waiting_.insert(requester);
 }
 
-// Writes that wait for room are limited like uncommitted entries, because a disk that hangs never
-// makes room.
+// Returns whether another write may wait for log space. The limits are those for uncommitted
+// entries, and are needed because a hung disk never frees space.
 bool ForwardedRequests::MayWaitForRoom(const ForwardWrite& ask) const {
   const raft::Options& limits = node_.options().raft;
   return waiting_for_room_.empty() ||
@@ -183,7 +187,9 @@ ForwardedRequests::Writes::iterator ForwardedRequests::InFlight(const protocol::
   return proposed_.end();
 }
 
-// Sends the missing entries at once. The answer follows when it is known.
+// Handles a follower's request for missing entries, and sends them at once. The reply carries the
+// commit index. If `ask.need` is beyond that index, the reply waits until a quorum has confirmed
+// this leader.
 void ForwardedRequests::AskedToCatchUp(const Requester& requester, const CatchUpRequest& ask) {
   log_.SendCatchUp(requester.node);
   const Index committed = node_.raft().commit_index();
@@ -199,7 +205,8 @@ void ForwardedRequests::AskedToServe(const Requester& requester, const ForwardRe
   StartRead(requester, ask);
 }
 
-// A leader that is cut off does not know that another one leads.
+// Returns whether this leader meets the read's staleness bound. The check is needed because a
+// partitioned leader may have been replaced without knowing it.
 bool ForwardedRequests::IsFreshFor(const ForwardRead& ask) {
   if (!ask.max_staleness) return true;
   freshness_.Expect(*ask.max_staleness);
@@ -214,8 +221,8 @@ void ForwardedRequests::StartRead(const Requester& requester, ReadAsk ask) {
   reads_.Add(read_id, node_.NewExpiry(), Unconfirmed{{}, requester, std::move(ask)});
 }
 
-// A leader that cannot commit the first entry of its term answers nothing. It must not keep
-// questions that their nodes have given up.
+// Drops the reads whose senders have timed out. They would pile up at a leader that cannot commit
+// the first entry of its term, and so answers nothing.
 void ForwardedRequests::ForgetGivenUp() {
   while (Unconfirmed* const read = reads_.NextExpired(node_.now())) {
     read_index_.Abandon(read->number);
@@ -237,16 +244,16 @@ void ForwardedRequests::ServeOrRefuse(const Requester& requester, const ForwardR
     postponed_[kind].push_back({requester, ask, node_.NewExpiry()});
     return;
   }
-  // This node cannot serve the read if it has dropped its keys to load a snapshot, which can happen
-  // to a former leader. It also cannot serve a read that needs a feature level that the node has
-  // not applied yet. The requester will retry after the refusal.
+  // Refuse the read if this node has dropped its keys to load a snapshot (possible for a former
+  // leader), or has not yet applied the feature level that the read needs. The requester will
+  // retry.
   if (!node_.has_keys() || (ask.needs_level_2() && !node_.has_versions()))
     return Answer(requester, NotLeader{node_.leader()});
   size_t work = 0;
   ReadServed served = Evaluate(query, node_, ChangesFor(query, history_, ask.need), &work);
   budget_.Spend(kind, work);
-  // An entry is never split, and a page has at least one key, so either may be more than a message
-  // can hold. The node answers itself when it has caught up.
+  // Shorten the result to fit into one message. If even one key or one entry's changes are too
+  // large, refuse the read; the requester later serves it itself.
   if (!served.value && !FitIntoMessage(&served, node_.state().limits())) {
     return Answer(requester, NotLeader{node_.leader()});
   }
@@ -259,10 +266,11 @@ void ForwardedRequests::Applied(const AppliedCommand& done) {
   if (write == proposed_.end()) return;
   bool answered = false;
   for (const Requester& requester : write->second.requesters) {
-    // A node that has the entry gets the outcome by applying it, so a commit notice is enough. If
-    // this leader was deposed in this step, before LeaderChanged is called, it cannot send one.
+    // If the requester has the entry, send only a commit notice: it learns the outcome by applying
+    // the entry. This node may have been deposed in this step, so check leads().
     const bool sees = node_.leads() && log_.NotifyCommitted(requester.node, node_.applied());
-    // If a client has sent the write very often, its node asks again for the others.
+    // If one write has many requesters and the reply budget is spent, answer only one. The others
+    // retry.
     if (sees || (answered && budget_.spent(RequestClass::kWrite))) continue;
     Answer(requester, done.applied, RequestClass::kWrite);
     answered = true;
@@ -323,8 +331,8 @@ void ForwardedRequests::AnswerPostponed(RequestClass kind) {
   }
 }
 
-// Another leader may still commit the forwarded writes. Their nodes see them in the log or ask
-// again, so this node must not give a definite answer.
+// Drops the pending writes without a reply, because another leader may still commit them. Their
+// senders will see them in the log, or retry.
 void ForwardedRequests::LeaderChanged() {
   if (node_.leads()) return;
   proposed_.clear();

@@ -1,4 +1,4 @@
-// The requests that other nodes forward to this node because it leads.
+// The leader's handling of the requests that other nodes forward to it.
 #ifndef TIDEMARK_NODE_SERVER_FORWARDED_REQUESTS_H_
 #define TIDEMARK_NODE_SERVER_FORWARDED_REQUESTS_H_
 
@@ -28,33 +28,35 @@ class ForwardedRequests {
   ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log, ReadIndexPort* read_index,
                     Freshness* freshness, const ChangeHistory* history, AnswerBudget* budget);
 
-  // Answers the question now or later. A node that does not lead says so; nothing is forwarded
-  // twice. A question that is repeated before it is answered (same node, boot id and number) is
-  // kept only once.
+  // Answers a peer's request, now or later. A non-leader replies NotLeader, so nothing is forwarded
+  // twice. A retry of a pending request (same node, boot id and number) is stored only once.
   void Asked(const NodeId& from, const Question& question);
 
-  // Refuses the question, because this node's state cannot be trusted.
+  // Refuses a peer's request, because this node's state cannot be trusted.
   void Decline(const NodeId& from, const Question& question);
-  // Refuses all questions from now on and forgets the pending ones. Their nodes will ask again, or
-  // ask another leader.
+  // Refuses the pending reads and drops the pending writes, because this node's state cannot be
+  // trusted. Their senders will retry, here or at another leader.
   void Suspend();
 
-  // If this node leads, appends what it could not append before: there is more room, its term has
-  // begun, or a transfer of its leadership has failed. Refuses it if the disk is full by now.
+  // If this node leads, retries the writes that it could not append. Call it when space was freed,
+  // the term's first entry was committed, or a leadership transfer failed. Refuses the writes if
+  // the disk is full by now.
   void RetryAppending();
 
-  // Answers those that wait for the outcome of this command.
+  // Answers the nodes that wait for the outcome of this command.
   void Applied(const AppliedCommand& done);
-  // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
-  // leadership was lost before that. Returns false if the read does not belong to this table.
+  // These two report the result of Raft's ReadIndex read `read_id`: a quorum confirmed that this
+  // node leads, or the leadership was lost first. Both return false if the read is not in this
+  // table.
   bool Confirmed(uint64_t read_id, Index committed);
   bool Lost(uint64_t read_id);
-  // Answers what could not be answered before applied() rose.
+  // Answers the reads that were waiting for the applied index to rise.
   void Advanced();
-  // Answers the reads that earlier steps postponed because their class had spent its budget.
+  // Answers the reads that earlier steps postponed because their request class had used up its
+  // reply budget.
   void AnswerPostponed(RequestClass kind);
   bool HasPostponed(RequestClass kind) const { return !postponed_[kind].empty(); }
-  // If this node no longer leads, forgets the writes under way.
+  // If this node no longer leads, drops the pending forwarded writes.
   void LeaderChanged();
 
  private:
@@ -66,13 +68,13 @@ class ForwardedRequests {
   };
   struct Write {
     raft::Payload command;
-    Term term;  // in which this node last appended it
+    Term term;  // the term in which this node last appended the command
     std::vector<Requester> requesters;
   };
   using Writes = std::multimap<protocol::WriteName, Write>;
   using ReadAsk = std::variant<ForwardRead, ReadIndexRequest, CatchUpRequest>;
-  // A read that waits for a quorum. Its number is raft's read id. When it expires, the asking node
-  // has given up.
+  // A read that waits for a quorum's confirmation. Its number is Raft's read id. By the time it
+  // expires, the requesting node has given up.
   struct Unconfirmed : OutstandingRequest {
     Requester requester;
     ReadAsk ask;
@@ -84,12 +86,13 @@ class ForwardedRequests {
   };
 
   void ProposeFor(const Requester& requester, const ForwardWrite& ask);
-  // If the write was applied, answers with its outcome and returns true.
+  // If the write was applied and its outcome is stored, answers the retry from the state machine
+  // and returns true. The reply is dropped if it is long and this step's reply budget is used up.
   bool AnswersFromState(const Requester& requester, const raft::Payload& command);
   void RefuseOrWaitForRoom(const Requester& requester, const ForwardWrite& ask);
   bool MayWaitForRoom(const ForwardWrite& ask) const;
   std::vector<std::pair<Requester, ForwardWrite>> TakeWaitingForRoom();
-  // Their nodes will ask again.
+  // Drops the writes that wait to be appended. Their senders will retry.
   void ForgetWaitingForRoom() { TakeWaitingForRoom(); }
   Writes::iterator InFlight(const protocol::WriteId& id, const raft::Payload& command);
   void AskedToServe(const Requester& requester, const ForwardRead& ask);
@@ -99,7 +102,8 @@ class ForwardedRequests {
   void ForgetGivenUp();
   // Serves a read after a quorum has confirmed that this node leads and has committed `committed`.
   void ServeConfirmed(const Requester& requester, ForwardRead serve, Index committed);
-  // Serves a read whose index is applied, or refuses its session.
+  // Serves a read whose required index is applied, or refuses the read if its session token is
+  // invalid.
   void ServeOrRefuse(const Requester& requester, const ForwardRead& ask);
   template <typename Result>
   void Answer(const Requester& requester, Result result, RequestClass kind = RequestClass::kRead) {
@@ -116,16 +120,16 @@ class ForwardedRequests {
   const ChangeHistory& history_;
   AnswerBudget& budget_;
 
-  // Keyed by the write's id, not by its index in the log: a node that leads twice may have had two
-  // entries at one index, and must answer the askers of both. A client may use one id for two
-  // commands, each of which has its own outcome. All openings are under the zero id.
+  // The proposed writes, keyed by write id. They are not keyed by log index, because a node that
+  // leads twice may reuse an index. One id can have several commands: a client may reuse an id, and
+  // the commands that register a writer all have id zero.
   Writes proposed_;
-  // Writes that wait for room, for this term's first entry to be committed, or for the end of a
-  // transfer of the leadership.
+  // Writes that cannot be appended yet. They wait, for example, for log space, for this term's
+  // first entry to be committed, or for a leadership transfer to end.
   std::vector<std::pair<Requester, ForwardWrite>> waiting_for_room_;
   uint64_t waiting_bytes_ = 0;
   Outstanding<Unconfirmed> reads_;
-  // Reads whose index is committed but not applied yet.
+  // Reads whose required index is committed but not applied yet, keyed by that index.
   std::multimap<Index, std::pair<Requester, ForwardRead>> by_need_;
   PerClass<std::deque<Postponed>> postponed_;
   std::set<Requester> waiting_;  // the askers in waiting_for_room_, reads_, by_need_ and postponed_

@@ -19,12 +19,12 @@ void CheckState(const Server& server, const OpenRequests& open) {
   TM_ASSERT(server.raft().log().base().index <= server.applied());
   TM_ASSERT((open.limited() == 0) == (server.held_bytes() == 0));
   TM_ASSERT(server.has_keys() || !server.raft().leads());
-  // A node that does not trust its state has refused all requests.
+  // A node that does not trust its state has no open requests, because it refuses them.
   TM_ASSERT(server.sound() || open.all() == 0);
   TM_ASSERT(server.fence_reason().empty() || open.all() == 0);
 }
 
-// Returns whether an error with this reason shows something of the state.
+// Returns whether an error with this reason depends on the contents of the state machine.
 bool ComesOfState(Reason reason) {
   switch (reason) {
     case Reason::kNotAList:
@@ -65,8 +65,9 @@ bool ComesOfState(Reason reason) {
   return false;
 }
 
-// A client that is refused gets no session, or it would not notice the loss with its next request
-// (docs/internals/sessions.md).
+// Asserts that an error with a `reason` carries no session token, unless the stored data caused the
+// error. A new token would replace the client's old one, which is its only means to detect that
+// data was lost (docs/internals/sessions.md).
 void CheckReply(const Reply& reply) {
   if (!reply.session) return;
   TM_ASSERT(reply.to.in_session);

@@ -1,4 +1,4 @@
-// Checks what must be true of a server after each step. Release builds check it too.
+// Checks a server's invariants after each step, also in release builds.
 #ifndef TIDEMARK_NODE_SERVER_INVARIANTS_H_
 #define TIDEMARK_NODE_SERVER_INVARIANTS_H_
 
@@ -12,11 +12,11 @@ namespace tidemark::server {
 
 class Server;
 
-// What the next check compares its values with.
+// The values from one invariant check that the next check compares against.
 struct CheckedValues {
   Index applied;
   uint64_t sequence = 0;
-  uint64_t answered = 0;  // clients' requests since the start
+  uint64_t answered = 0;  // the number of client requests answered since the start
 };
 
 // Asserts that the state of `server` is consistent, and that the step at `now` with the output

@@ -44,19 +44,19 @@ struct Persisted {
   uint64_t sequence = 0;
 };
 
-// After the records of Output `sequence`, the disk has room for `bytes` bytes of entries, where an
-// entry takes raft::RoomFor(entry). A node that never gets this input assumes that there is room.
+// After the records of Output `sequence`, the disk has space for `bytes` more bytes of entries, as
+// measured by raft::RoomFor. A node that never gets this input assumes that there is space.
 struct Room {
   uint64_t sequence = 0;
   uint64_t bytes = 0;
-  bool full = false;    // the disk is full; otherwise more room is being made
-  bool scarce = false;  // a longer log might leave no room for a snapshot
+  bool full = false;    // the disk is full, and no more space can be allocated
+  bool scarce = false;  // true if a longer log might leave no space for a snapshot
   bool operator==(const Room&) const = default;
 };
 // The disk has accepted the last StateSlice and is ready for the next one.
 struct SliceAccepted {};
-// The snapshot that was written from the slices is on disk. `snapshot` is absent if the disk had no
-// room for it; the node should try again later.
+// Reports that this node's own snapshot is on disk. `snapshot` is absent if the disk had no space
+// for it; the node should try again later.
 struct SnapshotTaken {
   std::optional<raft::Snapshot> snapshot;
 };
@@ -95,14 +95,14 @@ struct SnapshotStored {
 
 // Asks this node to transfer its leadership, if it leads (dissertation §3.10).
 struct TransferLeadership {
-  NodeId to;  // empty: the voter whose log is the most complete
+  NodeId to;  // if empty, the leader chooses a voter
 };
 
-// A connection to a peer was opened, or has ended. A front end that has no connections, such as
-// stdin, never sends these inputs.
+// A connection to a peer was opened, or has ended. A node on stdin has no connections, and gets
+// PeerConnected only so that it can raise the cluster's feature level.
 struct PeerConnected {
   raft::PeerInfo peer;
-  raft::BootId boot_id;  // of the peer's process; zero if it is not known
+  raft::BootId boot_id;  // identifies the peer's process run; zero if unknown
 };
 struct PeerDisconnected {
   NodeId peer;
@@ -116,13 +116,15 @@ struct ClientLeft {
   bool may_read = false;
 };
 
-// This node is about to stop. Every open client request is answered as if it had timed out.
+// This node is about to stop. All open client requests are answered at once, most of them as if
+// they had timed out.
 struct Stopping {};
-// This node will stop once its clients are answered, so watches are answered without waiting for a
-// change.
+// This node will stop once its clients are answered, so long polls return at once, without waiting
+// for a change.
 struct Draining {};
 
-// Sets a new size limit for the change history, overriding Options::change_history_bytes.
+// Sets a new size limit for the history of recent key changes, overriding
+// Options::change_history_bytes.
 struct HistorySize {
   uint64_t bytes = 0;
 };
@@ -153,7 +155,7 @@ struct StateSlice {
   bool first = false;
   bool last = false;                 // install the snapshot once this slice is written
   bool abandoned = false;            // delete the partial snapshot; `parts` is empty
-  std::vector<kv::StatePart> parts;  // point to data that is valid until the next Step
+  std::vector<kv::StatePart> parts;  // pointers to data that is valid until the next Step
 };
 
 // The server's reply to SnapshotStored. It tells the disk to load or to delete the stored snapshot.
@@ -174,19 +176,20 @@ struct Output {
   Output& operator=(Output&&) noexcept;
   ~Output();
 
-  // To be written in this order. Once they are on disk, the node must get Persisted{sequence}.
+  // Records to write to disk in this order. Once they are durable, pass Persisted{sequence} to the
+  // node.
   std::vector<Record> records;
   // Increases by one with each Output that has records. An Output without records repeats the
   // previous number.
   uint64_t sequence = 0;
-  // A leader's AppendEntries, and all other messages that need no sync.
+  // Messages that need not wait for the disk, including a leader's AppendEntries.
   std::vector<PeerMessage> send_now;
   // Messages that depend on the records: votes, acknowledgements, and a candidate's vote requests,
   // which imply its own vote. They may be sent only when all records up to `sequence` are on disk.
   std::vector<PeerMessage> send_durable;
   std::vector<protocol::Reply> replies;
-  // Work on snapshots. `kept_snapshots` must be handled first. The next slice comes only after
-  // SliceAccepted. Pieces must be written in order.
+  // The following fields are snapshot work for the disk. Handle `kept_snapshots` first. The next
+  // `slice` comes only after SliceAccepted. Write `snapshot_pieces` in order.
   std::optional<StateSlice> slice;
   std::vector<raft::SnapshotPiece> snapshot_pieces;
   std::vector<raft::SnapshotRead> snapshot_reads;
@@ -197,7 +200,8 @@ struct Output {
   // The old state machine, after a snapshot has replaced it. The caller frees it elsewhere, because
   // freeing a large one would block the node's thread.
   std::shared_ptr<kv::StateMachine> replaced_state;
-  // To be handled after `replaced_state` is freed, and before `snapshot_pieces`.
+  // Whether the disk must load or delete each snapshot that it has reported with SnapshotStored.
+  // Handle these decisions after freeing `replaced_state`, and before `snapshot_pieces`.
   std::vector<LoadDecision> load_decisions;
   // The log may drop all entries before this one.
   Index log_first;
@@ -205,16 +209,16 @@ struct Output {
   // keeps this as a CommitHint, so that the node can serve these entries right after its next
   // start.
   Index committed;
-  // For the operator.
+  // Events to report to the operator.
   std::vector<Event> events;
-  // The node has found that its disk was rolled back to an earlier state. `records` contains a mark
-  // that says so. Once the mark is on disk, the node must be stopped. Messages that still wait for
-  // the disk, including those of earlier outputs, must not be sent.
+  // The node has detected that its disk was rolled back to an earlier state. `records` contains a
+  // RolledBack record; once that is on disk, stop the node. Messages that still wait for the disk,
+  // including those of earlier outputs, must not be sent.
   bool rolled_back = false;
   // The node has more replies than fit into one step. Carry out this output and call Step again,
   // passing only the disk's reports as inputs.
   bool unfinished = false;
-  // When the node must get DeadlinePassed, unless another step comes first.
+  // The time at which to pass DeadlinePassed to the node, unless another step comes first.
   Time deadline = Time::Never();
 };
 

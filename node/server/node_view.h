@@ -1,4 +1,5 @@
-// What this node currently knows. All parts of the server read it; only the server changes it.
+// A view of this node's current state. All components of the server read it; only Server changes
+// it.
 #ifndef TIDEMARK_NODE_SERVER_NODE_VIEW_H_
 #define TIDEMARK_NODE_SERVER_NODE_VIEW_H_
 
@@ -16,14 +17,14 @@
 
 namespace tidemark::server {
 
-// From this level on, keys have versions, and nodes know scans, changes and bounds.
+// The cluster feature level that adds key versions, scans, change polls and staleness bounds.
 inline constexpr raft::Level kQueryLevel(kv::kLevelOfVersions);
-// From this level on, they know batch reads.
+// The cluster feature level that adds batch reads.
 inline constexpr raft::Level kBatchLevel(3);
 
 class NodeView : public StoreView {
  public:
-  // All three must outlive this object.
+  // All three arguments must outlive this object.
   NodeView(const Options* options, const raft::Raft* raft, const kv::StateMachine* state)
       : StoreView(state), options_(options), rules_(*options), raft_(raft), state_(state) {}
 
@@ -34,10 +35,10 @@ class NodeView : public StoreView {
   }
   const raft::Raft& raft() const { return *raft_; }
   const raft::Log& log() const { return raft_->log(); }
-  // The state after the entry at applied().
+  // Returns the state machine, which has applied the entries up to applied().
   const kv::StateMachine& state() const { return *state_; }
-  // The level that the applied entries have reached; zero if nothing is applied. The state is the
-  // same at levels 2 and 3, so it does not know the difference.
+  // Returns the cluster's feature level at the applied index; zero if nothing is applied. It comes
+  // from the log's configuration, because the state machine does not distinguish levels 2 and 3.
   uint32_t level() const {
     const raft::Configuration* const configuration = log().ConfigurationAt(applied());
     if (state_->history().empty() || configuration == nullptr) return 0;
@@ -49,25 +50,25 @@ class NodeView : public StoreView {
   // The leader of the current term, which may be this node; empty if it is not known.
   const NodeId& leader() const { return raft_->leader(); }
 
-  // The cluster of this node's log. At a leader that a quorum has confirmed, that is committed. The
-  // state may still be that of a former cluster, whose entries this one begins with.
+  // Returns the cluster id in this node's log. At a leader that a quorum has confirmed, this id is
+  // committed. If this cluster continues an earlier cluster's log, the applied state may still have
+  // the earlier id.
   ClusterId cluster() const { return raft_->cluster(); }
 
-  // When a request that arrives now expires.
+  // Returns the time at which a request that arrives now expires.
   Time NewExpiry() const { return now() + options_->request_timeout; }
-  // How long to wait for an answer before a question is repeated.
+  // Returns how long to wait for a peer's reply before retrying a request.
   Duration retry_interval() const { return raft_->RetryInterval(now()); }
   Time NextRetry() const { return now() + retry_interval(); }
 
-  // Whether requests are answered before their time has passed.
+  // Returns whether the node is shutting down, and so fails requests before their timeout.
   bool stopping() const { return stopping_; }
-  // See the input Fenced.
+  // Returns whether a forced new cluster has replaced this node's cluster (see Fenced in io.h).
   bool fenced() const { return !fence_reason_.empty(); }
   const std::string& fence_reason() const { return fence_reason_; }
 
   void set_stopping() { stopping_ = true; }
   void set_fence_reason(std::string reason) { fence_reason_ = std::move(reason); }
-  // Replaces the state machine.
   void set_state(const kv::StateMachine* state) {
     state_ = state;
     set_keyspace(state);

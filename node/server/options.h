@@ -15,66 +15,70 @@ struct Options {
   raft::Options raft;
   // How long the first request that needs a leader waits before it starts a bootstrap.
   Duration bootstrap_delay = Duration::Millis(50);
-  // If set, one node bootstraps the cluster this long after its start without any request, and each
-  // node opens its writer as soon as there is a leader. For nodes that are all started at once. Use
-  // it together with raft.silent_until_contacted.
+  // If set, one node bootstraps the cluster this long after its start, even if no request arrives.
+  // Each node then also registers for writing as soon as there is a leader.
   std::optional<Duration> bootstrap_after;
-  // For a front end whose requests come one after the other: if this node is alone, a linearizable
-  // read is answered after the writes that came before it, and does not see those that came later.
+  // If true and this node is the only voter, a linearizable read sees the writes that arrived
+  // before it, and no later ones. Meant for a front end whose requests arrive in sequence.
   bool reads_in_order = false;
-  // How long a ryw_read waits at a follower that is behind, unless the request says otherwise.
+  // How long a read-your-writes read waits at a lagging follower, unless the request says
+  // otherwise.
   Duration follower_wait = Duration::Millis(100);
   // After this time a request that could not be served is answered with an error.
   Duration request_timeout = Duration::Millis(10'000);
-  // How long the outcome of a write is kept that was answered with an open outcome. Until then
-  // clients can ask for the fate of its write_id.
+  // How long to keep the outcome of a write whose client was told that the outcome is unknown.
+  // During this time, clients can look it up with a `fate` request.
   Duration open_outcome_kept = Duration::Millis(600'000);
-  // The highest number of open requests at this node. More are refused.
+  // The maximum number of unanswered requests at this node, not counting long polls and requests
+  // from read replicas. More are refused.
   size_t max_open_requests = 32'768;
-  // The highest number of bytes that they may take. A request that would exceed it is refused,
+  // The maximum memory of unanswered requests, in bytes. A request that would exceed it is refused,
   // unless it is the only one. With `serve`, requests other than writes may always use an eighth of
-  // both limits.
+  // this limit and of `max_open_requests`.
   size_t max_open_bytes = size_t{64} << 20;
   // After this many bytes of answers, further answers wait for a later step (answer_budget.h).
   size_t answer_bytes_per_step = size_t{1} << 20;
-  // After this many bytes of applied entries and their outcomes, the next ones wait for a step a
-  // microsecond later, so that the node can take what has arrived meanwhile. Zero means no limit.
+  // After a step has applied this many bytes of entries and outcomes, further entries wait for a
+  // step one microsecond later, so that the node can handle new inputs in between. Zero means no
+  // limit.
   uint64_t applied_bytes_per_step = 0;
-  // The highest number of waiting ryw_reads, and of the bytes that they may take. More are refused.
+  // The maximum number of waiting read-your-writes reads, and their maximum memory in bytes. More
+  // are refused.
   size_t max_waiting_reads = 10'000;
   size_t max_waiting_bytes = size_t{16} << 20;
-  // The highest number of requests for changes that wait. Their texts may take max_waiting_bytes
-  // too. They count against no other limit.
+  // The maximum number of waiting long polls for changes. Their keys and prefixes get a separate
+  // allowance of `max_waiting_bytes`. They count against no other limit.
   size_t max_waiting_changes = 16'384;
-  // The memory for the latest changes.
+  // The memory limit for the history of recent changes, in bytes.
   size_t change_history_bytes = size_t{16} << 20;
   // A snapshot is taken after this many bytes of applied entries. Zero means never, for a node that
   // cannot store snapshots.
   uint64_t snapshot_log_bytes = 0;
   // How often nodes compare their states, if these have changed.
   Duration state_check_interval = Duration::Millis(1'000);
-  // Turn these off only to measure their benefit: serving reads whose session proves that an entry
-  // is committed, and asking the leader for missing entries.
+  // Two optimizations, which only tests and benchmarks turn off: serving reads whose session token
+  // proves an entry to be committed, and asking the leader for missing entries.
   bool proved_reads = true;
   bool request_catch_up = true;
-  // If set, snapshots follow the size of the state: the log between two may have this percentage of
-  // it. snapshot_log_bytes is then the least distance, and what stays in memory.
+  // If set, the log between two snapshots may grow to this percentage of the state's size.
+  // `snapshot_log_bytes` is then the minimum distance between snapshots, and the amount of log kept
+  // in memory.
   std::optional<uint64_t> snapshot_state_percent;
-  // If set, the node renews its freshness for this bound even while no reads come. Otherwise a
-  // quiet node is hours old when an outage begins.
+  // If set, the node keeps confirming that its data meets this staleness bound, even while no reads
+  // arrive. Otherwise an idle node's last confirmation may be hours old when an outage begins.
   std::optional<Duration> keep_fresh;
-  // If set, follower_wait counts from the leader's reply to a waiting read's question, and not from
-  // the read's arrival (reads/commit_lag.h). It needs request_catch_up.
+  // If true, `follower_wait` counts from the leader's reply to the catch-up request, and not from
+  // the read's arrival (reads/commit_lag.h). Requires `request_catch_up`.
   bool wait_from_reply = false;
-  // If set, lowers the budget for the pages that read replicas have not acknowledged.
+  // If set, lowers the limit on the bytes that were sent to read replicas and not yet acknowledged.
   std::optional<uint64_t> max_feed_bytes;
 };
 
 struct StartParameters {
-  raft::Identity identity;  // with the boot id of this start
-  uint64_t seed = 0;        // of the random numbers: timeouts, cluster ids, stamps
-  // 64 random bits that are kept secret, like everything from which they could be computed.
-  // Together with the boot id they determine the bits of openings (OpeningBits).
+  raft::Identity identity;  // includes the boot id of this start
+  uint64_t seed = 0;        // seeds the generator of timeouts, cluster ids and term stamps
+  // 64 random bits. They must stay secret, and so must anything that reveals them, because with the
+  // boot id they determine the secret bits in write ids (OpeningBits).
   uint64_t secret = 0;
 };
 

@@ -31,7 +31,7 @@ struct OutstandingRequest {
 template <typename T>
 class Outstanding {
  public:
-  // REQUIRES: neither `number` nor `expires` is lower than in any call before.
+  // Adds a request. REQUIRES: `number` is higher, and `expires` no earlier, than in previous calls.
   T* Add(uint64_t number, Time expires, std::unique_ptr<T> request) {
     TM_ASSERT(slots_.empty() || slots_.back().number < number);
     TM_ASSERT(slots_.empty() || last_expiry_ <= expires);
@@ -46,9 +46,9 @@ class Outstanding {
   T* Add(uint64_t number, Time expires, T&& request) {
     return Add(number, expires, std::make_unique<T>(std::move(request)));
   }
-  // Does the same with a new request, which the caller fills in.
+  // Adds a default-constructed request, which the caller fills in.
   T* Add(uint64_t number, Time expires) { return Add(number, expires, std::make_unique<T>()); }
-  // Returns nullptr if there is no such request (any more).
+  // Returns the request with this number, or nullptr.
   T* Find(uint64_t number) {
     Slot* const slot = Locate(number);
     return slot == nullptr ? nullptr : slot->request.get();
@@ -66,7 +66,7 @@ class Outstanding {
     return removed;
   }
 
-  // Lets the request expire at `at` if that is earlier. REQUIRES: it is called once for a request.
+  // Moves the request's expiry to `at` if that is earlier. REQUIRES: at most one call per request.
   void ExpireBy(T* request, Time at) {
     if (at >= request->expires) return;
     request->expires = at;
@@ -115,7 +115,7 @@ class Outstanding {
     }
   }
 
-  // The lowest number of all; the highest one possible if there are none.
+  // Returns the lowest request number, or the maximum uint64_t if the table is empty.
   uint64_t first_number() const {
     return slots_.empty() ? std::numeric_limits<uint64_t>::max() : slots_.front().number;
   }
@@ -141,7 +141,7 @@ class Outstanding {
     return slot != slots_.end() && slot->number == number ? &*slot : nullptr;
   }
 
-  // Keeps the first slot in use, and at least half of all.
+  // Drops empty slots, so that the first slot is in use and at least about half of all slots are.
   void DropEmpty() {
     while (!slots_.empty() && slots_.front().request == nullptr) slots_.pop_front();
     constexpr size_t kFew = 16;
@@ -150,10 +150,10 @@ class Outstanding {
     TM_ASSERT(slots_.size() == size_);
   }
 
-  std::deque<Slot> slots_;  // sorted by number, and by expiry but for those in `early_`
-  size_t size_ = 0;         // of the slots in use
+  std::deque<Slot> slots_;  // sorted by number, and by expiry except for requests in `early_`
+  size_t size_ = 0;         // the number of slots in use
   Time last_expiry_;
-  std::set<std::pair<Time, uint64_t>> early_;    // the expiries of ExpireBy: time and number
+  std::set<std::pair<Time, uint64_t>> early_;    // expiries set by ExpireBy: time and number
   std::set<std::pair<Time, uint64_t>> retries_;  // scheduled retries: time and number
 };
 

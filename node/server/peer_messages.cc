@@ -14,7 +14,8 @@ PeerMessage::PeerMessage(const PeerMessage&) = default;
 PeerMessage::PeerMessage(PeerMessage&&) noexcept = default;
 PeerMessage::~PeerMessage() = default;
 
-// The assignments of nested variants would take the compiler longer than all the rest of this file.
+// Assignment reconstructs the object in place, because the assignment operators of nested variants
+// would take longer to compile than the rest of this file.
 PeerMessage& PeerMessage::operator=(const PeerMessage& other) { return *this = PeerMessage(other); }
 PeerMessage& PeerMessage::operator=(PeerMessage&& other) noexcept {
   if (this == &other) return *this;

@@ -17,26 +17,28 @@
 
 namespace tidemark::server {
 
-// Asks the leader to append this command, encoded by kv::Encode. If the asking node has the entry
-// when it is committed, it gets a CommitNotice, and learns the outcome by applying the entry.
-// Otherwise it gets the outcome as an answer.
+// Asks the leader to append this command, encoded by kv::Encode. If the sender has the entry when
+// it is committed, the sender gets a CommitNotice and learns the outcome by applying the entry.
+// Otherwise the leader replies with the outcome.
 struct ForwardWrite {
   raft::Payload command;
   bool operator==(const ForwardWrite&) const = default;
 };
-// Asks the leader to serve a ryw_read. `need` is the index that the client has seen; `session` may
-// prove it.
+// Asks the leader to serve a read-your-writes read. `need` is the lowest log index that the read
+// must see, and `session` is the client's token, if it has one.
 struct ForwardRead {
   std::string key;
   Index need;
   std::optional<protocol::Session> session;
-  // The rest is sent only in a cluster of level 2.
+  // The following fields are sent only in a cluster of feature level 2 or higher.
   bool meta = false;
-  std::optional<Duration> max_staleness;  // counts back from the question's arrival
-  // One of these may stand in the place of the key. The leader does not wait for a change.
+  // The staleness bound, counted back from this request's arrival.
+  std::optional<Duration> max_staleness;
+  // Either of these may be set instead of `key`. For a `watch`, the leader replies without waiting
+  // for a change.
   std::optional<protocol::Selection> scan;
   std::optional<protocol::Watch> watch;
-  std::optional<raft::FollowerState> follower;  // set by PeerPort
+  std::optional<raft::FollowerState> follower;  // the sender's Raft state; set by PeerPort
 
   bool needs_level_2() const { return meta || max_staleness || scan || watch; }
   bool operator==(const ForwardRead&) const = default;
@@ -44,25 +46,25 @@ struct ForwardRead {
 // Asks the leader to confirm that it leads, and for its commit index (ReadIndex, dissertation
 // §6.4).
 struct ReadIndexRequest {
-  std::optional<raft::FollowerState> follower;  // set by PeerPort
+  std::optional<raft::FollowerState> follower;  // the sender's Raft state; set by PeerPort
   bool operator==(const ReadIndexRequest&) const = default;
 };
-// Asks the leader to send missing entries, because reads wait for them; the highest index that they
-// need is `need`.
+// Asks the leader to send missing entries. `need` is the highest index that a read waits for.
 struct CatchUpRequest {
   Index need;
   bool operator==(const CatchUpRequest&) const = default;
 };
 
-// Asks the leader to hand its leadership over to `to`, or, if that is empty, to any other voter. If
-// it does, there is no answer.
+// Asks the leader to transfer its leadership to `to`, or to any other voter if `to` is empty. A
+// leader that accepts sends no reply.
 struct ForwardTransfer {
   NodeId to;
   bool operator==(const ForwardTransfer&) const = default;
 };
 
-// `boot_id` identifies the start of the asking node, and `number` the question within it. The
-// answer repeats both, so that a restarted node ignores answers to its earlier questions.
+// A request from one node to another. `boot_id` identifies the sender's process run, and `number`
+// the request within that run. The Answer repeats both, so that a restarted node ignores replies to
+// its earlier requests.
 struct Question {
   uint64_t boot_id = 0;
   uint64_t number = 0;
@@ -73,39 +75,41 @@ struct Question {
 struct ReadServed {
   std::optional<std::string> value;  // nullopt if the key is missing
   std::optional<protocol::Session>
-      session;  // the state that was read; nullopt if nothing is applied yet
-  // If the question has asked for them:
+      session;  // the token of the state read; nullopt if nothing is applied
+  // The following fields are set only if the request asked for them.
   std::optional<protocol::KeyMeta> meta;
   std::optional<protocol::Page> page;
   std::optional<protocol::ChangePage> changes;
-  std::optional<Index> compacted;  // instead of `changes`: only those after it are known
+  // Set instead of `changes` if those are no longer kept: only changes after this index are.
+  std::optional<Index> compacted;
 
   bool needs_level_2() const { return meta || page || changes || compacted; }
   bool operator==(const ReadServed&) const = default;
 };
 struct ReadIndexReply {
   Index read_index;
-  raft::HistoryHash read_hash;  // of the entry there
+  raft::HistoryHash read_hash;  // the history hash of the entry at `read_index`
   bool operator==(const ReadIndexReply&) const = default;
 };
-// The leader refuses the read, because its session or index does not belong to the cluster's
-// history. `committed` is the leader's commit index; for kFromFuture the read needs more than that.
-// The verdict is never kHolds.
+// The leader refuses a read, because its session token or index does not belong to the cluster's
+// history. `committed` is the leader's commit index or applied index; for kFromFuture the read
+// needs more than that. `verdict` is never kHolds.
 struct ReadRefused {
   protocol::Verdict verdict = protocol::Verdict::kFromFuture;
   Index committed;
   bool operator==(const ReadRefused&) const = default;
 };
-// Answers a CatchUpRequest. If `confirmed`, a quorum has confirmed after the question that this
-// node leads, so nothing beyond `committed` was committed when the question was asked. Otherwise
-// `committed` has reached what was needed.
+// Answers a CatchUpRequest. If `confirmed`, a quorum confirmed the leadership after the request
+// arrived, so no entry after `committed` was committed when the request was sent. Otherwise
+// `committed` is at least the requested index.
 struct CatchUpReply {
   Index committed;
-  ClusterId cluster;  // of the last committed configuration
+  ClusterId cluster;  // the leader's cluster id
   bool confirmed = false;
   bool operator==(const CatchUpReply&) const = default;
 };
-// The node does not lead, so it has done nothing. `leader` is empty if it is not known.
+// The node has not served the request, usually because it does not lead. `leader` is empty if the
+// node knows no leader, or does not trust its own state.
 struct NotLeader {
   NodeId leader;
   bool operator==(const NotLeader&) const = default;
@@ -113,12 +117,12 @@ struct NotLeader {
 
 // Why a leader cannot append a command at the moment.
 enum class Obstacle {
-  kDisk,    // its disk is full
-  kTail,    // it has appended as much as may be uncommitted at once
-  kLevel,   // a member runs an older program, which does not know such commands
-  kQuorum,  // after this change of the members too few voters would answer
+  kDisk,    // the leader's disk is full
+  kTail,    // the leader has reached the limit on uncommitted entries
+  kLevel,   // a member runs an older release that lacks this command
+  kQuorum,  // after this membership change, too few voters would be reachable
 };
-// The leader cannot append the command and has done nothing. The question may be repeated.
+// The leader cannot append the command and has done nothing. The request may be retried.
 struct CannotAppend {
   Obstacle obstacle = Obstacle::kDisk;
   bool operator==(const CannotAppend&) const = default;
@@ -148,7 +152,7 @@ struct StateHash {
 using PeerBody = std::variant<raft::Body, Question, Answer, StateHash>;
 
 struct PeerMessage {
-  // Defined in one source: where they are inline, the compiler needs half a second for them.
+  // Defined out of line, because inline they add half a second to each file's compile time.
   PeerMessage();
   PeerMessage(raft::Header its_header, PeerBody&& its_body);
   explicit PeerMessage(raft::Message&& message);

@@ -16,15 +16,15 @@ using protocol::ReplyBody;
 
 namespace {
 
-// Every command needs at least this much room.
+// Every command needs at least this many bytes of disk space.
 constexpr uint64_t kMinRoom = 512;
 
-// REQUIRES: kv::ChangesMembers(command).
+// Decodes a membership change. REQUIRES: kv::ChangesMembers(command).
 protocol::ChangeMember ChangeIn(const raft::Payload& command) {
   return std::get<protocol::ChangeMember>(kv::CommandIn(command).operation);
 }
 
-// O(number of entries that are not applied).
+// Returns whether an unapplied entry removes the member `name`. O(number of unapplied entries).
 bool IsRemovedInTail(const NodeView& node, const NodeId& name) {
   for (Index at = node.applied().Next(); at <= node.log().last_index(); at = at.Next()) {
     const auto* const command = std::get_if<raft::Payload>(&node.log().At(at)->body);
@@ -49,7 +49,9 @@ void PeerPort::Send(const NodeId& peer, Question&& question) {
   if (auto* const request = std::get_if<ReadIndexRequest>(&question.ask)) {
     request->follower = raft_->follower_state();
   }
-  // The bound of a watch counts back from its reply, not from the moment when it was asked.
+  // Attach this follower's Raft state to a read with a staleness bound. It may prove that the
+  // leader still led when the request was sent, which saves a heartbeat round. That is not enough
+  // for a watch, whose staleness is measured at the time of the reply.
   auto* const read = std::get_if<ForwardRead>(&question.ask);
   if (read != nullptr && read->max_staleness && !read->watch) {
     read->follower = raft_->follower_state();
@@ -73,7 +75,8 @@ std::optional<Obstacle> LogPort::ObstacleTo(const raft::Payload& command) const 
   if (!Allows(command)) return Obstacle::kLevel;
   if (!KeepsQuorum(command)) return Obstacle::kQuorum;
   if (disk_full_ && !raft_->transfers() && !DiskHasRoomFor(command)) return Obstacle::kDisk;
-  // Entries of earlier leaders may be committed already, which one round trip will show.
+  // The limit on uncommitted entries applies only once this term's first entry is committed. Before
+  // that, the leader does not know how many entries are committed.
   const bool tail = !raft_->TailHasRoomFor(command.size()) && raft_->term_has_begun();
   return tail ? std::optional(Obstacle::kTail) : std::nullopt;
 }
@@ -86,7 +89,7 @@ std::optional<Obstacle> LogPort::ObstacleToAny() const {
 }
 
 bool LogPort::Allows(const raft::Payload& command) const {
-  // The first spares the decoding.
+  // At the newest level every command is allowed, so skip decoding.
   return raft_->Allows(raft::kNewestLevel) || raft_->Allows(raft::Level(kv::LevelOf(command)));
 }
 
@@ -99,8 +102,9 @@ bool LogPort::DiskHasRoomFor(const raft::Payload& command) const {
          raft_->PassesFilter(command);
 }
 
-// Operators are asked to confirm what would leave the cluster without a majority that answers. A
-// request that comes again is answered as the first time, and takes no vote.
+// Returns false for a removal or demotion that would leave no reachable majority, unless the
+// operator forces it. Returns true for a retry of an applied request, because a retry changes
+// nothing.
 bool LogPort::KeepsQuorum(const raft::Payload& command) const {
   if (!kv::ChangesMembers(command)) return true;
   if (node_->state().Keeps(kv::IdOf(command), kv::HasClientsId(command))) return true;
@@ -111,8 +115,9 @@ bool LogPort::KeepsQuorum(const raft::Payload& command) const {
   return !takes_a_vote || change.force || raft_->CanLose(node_->now(), change.node);
 }
 
-// The leader compares names. If a name was added again before it has acted on the removal, it would
-// find nothing to do. A removal that has to wait for voters can be taken back in this way.
+// Returns whether `command` must wait because it re-adds a member whose removal is still pending.
+// The leader compares members by name, so it would otherwise never carry out the removal. If
+// unreachable voters block the removal, the command does not wait, and cancels the removal.
 bool LogPort::AwaitsRemoval(const raft::Payload& command) const {
   if (!kv::ChangesMembers(command)) return false;
   const protocol::ChangeMember change = ChangeIn(command);
@@ -122,7 +127,8 @@ bool LogPort::AwaitsRemoval(const raft::Payload& command) const {
       std::find_if(members.begin(), members.end(),
                    [&](const raft::ConfiguredMember& one) { return one.node.id == name; });
   if (member == members.end() || !raft_->CanLose(node_->now(), name)) return false;
-  // A node may take another one's place as it is.
+  // An existing member may replace another one without waiting, if its address and data
+  // (incarnation) are unchanged.
   const bool has_moved =
       !change.peer_address.empty() && change.peer_address != member->peer_address;
   if (name == change.by && !has_moved && !raft_->HasResetIncarnation(member->node)) return false;

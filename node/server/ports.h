@@ -1,5 +1,5 @@
-// How the parts of a server cause effects outside of themselves. Each part is given only the ports
-// that it needs. What they produce goes into the Output of the current step.
+// The interfaces ("ports") through which the server's components cause side effects. Each component
+// gets only the ports that it needs. The effects go into the Output of the current step.
 #ifndef TIDEMARK_NODE_SERVER_PORTS_H_
 #define TIDEMARK_NODE_SERVER_PORTS_H_
 
@@ -23,19 +23,19 @@
 
 namespace tidemark::server {
 
-// Sends messages to other nodes, except those of consensus.
+// Sends all messages to other nodes except Raft's own.
 class PeerPort {
  public:
   PeerPort(const raft::Raft* raft, Output* out) : raft_(raft), out_(out) {}
 
-  // Returns a number that identifies a pending request, and every question asked on its behalf,
-  // until this node is restarted.
+  // Returns a new request number, unique until this node restarts. It identifies a pending request,
+  // and each message (Question) that is sent to a peer for that request.
   uint64_t NewNumber() { return next_number_++; }
   template <typename What>
   void Ask(const NodeId& peer, uint64_t number, What ask) {
     Send(peer, Question{raft_->identity().boot_id.value(), number, std::move(ask)});
   }
-  // Answers the question `number` that `peer` asked when it ran under `boot_id`.
+  // Replies to the request `number` that `peer` sent during its process run `boot_id`.
   template <typename Result>
   void Answer(const NodeId& peer, uint64_t boot_id, uint64_t number, Result result) {
     Send(peer, server::Answer{boot_id, number, std::move(result)});
@@ -43,8 +43,8 @@ class PeerPort {
   void Send(const NodeId& peer, StateHash hash);
 
  private:
-  // Not one function that takes a PeerBody: the conversion in the templates above would take the
-  // compiler half a second in each source that includes this.
+  // Separate overloads instead of one that takes a PeerBody: that conversion in the templates above
+  // would add half a second to each including file's compile time.
   void Send(const NodeId& peer, Question&& question);
   void Send(const NodeId& peer, server::Answer&& answer);
   void SendBody(const NodeId& peer, PeerBody&& body);
@@ -63,24 +63,26 @@ class LogPort {
   // Returns whether an entry with `command` can be appended now. It cannot while this node hands
   // its leadership over.
   bool CanAppend(const raft::Payload& command) const;
-  // Returns why `command` cannot be appended. Returns nullopt if it can, or if it only has to wait
-  // for room that is being made, for this term's first entry to be committed, or until the
-  // leadership is handed over.
+  // Returns why `command` cannot be appended. Returns nullopt if it can, or if it only has to wait,
+  // for example for disk space that is being allocated, for this term's first entry to be
+  // committed, or for a leadership transfer to end.
   std::optional<Obstacle> ObstacleTo(const raft::Payload& command) const;
-  // Returns why no command can be appended, not even the shortest; nullopt if one can.
+  // Returns why no command can be appended, not even the shortest. Returns nullopt if a command can
+  // be appended, or only has to wait.
   std::optional<Obstacle> ObstacleToAny() const;
-  // Returns whether `command` adds a name whose removal is still to be carried out. It cannot be
-  // appended until then, and nothing says when that is.
+  // Returns whether `command` adds a member name whose removal is still pending. The command cannot
+  // be appended until the removal is done, and no event signals that moment.
   bool AwaitsRemoval(const raft::Payload& command) const;
-  // Returns whether every leader can read `command`, as far as this node's log shows.
+  // Returns whether every node that may lead understands `command`, judging by the feature level in
+  // this node's log.
   bool MayForward(const raft::Payload& command) const;
-  // REQUIRES: CanAppend(command).
+  // Appends `command` to the log and returns its position. REQUIRES: CanAppend(command).
   raft::LogPosition Propose(raft::Payload command) {
     return consensus_->Change()->Propose(std::move(command));
   }
   // Sends `peer` the entries that it lacks without waiting for the next heartbeat.
   void SendCatchUp(const NodeId& peer) { consensus_->Change()->SendCatchUp(peer); }
-  // If `peer` has the committed entry at `index`, tells it that this is committed and returns true.
+  // If `peer` has the committed entry at `index`, sends `peer` a commit notice and returns true.
   bool NotifyCommitted(const NodeId& peer, Index index) {
     return consensus_->Change()->NotifyCommitted(peer, index);
   }
@@ -96,7 +98,7 @@ class LogPort {
     before_hand_over_ = std::move(callback);
   }
 
-  // Whether this node's disk has no room and no more room is being made.
+  // Returns whether this node's disk is full, and no more space is being allocated.
   bool disk_full() const { return disk_full_; }
   void set_disk_full(bool full) { disk_full_ = full; }
 
@@ -121,7 +123,7 @@ class ReadIndexPort {
   // Starts a read and returns its id. The server later learns that the read with this id was
   // confirmed or lost.
   uint64_t Start() { return consensus_->Change()->StartRead(node_->now()); }
-  // The same for the question of `peer` that is being handled.
+  // Works like Start, for the request `ask` that `peer` has just sent.
   template <typename... Asks>
   uint64_t StartFor(const NodeId& peer, const std::variant<Asks...>& ask) {
     std::optional<raft::FollowerState> state;
@@ -137,7 +139,7 @@ class ReadIndexPort {
   Consensus* const consensus_;
 };
 
-// Writes to this node's own storage, and notes when this node can no longer be relied on.
+// Writes to this node's storage, and records when this node's data can no longer be trusted.
 class StoragePort {
  public:
   StoragePort(const NodeView* node, Consensus* consensus, Output* out)
@@ -145,8 +147,8 @@ class StoragePort {
 
   // Writes `record`. It is on disk once the server gets Persisted with the returned sequence.
   uint64_t Persist(Record&& record);
-  // Notes that this node's state at `index` differs from the others'. The node does not lead from
-  // then on, not even after a restart.
+  // Records that this node's state at `index` differs from the other nodes'. The node does not lead
+  // from then on, not even after a restart.
   void Quarantine(Index index);
   // Notes that this node's disk was rolled back and lacks the entry `lost`.
   void MarkRolledBack(raft::LogPosition lost) {

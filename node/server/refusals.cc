@@ -40,7 +40,8 @@ Reason ReasonOf(protocol::Verdict verdict) {
   return Reason::kTokenFromFuture;
 }
 
-// Returns what is wrong with `token`. `reach` says how far the log is committed.
+// Returns a text that says what is wrong with `token`. `reach` is a phrase that says how far the
+// log is committed.
 std::string Wrong(protocol::Verdict verdict, const protocol::Session& token,
                   const std::string& reach) {
   switch (verdict) {
@@ -93,7 +94,8 @@ Error TailFull(const NodeView& node) {
           .retry_after_ms = std::max<int64_t>(1, node.retry_interval().ToMillis())};
 }
 
-// Of a command that only newer programs know (docs/internals/consensus.md, levels).
+// Returns the error for a command that only newer releases support (docs/internals/consensus.md,
+// levels).
 Error MemberTooOld(const NodeView& node) {
   const NodeId& leader = node.leader();
   return {.code = ErrorCode::kUnavailable,
@@ -125,7 +127,7 @@ std::string WhyUntrusted(const NodeView& node) {
   return node.self() + " serves nothing, because its data differs from that of other nodes";
 }
 
-// Says how long a request had time that has none left.
+// Returns the phrase for an expired request: "within N ms", or "before NODE had to stop".
 std::string WithinItsTime(const NodeView& node) {
   if (node.stopping()) return absl::StrCat("before ", node.self(), " had to stop");
   return absl::StrCat("within ", node.options().request_timeout.ToMillis(), " ms");

@@ -7,13 +7,13 @@
 namespace tidemark::server {
 namespace {
 
-// Typical times in nanoseconds, beside one for each byte. The core has no clock to measure them,
-// and only their ratios matter much.
+// Typical costs in nanoseconds, plus one nanosecond per byte. They are constants because the server
+// has no clock to measure them, and mainly their ratios matter.
 constexpr uint64_t kReplayOfEntry = 1'000;
 constexpr uint64_t kReplayOfChange = 1'000;
 constexpr uint64_t kLoadOfKey = 300;
 
-// Shorter replays are not worth a snapshot, under load and without.
+// The shortest replay times that justify a snapshot: at a busy node, and at an idle one.
 constexpr uint64_t kLongReplayNs = 1'000'000'000;
 constexpr uint64_t kNoticeableReplayNs = 150'000'000;
 constexpr Duration kIdleAfter = Duration::Millis(2'000);
@@ -37,15 +37,16 @@ void ReplayEstimate::Applied(const NodeView& node, size_t bytes) {
   if (changes > 0) changed_at_ = node.now();
 }
 
-// Storage does not count the changes, so each is taken to have the size of an average key.
+// Estimates the cost of replaying `bytes` of log at startup. The number of changed keys is unknown,
+// so it is derived from the average key size.
 void ReplayEstimate::AppliedAtStart(const NodeView& node, Time now, uint64_t bytes) {
   const uint64_t of_key = node.state().bytes() / std::max<uint64_t>(node.state().size(), 1);
   replay_ns_ = kReplayOfChange * (bytes / std::max<uint64_t>(of_key, 1)) + bytes;
   first_applied_at_ = changed_at_ = now;
 }
 
-// An idle node has the time for more snapshots than a busy one, but takes none while the log on its
-// disk spares a peer the whole state.
+// Returns when a snapshot is due to shorten the replay. An idle node takes one sooner, unless a
+// lagging peer still needs the log on disk.
 Time ReplayEstimate::DueAt(const NodeView& node) const {
   if (replay_ns_ < kNoticeableReplayNs) return Time::Never();
   const uint64_t load_ns = kLoadOfKey * node.state().size() + node.state().bytes();

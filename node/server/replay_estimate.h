@@ -1,5 +1,5 @@
-// Estimates how long the next start would replay the log, and says when a snapshot should shorten
-// that (docs/internals/durability.md, when one is taken).
+// Estimates how long the next start would take to replay the log, and decides when a snapshot
+// should shorten that time (docs/internals/durability.md, when one is taken).
 #ifndef TIDEMARK_NODE_SERVER_REPLAY_ESTIMATE_H_
 #define TIDEMARK_NODE_SERVER_REPLAY_ESTIMATE_H_
 
@@ -15,16 +15,18 @@ class ReplayEstimate {
  public:
   // A command of `bytes` bytes was applied to the node's state.
   void Applied(const NodeView& node, size_t bytes);
-  // The start has replayed `bytes` bytes of the log, and the next one would do so again.
+  // Records that this start replayed `bytes` bytes of the log, which the next start would replay
+  // again.
   void AppliedAtStart(const NodeView& node, Time now, uint64_t bytes);
-  // A snapshot replaces the entries so far.
+  // Resets the estimate, because a snapshot replaces the entries applied so far.
   void Reset() { replay_ns_ = 0; }
-  // From when on a snapshot is due, unless more keys change. Never if the replay is short.
+  // Returns when a snapshot becomes due if no more keys change; Time::Never() if the replay is
+  // short.
   Time DueAt(const NodeView& node) const;
 
  private:
   uint64_t replay_ns_ = 0;
-  Time first_applied_at_;  // of the entries in replay_ns_
+  Time first_applied_at_;  // when the first entry counted in replay_ns_ was applied
   Time changed_at_;
 };
 

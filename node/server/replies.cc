@@ -32,7 +32,7 @@ namespace {
 
 using kv::Quote;
 
-// `operation` must concern a single key.
+// Returns the key of a single-key operation, or an empty string for other operations.
 const std::string& KeyOf(const protocol::Operation& operation) {
   static const std::string* const kNone = new std::string();
   using Key = const std::string&;
@@ -57,7 +57,7 @@ Error Mismatch(const protocol::Operation& operation, const protocol::CasMismatch
                                Quote(cas.from))};
 }
 
-// REQUIRES: CanComeOf(operation, mismatch).
+// Returns the error for a failed mod_index condition. REQUIRES: CanComeOf(operation, mismatch).
 Error Mismatch(const protocol::Operation& operation, const protocol::IndexMismatch& mismatch) {
   const auto* txn = std::get_if<protocol::Txn>(&operation);
   const std::string& key = txn != nullptr ? txn->ops[mismatch.op].key : KeyOf(operation);
@@ -98,7 +98,7 @@ Error DataFull(const protocol::DataFull& full) {
           .reason = Reason::kDataFull};
 }
 
-// For results that no client's command can have.
+// Aborts. Called for results that a client's command cannot have.
 ReplyBody Impossible() {
   TM_ASSERT(false && "no client's command comes to this");
   return Error{};

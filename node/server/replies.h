@@ -1,4 +1,4 @@
-// Turns results into replies for clients, each worded in one place.
+// Turns the results of commands into replies for clients, so that each text is defined once.
 #ifndef TIDEMARK_NODE_SERVER_REPLIES_H_
 #define TIDEMARK_NODE_SERVER_REPLIES_H_
 
@@ -16,11 +16,11 @@ protocol::ReplyBody WriteReply(const protocol::Command& command, const protocol:
 // Returns whether `operation` can have this result. Results from peers must be checked.
 bool CanComeOf(const protocol::Operation& operation, const protocol::Result& result);
 
-// Returns whether a reply with this result may carry a session. It may not if the request was
-// refused before the state machine looked at the state.
+// Returns whether a reply with this result may carry a session token. It may not if the write's
+// session or id was refused, or if its outcome is no longer fully stored.
 bool SawTheState(const protocol::Result& result);
 
-// Returns error 20.
+// Returns the error for a key that does not exist (code 20).
 protocol::Error KeyMissing(const std::string& key);
 
 }  // namespace tidemark::server

@@ -1,4 +1,5 @@
-// Replies to the clients of a node or a read replica, and charges the replies to one RequestClass.
+// Sends replies to the clients of a node or a read replica, and charges their size to the per-step
+// budget of one RequestClass.
 #ifndef TIDEMARK_NODE_SERVER_REPLY_PORT_H_
 #define TIDEMARK_NODE_SERVER_REPLY_PORT_H_
 
@@ -22,12 +23,12 @@ class ReplyPort {
   ReplyPort For(RequestClass kind) const { return {budget_, kind, out_}; }
   RequestClass kind() const { return kind_; }
 
-  // `session` is the token that the reply carries: what its receiver has seen. It is left out if
-  // the request was in no session. A refusal must have none.
+  // Sends a reply. `session` is the token that records what the client has seen; it is left out if
+  // the request did not use a session. A refusal must have no token.
   void Reply(protocol::ClientRef&& to, protocol::ReplyBody&& body,
              const std::optional<protocol::Session>& session = {},
              const std::optional<protocol::Explanation>& explanation = {});
-  // Does the same with the body that `make` returns, which is not moved.
+  // Works like Reply, but constructs the body in place from `make()`, which avoids a move.
   template <typename Make>
   void ReplyWith(protocol::ClientRef&& to, const Make& make,
                  const std::optional<protocol::Session>& session,
@@ -43,7 +44,7 @@ class ReplyPort {
   bool output_full() const { return budget_->spent(kind_); }
   // The earliest time of a step that may have budget again.
   Time next_step() const { return budget_->NextStep(kind_); }
-  // Counts work that the size of a reply does not show.
+  // Charges the budget for work that the size of a reply does not reflect.
   void Spend(size_t bytes) { budget_->Spend(kind_, bytes); }
 
  private:

@@ -9,7 +9,7 @@ bool Since(raft::Behavior release, const Options& options) {
   return options.raft.behavior >= release;
 }
 
-// Recordings have no field for the mode, but only `serve` limits what a step applies.
+// Recordings do not store the mode, so infer it: only `serve` limits the bytes that a step applies.
 bool IsServeMode(const Options& options) { return options.applied_bytes_per_step > 0; }
 
 }  // namespace

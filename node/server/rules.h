@@ -1,4 +1,5 @@
-// The rules of the server that are not the same in all releases, or in both modes.
+// Switches for server behavior that differs between releases, or between `node serve` and a node on
+// stdin.
 #ifndef TIDEMARK_NODE_SERVER_RULES_H_
 #define TIDEMARK_NODE_SERVER_RULES_H_
 
@@ -10,8 +11,8 @@ namespace tidemark::server {
 // derived from Options, and are not recorded. Each member is const, so the constructor must set it.
 //
 // The rules for overload and slow links are only for `node serve`. A node on stdin finishes the
-// work of one input before it takes the next, and has no memory guard and no network link to share.
-// Users' transcripts also depend on that node's timing.
+// work of one input before it takes the next, does not limit its memory, and has no network link to
+// share. Users' test transcripts also depend on that node's timing.
 struct Rules {
   explicit Rules(const Options& options);
 
@@ -20,25 +21,26 @@ struct Rules {
   // Only for `serve`: LinkShare limits the bandwidth of the reads that a follower forwards to the
   // leader. Without this rule, the limiter in link/released is used.
   const bool shares_link;
-  // Only for `serve`, in link/released: a follower limits how many forwarded reads are in flight.
+  // Only for `serve`: the older limiter (link/released) caps the forwarded reads in flight.
   const bool limits_reads_in_flight;
-  // Only for `serve`, in link/released: the wait before a forwarded read is repeated grows with the
-  // time since the read was first forwarded.
+  // Only for `serve`: in the older limiter (link/released), the wait before a forwarded read is
+  // retried grows with the time since the read was first forwarded.
   const bool backs_off_forwarded_reads;
-  // In link/released: a forwarded read is in flight until the leader has answered, even if the read
-  // has ended at the follower.
+  // In the older limiter (link/released), a forwarded read counts as in flight until the leader has
+  // answered, even if the read has ended at the follower.
   const bool in_flight_until_answered;
-  // A read with a staleness bound does not fail as stale while the leader is reachable and the
-  // entries are merely late.
+  // A read with a staleness bound keeps waiting, instead of failing as stale, while the leader is
+  // reachable.
   const bool defers_stale_error;
 
   // Long polls for changes.
 
-  // A poll without a position sees all writes that arrive at this node after the poll.
+  // A long poll without `since` reports all writes that arrive at this node after the poll.
   const bool polls_see_later_writes;
-  // A follower answers a poll from its own history if the leader no longer has the changes.
+  // A follower answers a long poll from its own change history if the leader no longer has the
+  // changes.
   const bool polls_use_local_history;
-  // Instead of failing, a poll may tell the client up to which index nothing has changed.
+  // Instead of failing, a long poll may tell the client up to which index nothing has changed.
   const bool polls_report_progress;
 
   // Overload and memory.
@@ -46,17 +48,18 @@ struct Rules {
   // Only for `serve`: new inputs may arrive while replies wait for a later step, so each class of
   // requests has its own budget for replies (answer_budget.h).
   const bool interleaves_replies;
-  // Only for `serve`: other requests keep a share of the limits on open requests, so that waiting
-  // writes cannot shut them out.
+  // Only for `serve`: requests other than writes have a reserved share of the limits on open
+  // requests, so that waiting writes cannot shut them out.
   const bool reserves_share_beside_writes;
-  // Only for `serve`: the writes with which the memory guard limits the data are accepted even if
-  // too many requests are open.
+  // Only for `serve`: writes that set a memory limit for the data are accepted even if too many
+  // requests are open.
   const bool admits_memory_limits;
-  // Only for `serve`: the expected size of a transaction's result counts as memory in advance.
+  // Only for `serve`: a transaction's expected result size counts against the memory limit for open
+  // requests, if that limit is below its default.
   const bool counts_expected_results;
-  // Only for `serve`: the memory of a value depends only on its contents (kv::Sizing::kExact), as
-  // the memory guard requires. The sizing changes which appends copy their lists, and so the
-  // timing.
+  // Only for `serve`: the memory that a value takes depends only on its contents
+  // (kv::Sizing::kExact), as the node's memory limit requires. This is a rule because it changes
+  // which appends copy their lists, and so the timing.
   const bool sizes_values_exactly;
 
   // Snapshots and the log.
@@ -74,9 +77,10 @@ struct Rules {
 
   // Other rules.
 
-  // A leader appends extra Tick entries, which expire keys, at the start and the end of its term.
+  // A leader appends extra Tick entries, which expire keys: early in its term if it has inherited
+  // expiring keys, and before it transfers its leadership.
   const bool ticks_around_term;
-  // When a peer connects, the hash of the peer's state is checked.
+  // When a peer connects, the leader compares state hashes with it, even if nothing is written.
   const bool checks_state_on_connect;
   // The error for a timeout says what the request was waiting for.
   const bool timeout_names_cause;

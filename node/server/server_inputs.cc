@@ -11,9 +11,10 @@
 namespace tidemark::server {
 namespace {
 
-// A follower cannot skip the leader's values to get at the deletions behind them. So once a
-// snapshot has failed in spite of free space, a follower takes all entries until the next attempt
-// begins.
+// Returns whether to reject commands that store values, to keep the remaining disk space for a
+// snapshot. A follower whose snapshot failed although the log still has space accepts them until
+// its next attempt. Otherwise it could never reach later deletions in the log, which shrink the
+// snapshot.
 bool SavesRoom(const NodeView& node, const SnapshotTaker& snapshots, const Room& room) {
   if (!snapshots.needs_space()) return false;
   const bool between_attempts = snapshots.failed_with_free_space() && !node.state().copying();
@@ -37,7 +38,8 @@ void Server::Handle(PeerMessage& message) {
   auto* consensus = std::get_if<raft::Body>(&message.body);
   if (consensus_.Change()->Admit(node_.now(), message.header, consensus) ==
       raft::Admission::kRefused) {
-    // The heartbeat that comes with a Ping is counted.
+    // Count the message as rejected, unless it is a Ping: the heartbeat sent with a Ping is already
+    // counted.
     if (consensus == nullptr || !std::holds_alternative<raft::Ping>(*consensus))
       ++rejected_messages_;
     return;
@@ -63,7 +65,8 @@ void Server::Receive(const raft::Header& header, StateHash& hash) {
 }
 
 void Server::Receive(const raft::Header& header, Answer& answer) {
-  // The answer is to an earlier boot of this node, whose clients no longer wait.
+  // Ignore a reply to an earlier run of this process, whose clients no longer wait. Ignore all
+  // replies while this node's state is not trusted.
   if (answer.boot_id != raft_.identity().boot_id.value() || !sound()) return;
   const NodeId& from = header.from.id;
   const uint64_t number = answer.number;
@@ -81,7 +84,7 @@ void Server::Receive(const raft::Header& header, Answer& answer) {
             ryw_reads_.LeaderCommitted(confirmed.read_index);
           },
           [&](const TransferRefused&) { transfers_.Refused(number); },
-          // The request is repeated when it is due, or when there is another leader.
+          // Ignore NotLeader: the request is retried on its timer, or when the leader changes.
           [](const NotLeader&) {}},
       answer.result);
 }
@@ -102,8 +105,9 @@ void Server::Handle(Room& room) {
   ShareRoom();
 }
 
-// Only a snapshot can shorten the log, so on a nearly full disk new values wait for it. They are
-// refused if it does not fit. Deletions go on, because they make the next attempt smaller.
+// Divides the disk space between log and snapshot. Only a snapshot can shorten the log, so on a
+// nearly full disk, writes of values wait for a snapshot, and are refused if the snapshot does not
+// fit. Deletions are still accepted, because they make the next snapshot smaller.
 void Server::ShareRoom() {
   const bool saves = SavesRoom(node_, snapshots_, room_);
   const bool full = room_.full || (snapshots_.needs_space() && snapshots_.failed());

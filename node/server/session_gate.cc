@@ -26,7 +26,8 @@ using protocol::WriteRequest;
 
 namespace {
 
-// Returns the tokens that may be a parent's.
+// Returns the request's tokens that may be rewritten if they come from a cluster that this one was
+// restored from.
 absl::InlinedVector<protocol::Session*, 2> TokensToInherit(ClientRequest* request) {
   absl::InlinedVector<protocol::Session*, 2> tokens;
   if (!request->accept_restored) return tokens;
@@ -44,8 +45,9 @@ Index LastWriteIndexIn(const RequestBody& body) {
   return std::visit(of, body);
 }
 
-// Returns the index that must be applied before the request may pass. Reads that have a
-// last_write_index wait for it in their own table, and a token is judged with the request.
+// Returns the index that must be applied before the request is passed to its handler. That is
+// `seen_index`, or zero if the handler waits for that index anyway. For a backup, the token's index
+// counts too.
 Index NeedAtGate(const ClientRequest& request) {
   const Index of_token(request.session ? request.session->index : 0);
   const Index seen = request.seen_index.value_or(Index());
@@ -88,7 +90,9 @@ Error ParentsUnknown(const NodeView& node) {
 }  // namespace
 
 bool SessionGate::AdmitSlowly(ClientRequest* request) {
-  // Writes would overtake a poll that waits here. Its own table keeps track of them.
+  // A long poll without `since` must report every write that arrives after it. Only PendingPolls
+  // tracks those writes, so the poll must not wait here for `seen_index`. Copying that index into
+  // last_write_index makes the poll wait in the read path instead.
   auto* const poll = std::get_if<ChangesRequest>(&request->body);
   if (IsPollWithoutPosition(request->body) && NeedAtGate(*request) > node_.applied() &&
       node_.rules().polls_see_later_writes &&
@@ -102,8 +106,9 @@ bool SessionGate::AdmitSlowly(ClientRequest* request) {
 }
 
 SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived) {
-  // A poll that waits here for the node's first data begins after that data. So later writes wait
-  // behind it. Otherwise one could be part of the data, and the poll would miss it.
+  // Hold back writes while a long poll without `since` waits for this node to apply its first
+  // entries. The poll will report only changes after those entries, so it would miss a write among
+  // them.
   if (polls_ > 0 && !applied_ && std::holds_alternative<WriteRequest>(request->body) &&
       node_.rules().polls_see_later_writes) {
     return Decision::kWaits;
@@ -118,7 +123,8 @@ SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived)
   }
   const kv::History& history = node_.state().history();
   for (protocol::Session* token : tokens) *token = history.Inherit(*token);
-  // A token that is refused anyway keeps its own verdict.
+  // Refuse a request that names a log index which this cluster's history has skipped. A request
+  // with another cluster's token gets a different error later.
   const bool is_foreign = request->session && request->session->cluster != history.cluster();
   for (const Index index :
        {LastWriteIndexIn(request->body), request->seen_index.value_or(Index())}) {
@@ -135,7 +141,9 @@ SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived)
                 RefusedRead(verdict, request->session, need, node_.leader(), node_.applied()));
 }
 
-// A node that is fresh as of the request's arrival has applied all that its client can have seen.
+// Handles a request that needs an unapplied index. Waits until this node is up to date as of the
+// request's arrival. If `need` is still not applied then, the client cannot have seen it, so the
+// request is refused.
 SessionGate::Decision SessionGate::JudgeAhead(ClientRequest* request, Index need, Moment arrived) {
   if (!freshness_.IsFreshAsOf(arrived)) {
     freshness_.Want(arrived);

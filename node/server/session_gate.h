@@ -1,7 +1,6 @@
-// Every request passes here on arrival, so that no kind of request ignores a part of its session
-// (docs/internals/sessions.md). The gate rewrites the tokens of a restored cluster's parents, so no
-// other part, no other node and no log sees one. It also judges what the request's own table would
-// not: the index that a session has seen beyond its token, and the token of a request for a backup.
+// Checks the session of each arriving request (docs/internals/sessions.md). After a restore from a
+// backup, it rewrites tokens of the earlier clusters, so that no other component sees them. It also
+// checks `seen_index` and the token of a backup request, which the request handlers do not.
 #ifndef TIDEMARK_NODE_SERVER_SESSION_GATE_H_
 #define TIDEMARK_NODE_SERVER_SESSION_GATE_H_
 
@@ -24,22 +23,22 @@ class SessionGate {
   SessionGate(const NodeView* node, ReplyPort* clients, Freshness* freshness)
       : node_(*node), clients_(*clients), freshness_(*freshness) {}
 
-  // Returns true if the request is to be served, with the tokens that it has then. Otherwise it has
-  // been refused, or waits here until the node can judge its session.
+  // Returns true if the request is to be served; its tokens may have been rewritten. Otherwise the
+  // request was refused, or waits here until the node can check its session.
   bool Admit(protocol::ClientRequest* request) {
     const bool has_nothing_to_judge =
         !request->seen_index && !std::holds_alternative<protocol::BackupRequest>(request->body) &&
         node_.applied() && node_.state().history().parents().empty() && polls_ == 0;
     return has_nothing_to_judge || AdmitSlowly(request);
   }
-  // Whether the waiting requests must be judged again.
+  // Returns whether the waiting requests must be checked again.
   bool HasNews() const { return !waiting_.empty() && HasChanged(); }
-  // Does so, and returns those that are admitted.
+  // Checks the waiting requests again, and returns those that are admitted.
   std::vector<protocol::ClientRequest> TakeAdmitted();
 
-  // Answers the requests whose time ends up to `until`.
+  // Fails the waiting requests that expire at or before `until`.
   void Expire(Time until);
-  // Refuses all of them, because this node's state can no longer be trusted.
+  // Refuses all waiting requests, because this node's state can no longer be trusted.
   void Suspend();
 
   Time deadline() const;
@@ -56,7 +55,7 @@ class SessionGate {
 
   bool AdmitSlowly(protocol::ClientRequest* request);
   Decision Judge(protocol::ClientRequest* request, Moment arrived);
-  // Judges a session that needs an index which this node has not applied.
+  // Decides on a request whose session needs an index that this node has not applied.
   Decision JudgeAhead(protocol::ClientRequest* request, Index need, Moment arrived);
   bool HasChanged() const;
   void Wait(Waiting&& waiting);
@@ -68,11 +67,11 @@ class SessionGate {
   Freshness& freshness_;
   std::deque<Waiting> waiting_;
   size_t bytes_ = 0;
-  size_t polls_ = 0;  // those among them that have no position yet
-  // The node's, when the first of them was last judged.
+  size_t polls_ = 0;  // the number of waiting long polls that have no `since`
+  // The node's cluster id and applied index when the first waiting request was last checked.
   ClusterId cluster_;
   Index applied_;
-  Time retry_at_ = Time::Never();  // of the question to the leader
+  Time retry_at_ = Time::Never();  // when to ask the leader again for its commit index
 };
 
 }  // namespace tidemark::server

@@ -42,7 +42,7 @@ using protocol::WriteRequest;
 
 namespace {
 
-// The size of an answer without a value.
+// The assumed size in bytes of a reply without a value.
 constexpr size_t kPlain = 64;
 
 size_t OpsBytes(const std::vector<protocol::TxnOp>& ops) {

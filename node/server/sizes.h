@@ -10,15 +10,16 @@
 
 namespace tidemark::server {
 
-// When writes fill the limits on open requests, other requests may use this fraction of them again.
+// When writes fill the limits on open requests, other requests may still use 1/kOpenPerReserved of
+// each limit in addition.
 inline constexpr size_t kOpenPerReserved = 8;
 
-// The bytes that a request takes while it is open: its texts and the structs around them.
+// Returns the memory, in bytes, that a request's strings and lists occupy while it is open.
 size_t HeldBytes(const protocol::ClientRequest& request);
 size_t HeldBytes(const protocol::Operation& operation);
 size_t HeldBytes(const protocol::Selection& selection);
 
-// The bytes that a reply or an answer takes until it is sent.
+// Returns the bytes that a reply to a client or a peer occupies until it is sent.
 size_t AnswerBytes(const protocol::ReplyBody& body);
 size_t AnswerBytes(const protocol::ApplyResult& result);
 size_t AnswerBytes(const ReadServed& result);

@@ -6,14 +6,15 @@
 namespace tidemark::server {
 namespace {
 
-// To write or load a key costs something even if it is short.
+// The fixed cost of writing or loading one key, expressed in bytes.
 constexpr uint64_t kBytesOfAKey = 32;
-// A peer that was away gets entries unless it has missed more than this part of the distance.
+// For an absent peer, memory keeps at most 1/kPartsOfDistance of the log size between two
+// snapshots.
 constexpr uint64_t kPartsOfDistance = 16;
-// Short entries take several times their size in memory, so a full node has no room for more. The
-// disk still has all entries since the last snapshot.
+// Caps the log that is kept in memory for an absent peer, because short entries occupy several
+// times their size. The disk still has all entries since the last snapshot.
 constexpr uint64_t kMaxAbsentBytes = uint64_t{32} << 20;
-// Deletions have ended if the state has not lost another 64th for this time.
+// A mass deletion counts as finished once the state has not shrunk by another 1/64 for this long.
 constexpr Duration kSettles = Duration::Millis(5'000);
 
 uint64_t SizeOfState(const kv::StateMachine& state) {
@@ -33,7 +34,8 @@ void SnapshotPace::Taken(const kv::StateMachine& state) {
 }
 
 void SnapshotPace::DiskHas(const NodeView& node, const Room& room) {
-  // The operator may have stopped this node to free some space.
+  // If space is scarce at a restart, assume that the disk was full: the operator may have stopped
+  // this node to free some space.
   const bool restarted = !std::exchange(knows_room_, true) && !node.log().empty();
   if (node.rules().reserves_space_for_snapshot && (room.full || (restarted && room.scarce))) {
     was_full_ = true;
@@ -47,8 +49,9 @@ void SnapshotPace::Begun(const NodeView& node) {
   if (nearly_full_ && node.rules().reserves_space_for_snapshot) unaffordable_ = node.applied();
 }
 
-// The peak outlives the usual snapshots, because one that is taken near the end of the deletions
-// leaves their log behind.
+// Detects a mass deletion. Once it ends, marks the log so far as outdated, so that a new snapshot
+// replaces it. A snapshot taken during the deletion does not cancel this, because the old log may
+// remain on disk.
 void SnapshotPace::Watch(const NodeView& node) {
   const Options& options = node.options();
   if (!options.snapshot_state_percent) return;
@@ -67,10 +70,13 @@ void SnapshotPace::Watch(const NodeView& node) {
   }
 }
 
-// By the present size alone, a state that only grows would never be written.
+// Returns the log bytes between snapshots. Uses the smaller of the state's current size and its
+// size at the last snapshot. With the current size alone, a growing state would never get a
+// snapshot.
 uint64_t SnapshotPace::Distance(const NodeView& node) const {
   const Options& options = node.options();
-  // The log could fill the disk again before the usual distance.
+  // On a nearly full disk, snapshot after a quarter of the usual minimum log size, because the log
+  // could otherwise fill the disk again first.
   if (nearly_full_) return (options.snapshot_log_bytes + 3) / 4;
   if (!options.snapshot_state_percent || scarce_) return options.snapshot_log_bytes;
   const uint64_t size = std::min(snapshot_size_, SizeOfState(node.state()));

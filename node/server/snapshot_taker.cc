@@ -8,12 +8,12 @@
 namespace tidemark::server {
 namespace {
 
-// Copying this much takes some hundred microseconds, which is the longest time that requests wait
-// for a snapshot.
+// The size of one slice of a snapshot. Copying it takes a few hundred microseconds, which is the
+// longest that a snapshot delays requests.
 constexpr size_t kSliceBytes = size_t{64} << 10;
 // How long to wait before the state is copied again after the disk was full.
 constexpr Duration kAfterFailure = Duration::Millis(1'000);
-// This many bytes are copied in the time that one byte of ordinary entries takes to replay.
+// Copying this many bytes takes as long as replaying one byte of ordinary entries.
 constexpr uint64_t kCopiedPerReplayed = 16;
 
 }  // namespace
@@ -109,7 +109,8 @@ std::optional<StateSlice> SnapshotTaker::NextSlice(kv::StateMachine* state) {
 }
 
 bool SnapshotTaker::Written(const std::optional<raft::Snapshot>& snapshot) {
-  // The disk answers in order, so this is about a snapshot that was abandoned.
+  // The disk replies in order, so while abandoned snapshots are unanswered, this result belongs to
+  // one of them.
   if (unanswered_ > 0) {
     --unanswered_;
     return false;

@@ -23,12 +23,13 @@ class SnapshotTaker {
 
   // An entry of `bytes` bytes was applied.
   void Applied(size_t bytes) { applied_bytes_ += bytes; }
-  // That entry has also read or copied this many bytes, as each replay of it will.
+  // Records that the last applied entry, of size `bytes`, also read or copied `work` bytes.
+  // Replaying the entry would repeat that work, so the next snapshot is due sooner.
   void Worked(size_t bytes, uint64_t work);
-  // Storage has applied entries of this many bytes before the node began.
+  // Records that storage applied `bytes` bytes of entries during recovery.
   void AppliedAtStart(Time now, uint64_t bytes);
-  // Call this after everything committed is applied, and at deadline(). Begins a snapshot if one is
-  // due, or if a backup has `wanted` an index that the last one lacks.
+  // Begins a snapshot if one is due, or if `wanted` is not zero. `wanted` is an index that a backup
+  // needs in a snapshot. Call this after all committed entries are applied, and at deadline().
   void Advanced(kv::StateMachine* state, Index wanted);
   Time deadline() const;
   // The node's state was loaded from a snapshot.
@@ -36,13 +37,13 @@ class SnapshotTaker {
   void DiskHas(const Room& room);
   raft::Retention retention() const { return pace_.RetentionOf(node_); }
 
-  // Whether the next snapshot must get the disk's space before the log does, and whether the last
-  // one has found too little.
+  // needs_space() returns whether the next snapshot has priority over the log for disk space.
+  // failed() returns whether the last snapshot did not fit on the disk.
   bool needs_space() const;
   bool failed() const { return failed_; }
-  // Whether it has failed although the disk was at no time too full for the log.
+  // Returns whether the last snapshot failed while the disk still had space for log entries.
   bool failed_with_free_space() const;
-  // The file of the current snapshot does not have its checksum any more, and is written again.
+  // Reports that the current snapshot file fails its checksum, so that a new one is written.
   void Damaged();
 
   // The disk has accepted the last slice.
@@ -53,8 +54,8 @@ class SnapshotTaker {
   // Gives up the snapshot that is being taken, because `state` is about to be replaced.
   void Abandon(kv::StateMachine* state);
 
-  // Returns the next slice if one is due. It refers to data of the state machine, so this must be
-  // the last thing that a step does.
+  // Returns the next slice of the snapshot if one is due. The slice points into the state machine,
+  // so this must be the last thing that a step does.
   std::optional<StateSlice> NextSlice(kv::StateMachine* state);
 
  private:
@@ -69,17 +70,18 @@ class SnapshotTaker {
   uint64_t applied_bytes_ = 0;
   // The snapshot that is being taken: first the state is copied, then the disk completes the file.
   std::optional<raft::Snapshot> taking_;
-  uint64_t taking_bytes_ = 0;  // applied_bytes_ when it began
+  uint64_t taking_bytes_ = 0;  // applied_bytes_ when that snapshot began
   bool copying_ = false;
   bool first_ = false;
   bool slice_due_ = false;
-  bool abandoned_ = false;  // the disk does not know it yet
-  // How many abandoned snapshots the disk has got completely and not answered yet.
+  bool abandoned_ = false;  // a snapshot was abandoned, and the disk has not been told yet
+  // The number of abandoned snapshots that the disk received completely, and whose SnapshotTaken is
+  // still to come.
   uint64_t unanswered_ = 0;
-  Time not_before_;  // when the next one may begin, after one that failed
+  Time not_before_;  // after a failed snapshot, the earliest time for the next one
   bool failed_ = false;
   bool disk_full_ = false;
-  bool met_full_disk_ = false;  // since the last snapshot began
+  bool met_full_disk_ = false;  // the disk was full at some time since the last snapshot began
   bool damaged_ = false;
 };
 

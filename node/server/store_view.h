@@ -1,4 +1,5 @@
-// What answering a read needs, at a node and at a read replica: a state, its index, and the time.
+// The data needed to answer a read, at a node or a read replica: the state, its applied index, and
+// the time.
 #ifndef TIDEMARK_NODE_SERVER_STORE_VIEW_H_
 #define TIDEMARK_NODE_SERVER_STORE_VIEW_H_
 
@@ -14,11 +15,11 @@ class StoreView {
  public:
   explicit StoreView(const kv::Keyspace* keyspace) : keyspace_(keyspace) {}
 
-  // The state after the entry at applied().
+  // Returns the state after the entry at applied().
   const kv::Keyspace& keyspace() const { return *keyspace_; }
   Index applied() const { return applied_; }
   Time now() const { return now_; }
-  // Whether keys have versions, without which there are no scans, changes and bounds.
+  // Returns whether keys have versions, which scans, change polls and staleness bounds require.
   bool has_versions() const { return keyspace_->has_versions(); }
   // False while a node has dropped its keys to load a snapshot. The rest of keyspace() stays valid.
   bool has_keys() const { return !least_need_; }

@@ -99,7 +99,8 @@ PendingBackups::File* PendingBackups::FindFile(uint64_t checksum) {
   return file == files_.end() ? nullptr : &*file;
 }
 
-// Receivers that have gone away must not prevent further backups, so the idlest file makes room.
+// Keeps the snapshot's file for a backup. At the limit, evicts the least recently used file, so
+// that vanished clients cannot block new backups.
 PendingBackups::File* PendingBackups::Keep(const raft::Snapshot& snapshot) {
   if (File* const file = FindFile(snapshot.checksum)) return file;
   if (files_.size() == kMaxFiles) files_.erase(std::ranges::min_element(files_, {}, &File::until));
@@ -161,7 +162,7 @@ void PendingBackups::EndBeginning(const auto& ends, const Error& error) {
     }
   }
   beginning_ = std::move(waiting);
-  wanted_ = Index();  // until the next Advance
+  wanted_ = Index();  // the next Advance recomputes it
 }
 
 void PendingBackups::SnapshotFailed() {

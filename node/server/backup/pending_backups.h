@@ -1,5 +1,5 @@
-// Hands out the file of a snapshot as a backup (docs/backup.md). The receiver asks for each piece,
-// so a slow one costs nothing but the file, which is kept for it.
+// Serves a snapshot file as a backup (docs/backup.md). The client requests each piece, so a slow
+// client costs only the disk space of the file that is kept for it.
 #ifndef TIDEMARK_NODE_SERVER_BACKUP_PENDING_BACKUPS_H_
 #define TIDEMARK_NODE_SERVER_BACKUP_PENDING_BACKUPS_H_
 
@@ -21,7 +21,7 @@ namespace tidemark::server {
 class PendingBackups {
  public:
   static constexpr uint64_t kPieceBytes = uint64_t{192} << 10;
-  // A file is given up when nobody has asked for a piece of it for this long.
+  // A backup's file is released when no client has requested a piece of it for this long.
   static constexpr Duration kKeptFor = Duration::Millis(300'000);
   static constexpr size_t kMaxFiles = 8;
   static constexpr size_t kMaxOpen = 64;
@@ -30,20 +30,21 @@ class PendingBackups {
   ~PendingBackups();
 
   void Add(protocol::ClientRef&& from, const protocol::BackupRequest& request);
-  // Takes each first request as far as it can get. Returns whether one may have asked a question.
+  // Advances the requests that start a backup. Returns true if some still wait, and so may have
+  // sent a request to the leader.
   bool Advance() { return !beginning_.empty() && AdvanceAll(); }
   // The index that this node's next snapshot must include; zero if none is needed.
   Index wanted() const { return wanted_; }
-  // The disk had no room for that snapshot.
+  // Fails the backups that wait for a snapshot, because the disk had no space for it.
   void SnapshotFailed();
-  // Returns false if no backup has asked the disk for this piece.
+  // Sends `piece` to the backup client that waits for it. Returns false if there is none.
   bool TakePiece(const raft::SnapshotPiece& piece);
-  // Adds the files of backups to those that consensus wants to be kept.
+  // Adds the backups' files to Output::kept_snapshots, beside those that Raft needs.
   void EndStep() {
     if (files_changed_ || out_.kept_snapshots) UniteKeptFiles();
   }
 
-  // Answers the requests whose time ends up to `until`, and gives up the files.
+  // Fails the requests, and releases the files, that expire at or before `until`.
   void Expire(Time until);
   // Refuses all requests, because this node's state can no longer be trusted.
   void Suspend();
@@ -55,11 +56,12 @@ class PendingBackups {
   size_t bytes() const { return size() * sizeof(Reading); }
 
  private:
-  // A request for a first piece.
+  // A request for the first piece of a backup.
   struct Beginning {
     protocol::ClientRef from;
     Moment arrived;
-    // Only until `need` is known. A snapshot takes as long as it takes.
+    // When the request times out. This applies only until `need` is known; waiting for the snapshot
+    // has no time limit.
     Time expires;
     Time retry_at;
     std::optional<Index> need;
@@ -72,19 +74,19 @@ class PendingBackups {
   struct File {
     raft::Snapshot snapshot;
     protocol::Session covers;
-    size_t receivers = 0;  // that have not asked for the last piece
+    size_t receivers = 0;  // the clients that have not received the last piece yet
     Time until;
   };
 
   bool AdvanceAll();
-  // Returns false if the request has to wait.
+  // Starts the backup if a recent enough snapshot exists. Returns false if the request has to wait.
   bool Begin(Beginning* request);
   File* FindFile(uint64_t checksum);
   File* Keep(const raft::Snapshot& snapshot);
   void Read(protocol::ClientRef&& from, File* file, uint64_t offset);
   void Release(uint64_t checksum);
   void UniteKeptFiles();
-  // Answers the requests for a first piece that `ends` selects.
+  // Replies with `error` to each first-piece request for which `ends` returns true.
   void EndBeginning(const auto& ends, const protocol::Error& error);
   Time Earliest() const;
 

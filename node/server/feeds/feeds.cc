@@ -20,32 +20,37 @@ namespace {
 constexpr size_t kMaxSubscribers = 1'024;
 constexpr size_t kMaxQuestions = 8 * kMaxSubscribers;
 constexpr size_t kMaxFeedTextBytes = size_t{32} << 10;
-// Beyond this many unacknowledged bytes of all subscribers, each has only the smallest window.
+// When all subscribers together have this many unacknowledged bytes, each may have only the minimum
+// number of bytes in flight.
 constexpr uint64_t kFeedBudgetBytes = 4 * protocol::kMaxFeedWindow;
 constexpr size_t kKeysPerLoad = 2'000;
 constexpr size_t kBytesPerLoad = size_t{256} << 10;
-// The core does not learn when a connection ends. A subscriber asks at least once a second.
+// A subscriber that is silent for this long is dropped, because Feeds is not told when a connection
+// ends. A live subscriber sends a request at least once a second.
 constexpr Duration kSubscriberTimeout = Duration::Millis(5'000);
-// Its requests are not read while pages wait to be sent, so it gets more time for these.
+// A subscriber's requests are not read while pages wait to be sent to it. So its timeout grows by
+// the time to send those pages at this rate.
 constexpr size_t kSlowestBytesPerSecond = size_t{16} << 10;
 constexpr size_t kMaxSecondsForPages = 60;
 constexpr Duration kAskAgainAfter = Duration::Millis(50);
 constexpr size_t kWorkPerChange = 16;
 
-// Subscribers that allow a `delay` get their pages in the same step, which saves further wake-ups.
+// Returns the time for a subscriber's next page. Rounds up to a multiple of `delay`, so that
+// subscribers with the same delay share one wake-up.
 Time NextPushAfter(Time now, Duration delay) {
   const Time soonest = now + protocol::kFeedInterval;
   return delay > Duration() ? std::max(soonest, Time{(now.us / delay.us + 1) * delay.us}) : soonest;
 }
 
-// The totals must be the sums over all subscribers, or a share of the budget is lost for good.
+// Checks that the totals equal the sums over all subscribers. Otherwise part of the budget would
+// leak.
 void CheckSubscribers(const auto& subscribers, size_t credits, size_t unacknowledged_bytes) {
   TM_ASSERT(subscribers.size() <= kMaxSubscribers);
   for (const auto& [client, subscriber] : subscribers) {
     TM_ASSERT(subscriber.credits.size() <= protocol::kMaxFeedCredits);
     TM_ASSERT(subscriber.unacknowledged.size() <= subscriber.sent);
     TM_ASSERT(subscriber.unacknowledged.empty() == (subscriber.unacknowledged_bytes == 0));
-    // Each page begins where the last one has ended.
+    // After the first page, a subscriber must have a position, from which the next page continues.
     TM_ASSERT(subscriber.sent == 0 || (subscriber.wants.since && subscriber.wants.resumes));
     credits -= subscriber.credits.size();
     unacknowledged_bytes -= subscriber.unacknowledged_bytes;
@@ -108,7 +113,8 @@ void Feeds::Subscribe(ClientRef&& from, FeedRequest&& request) {
   ++credits_;
 }
 
-// The prefix is compared because the front end checks the rights of each request by it.
+// Handles a subscriber's request for another page (a credit). The request must name the
+// subscription's key prefix, because the front end authorizes each request by its prefix.
 void Feeds::AddCredit(ClientRef&& from, const FeedRequest& request) {
   const auto found = subscribers_.find(from.client);
   if (found == subscribers_.end() || found->second.wants.prefix != request.prefix) {
@@ -143,7 +149,8 @@ void Feeds::AddQuestion(ClientRef&& from, FeedRequest&& request) {
   if (request.confirm) questions_.back().to_confirm = freshness_.Arrival();
 }
 
-// Without a prefix, the front end has demanded the right to read all keys.
+// Replies with the list of read replicas. Only a client that may read all keys may see the list.
+// The front end authorizes requests by their key prefix, so the prefix must be empty.
 void Feeds::ListReplicas(ClientRef&& from, const FeedRequest& request) {
   if (!request.prefix.empty()) {
     return clients_.Reply(std::move(from),
@@ -207,7 +214,8 @@ bool Feeds::AnswerQuestions() {
 
 bool Feeds::HasRoom(const Subscriber& subscriber) const {
   uint64_t window = subscriber.wants.window != 0 ? subscriber.wants.window : protocol::kFeedWindow;
-  // One subscriber that hangs must leave a part of the budget to the others.
+  // Once the budget shared by all subscribers is used up, each gets only the minimum bytes in
+  // flight. Until then each may use half of the budget, so that a hung one cannot use all of it.
   window = unacknowledged_bytes_ >= budget_bytes_ ? 0 : std::min(window, budget_bytes_ / 2);
   return subscriber.unacknowledged_bytes <
          std::clamp(window, protocol::kMinFeedWindow, protocol::kMaxFeedWindow);
@@ -224,7 +232,8 @@ std::optional<Error> Feeds::Push(Subscriber* subscriber) {
   const FeedRequest& wants = subscriber->wants;
   const protocol::LogIndex applied = store_.applied().value();
   if (wants.since) {
-    // This is no verdict, because a replica's own copy may be of a lost history.
+    // Check that the subscriber's last token (`since`) belongs to the local log history. A mismatch
+    // gets a retryable error, because the local data may be what is outdated.
     const protocol::Verdict verdict = store_.keyspace().history().Judge(*wants.since, applied);
     if (verdict == protocol::Verdict::kFromFuture) return std::nullopt;
     if (verdict != protocol::Verdict::kHolds)
@@ -233,14 +242,16 @@ std::optional<Error> Feeds::Push(Subscriber* subscriber) {
   const bool has_news = subscriber->sent == 0 || wants.loads || wants.since->index < applied;
   if (!has_news || subscriber->credits.empty() || !HasRoom(*subscriber)) return std::nullopt;
   if (store_.now() >= subscriber->next_push) return SendPage(subscriber);
-  // While writes go on, the step of the next one sends the page, and no step is made just for that.
+  // The next page is due at `next_push`, but set the timer `max_age` later unless changes are left
+  // over. Under steady writes, a write's step sends the page first, which saves a wake-up.
   const bool has_backlog = subscriber->next_push == store_.now() + Duration{1};
   WakeAt(subscriber->next_push + (has_backlog ? Duration() : wants.max_age));
   return std::nullopt;
 }
 
-// Keys are loaded only when the changes have reached this state. So the copy is never a mix of
-// states: what it has loaded is always as of its position.
+// Sends a subscriber its next page of changes. A subscriber that is still copying the data also
+// gets more keys, but only if the page reaches the applied index. So its copy always reflects a
+// single state.
 std::optional<Error> Feeds::SendPage(Subscriber* subscriber) {
   FeedRequest& wants = subscriber->wants;
   const protocol::LogIndex applied = store_.applied().value();

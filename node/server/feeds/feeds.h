@@ -1,6 +1,7 @@
-// The feeds to the read replicas that subscribe to this node or replica, and their questions about
-// its freshness (docs/internals/replicas.md). A subscriber costs a position and its credits,
-// however slow it is, because pages are made from the ChangeHistory when there is a credit.
+// Sends keys and changes to the read replicas that subscribe to this node or replica, and tells
+// them on request how fresh its data is (docs/internals/replicas.md). Pages are built from the
+// ChangeHistory on demand, so even a slow subscriber costs only a position and its open requests
+// for pages (credits).
 #ifndef TIDEMARK_NODE_SERVER_FEEDS_FEEDS_H_
 #define TIDEMARK_NODE_SERVER_FEEDS_FEEDS_H_
 
@@ -22,36 +23,39 @@
 
 namespace tidemark::server {
 
-// What a node and a replica do differently.
+// Tells Feeds how fresh the local data is. Nodes and read replicas implement it differently.
 class FreshnessSource {
  public:
   virtual ~FreshnessSource() = default;
 
-  // The state includes all writes that were acknowledged before this time, if one is known.
+  // Returns a time such that the state includes all writes acknowledged before it; nullopt if none
+  // is known.
   virtual std::optional<Time> FreshAsOf() const = 0;
-  // A question waits for that. It may be called again and again.
+  // Signals that a request waits for the data to be fresh as of `time`. May be called repeatedly.
   virtual void WantFreshAsOf(Time time) = 0;
-  // The moment of a request that arrives now.
+  // Returns the Moment to record for a request that arrives now.
   virtual Moment Arrival() const = 0;
-  // Only a question that was sent after `arrival` confirms it. Sends one if none is under way.
+  // Returns whether the data is confirmed as fresh by an upstream request that was sent after
+  // `arrival`. Sends such a request if none is in flight.
   virtual Confirmation Confirm(Moment arrival) = 0;
-  // Sets `level`, `leader` and `chain`.
+  // Fills in the `level`, `leader` and `chain` fields of `answer`, as far as they apply.
   virtual void DescribeSource(protocol::FreshnessOk* answer) const = 0;
 };
 
 class Feeds {
  public:
-  // All must outlive this object. `name` is for errors. See Options for `max_feed_bytes`.
+  // The pointers must outlive this object. `name` appears in error texts. See Options for
+  // `max_feed_bytes`.
   Feeds(NodeId name, const StoreView* store, ChangeHistory* history, const ReplyPort& clients,
         FreshnessSource* freshness, std::optional<uint64_t> max_feed_bytes = {});
   ~Feeds();
 
   void Add(protocol::ClientRef&& from, protocol::FeedRequest&& request);
-  // Sends what is due. Call it in each step, after the state has changed. Returns whether it has
-  // asked the FreshnessSource for something.
+  // Sends the pages and replies that are due. Call it in each step, after the state has changed.
+  // Returns whether it has requested anything from the FreshnessSource.
   bool Advance();
-  // Answers all open requests with an error, so that the subscribers go elsewhere. `why` continues
-  // a sentence that begins with the name.
+  // Fails all open requests, so that the subscribers switch to another upstream. The error text is
+  // this node's name followed by `why`.
   void EndAll(const std::string& why);
   void EndAllWith(const protocol::Error& error);
 
@@ -63,15 +67,16 @@ class Feeds {
 
  private:
   struct Subscriber {
-    // `since` is the position once a page was sent, and `after` the last key that was loaded.
+    // The subscription. Once a page was sent, `since` is the subscriber's position, and `after` is
+    // the last key sent in the initial load.
     protocol::FeedRequest wants;
     Time heard_at;
     Time next_push;
     std::deque<protocol::ClientRef> credits;
-    uint64_t sent = 0;                  // pages
-    std::deque<size_t> unacknowledged;  // the bytes of the last ones
+    uint64_t sent = 0;                  // the number of pages sent
+    std::deque<size_t> unacknowledged;  // the size of each unacknowledged page
     size_t unacknowledged_bytes = 0;
-    // What the last header had.
+    // The history hash and the limits in the last header sent.
     uint64_t history_hash = 0;
     Limits limits;
   };
@@ -81,7 +86,7 @@ class Feeds {
     Time needs;
     std::optional<Moment> to_confirm;
   };
-  using Subscribers = std::map<std::string, Subscriber>;  // by client
+  using Subscribers = std::map<std::string, Subscriber>;  // keyed by the client's name
 
   void Subscribe(protocol::ClientRef&& from, protocol::FeedRequest&& request);
   void AddCredit(protocol::ClientRef&& from, const protocol::FeedRequest& request);
@@ -107,9 +112,9 @@ class Feeds {
   const uint64_t budget_bytes_;
 
   Subscribers subscribers_;
-  std::string first_;  // the subscriber that comes first in the next step
+  std::string first_;  // the subscriber to serve first in the next step
   size_t credits_ = 0;
-  size_t unacknowledged_bytes_ = 0;  // of all subscribers
+  size_t unacknowledged_bytes_ = 0;  // the sum over all subscribers
   Reports reports_;
   std::deque<Question> questions_;
   Time deadline_ = Time::Never();

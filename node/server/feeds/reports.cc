@@ -15,11 +15,13 @@ using protocol::ReplicaReport;
 namespace {
 
 constexpr Duration kSilentAfter = Duration::Millis(4'000);
-// The other places are for living replicas.
+// Reports of unresponsive replicas may fill only this many slots. The rest are reserved for live
+// replicas.
 constexpr size_t kKeepsSilentUpTo = protocol::kMaxKeptReports * 3 / 4;
 constexpr Duration kBetweenExpiries = Duration::Millis(1'000);
 constexpr size_t kMaxReportedPrefix = 1'024;
-// The next upstream would refuse a sum that JSON cannot hold exactly.
+// Caps the totals, because the next upstream would reject a number that JSON cannot represent
+// exactly.
 constexpr uint64_t kMaxTotal = uint64_t{1} << 48;
 
 }  // namespace
@@ -34,7 +36,9 @@ void CountAsUnlisted(const ReplicaReport& left_out, ReplicaReport* above) {
   add(&ReplicaReport::unlisted_forwarded_per_second, left_out.forwarded_per_second);
 }
 
-// A sign-off is kept as long as any report, so that an older one cannot bring the replica back.
+// Returns the report's age in ms. For the final report of a stopping replica, the age counts from
+// its arrival here. That keeps it long enough to override older reports that show the replica as
+// running.
 uint64_t Reports::Kept::ReportedMsAgo(Time now) const {
   return (IsSignOff(report) ? 0 : report.reported_ms_ago) +
          static_cast<uint64_t>((now - arrived).ToMillis());
@@ -64,7 +68,8 @@ bool Reports::HasRoomFor(const ReplicaReport& report) const {
          (kept_.size() < places || kept_.contains(report.incarnation));
 }
 
-// The former upstream of a replica that has moved still passes on an older report.
+// Stores `report` unless a newer one is stored. After a replica has switched upstreams, its old
+// upstream still relays an older report.
 void Reports::Keep(Time now, ReplicaReport&& report) {
   Kept& kept = kept_[report.incarnation];
   if (!kept.report.incarnation || report.uptime_ms > kept.report.uptime_ms)
@@ -79,7 +84,8 @@ std::vector<ReplicaReport> Reports::List(Time now) const {
     report.reported_ms_ago = kept.ReportedMsAgo(now);
     report.silent = report.silent || now >= kept.arrived + kSilentAfter;
   }
-  // A replica that has signed off still hides the earlier starts under its name.
+  // Keep only the newest report per name. Drop the final reports of stopped replicas after that, so
+  // that they first displace older reports with the same name.
   reports = protocol::NewestReports(std::move(reports));
   std::erase_if(reports, [this](const ReplicaReport& one) {
     return IsSignOff(kept_.at(one.incarnation).report);

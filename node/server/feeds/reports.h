@@ -1,5 +1,5 @@
-// The reports of the read replicas below a node or replica. They are soft state: they expire, have
-// a size limit, and never enter the log.
+// The status reports of the read replicas downstream of a node or replica. They are soft state:
+// they expire, have a size limit, and never enter the log.
 #ifndef TIDEMARK_NODE_SERVER_FEEDS_REPORTS_H_
 #define TIDEMARK_NODE_SERVER_FEEDS_REPORTS_H_
 
@@ -11,14 +11,14 @@
 
 namespace tidemark::server {
 
-// Adds `left_out` to the totals of the replica above it.
+// Adds the omitted report `left_out` to the totals of its upstream replica, `above`.
 void CountAsUnlisted(const protocol::ReplicaReport& left_out, protocol::ReplicaReport* above);
 
 class Reports {
  public:
-  // The first report is that of the sender. REQUIRES: there is one.
+  // Stores `reports`, the first of which describes the sender. REQUIRES: `reports` is not empty.
   void Add(Time now, std::vector<protocol::ReplicaReport>&& reports);
-  // Sorted by name.
+  // Returns the reports, sorted by name.
   std::vector<protocol::ReplicaReport> List(Time now) const;
 
  private:

@@ -102,9 +102,8 @@ std::optional<int64_t> SizeIn(const StoreView& store, const Query& query) {
     }
     return found > 0 ? Bytes(bytes * std::ssize(batch->keys) / found) : Bytes();
   };
-  // The size of a scan is estimated from its first few local keys, but any number of keys may
-  // follow. So the estimate is used only if these keys are the whole result, or if they already
-  // exceed the default guess.
+  // Estimates a scan's size from its first few local keys. Any number of keys may follow them, so
+  // the estimate is used only if they are the whole result, or already exceed the default guess.
   const auto of_scan = [&](const protocol::Scan* scan) {
     if (scan->keys_only || scan->count_only || !store.has_versions()) return Bytes();
     const auto items = data.Select(*scan, std::min<size_t>(scan->limit, kSampledKeys));

@@ -33,7 +33,8 @@ class AnswerSizes {
     // True if neither earlier answers nor the local data give a basis for guessing the size. For a
     // scan, the local data alone is not a sufficient basis.
     bool is_blind = false;
-    // True if `is_blind` is set and a similar query has been sent but not answered yet.
+    // True if the size cannot be guessed (`is_blind`), and a similar query has been sent but not
+    // answered yet.
     bool awaits_similar = false;
   };
 

@@ -68,11 +68,12 @@ void Backlog::EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, 
   overdue_until_ = is_overdue ? now + kEvidenceHoldsFor : Time();
 }
 
-// Called when this node has received all entries up to the oldest Mark (an upstream log index and
-// its time). The entries between the previous Mark and this one give a sample of the write rate.
-// The sample is skipped if the entries took much longer to arrive than to write, because that
-// indicates a burst such as an import. The write rate is the median of the latest samples, which
-// filters out the start and the end of a burst.
+// Updates the estimate of the cluster's write rate. Each Mark is the upstream's log index at some
+// time. Call this when the entries up to the oldest Mark have arrived.
+//
+// A sample is the bytes between two Marks, divided by the time between them. It is dropped if the
+// entries arrived much more slowly than they were written, as in a bulk import. The estimate is the
+// median of recent samples, which ignores bursts.
 void Backlog::PassFirstMark(Time now) {
   const Time at = marks_.front().at;
   marks_.pop_front();
@@ -94,9 +95,9 @@ int64_t Backlog::TakeSpare(Time now, int64_t bytes) {
   if (now < queued_until_) NoteQueue(now, /*has_queued=*/true);
   const Duration elapsed = std::min(now - std::exchange(owed_at_, now), kEvidenceHoldsFor);
   if (!write_rate_) return bytes - bytes / kLinkPerAssumedWrites;
-  // `owed_to_writes_` is the number of recently written bytes that have yet to arrive. Received
-  // bytes reduce that number first, and only the rest is spare. The number covers at most the last
-  // kEvidenceHoldsFor of writes, because older writes count as backlog.
+  // `owed_to_writes_` is how many bytes must still arrive to keep up with the cluster's writes.
+  // Received bytes reduce it first, and the rest are spare. It is capped at the writes of the last
+  // kEvidenceHoldsFor.
   const int64_t most = exists(now) ? *write_rate_ * kEvidenceHoldsFor.us / kMicrosPerSecond : 0;
   owed_to_writes_ = std::min(owed_to_writes_ + *write_rate_ * elapsed.us / kMicrosPerSecond, most);
   const int64_t paid = std::min(owed_to_writes_, bytes);

@@ -58,13 +58,14 @@ class Backlog {
   // A Mark records the upstream's log index at a point in time. The write rate is the size of the
   // entries between two marks, divided by the time between the marks. So the measured rate does not
   // depend on when the entries arrive here.
-  std::deque<Mark> marks_;  // the marks whose entries have not arrived yet
+  std::deque<Mark> marks_;  // upstream log indexes whose entries have not arrived yet
   Time next_mark_;
   protocol::LogIndex reached_ = 0;
-  std::optional<Time> last_mark_;  // the time of the last Mark whose entries have all arrived
+  // When the upstream was at the last sampled log index (Mark) that this node has reached.
+  std::optional<Time> last_mark_;
   Time last_mark_reached_;
   int64_t bytes_since_mark_ = 0;
-  std::deque<int64_t> rates_;  // the latest samples, in bytes a second
+  std::deque<int64_t> rates_;  // the latest samples of the write rate, in bytes per second
   std::optional<int64_t> write_rate_;
 
   int64_t owed_to_writes_ = 0;

@@ -65,9 +65,8 @@ class SharedLinkLimit final : public ForwardLimit {
     idle.Measure(node_.now(), *took);
     share_.Probed(node_.now() - *took, *took, idle, committed.value());
   }
-  // Reports newly received log entries to LinkShare. If this node has not synced its earlier
-  // entries, the leader may be waiting for the acknowledgement. The disk may then be the
-  // bottleneck, so `link_limits` is false.
+  // Reports newly received log entries to LinkShare. The link counts as the bottleneck only if all
+  // earlier entries are synced. Otherwise the leader may be waiting for this node's disk.
   void EntriesArrived(Index from) override {
     if (node_.leads()) return;
     const raft::Log& log = node_.log();
@@ -99,7 +98,8 @@ class SharedLinkLimit final : public ForwardLimit {
 
 }  // namespace
 
-// The old limiter is for recordings of releases before 0.8, and for a node on stdin.
+// Creates the limiter for forwarded reads. The older one (link/released) is for recordings of
+// releases before 0.8, and for a node on stdin.
 std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
   if (node->rules().shares_link) return std::make_unique<SharedLinkLimit>(node);
   return NewReleasedLimit(node);

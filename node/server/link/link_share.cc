@@ -20,10 +20,9 @@ constexpr int64_t kWindowPerUnknown = 256 << 10;
 constexpr int64_t kWindowPerCount = 16 << 10;
 // A poll for changes counts as at least this many bytes in flight.
 constexpr int64_t kWindowPerPoll = 4 << 10;
-// A poll is a request for the changes after a given position. This size class holds the polls whose
-// position is before this node's applied index. Catching up will not help the node to serve these
-// polls, so they are throttled only until the backlog ends. Other reads stay throttled for a
-// further kDebtsOutlastBacklog.
+// The size class for long polls that ask for changes from before this node's applied index. Other
+// reads stay throttled briefly after a backlog, because this node will soon serve them itself. That
+// does not hold for these polls, so their throttling ends with the backlog.
 constexpr int kOlderThanCopy = 1;
 constexpr int64_t kSmallestPage = 32 << 10;
 constexpr int64_t kFirstGuessForChange = 16 << 10;
@@ -39,9 +38,9 @@ constexpr Duration kTargetDelay = Duration::Millis(500);
 // If a request is unanswered for this long although the link is idle, the request is waiting at the
 // upstream or was lost. It then no longer counts as bytes in flight.
 constexpr Duration kOverdueAfter = Duration::Millis(1'000);
-// After this long, an unanswered request is presumed lost and no longer counts as in flight, even
-// on a busy link. The time restarts whenever another request of the same group is answered. On a
-// read replica, this timeout does not apply while a large answer is arriving.
+// After this long, an unanswered request is presumed lost, even on a busy link. Any answer to the
+// same group of reads restarts the time. A read replica keeps waiting while a large answer is
+// arriving.
 constexpr Duration kLostAfter = Duration::Millis(5'000);
 constexpr Duration kForgottenAfter = Duration::Millis(60'000);
 
@@ -60,32 +59,32 @@ constexpr int64_t kAssumedSpareBytes = 256 << 10;
 // Even if the writes fill the link, answers get 1/32 of all received bytes, plus 4 bytes per ms.
 constexpr int64_t kBytesPerEarnedAtLeast = 32;
 constexpr int64_t kEarnedPerMs = 4;
-// To allow bursts, a flow (see link_share.h) may exceed its share of the bandwidth. The excess is
-// limited to this many bytes plus one second's worth of the bandwidth granted to all reads.
+// To allow bursts, a group of forwarded reads (a flow) may exceed its share of the bandwidth. The
+// excess is limited to this many bytes plus one second's worth of the bandwidth granted to all
+// reads.
 constexpr int64_t kDebtForBursts = 128 << 10;
 constexpr int64_t kLargestBypassedDebt = 1 << 20;
 // Reads stay throttled for this long after a backlog ends, because the local data will soon be able
 // to serve the waiting reads. Forwarding all of them at once would cause the next backlog.
 constexpr Duration kDebtsOutlastBacklog = Duration::Millis(1'000);
-// Reads that exceeded their share of the bandwidth are still charged for the excess until this long
-// after a backlog ends. Otherwise each new backlog would allow another burst of reads.
+// Reads' excess use of bandwidth is forgotten this long after a backlog ends. Forgetting it at once
+// would allow a burst of reads in each new backlog.
 constexpr Duration kDebtsForgottenAfter = Duration::Millis(20'000);
 constexpr Duration kEarningPeriod = Duration::Millis(1'000);
 // Once per kEarningPeriod, `recent_bytes_` and `recent_spare_` are multiplied by this factor.
 constexpr double kKeptPerPeriod = 0.75;
 constexpr Duration kBetweenTicks = Duration::Millis(100);
 
-// Returns the size class of an answer of `bytes` bytes. The size of a poll for changes is ignored.
-// Each size class gets its own share of the bandwidth, so a watcher whose pages vary in size would
-// otherwise get several shares.
+// Returns the size class of an answer of `bytes` bytes. Each class has its own share of the
+// bandwidth. Polls for changes all get class 0, or one watcher with varying page sizes would get
+// several shares.
 int SizeClassOf(RequestClass kind, int64_t bytes) {
   if (kind == RequestClass::kChanges) return 0;
   return static_cast<int>(std::ranges::lower_bound(kSizeClasses, bytes) - kSizeClasses.begin());
 }
 
-// Waiting reads are normally forwarded oldest first. Returns the waiting time after which a read is
-// passed over in favor of newer reads. Otherwise, during a long overload, every answer would arrive
-// only after the client had given up or the local data had caught up.
+// Returns how long a read may wait before newer reads are forwarded ahead of it. With strict
+// oldest-first order, every answer in a long overload would arrive too late to be useful.
 Duration PatienceOf(LinkShare::Cause cause) {
   return Duration::Millis(cause == LinkShare::Cause::kOnlyUpstream ? 5'000 : 2'000);
 }
@@ -126,9 +125,9 @@ LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
   return cost;
 }
 
-// A poll for changes that has no start position is not throttled. The upstream returns the changes
-// after this node's index, which may be far behind. So the poll asks for only one change. The
-// client's next poll has a position, is throttled as usual, and fetches the remaining changes.
+// Returns the cost of a long poll without `since`. Such a poll is not throttled, so it may fetch
+// only one change. The client's next poll has `since`, and fetches the rest with the usual
+// throttling.
 LinkShare::Cost LinkShare::CostOfPosition(const Query& query, Cause cause) const {
   Cost cost = CostOf(query, cause);
   cost.bytes = kWindowPerPoll;
@@ -218,11 +217,11 @@ void LinkShare::Answered(uint64_t request, const AnswerSize& size) {
   flows_[charged].debt += bytes;
 }
 
-// Adapts the limit on bytes in flight (the window) after an answer has arrived. A fully used window
-// doubles with each round trip. The window shrinks if the answer was more than kTargetDelay slower
-// than usual, which suggests a queue. On a busy link, "usual" is the link's idle round trip. On an
-// idle link it is the fastest recent answer in this group of reads, so that a slow upstream node
-// does not shrink the window.
+// Adapts a group of reads' limit on bytes in flight (its window) after an answer. A full window
+// doubles with each round trip. It shrinks if the answer took kTargetDelay longer than usual.
+//
+// On a busy link, "usual" is the idle round trip. On an idle link it is the group's fastest recent
+// answer, so that a slow upstream does not shrink the window.
 void LinkShare::AdjustWindow(const Flight& flight) {
   Flow& flow = flows_.at(flight.cost.flow);
   const Duration took = now() - flight.sent_at;
@@ -276,9 +275,9 @@ void LinkShare::EntriesArrived(int64_t bytes, protocol::LogIndex index, bool lin
   backlog_.EntriesArrived(now(), bytes, index, link_limits);
 }
 
-// Called when `bytes` bytes arrive. During a backlog, forwarded reads are granted a share of these
-// bytes, which is subtracted from the bytes charged to them (their debt). Unthrottled reads
-// (`bypassed_`) are credited first, but throttled (kLag) reads get at least a quarter of the share.
+// While the link has a backlog, credits a share of the `bytes` just received to forwarded reads.
+// The credit offsets the bandwidth that their answers have used. Unthrottled reads (`bypassed_`)
+// get up to three quarters of it, and throttled reads the rest.
 void LinkShare::Earn(int64_t bytes) {
   Advance();
   const int64_t spare = backlog_.TakeSpare(now(), bytes);

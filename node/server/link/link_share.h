@@ -36,7 +36,7 @@ class LinkShare {
     FlowId flow;
     AnswerSizes::Guess guess;
     int64_t bytes = 0;                  // how many bytes in flight the read counts as
-    uint64_t max_changes = UINT64_MAX;  // the most changes that a poll may ask for
+    uint64_t max_changes = UINT64_MAX;  // the most changes that a long poll may ask for
   };
 
   // `store` provides the current time and the local data, and must outlive this object.
@@ -44,8 +44,8 @@ class LinkShare {
   ~LinkShare();
 
   Cost CostOf(const Query& query, Cause cause) const;
-  // Like CostOf, but for a poll for changes that has no start position. The client needs a position
-  // promptly, so the caller forwards such a poll without calling Admit.
+  // Like CostOf, but for a long poll without `since`. Its client must learn promptly where to
+  // start, so the caller forwards it without calling Admit.
   Cost CostOfPosition(const Query& query, Cause cause) const;
   // Returns whether `read` may be forwarded now. If not, the read waits until TakeNext returns it.
   bool Admit(uint64_t read, const Cost& cost, Time arrived);
@@ -76,7 +76,7 @@ class LinkShare {
   void Probed(Time asked_at, Duration took, const IdleRoundTrip& idle, protocol::LogIndex index);
   // Records that the reply to a probe is late, because other bytes are ahead of it on the link.
   void ProbeIsLate() { backlog_.NoteQueue(now(), true); }
-  // See Backlog::EntriesArrived.
+  // Records that the log entries up to `index` have arrived. See Backlog::EntriesArrived.
   void EntriesArrived(int64_t bytes, protocol::LogIndex index, bool link_limits);
   // Records the arrival of a piece of a snapshot, or of keys for a copy that a replica is loading.
   void StateArrived(int64_t bytes) { Earn(bytes); }
@@ -94,7 +94,7 @@ class LinkShare {
 
     int64_t window;
     int64_t in_flight = 0;
-    Time full_at;  // when the window was last full
+    Time full_at;  // when the bytes in flight last reached `window`
     Time answered_at;
     int64_t debt = 0;
     IdleRoundTrip fastest;  // the shortest recent time that an answer in this flow took

@@ -1,4 +1,5 @@
-// What a follower or a read replica tells its operator about the link that brings its entries.
+// The status of the link over which a follower or a read replica receives entries, for its
+// operator.
 #ifndef TIDEMARK_NODE_SERVER_LINK_LINK_STATUS_H_
 #define TIDEMARK_NODE_SERVER_LINK_LINK_STATUS_H_
 

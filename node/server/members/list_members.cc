@@ -24,7 +24,8 @@ MembersOk ListMembers(const NodeView& node) {
     const WantedMember* asked = wanted.Find(one.node.id);
     const bool stays = asked != nullptr && asked->replaced_by.empty();
     const auto role = stays ? std::optional(asked->role) : std::nullopt;
-    // A node that has come back without its data is no member until it has taken its former place.
+    // A node that has come back without its data has no role until the leader has readmitted it to
+    // the configuration.
     const bool returns = stays && node.raft().HasResetIncarnation(one.node);
     const auto has = returns ? std::nullopt : std::optional(one.role);
     members.members.push_back({one.node.id, has, role, one.peer_address, one.client_address});

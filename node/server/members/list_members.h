@@ -1,4 +1,4 @@
-// Tells operators and clients who the members of the cluster are.
+// Builds the reply that lists the cluster's members.
 #ifndef TIDEMARK_NODE_SERVER_MEMBERS_LIST_MEMBERS_H_
 #define TIDEMARK_NODE_SERVER_MEMBERS_LIST_MEMBERS_H_
 
@@ -7,8 +7,9 @@
 
 namespace tidemark::server {
 
-// Combines what was asked for with the committed configuration: another leader may not have a later
-// one. Who is told that a node has left may switch it off.
+// Lists the desired membership together with the committed configuration. An uncommitted
+// configuration is not shown, because it could still be lost, and an operator who sees that a node
+// has left may switch it off.
 protocol::MembersOk ListMembers(const NodeView& node);
 
 }  // namespace tidemark::server

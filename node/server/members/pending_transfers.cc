@@ -25,7 +25,7 @@ void PendingTransfers::Add(ClientRef from, NodeId to) {
 void PendingTransfers::Ask(Pending* transfer) {
   TM_ASSERT(transfer != nullptr && pending_.Find(transfer->number) == transfer);
   const NodeId leader = node_.leader();
-  if (leader.empty()) return;  // waits until there is one
+  if (leader.empty()) return;  // LeaderChanged will ask again
   if (transfer->before.empty()) transfer->before = leader;
   const bool done = transfer->to.empty() ? leader != transfer->before : leader == transfer->to;
   if (done) return Finish(transfer, TransferOk{leader});
@@ -35,8 +35,8 @@ void PendingTransfers::Ask(Pending* transfer) {
   if (!log_.HandOver(transfer->to)) Refused(transfer->number);
 }
 
-// A refusal says nothing of the other tries, of which one may have led to a TimeoutNow. Then the
-// request goes on until its time is over.
+// Fails a refused leadership transfer if it was tried only once. Otherwise an earlier attempt may
+// still succeed, so the request stays pending.
 void PendingTransfers::Refused(uint64_t number) {
   Pending* const transfer = pending_.Find(number);
   if (transfer != nullptr && transfer->tries == 1) {

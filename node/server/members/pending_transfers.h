@@ -1,5 +1,5 @@
-// Clients' requests to hand the leadership over (dissertation §3.10). Each is answered when the
-// right node leads.
+// Pending client requests to transfer the leadership (dissertation §3.10). Each is answered when
+// the requested node leads.
 #ifndef TIDEMARK_NODE_SERVER_MEMBERS_PENDING_TRANSFERS_H_
 #define TIDEMARK_NODE_SERVER_MEMBERS_PENDING_TRANSFERS_H_
 
@@ -20,11 +20,11 @@ class PendingTransfers {
 
   // Hands the leadership over to `to`, or, if that is empty, to any other voter.
   void Add(protocol::ClientRef from, NodeId to);
-  // The leader answers question `number`: the node cannot take the leadership over.
+  // The leader has refused request `number`, because the target cannot take over the leadership.
   void Refused(uint64_t number);
   void LeaderChanged();
   void PassDeadlines();
-  // Answers the requests whose time ends up to `until`.
+  // Fails the requests that expire at or before `until`.
   void Expire(Time until);
   // Refuses all pending requests, because this node's state can no longer be trusted.
   void Suspend();
@@ -41,7 +41,7 @@ class PendingTransfers {
     uint32_t tries = 0;  // how often a leader was asked
   };
 
-  // Asks the leader, or answers if there is nothing to do any more.
+  // Asks the leader for the transfer, or replies to the client if the transfer is complete.
   void Ask(Pending* transfer);
   void Finish(Pending* transfer, protocol::ReplyBody body);
 

@@ -24,8 +24,9 @@ bool PreferredLeader::IsPreferred(const NodeId& name) const {
   return std::ranges::count(names(), name) > 0;
 }
 
-// A node cannot tell an operator's transfer from that of a leader with another list or a full disk.
-// In each case it should not give the leadership straight back.
+// Restarts the timers after a change of leader. A node that took over by a transfer keeps the
+// leadership for a while. An operator, a different preference list or a full disk may have caused
+// the transfer, so it should not be undone at once.
 void PreferredLeader::LeaderChanged() {
   if (names().empty()) return;
   const Time now = node_.now();
@@ -33,7 +34,9 @@ void PreferredLeader::LeaderChanged() {
   leader_since_ = now;
   if (!node_.leads()) return;
   attempts_in_term_ = 0;
-  // The earlier attempts may all have succeeded, and an election is no sign of differing lists.
+  // After an ordinary election, shorten the wait before the next leadership transfer. The wait
+  // guards against nodes with conflicting preferences passing the leadership back and forth, and an
+  // election is no sign of that.
   if (!node_.raft().took_over()) retry_at_ = std::min(retry_at_, now + kFirstHold);
   const Duration remembered = BackedOff(kFirstHold, recent_attempts_) * kBackoffFactor;
   if (now > attempted_at_ + remembered) recent_attempts_ = 0;
@@ -41,10 +44,11 @@ void PreferredLeader::LeaderChanged() {
   if (!node_.raft().took_over()) return;
   const Duration at_least = boot_ids_.empty() ? Duration() : kOperatorsHold;
   held_until_ = now + std::max(at_least, BackedOff(kFirstHold, recent_attempts_));
-  failures_.clear();  // the last term was ended on purpose
+  failures_.clear();  // the last term was ended on purpose, not by a failure
 }
 
-// A restart was most likely the reason for a transfer, and may have cured a slow disk.
+// Lifts the delays on leadership transfers to a preferred peer that has restarted. The leadership
+// was probably moved away for that restart, which may also have cured a slow disk.
 void PreferredLeader::Connected(const NodeId& peer, raft::BootId boot_id) {
   if (boot_id && std::exchange(boot_ids_[peer], boot_id) == boot_id) return;
   if (!IsPreferred(peer)) return;
@@ -53,8 +57,9 @@ void PreferredLeader::Connected(const NodeId& peer, raft::BootId boot_id) {
   failures_.erase(peer);
 }
 
-// All voters see this request, so the next leader knows of the hand-over, whoever that is. A voter
-// with a slow disk may depose the leader with it and never lead.
+// Notes a leadership transfer to `peer` when `peer` requests votes, so that further transfers to it
+// back off. A peer with a slow disk may depose the leader and yet never lead. All voters see the
+// request, so the next leader knows of the attempt.
 void PreferredLeader::AskedForVote(const NodeId& peer, const raft::RequestVote& request) {
   if (request.ballot != raft::Ballot::kTransfer || !boot_ids_.contains(peer)) return;
   Failures& failures = failures_[peer];
@@ -91,7 +96,8 @@ std::vector<NodeId> PreferredLeader::Candidates() const {
 }
 
 void PreferredLeader::ReportUnknownNames() {
-  // A node that catches up goes through old configurations.
+  // Report nothing until this node has caught up, because until then it passes through old
+  // configurations.
   const raft::Configuration* const configuration = node_.log().configuration();
   if (configuration == nullptr || !node_.raft().was_up_to_date()) return;
   for (const NodeId& name : names()) {

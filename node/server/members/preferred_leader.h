@@ -26,7 +26,8 @@ class PreferredLeader {
   Time deadline() const { return check_at_; }
 
  private:
-  // A hand-over counts as failed from its beginning, until the voter has led for long enough.
+  // The failed leadership transfers to one voter. A transfer counts as failed until that voter has
+  // led for long enough.
   struct Failures {
     size_t count = 0;
     Term last_term;
@@ -36,7 +37,8 @@ class PreferredLeader {
   const std::vector<NodeId>& names() const { return node_.options().raft.preferred_leaders; }
   bool IsPreferred(const NodeId& name) const;
   void ReportUnknownNames();
-  // The preferred voters that have kept up long enough, the best one first.
+  // Returns the preferred voters that have kept up with the log for long enough, in order of
+  // preference.
   std::vector<NodeId> Candidates() const;
 
   const NodeView& node_;
@@ -44,14 +46,14 @@ class PreferredLeader {
   EventPort& events_;
 
   Time check_at_ = Time::Never();
-  Time held_until_;  // an operator may have wanted this node to lead
+  Time held_until_;  // no transfer before this time: an operator may have chosen this node
   Time retry_at_;
   Time attempted_at_;
   size_t recent_attempts_ = 0;
   size_t attempts_in_term_ = 0;
   Time leader_since_;
-  // Empty on stdin and in recordings of releases up to 0.6. Without boot ids, a node cannot tell
-  // whether a peer has restarted, so it keeps the short waits of those releases.
+  // The last boot id of each peer, to detect restarts. Empty on stdin and in recordings of releases
+  // up to 0.6, where shorter waits apply.
   std::map<NodeId, raft::BootId> boot_ids_;
   std::map<NodeId, Failures> failures_;
   std::set<NodeId> reported_;

@@ -14,7 +14,7 @@ using protocol::ClientRef;
 
 namespace {
 
-// Returns whether `node` is in the cluster what operators want it to be.
+// Returns whether `node` has its desired role in `configuration`, or is absent if it should be.
 bool IsAsWanted(const raft::Configuration& configuration, const Membership& membership,
                 const NodeId& node) {
   const WantedMember* const wanted = membership.Find(node);
@@ -40,7 +40,8 @@ void WaitingChanges::Add(uint64_t number, ClientRef from, std::vector<NodeId> no
   if (IsCarriedOut(*added)) Finish(added, Outcome::kCarriedOut);
 }
 
-// Only a committed configuration counts: another leader may not have a later one.
+// Returns whether the membership change is complete. Its configuration must be committed, because a
+// new leader may lack an uncommitted one.
 bool WaitingChanges::IsCarriedOut(const Pending& change) const {
   if (node_.applied() < change.ok.commit_index) return false;
   const raft::Configuration* const configuration = node_.log().configuration();
@@ -71,8 +72,8 @@ void WaitingChanges::Expire(Time until) {
 }
 
 void WaitingChanges::Suspend() {
-  // A node that has left need not have the entry that says so. If another one was to take its
-  // place, that was a part of the same change.
+  // If this node was removed, report the membership changes that concern it as complete, even if it
+  // lacks their final configuration entry.
   const bool left = static_cast<bool>(node_.raft().removed_at());
   pending_.ForEach([&](Pending* change) {
     const auto& nodes = change->nodes;

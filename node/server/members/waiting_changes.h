@@ -1,4 +1,5 @@
-// Changes of the members that are recorded, and whose clients wait until they are carried out.
+// Membership change requests whose log entry is applied, and whose clients wait until Raft's
+// configuration reflects the change.
 #ifndef TIDEMARK_NODE_SERVER_MEMBERS_WAITING_CHANGES_H_
 #define TIDEMARK_NODE_SERVER_MEMBERS_WAITING_CHANGES_H_
 
@@ -20,21 +21,22 @@ class WaitingChanges {
  public:
   WaitingChanges(const NodeView* node, ReplyPort* clients);
 
-  // Replies to `from` with `ok` and `session` when each of `nodes` has the role in the cluster that
-  // operators want for it, or has left if they want that. If this takes longer than the timeout of
-  // a request, the reply says that the members are still changing. `number` is a new one.
+  // Replies to `from` with `ok` and `session` once each of `nodes` has its desired role, or has
+  // left the cluster if that is desired. After the request timeout, the reply says instead that the
+  // members are still changing. `number` must be a new request number.
   void Add(uint64_t number, protocol::ClientRef from, std::vector<NodeId> nodes,
            protocol::ChangeMemberOk ok, std::optional<protocol::Session> session);
-  // Entries were applied.
+  // Answers the changes that are complete. Call it after entries were applied.
   void Advanced();
-  // Answers those whose time ends up to `until`.
+  // Answers the requests that expire at or before `until`.
   void Expire(Time until);
-  // Answers all, because this node's state can no longer be trusted, or because it was removed.
+  // Answers all requests, because this node's state can no longer be trusted, or the node was
+  // removed.
   void Suspend();
 
   Time deadline() const { return pending_.deadline(); }
   size_t size() const { return pending_.size(); }
-  // The approximate memory that these take.
+  // Returns the approximate memory of the waiting requests.
   size_t bytes() const { return pending_.size() * sizeof(Pending); }
 
  private:

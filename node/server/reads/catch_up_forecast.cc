@@ -39,7 +39,7 @@ Prediction CatchUpForecast::Predict(Index applied, Index need) const {
   if (!round_trip_) return {};
   Prediction prediction{.wait = Duration{round_trip_->us / 2}, .redirect = round_trip_};
   if (entries_per_second_) {
-    // The first of them arrives after half a round trip.
+    // The first missing entry arrives after half a round trip, and the rest at the measured rate.
     const uint64_t missing = need.value() - applied.value() - 1;
     const auto behind_it = static_cast<int64_t>(std::min(missing, uint64_t{1} << 40));
     prediction.wait->us += behind_it * kSecondUs / *entries_per_second_;

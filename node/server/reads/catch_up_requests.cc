@@ -35,7 +35,7 @@ std::optional<Time> CatchUpRequests::Answered(uint64_t number) {
   Asked* const asked = in_flight_.Find(number);
   if (asked == nullptr) return std::nullopt;
   const Time asked_at = in_flight_.Remove(asked)->at;
-  // A round trip is over.
+  // The reply ends a round trip, so the next request may be sent at once.
   may_ask_at_ = std::min(may_ask_at_, node_.now());
   if (wanted_) Ask();
   return asked_at;

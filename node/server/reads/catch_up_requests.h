@@ -18,10 +18,10 @@ class CatchUpRequests {
  public:
   CatchUpRequests(const NodeView* node, PeerPort* peers);
 
-  // A read waits for `need`. Sends a request now, or as soon as one is allowed.
+  // Asks the leader for the entries up to index `need`, now or as soon as the rate limit allows.
   void Want(Index need, std::optional<Duration> round_trip);
-  // The leader has answered request `number`. Returns when the request was sent, or nullopt if it
-  // was not sent by this class.
+  // Handles the leader's reply to request `number`. Returns when the request was sent, or nullopt
+  // if it is unknown or was dropped as lost.
   std::optional<Time> Answered(uint64_t number);
   // Forgets the requests to the former leader.
   void LeaderChanged();
@@ -39,7 +39,7 @@ class CatchUpRequests {
   const NodeView& node_;
   PeerPort& peers_;
 
-  Outstanding<Asked> in_flight_;  // unanswered requests that are not yet taken for lost
+  Outstanding<Asked> in_flight_;  // unanswered requests that are not yet presumed lost
   bool wanted_ = false;
   Index need_;
   // The time between two requests: the round trip time, or the retry interval if that is unknown.

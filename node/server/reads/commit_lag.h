@@ -14,7 +14,8 @@ namespace tidemark::server {
 
 class CommitLag {
  public:
-  // The leader has reported the commit index `committed`, which this node should apply by `due`.
+  // Records that the leader has reported the commit index `committed`, which this node should apply
+  // by `due`.
   void Named(Index committed, Time due) {
     if (!named_.empty()) due = std::max(due, named_.back().due);
     if (!Includes(committed)) named_.push_back({committed, due});

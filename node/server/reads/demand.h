@@ -35,9 +35,8 @@ inline Read AsRead(const protocol::ReadRequest& get) {
   static constexpr protocol::ReadBounds kLinearizable{.max_staleness = Duration()};
   return {KeyRead{&get.key, get.meta, /*is_plain=*/true}, {&kLinearizable}};
 }
-// A poll is a request for changes (a long poll of a watch), and its max_wait is the time to wait
-// for a change. If if_behind is `wait`, max_wait also limits the wait for missing entries, because
-// that wait would have no other limit.
+// Converts a long poll for changes to a Read. The poll's max_wait normally limits only the wait for
+// a change. With `if_behind` set to `wait`, it also limits the wait for missing entries.
 inline Read AsRead(const protocol::ChangesRequest& poll) {
   Read read{&poll.watch, {&poll.bounds, poll.last_write_index}};
   if (poll.bounds.if_behind == protocol::IfBehind::kWait && poll.max_wait > Duration())
@@ -56,7 +55,7 @@ inline std::optional<Read> ReadIn(const protocol::RequestBody& request) {
 // Why a read is forwarded upstream (to the leader, or from a read replica to its source). When the
 // upstream connection has a backlog, only kLag reads are limited to a share of the bandwidth.
 enum class ForwardCause {
-  kLag,            // the local data lags
+  kLag,            // the local data is behind the read's required index
   kClientsChoice,  // the local data lags, and the client set max_wait or asked for a redirect
   kOnlyUpstream,   // the read must go upstream even if the local data is up to date
 };
@@ -72,9 +71,9 @@ inline ForwardCause CauseOfForward(const Demand& demand) {
 // The three time limits of a read that cannot be served yet.
 template <typename T>
 struct Waits {
-  T before_redirect{};  // then the read is forwarded, unless `if_behind` forbids that
+  T before_redirect{};  // after this the read is forwarded, unless `if_behind` forbids it
   T client_max{};       // the request's own max_wait_ms
-  T for_freshness{};    // then the read fails, unless the state is known to be fresh enough
+  T for_freshness{};    // after this a read that is still too stale fails
 };
 
 inline Waits<bool> EndedBy(Time now, const Waits<Time>& ends) {

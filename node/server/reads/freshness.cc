@@ -52,7 +52,8 @@ void Freshness::Want(Moment moment) {
 }
 
 void Freshness::Expect(Duration bound) {
-  // No earlier question can serve a linearizable read.
+  // A bound of zero means a linearizable read, which a read index requested in advance cannot
+  // serve.
   if (bound == Duration()) return;
   if (bound > expected_ && node_.now() < expected_until_) return;
   expected_ = bound;
@@ -73,7 +74,8 @@ void Freshness::Renew() {
   renew_at_ = Time::Never();
   if (DecidesAlone()) {
     unanswered_since_ = Time::Never();
-    // A second member may be added at any time.
+    // Keep the freshness timer running even in a one-node cluster, because a second member may be
+    // added.
     if (const auto& kept = node_.options().keep_fresh)
       renew_at_ = node_.now() + std::max(*kept, kRenewsFor);
     return;
@@ -116,7 +118,7 @@ bool Freshness::Confirmed(uint64_t read_id, Index read_index) {
   return !found.empty();
 }
 
-// The next leader is asked.
+// Forgets the read id. If a read index is still needed, it is requested from the next leader.
 bool Freshness::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; }
 
 void Freshness::ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash) {
@@ -136,7 +138,7 @@ void Freshness::TakeApplied() {
   while (!known_.empty() && known_.begin()->first <= node_.applied()) {
     const auto [read_index, number] = known_.extract(known_.begin()).value();
     const Asked& asked = asked_.at(number);
-    // The index is one of another cluster, or of another history.
+    // Ignore a read index that belongs to another cluster, or to a different log history.
     if (asked.cluster != node_.cluster() ||
         raft::Differ(asked.read_hash, node_.log().HashAt(read_index))) {
       continue;

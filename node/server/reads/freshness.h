@@ -26,8 +26,8 @@ class Freshness final : public FreshnessSource {
 
   void BeginStep() { ++step_; }
 
-  // Returns the moment as of which the node must be fresh, for a read that arrives now with this
-  // staleness bound.
+  // For a read that arrives now with this staleness bound, returns the moment up to which the state
+  // must include all acknowledged writes.
   Moment RequiredFreshness(Duration bound) const;
   bool IsFreshAsOf(Moment moment) const;
   // Whether the node has sent the current leader a request that will make it fresh as of `moment`,
@@ -36,36 +36,36 @@ class Freshness final : public FreshnessSource {
   // The latest confirmed read index that this node has applied.
   Index read_index() const { return read_index_applied_; }
 
-  // A read is waiting until IsFreshAsOf(moment). Requests a read index, unless a recent request
-  // already covers `moment`.
+  // Call this while a read waits for IsFreshAsOf(moment). Requests a read index, unless a recent
+  // request already covers `moment`.
   void Want(Moment moment);
   // A read with this staleness bound has arrived. For the next few seconds, the node requests read
   // indexes often enough that further reads with this bound need not wait.
   void Expect(Duration bound);
 
-  // Call this for a read with stale_if_error_ms for which the node is not fresh. The node keeps
+  // Call this if the state is too old for a read that has stale_if_error_ms. The node keeps
   // requesting a read index until it gets one, so that it can tell whether there is an outage.
   void DetectOutage();
-  // The time from which the leader's silence counts as an outage: two maximum election timeouts
-  // after the first unanswered request, or after now if there is no such request.
+  // Returns when the leader's silence starts to count as an outage. That is two maximum election
+  // timeouts after the first unanswered request, or from now if there is none.
   Time outage_at() const;
   bool in_outage() const { return node_.now() >= outage_at(); }
 
-  // FreshnessSource
+  // The implementation of FreshnessSource.
   std::optional<Time> FreshAsOf() const override;
   void WantFreshAsOf(Time time) override { Want({time, 0}); }
   Moment Arrival() const override { return RequiredFreshness(Duration()); }
   Confirmation Confirm(Moment arrival) override;
   void DescribeSource(protocol::FreshnessOk* answer) const override;
 
-  // These three mean the same as in PendingReads.
+  // These three functions report the result of a read index request, like those in PendingReads.
   bool Confirmed(uint64_t read_id, Index read_index);
   bool Lost(uint64_t read_id);
   void ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash);
   // Returns the round trip time of the last answered request, once. Later calls return nullopt.
   std::optional<Duration> TakeRoundTrip() { return std::exchange(round_trip_, std::nullopt); }
   void LeaderChanged();
-  // applied() has risen.
+  // Call this when the applied index has risen.
   void Advanced() {
     if (!known_.empty()) TakeApplied();
   }
@@ -78,14 +78,14 @@ class Freshness final : public FreshnessSource {
  private:
   struct Asked {
     Moment moment;
-    uint64_t read_id = 0;             // raft's, if this node led; otherwise zero
-    std::optional<Index> read_index;  // once confirmed
+    uint64_t read_id = 0;             // Raft's read id if this node led; otherwise zero
+    std::optional<Index> read_index;  // set once the leader has confirmed it
     raft::HistoryHash read_hash;
     ClusterId cluster;
   };
 
-  // Whether this node is the only member and has applied all that is committed, so that it is fresh
-  // without asking.
+  // Returns whether this node is the only member and has applied all that is committed, so that its
+  // state is up to date without a read index.
   bool DecidesAlone() const;
   void Ask();
   void Renew();
@@ -100,16 +100,19 @@ class Freshness final : public FreshnessSource {
   std::optional<Moment> fresh_as_of_;
   Index read_index_applied_;
 
-  std::map<uint64_t, Asked> asked_;  // by number; all are later than fresh_as_of_
+  // The read index requests sent after `fresh_as_of_`, by request number.
+  std::map<uint64_t, Asked> asked_;
   std::map<uint64_t, uint64_t> by_read_id_;
   std::set<std::pair<Index, uint64_t>> known_;  // read indexes that are not applied yet
-  std::optional<Moment> last_asked_;            // the last request to the current leader
+  std::optional<Moment> last_asked_;            // when the current leader was last asked
 
-  Duration expected_;  // the smallest bound of recent reads
+  Duration expected_;  // the smallest staleness bound of recent reads
   Time expected_until_;
   std::optional<Duration> round_trip_;
   Time renew_at_ = Time::Never();
-  Time unanswered_since_ = Time::Never();  // tracked only if some read needs to detect an outage
+  // When the oldest unanswered read index request was due. Never if there is none, or if outages
+  // are not being detected.
+  Time unanswered_since_ = Time::Never();
 };
 
 }  // namespace tidemark::server

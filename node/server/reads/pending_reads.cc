@@ -22,7 +22,8 @@ PendingReads::PendingReads(const NodeView* node, const PendingWrites* writes, Re
       read_index_(*read_index) {}
 
 void PendingReads::Add(ClientRef&& from, ReadRequest&& request, const Token& token) {
-  // Applied entries are committed, so no leader is needed to judge the session against them.
+  // Applied entries are committed, so the session token can be checked against them without a
+  // leader.
   const protocol::Verdict verdict = VerdictOn(node_, token);
   if (verdict != protocol::Verdict::kHolds) {
     const Index need(token->index);
@@ -38,7 +39,7 @@ void PendingReads::Add(ClientRef&& from, ReadRequest&& request, const Token& tok
   Ask(read);
 }
 
-// Without a leader the read waits until there is one.
+// Requests a read index for the read. If no leader is known, the read waits for LeaderChanged.
 void PendingReads::Ask(Pending* read) {
   TM_ASSERT(!read->read_index);
   pending_.ScheduleRetry(read, Time::Never());
@@ -49,11 +50,11 @@ void PendingReads::Ask(Pending* read) {
   peers_.Ask(leader, read->number, ReadIndexRequest{});
 }
 
-// One confirmation is enough for all reads of a step: they have arrived before the step ends, and
-// nobody is asked earlier.
+// All reads of a step share one leadership confirmation. That is safe because its messages are sent
+// only when the step ends, after all these reads have arrived.
 void PendingReads::Confirm(Pending* read) {
   TM_ASSERT(node_.leads());
-  if (read->read_id != 0 && by_read_id_.contains(read->read_id)) return;  // under way
+  if (read->read_id != 0 && by_read_id_.contains(read->read_id)) return;  // already in flight
   auto shared = by_read_id_.find(read_id_of_step_);
   if (shared == by_read_id_.end()) {
     read_id_of_step_ = read_index_.Start();
@@ -94,7 +95,7 @@ void PendingReads::ReadIndexKnown(uint64_t number, Index read_index, raft::Histo
   read->cluster = node_.cluster();
   const bool waits = !IsNext(number) && node_.options().reads_in_order && node_.raft().alone();
   if (!waits) return ServeWhenApplied(read);
-  auto after = after_writes_.end();  // as a rule
+  auto after = after_writes_.end();  // search from the end, where it usually belongs
   while (after != after_writes_.begin() && *std::prev(after) > number) --after;
   after_writes_.insert(after, number);
 }
@@ -134,12 +135,12 @@ bool PendingReads::HasPostponed() const {
          by_read_index_.begin()->first <= node_.applied();
 }
 
-// Everything that was acknowledged before the read arrived has been applied here. So if the session
-// names another entry or a later one, it is refused for good.
+// By now this node has applied all that was acknowledged before the read arrived. So a session
+// token that names a different or a later entry gets a final refusal.
 void PendingReads::ServeOrRefuse(Pending* read) {
   TM_ASSERT(read->read_index);
-  // This node had no log yet, and belongs to another leader's cluster now. Or the index is one of
-  // another history.
+  // Request a new read index if this one belongs to another cluster or log history. For example,
+  // this node may have had no log when it asked, and joined a different cluster since.
   if (read->cluster != node_.cluster() ||
       raft::Differ(read->read_hash, node_.log().HashAt(*read->read_index))) {
     read->read_index.reset();
@@ -179,7 +180,7 @@ void PendingReads::Suspend() {
 }
 
 void PendingReads::Expire(Time until) {
-  WritesFinished();  // the writes that it waited for may have expired together with a read
+  WritesFinished();  // a read may be waiting for writes that have just expired
   while (Pending* const read = pending_.NextExpired(until)) {
     AbandonConfirmation(*read);
     const Awaited awaited = read->read_index ? Awaited::kEntries : Awaited::kLeader;
@@ -199,7 +200,7 @@ std::unique_ptr<PendingReads::Pending> PendingReads::Remove(Pending* read) {
 }
 
 size_t PendingReads::Pending::SizeBytes() const {
-  constexpr size_t kNodes = 192;  // of the maps that contain the read
+  constexpr size_t kNodes = 192;  // the overhead of the map nodes that hold the read
   return sizeof(Pending) + key.size() + from.client.size() + kNodes;
 }
 

@@ -32,8 +32,9 @@ class PendingReads {
   void BeginStep() { read_id_of_step_ = 0; }
   void Add(protocol::ClientRef&& from, protocol::ReadRequest&& request, const Token& token);
 
-  // Report the outcome of raft's read `read_id`: a quorum has confirmed that this node leads, or
-  // the leadership was lost first. Both return false if the read does not belong to this table.
+  // These two report the result of Raft's ReadIndex read `read_id`: a quorum has confirmed that
+  // this node leads, or the leadership was lost first. Both return false if the read does not
+  // belong to this table.
   bool Confirmed(uint64_t read_id, Index read_index);
   bool Lost(uint64_t read_id);
   // The leader, which may be this node, has answered request `number` with a confirmed
@@ -66,27 +67,28 @@ class PendingReads {
     std::string key;
     bool meta = false;
     Token token;
-    std::optional<Index> read_index;  // once confirmed; served when this is applied
-    raft::HistoryHash read_hash;      // of the leader's log at read_index
+    std::optional<Index> read_index;  // set once confirmed; the read waits until it is applied
+    raft::HistoryHash read_hash;      // the history hash of the leader's log at read_index
     ClusterId cluster;                // the cluster whose leader confirmed read_index
-    uint64_t read_id = 0;             // raft's id, if this node leads; otherwise zero
+    uint64_t read_id = 0;             // Raft's read id if this node leads; otherwise zero
 
     size_t SizeBytes() const;
   };
 
   // Reads that share one confirmation of this node's leadership.
   struct Shared {
-    absl::InlinedVector<uint64_t, 1> reads;  // their numbers
-    size_t waiting = 0;                      // how many of them have not expired
+    absl::InlinedVector<uint64_t, 1> reads;  // the reads' request numbers
+    size_t waiting = 0;                      // how many of the reads have not expired
   };
 
   void Ask(Pending* read);
   void Confirm(Pending* read);
-  // `read` has timed out, and no longer needs its confirmation.
+  // Call this when `read` has timed out. Cancels its leadership confirmation if no other read
+  // shares it.
   void AbandonConfirmation(const Pending& read);
   // Calls ServeOrRefuse as soon as the read's index is applied.
   void ServeWhenApplied(Pending* read);
-  // Serves the read, whose index is applied, or refuses its session.
+  // Serves a read whose index is applied, or refuses the read if its session token is invalid.
   void ServeOrRefuse(Pending* read);
   void Serve(Pending* pending);
   // Removes the read and returns it.
@@ -102,9 +104,10 @@ class PendingReads {
   ReadIndexPort& read_index_;
 
   Outstanding<Pending> pending_;
-  size_t bytes_ = 0;  // of all pending reads
+  size_t bytes_ = 0;  // the memory of all pending reads
   absl::flat_hash_map<uint64_t, Shared> by_read_id_;
-  uint64_t read_id_of_step_ = 0;  // raft's id, shared by this step's reads; zero before the first
+  // The id of the Raft read that this step's reads share; zero before the step's first read.
+  uint64_t read_id_of_step_ = 0;
   // Confirmed reads whose index is not applied yet, or that are not answered yet.
   std::multimap<Index, uint64_t> by_read_index_;
   // The numbers of confirmed reads that wait for earlier writes, sorted.

@@ -11,12 +11,14 @@
 namespace tidemark::server {
 namespace {
 
-// Executing this many short entries ahead takes some hundred microseconds.
+// The limit on entries that are executed ahead of the applied index. This many short ones take a
+// few hundred microseconds.
 constexpr uint64_t kMaxEntriesAhead = 1000;
-// Readers wait for an entry that would copy more, instead of executing it ahead.
+// An entry that would copy more bytes than this is not executed ahead of the applied index. Reads
+// wait until it is applied.
 constexpr uint64_t kMaxCopiedAhead = uint64_t{4} << 20;
 
-// Returns the stamp of the term of the entry at `index`, or zero if it has none.
+// Returns the stamp (random id) of the term of the entry at `index`, or zero if the term has none.
 raft::Stamp StampAt(const NodeView& node, Index index) {
   const raft::Log& log = node.log();
   const Index first = log.FirstOfTermAt(index);
@@ -30,7 +32,8 @@ raft::Stamp StampAt(const NodeView& node, Index index) {
                     log.At(first)->body);
 }
 
-// A fork of `state` copies a value before it appends to it or sets its lifetime.
+// Returns how many bytes a fork of `state` must copy to execute `entry`: it copies a value before
+// it appends to the value or sets its TTL.
 uint64_t BytesToCopy(const raft::Entry& entry, const kv::StateMachine& state) {
   const auto* const payload = std::get_if<raft::Payload>(&entry.body);
   if (payload == nullptr || !kv::KeyOf(*payload).empty()) return 0;
@@ -60,7 +63,8 @@ bool Proves(const NodeView& node, const protocol::Session& session) {
   return configuration != nullptr && configuration->cluster.value() == session.cluster;
 }
 
-// What has been applied makes the copy useless, and it may be large.
+// Frees the forked state once the applied index has moved, because the fork is then useless and may
+// be large.
 void ProvedState::BeginStep() {
   executed_bytes_ = 0;
   if (from_ != node_.applied()) machine_.reset();
@@ -71,8 +75,8 @@ bool ProvedState::Reach(const protocol::Session& session) {
   const Index end(session.index);
   TM_ASSERT(node_.applied() <= end);
   TM_ASSERT(log.Matches({Term(session.term), end}));
-  // The entries that were executed ahead may have been replaced since, or may be beyond this
-  // session.
+  // Reuse the forked state only if its entries are still in the log, and it has not gone past this
+  // session's index.
   const bool goes_on =
       machine_ != nullptr && from_ == node_.applied() && at_.index <= end && log.Holds(at_, hash_);
   if (!goes_on) {
@@ -81,7 +85,8 @@ bool ProvedState::Reach(const protocol::Session& session) {
     at_ = {log.TermAt(from_), from_};
     hash_ = log.HashAt(from_);
   }
-  // A short entry may read much, and many readers may come with different sessions.
+  // Limit the work per step, because a short entry may read a lot, and many readers may bring
+  // different tokens.
   const uint64_t limit = node_.options().applied_bytes_per_step;
   while (at_.index < end) {
     if (limit != 0 && executed_bytes_ >= limit) return false;

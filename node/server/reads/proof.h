@@ -1,7 +1,7 @@
-// A session token proves that an entry is committed, because a client only ever gets the (index,
-// term, stamp) of committed entries. If a node's log has that entry, then by Log Matching (paper
-// §5.3) the log up to that entry is committed too. So the node can serve a read from its log before
-// the leader has told it the commit index.
+// A session token proves that an entry is committed, because a client only ever gets the index,
+// term and stamp (the term's random id) of committed entries. If a node's log has that entry, then
+// by Log Matching (paper §5.3) the log up to that entry is committed too. So the node can serve a
+// read from its log before the leader has told it the commit index.
 #ifndef TIDEMARK_NODE_SERVER_READS_PROOF_H_
 #define TIDEMARK_NODE_SERVER_READS_PROOF_H_
 
@@ -36,11 +36,11 @@ class ProvedState {
 
  private:
   const NodeView& node_;
-  // Shared by reads, because many of them often follow one write.
+  // The fork of the applied state. Reads share it, because many of them often follow one write.
   std::unique_ptr<kv::StateMachine> machine_;
   Index from_;                   // the value of applied() when the copy was made
   raft::LogPosition at_;         // the last entry that the copy has
-  raft::HistoryHash hash_;       // of that entry
+  raft::HistoryHash hash_;       // the history hash of the entry at `at_`
   uint64_t executed_bytes_ = 0;  // this step's entries, plus the data that they read and copied
 };
 

@@ -23,7 +23,8 @@ namespace {
 
 // Looking at a key or a change takes about as long as copying and sending this many bytes.
 constexpr size_t kWorkPerVisit = 16;
-// The same for a request for changes that finds none, so that few thousand of them share a step.
+// The cost in bytes of a poll that finds no changes, chosen so that a few thousand polls fit into
+// one step.
 constexpr size_t kWorkPerWatch = 256;
 
 bool IsBatch(const Query& query) { return std::holds_alternative<const BatchRead*>(query); }
@@ -73,7 +74,8 @@ bool IsWithin(std::string_view prefix, const Query& query) {
       Overloaded{
           [&](const KeyRead& get) { return has(*get.key); },
           [&](const BatchRead* batch) { return std::ranges::all_of(batch->keys, has); },
-          // The keys with a prefix are adjacent, so the two ends of a range decide.
+          // The keys with a given prefix are contiguous, so checking both ends of a range is
+          // enough.
           [&](const Scan* scan) {
             return scan->prefix.empty() ? has(scan->start) && has(scan->end) : has(scan->prefix);
           },
@@ -88,7 +90,7 @@ ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index 
   return {&history, watch->from_start ? 0 : std::max(present.value(), history.horizon())};
 }
 
-// Flattened, like the other functions through which every read passes.
+// `flatten` inlines all calls, because every read passes through this function.
 [[gnu::flatten]] ReadServed Evaluate(const Query& query, const StoreView& state,
                                      ChangesAfter changes, size_t* work) {
   TM_ASSERT(state.has_keys());
@@ -147,7 +149,8 @@ ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index 
                     query);
 }
 
-// A page counts as its JSON does. In memory, small items take several times as much.
+// Shortens a page to fit into one message. Its size is measured as JSON, because small items are
+// several times larger in memory.
 bool FitIntoMessage(ReadServed* served, const Limits& limits) {
   const size_t max_bytes = MaxPeerLineBytes(limits) / 3 * 2;
   if (!served->page) return AnswerBytes(*served) <= max_bytes;
@@ -157,7 +160,7 @@ bool FitIntoMessage(ReadServed* served, const Limits& limits) {
   };
   size_t bytes = 0;
   for (const protocol::PageItem& item : page.items) bytes += bytes_of(item);
-  // `next` repeats the last key, which may be very long.
+  // Count `page.next` too: it repeats the last key, which may be very long.
   while (bytes + page.next.size() > max_bytes && page.items.size() > 1) {
     bytes -= bytes_of(page.items.back());
     page.items.pop_back();

@@ -1,4 +1,5 @@
-// What is read, and how the reply is built from a state. Nodes and read replicas both use this.
+// Describes what a read asks for, and builds the reply from a state. Used by nodes and read
+// replicas.
 #ifndef TIDEMARK_NODE_SERVER_READS_QUERY_H_
 #define TIDEMARK_NODE_SERVER_READS_QUERY_H_
 
@@ -17,7 +18,7 @@ namespace tidemark::server {
 struct KeyRead {
   const std::string* key = nullptr;
   bool meta = false;
-  bool is_plain = false;  // a `read`, whose reply does not say who has served it
+  bool is_plain = false;  // a `read` request, whose reply does not name the serving node
 };
 
 // A query points into its request, because most reads are answered on arrival and need no copy.
@@ -33,7 +34,8 @@ inline const protocol::Watch* WatchIn(const Query& query) {
   return watch != nullptr ? *watch : nullptr;
 }
 
-// The lowest cluster level at which all members understand `query`, whatever its options.
+// Returns the lowest feature level at which all members understand `query`, with any of its
+// options.
 raft::Level LevelFor(const Query& query);
 [[gnu::flatten]] inline RequestClass ClassOf(const Query& query) {
   // A page of up to this many keys costs no more than reading one long value, so it does not queue
@@ -55,7 +57,7 @@ inline bool IsProbe(const Query& query) {
   const auto* const get = std::get_if<KeyRead>(&query);
   return get != nullptr && std::string_view(*get->key) == R"("")";
 }
-// Whether ReadCounters include such a read.
+// Returns whether ReadCounters counts a read with this query.
 inline bool IsCounted(const Query& query) {
   const auto* const get = std::get_if<KeyRead>(&query);
   return get != nullptr ? !get->is_plain && !IsProbe(query) : WatchIn(query) == nullptr;
@@ -63,7 +65,7 @@ inline bool IsCounted(const Query& query) {
 // Whether all keys that `query` selects have `prefix`.
 bool IsWithin(std::string_view prefix, const Query& query);
 
-// Where a watch finds its changes. Other queries ignore this.
+// Where a watch finds its changes: in `history`, after `index`. Other queries ignore this.
 struct ChangesAfter {
   const ChangeHistory* history = nullptr;
   protocol::LogIndex index = 0;
@@ -72,8 +74,8 @@ struct ChangesAfter {
 // watch starts after `present`, or at the start of the change history if that is later.
 ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index present);
 
-// Runs `query` on `state`. Sets `*work` to the cost in addition to the answer's size, measured in
-// the bytes that AnswerBudget counts.
+// Runs `query` on `state`. Sets `*work` to the query's CPU cost, expressed in bytes of the reply
+// budget. That does not include the answer's size.
 ReadServed Evaluate(const Query& query, const StoreView& state, ChangesAfter changes, size_t* work);
 // Returns the reply for what Evaluate has `found`, here or at the leader.
 protocol::ReplyBody ReplyTo(const Query& query, ReadServed* found, protocol::Served&& served,
@@ -84,7 +86,8 @@ bool FitIntoMessage(ReadServed* served, const Limits& limits);
 // Whether an answer from another process has the right shape for `query`.
 bool Answers(const ReadServed& served, const Query& query);
 bool Answers(const protocol::ScanOk& ok, const Query& query);
-// Whether `found` is incomplete, and the client cannot ask for the rest.
+// Returns whether `found` is a batch read's result that was cut short. A batch read cannot be
+// continued.
 bool IsTooLarge(const Query& query, const ReadServed& found);
 
 }  // namespace tidemark::server

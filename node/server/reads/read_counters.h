@@ -13,11 +13,11 @@ namespace tidemark::server {
 
 struct ReadCounters {
   // Each served read is counted in exactly one of these five.
-  uint64_t at_once = 0;     // by this node as a follower, in the step in which the read arrived
-  uint64_t waited = 0;      // by this node as a follower, later
-  uint64_t proved = 0;      // from entries that the session proves to be committed
-  uint64_t redirected = 0;  // by the leader, which is another node
-  uint64_t as_leader = 0;   // by this node as the leader
+  uint64_t at_once = 0;     // served by this follower, in the step in which the read arrived
+  uint64_t waited = 0;      // served by this follower after a wait
+  uint64_t proved = 0;      // served from entries that the token proves to be committed
+  uint64_t redirected = 0;  // served by the leader, which is another node
+  uint64_t as_leader = 0;   // served by this node as the leader
 
   uint64_t served_stale = 0;  // served reads that relied on stale_if_error_ms
 
@@ -26,8 +26,8 @@ struct ReadCounters {
   uint64_t behind = 0;
   uint64_t verdicts = 0;
 
-  // The ryw_reads that waited, were proved or were redirected, and that would have returned an
-  // older value if this node had answered from its applied state when they arrived.
+  // The number of reads that would have returned an older value if this node had answered from its
+  // applied state when they arrived, instead of waiting, redirecting or relying on the token.
   uint64_t stale_reads_prevented = 0;
 
   // A histogram of how long the served reads took. waits[i] counts the reads that took more than
@@ -35,7 +35,7 @@ struct ReadCounters {
   static constexpr std::array<int64_t, 10> kWaitBoundsUs = {
       0, 500, 1'000, 2'500, 5'000, 10'000, 25'000, 100'000, 250'000, 1'000'000};
   std::array<uint64_t, kWaitBoundsUs.size() + 1> waits{};
-  uint64_t waited_us = 0;  // the sum of these times
+  uint64_t waited_us = 0;  // the total time of all served reads
 
   void AddRefusal(const protocol::Error& error) {
     stale += error.reason == protocol::Reason::kStale ? 1 : 0;

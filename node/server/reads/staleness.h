@@ -32,8 +32,8 @@ inline constexpr Duration kShortestRenewal = Duration::Millis(10);
 
 inline constexpr Duration kMaxWaitForChanges = Duration::Millis(60'000);
 
-// Returns how often a watcher with this staleness bound is checked. The check keeps the node fresh,
-// and tells the watcher if its node or replica is cut off.
+// Returns how often a long poll with this staleness bound is checked. The check renews the node's
+// read index, and tells the client if its node or replica is cut off.
 constexpr Duration WatcherCheckInterval(Duration bound) {
   return std::clamp(bound, Duration::Millis(500), Duration::Millis(4'000));
 }

@@ -35,7 +35,8 @@ std::optional<Index> NeedIn(const StoreView& store, const protocol::ClientReques
   if (history.Skipped(read.demand.last_write_index.value()) || history.Skipped(seen.value()))
     return std::nullopt;
   Index need = std::max(read.demand.last_write_index, seen);
-  // A larger index alone proves nothing, because a restore gives out indexes again.
+  // Check the tokens against the history. Comparing indexes is not enough, because a restore from a
+  // backup reuses indexes.
   const auto may_hold = [&](const std::optional<protocol::Session>& token) {
     if (!token) return true;
     const protocol::Session session = request.accept_restored ? history.Inherit(*token) : *token;

@@ -19,9 +19,9 @@ protocol::Verdict VerdictOn(const StoreView& node, const Token& token);
 // Whether there is a token, and its entry is applied here.
 bool HasApplied(const StoreView& node, const Token& token);
 
-// Returns the token that decides whether a read is refused: the session's `token`, or the watch's
-// position, which is also a token. A token that this node refuses comes first; otherwise the token
-// with the higher index is returned.
+// Returns which of a read's two tokens to check: the session's `token`, or the watch's `since`. If
+// this node refuses one of the two, returns that one; otherwise returns the one with the higher
+// index.
 const Token& Deciding(const StoreView& node, const Token& token, const protocol::Watch* watch);
 
 // Returns the reason for refusing a read that needs an index beyond `committed`. `committed` is the

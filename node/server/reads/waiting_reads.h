@@ -30,8 +30,8 @@ class WaitingReads {
   };
 
  public:
-  // Some of the table's requests, sorted by a key and then by number. A request is in it at most
-  // once.
+  // A subset of the table's requests, sorted by a key and then by number. A request is in a queue
+  // at most once.
   template <typename Key>
   class Queue final : AnyQueue {
    public:
@@ -120,7 +120,7 @@ class WaitingReads {
   // Returns the numbers of the requests that wait for a change of `key`.
   std::vector<uint64_t> Watching(std::string_view key) const { return by_key_.Find(key); }
 
-  // Find and first return null if there is no such request.
+  // Find() and first() return null if there is no such request.
   T* Find(Number number) const {
     const auto found = entries_.find(number);
     return found == entries_.end() ? nullptr : found->second.read.get();
@@ -134,7 +134,7 @@ class WaitingReads {
   }
   size_t size() const { return entries_.size(); }
   size_t bytes() const { return polls_.bytes + others_.bytes; }
-  // Requests for changes have limits of their own.
+  // Polls for changes are counted apart from other requests, because they have their own limits.
   const Usage& polls() const { return polls_; }
   const Usage& others() const { return others_; }
 
@@ -150,7 +150,7 @@ class WaitingReads {
     std::unique_ptr<T> read;
     Usage* usage = nullptr;
     size_t bytes = 0;
-    const protocol::Watch* watch = nullptr;  // while it is in by_key_
+    const protocol::Watch* watch = nullptr;  // set while the request is in by_key_
   };
 
   std::map<Number, Entry> entries_;

@@ -1,4 +1,5 @@
-// The result of one comparison of states at one node, as a function of the hashes that it knows.
+// Computes the result of one round of comparing the nodes' states, from the hashes that this node
+// has received.
 #ifndef TIDEMARK_NODE_SERVER_STATE_CHECK_ROUND_VERDICT_H_
 #define TIDEMARK_NODE_SERVER_STATE_CHECK_ROUND_VERDICT_H_
 
@@ -14,21 +15,22 @@ namespace tidemark::server {
 // The hash that a member of the configuration has sent for the round's index.
 struct MemberHash {
   Member member;
-  std::optional<uint64_t> hash;  // nullopt if it has sent none yet
-  // A majority has found earlier that its state differs, so its hash does not count.
+  std::optional<uint64_t> hash;  // nullopt if the member has sent none yet
+  // True if this member's state was found to differ earlier. Its hash is then ignored, unless it is
+  // part of a majority that disagrees with this node.
   bool odd = false;
 };
 
 enum class RoundVerdict {
-  kNoDifference,  // no hash that counts differs from this node's
+  kNoDifference,  // no counted hash differs from this node's
   kAgreed,        // a majority has the same hash as this node
   kOutvoted,      // a majority has another hash
   kOpen,          // hashes differ, but the missing ones may still make a majority with this node
   kHopeless,      // hashes differ, and no majority can agree with this node any more
 };
 
-// `own` is this node's hash, which is also among `words` if this node is a member. `words` has one
-// element for each member of the configuration, whose voters are `voter_set`.
+// `own` is this node's hash, which is also among `words` if this node is a voter. `words` has one
+// element for each voter in `voter_set`.
 RoundVerdict VerdictOfRound(uint64_t own, absl::Span<const MemberHash> words,
                             const raft::VoterSet& voter_set);
 

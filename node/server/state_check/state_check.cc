@@ -9,13 +9,14 @@
 namespace tidemark::server {
 namespace {
 
-// For how many of its last states a node remembers the hash. This is enough for the time that a
-// question takes at full speed.
+// The number of recent state hashes that a node keeps. That is enough to still have the hash that
+// the leader asks for, even at full write speed.
 constexpr size_t kOwnHashes = 8192;
-// The room for them begins with this many, and doubles until it is enough.
+// The buffer of hashes starts at this size, and doubles up to kOwnHashes.
 constexpr size_t kFewHashes = 64;
 constexpr size_t kRoundsKept = 8;
-// If an answer is lost, the node asks once more before it stops serving.
+// An undecided comparison gets this many check intervals, so that a lost hash can be requested
+// again before the node stops serving.
 constexpr int64_t kIntervalsToDecide = 2;
 
 }  // namespace
@@ -49,8 +50,8 @@ void StateCheck::Replaced(Index index, uint64_t hash) {
   Applied(index, hash);
 }
 
-// While there is a difference, the leader asks again for the same index, because the answers that
-// decide may have been lost, here or at another node.
+// Returns whether this leader should start a comparison of state hashes. While states differ, it
+// repeats the comparison even at the same index, because hashes may have been lost.
 bool StateCheck::TimeToAsk() const {
   if (!node_.leads() || node_.now() < next_ask_) return false;
   const auto is_unchecked = [this](const raft::Progress& one) {
@@ -70,7 +71,8 @@ bool StateCheck::SomeOpen() const {
 void StateCheck::Advanced() {
   if (finding_ == Finding::kDiffers) return;
   if (TimeToAsk() && OwnAt(node_.applied())) {
-    // A new leader waits for one interval, too.
+    // When this node leads for the first time since its start, only start the timer, so that its
+    // first comparison also waits one interval.
     const bool first = next_ask_ == Time();
     next_ask_ = node_.now() + node_.options().state_check_interval;
     if (!first) Name(node_.applied());
@@ -92,7 +94,9 @@ void StateCheck::Name(Index index) {
   SendToAll(index);
 }
 
-// The leader may have seen a majority. Then it would name no index before the next entry.
+// Sends this node's state hash to the leader, to request another comparison while this node has
+// found no majority. A leader that has seen a majority agree would otherwise not compare again
+// until the next write.
 void StateCheck::NotifyLeaderOfDoubt() {
   const std::optional<uint64_t> own = OwnAt(node_.applied());
   if (node_.leads() || node_.leader().empty() || !own) return;
@@ -110,7 +114,7 @@ void StateCheck::Received(const Member& peer, const StateHash& hash) {
   if (finding_ == Finding::kDiffers) return;
   Keep(peer, hash);
   unchecked_.erase(peer.id);
-  // A node that answers twice is in doubt.
+  // A peer that sends its hash twice has found no majority, so repeat the comparison.
   if (hash.index == asked_) ask_again_ |= std::exchange(peers_[peer.id].answered, true);
   if (peer.id == node_.leader()) {
     notified_leader_ = node_.now();
@@ -122,7 +126,7 @@ void StateCheck::Received(const Member& peer, const StateHash& hash) {
 void StateCheck::Keep(const Member& peer, const StateHash& hash) {
   Peer& known = peers_[peer.id];
   if (known.incarnation != peer.incarnation) known = {peer.incarnation, {}};
-  if (!IsOdd(peer)) odd_.erase(peer.id);  // it has come back as another incarnation
+  if (!IsOdd(peer)) odd_.erase(peer.id);  // forget a difference of the peer's earlier data
   auto same = std::find_if(known.told.begin(), known.told.end(),
                            [&](const Known& one) { return one.index == hash.index; });
   if (same != known.told.end()) known.told.erase(same);
@@ -130,8 +134,8 @@ void StateCheck::Keep(const Member& peer, const StateHash& hash) {
   if (known.told.size() > kRoundsKept) known.told.pop_front();
 }
 
-// Does not answer for earlier rounds, or late copies would be answered by copies. If an answer to
-// the last round was lost, the leader asks for it again.
+// Sends this node's state hash at the requested `index` to all peers. An index below the last one
+// sent is ignored, or delayed duplicates would trigger more duplicates.
 void StateCheck::SendIfNamed(Index index) {
   if (finding_ == Finding::kDiffers || index < last_sent_) return;
   if (index > node_.applied() || !OwnAt(index)) return;
@@ -172,7 +176,7 @@ std::optional<uint64_t> StateCheck::MemberHashOf(const Member& member, const Rou
 std::vector<MemberHash> StateCheck::MemberHashes(const raft::Configuration& configuration,
                                                  const Round& round) const {
   std::vector<MemberHash> words;
-  // A learner casts no doubt on others.
+  // Only voters count, so that a learner's hash cannot stop other nodes from serving.
   for (const Member& voter : raft::VoterSet(configuration).Voters()) {
     words.push_back({voter, MemberHashOf(voter, round), IsOdd(voter)});
   }
@@ -185,7 +189,8 @@ void StateCheck::JudgeAt(Index index) {
   }
 }
 
-// A difference no longer matters when a majority has agreed at a later index.
+// Evaluates the hashes of one comparison. A difference without a majority is ignored if a majority
+// has agreed at a later index.
 void StateCheck::Judge(Round* round) {
   const Index index = round->own.index;
   const raft::Configuration* configuration = node_.log().ConfigurationAt(index);
@@ -255,14 +260,16 @@ void StateCheck::Conclude(Index index, Finding finding) {
   }
 }
 
-// Consensus has reported this to the operator already.
+// Marks this node's state as untrusted, because a leader's log contradicts it. Raft has already
+// reported that to the operator.
 void StateCheck::Contradicted(Index index) {
   if (finding_ == Finding::kDiffers) return;
   finding_ = Finding::kDiffers;
   BeginQuarantine(index);
 }
 
-// From now on this node sends no hashes, because the others know enough.
+// Records on disk that this node's state differs. From now on this node sends no hashes, because
+// the other nodes have all that they need.
 void StateCheck::BeginQuarantine(Index index) {
   TM_ASSERT(finding_ == Finding::kDiffers);
   for (Round& round : rounds_) round.decide_by = Time::Never();

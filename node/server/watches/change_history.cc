@@ -13,12 +13,13 @@ namespace {
 
 constexpr size_t kLargestChunk = size_t{64} << 10;
 constexpr size_t kLongValue = kLargestChunk;
-// This many changes are looked at for one page, in about a millisecond.
+// At most about this many changes are examined for one page, which takes about a millisecond.
 constexpr size_t kMaxVisited = 100'000;
 constexpr size_t kFeedPageBytes = size_t{256} << 10;
 constexpr size_t kEmptyListBytes = 2;
 
-// The tick that `state` has just applied.
+// Describes, for read replicas, the Tick entry (a step of the replicated clock) that `state` has
+// just applied.
 protocol::FeedTick TickOf(const kv::StateMachine& state) {
   const kv::Item* const unfixed = state.data().FirstIn(kv::ExpiryQueue::kNew);
   if (unfixed == nullptr) return {state.last_applied(), state.clock_ms(), state.last_applied(), ""};
@@ -26,7 +27,7 @@ protocol::FeedTick TickOf(const kv::StateMachine& state) {
           std::string(unfixed->key())};
 }
 
-// The same tick, as far as it concerns the keys with `prefix`. It names no other key.
+// Returns `tick` restricted to the keys with `prefix`, so that it reveals no other key.
 protocol::FeedTick Within(std::string_view prefix, protocol::FeedTick tick) {
   if (prefix.empty() || tick.unfixed_key.empty()) return tick;
   if (protocol::HasKeyPrefix(tick.unfixed_key, prefix)) return tick;
@@ -35,14 +36,15 @@ protocol::FeedTick Within(std::string_view prefix, protocol::FeedTick tick) {
   return tick;
 }
 
-// Returns the element that belongs to the record at `place`, or null.
+// Returns the element of `details` that belongs to the record at position `place`, or null.
 template <typename Detail>
 const Detail* DetailOf(const std::vector<Detail>& details, size_t place) {
   const auto found = std::ranges::lower_bound(details, place, {}, &Detail::record);
   return found != details.end() && found->record == place ? &*found : nullptr;
 }
 
-// The transaction, if its operations are plain writes that have each made one of the `changes`.
+// Returns the transaction if all its operations are plain writes, and each made one of the
+// `changes`. Otherwise returns null.
 const protocol::Txn* WritesEachKeyOnce(const protocol::Operation& operation, size_t changes) {
   const auto* const txn = std::get_if<protocol::Txn>(&operation);
   if (txn == nullptr || txn->ops.size() != changes) return nullptr;
@@ -70,7 +72,7 @@ ChangeHistory::~ChangeHistory() = default;
 
 void ChangeHistory::Add(protocol::Operation&& operation, const kv::StateMachine& state) {
   if (std::holds_alternative<protocol::Tick>(operation)) Add(TickOf(state));
-  // Plain writes spare the look-up.
+  // For plain writes, take the values from the operation, which saves looking them up in the state.
   auto* const write = std::get_if<protocol::Write>(&operation);
   const protocol::Txn* const writes = WritesEachKeyOnce(operation, state.changed().size());
   const auto value_of = [&](const kv::ChangedKey& change) -> std::string_view {
@@ -115,7 +117,8 @@ void ChangeHistory::Add(std::span<const protocol::FeedChange> entry, const kv::K
     } else {
       const kv::Item& item = *state.data().ItemOf(change.key);
       size_t base_bytes = item.text().size();
-      // A comma has taken the place of the elements' brackets, unless the list was empty.
+      // Compute the list's size before the append. The appended elements lost their brackets and
+      // gained a comma, unless the list was empty.
       if (!change.value.empty())
         base_bytes = std::max(base_bytes + 1 - change.value.size(), kEmptyListBytes);
       AppendDelta(item, change.base, base_bytes, state);
@@ -124,7 +127,8 @@ void ChangeHistory::Add(std::span<const protocol::FeedChange> entry, const kv::K
   }
 }
 
-// Ticks go on while nothing changes. Without replacing the idle ones, they would pile up for ever.
+// Records a clock tick. It replaces the previous tick if that only moved the clock, so that ticks
+// do not pile up while no key changes.
 void ChangeHistory::Add(const protocol::FeedTick& tick) {
   const bool is_idle =
       !ticks_.empty() && ticks_.back().unfixed_index >= ticks_.back().index &&
@@ -177,7 +181,8 @@ void ChangeHistory::AppendDelta(const kv::Item& item, protocol::LogIndex base, s
 
 void ChangeHistory::BeginChunk() {
   if (!chunks_.empty()) {
-    // A large change may have left most of it empty.
+    // Release the previous chunk's unused capacity, because a large change may have left most of it
+    // empty.
     Chunk& last = chunks_.back();
     if (last.texts.size() < last.texts.capacity() / 2) last.texts.shrink_to_fit();
     if (last.records.size() < last.records.capacity() / 2) last.records.shrink_to_fit();
@@ -206,10 +211,9 @@ std::shared_ptr<void> ChangeHistory::Retire(std::shared_ptr<void> state) {
   return retired;
 }
 
-// The history refers to long values in the store, and copies a value only when its key is
-// overwritten or deleted. Returns the memory limit for these copies. The limit is twice the
-// history's size, because a whole history's worth of values may be copied between two calls of
-// Trim.
+// Returns the memory limit for the long values that the history has copied. It copies such a value
+// only when its key is overwritten or deleted. The limit is twice the history's size, because a
+// whole history's worth of values may be copied between two calls of Trim.
 size_t ChangeHistory::MaxCopiedBytes() const { return 2 * std::max(max_bytes_, kLargestChunk); }
 
 void ChangeHistory::Resize(size_t max_bytes) {
@@ -227,7 +231,8 @@ void ChangeHistory::TakeOver(ChangeHistory* other) {
   Trim();
 }
 
-// Some changes of the entry at the horizon may stay. Nobody asks for them.
+// Drops the oldest chunks until the history fits. Some changes at index `horizon_` may remain, but
+// are never read.
 void ChangeHistory::Trim() {
   while (overfull() && chunks_.front().records.back().index < chunks_.back().records.back().index) {
     Chunk& oldest = chunks_.front();
@@ -242,7 +247,8 @@ void ChangeHistory::Trim() {
   while (!ticks_.empty() && ticks_.front().index <= horizon_) ticks_.pop_front();
 }
 
-// The records of a single chunk can refer to any amount of values that have left the state.
+// Frees the oldest chunk's copies of overwritten or deleted values, until the history fits its size
+// limit. This is needed because even one chunk's copies can exceed the limit.
 void ChangeHistory::ReleaseValues() {
   Chunk& oldest = chunks_.front();
   for (Delta& delta : oldest.deltas) {
@@ -269,7 +275,8 @@ std::string ChangeHistory::Chunk::ValueOf(const Record& record, const kv::Keyspa
   const std::string_view latest = ref.is_in_state ? state.data().Get(ref.key).value() : ref.text;
   TM_ASSERT(latest.size() >= record.value_bytes);
   std::string value(latest.substr(skipped, bytes));
-  if (latest.size() > record.value_bytes) value.back() = ']';  // the list has grown since
+  // If the list has grown since this change, restore its closing bracket.
+  if (latest.size() > record.value_bytes) value.back() = ']';
   return value;
 }
 
@@ -289,7 +296,8 @@ protocol::FeedChange ChangeHistory::Chunk::FeedChangeOf(const Record& record, bo
   }
   change.base = delta->base;
   if (delta->base_bytes < record.value_bytes) {
-    // The new elements follow a comma, or the bracket of a list that was empty.
+    // Cut out the appended list elements. They follow a comma, or the opening bracket if the list
+    // was empty.
     change.value =
         ValueOf(record, state, delta->base_bytes == kEmptyListBytes ? 0 : delta->base_bytes - 1);
     change.value.front() = '[';
@@ -309,7 +317,7 @@ protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol:
   };
   const size_t max_visited = *visited + kMaxVisited;
   size_t bytes = 0;
-  protocol::LogIndex index = after;  // of `entry`
+  protocol::LogIndex index = after;  // the log index of `entry`
   std::vector<Found> entry;
   const auto is_past = [after](const Record& record) { return record.index <= after; };
   auto chunk = std::partition_point(chunks_.begin(), chunks_.end(),
@@ -370,7 +378,8 @@ std::optional<protocol::LogIndex> ChangeHistory::Feed(std::string_view prefix, b
   return end_at(applied);
 }
 
-// The first entry of a page is taken whatever its size. Otherwise a watcher could not get past it.
+// Adds one log entry's changes to the page, if they fit. An empty page accepts any size, or a
+// watcher could never get past a large entry.
 bool ChangeHistory::AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
                              const kv::Keyspace& state, protocol::ChangePage* page, size_t* bytes) {
   if (entry.empty()) return true;

@@ -1,5 +1,5 @@
-// The latest changes that this node has applied, bounded in bytes. They are no part of the
-// replicated state: each node has its own, and they begin anew with a snapshot.
+// The most recent key changes that this node has applied, limited in bytes. They are not part of
+// the replicated state: each node has its own history, which restarts when a snapshot is loaded.
 #ifndef TIDEMARK_NODE_SERVER_WATCHES_CHANGE_HISTORY_H_
 #define TIDEMARK_NODE_SERVER_WATCHES_CHANGE_HISTORY_H_
 
@@ -29,22 +29,25 @@ class ChangeHistory {
   explicit ChangeHistory(size_t max_bytes);
   ~ChangeHistory();
 
-  // Records the changes of `operation`, which `state` has just applied. It keeps the memory of a
-  // long value instead of copying it. After an append or a new lifetime it refers to the value in
-  // the state, so all calls up to the next BeginAfter must get the same state.
+  // Records the changes of `operation`, which `state` has just applied. Moves a long value instead
+  // of copying it. After an append or a TTL change, it points to the value in `state`, so all calls
+  // until the next BeginAfter must pass the same state.
   void Add(protocol::Operation&& operation, const kv::StateMachine& state);
-  // The same for an entry of a feed: its tick, which comes first, and all its changes.
+  // For read replicas: these two record one log entry received from upstream. Add the entry's clock
+  // tick first, and then all its changes.
   void Add(const protocol::FeedTick& tick);
   void Add(std::span<const protocol::FeedChange> entry, const kv::Keyspace& state);
-  // The bytes of all values that had to be copied because they left the state.
+  // Returns the total size of the values that had to be copied because they were overwritten or
+  // deleted in the state.
   uint64_t copied_bytes() const { return refs_ == nullptr ? 0 : refs_->copied(); }
   // Forgets everything. The next changes are those after `index`.
   void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
-  // Empties the history. The caller must call BeginAfter next. Freeing the removed changes is slow,
-  // so it is postponed: the returned pointer to `state` also owns the changes, and frees them along
-  // with the state. REQUIRES: this history describes `state`.
+  // Empties the history, and returns a pointer to `state` that also owns the removed changes.
+  // Freeing them is slow, so it happens later, when the state is freed. The caller must call
+  // BeginAfter next.
+  // REQUIRES: this history describes `state`.
   template <typename State>
   std::shared_ptr<State> RetireWith(std::shared_ptr<State> state) {
     State* const retired = state.get();
@@ -54,22 +57,23 @@ class ChangeHistory {
   // Sets the size limit, but removes no changes. Call Trim to enforce a lower limit.
   void Resize(size_t max_bytes);
   bool overfull() const { return bytes_ + (refs_ == nullptr ? 0 : refs_->bytes()) > max_bytes_; }
-  // Forgets the oldest changes until it is not overfull, but never those of the last entry.
+  // Drops the oldest changes until the history fits its size limit, but never those of the last
+  // entry.
   void Trim();
 
-  // All changes after this index are here.
+  // Returns the index after which the history has all changes.
   protocol::LogIndex horizon() const {
     return refs_ == nullptr ? horizon_ : std::max(horizon_, refs_->lost());
   }
-  // Returns what `watch` selects after the index `after`, up to `applied`, where `state` is. Adds
-  // the number of changes that it has looked at, which is bounded, to `*visited`. REQUIRES:
-  // horizon() <= after <= applied.
+  // Returns the changes that `watch` selects after index `after`, up to `applied`, which is the
+  // index of `state`. Examines a bounded number of changes, and adds that number to `*visited`.
+  // REQUIRES: horizon() <= after <= applied.
   protocol::ChangePage Page(const protocol::Watch& watch, protocol::LogIndex after,
                             const kv::Keyspace& state, protocol::LogIndex applied,
                             size_t* visited) const;
-  // Sets the changes, the ticks and `complete` of a feed's page, which begins after `page->after`.
-  // Returns the index at which it ends, or nullopt if an entry is too large without `deltas`. The
-  // rest is as in Page.
+  // Fills in a page for a read replica: the changes and clock ticks after `page->after`, and
+  // `complete`. Returns the page's last index. Returns nullopt if `deltas` is false and one entry's
+  // values are too large for a page. The other parameters are as in Page.
   std::optional<protocol::LogIndex> Feed(std::string_view prefix, bool deltas,
                                          const kv::Keyspace& state, protocol::LogIndex applied,
                                          protocol::FeedOk* page, size_t* visited) const;
@@ -77,35 +81,35 @@ class ChangeHistory {
  private:
   struct Record {
     protocol::LogIndex index;
-    uint32_t at;  // of the key in `texts`. The value follows, unless a Delta refers to it
+    uint32_t at;  // the key's offset in `texts`; the value follows, unless stored elsewhere
     uint32_t key_bytes;
     uint32_t value_bytes;  // zero: there is no value
     uint8_t kind;
-    bool hides_value = false;  // from requests for changes
+    bool hides_value = false;  // if true, polls for changes omit the value
 
     size_t shown_bytes() const { return hides_value ? 0 : value_bytes; }
   };
   struct Lifetime {
-    size_t record;  // its place in the chunk
+    size_t record;  // the record's position in the chunk
     uint64_t ttl_ms;
     uint64_t deadline_ms;
   };
-  // An append or a new lifetime, as in kv::ChangedKey.
+  // A change that appends to a list or sets a TTL, as in kv::ChangedKey.
   struct Delta {
     uint32_t record;
     uint32_t base_bytes;
     protocol::LogIndex base;
-    std::shared_ptr<const kv::ValueRef> value;  // null if that is short
+    std::shared_ptr<const kv::ValueRef> value;  // null if the value is short
   };
-  // Memory is taken and given back in chunks, so a write costs no allocation.
+  // Memory is allocated and freed in chunks, so that a write usually needs no allocation.
   struct Chunk {
     std::vector<Record> records;
     std::string texts;
-    std::string long_value;  // if not empty: that of its only record
-    // Of the keys that expire. Like the ticks, they are not counted against max_bytes, so that a
-    // history of a given size reaches as far back as in releases without feeds.
+    std::string long_value;  // if not empty, the value of the chunk's only record
+    // The TTLs of the keys that expire. They do not count against max_bytes, so that a history of a
+    // given size reaches as far back as in releases that did not store them.
     std::vector<Lifetime> lifetimes;
-    std::vector<Delta> deltas;  // nor are these
+    std::vector<Delta> deltas;  // not counted against max_bytes
 
     size_t bytes() const {
       return records.size() * sizeof(Record) + texts.size() + long_value.size();
@@ -123,28 +127,31 @@ class ChangeHistory {
 
   std::shared_ptr<void> Retire(std::shared_ptr<void> state);
   size_t MaxCopiedBytes() const;
-  // Takes the memory of `long_value`, if given, instead of copying `value`. It fills a chunk.
+  // Appends a record. If `long_value` is given, moves it instead of copying `value`; such a value
+  // fills a whole chunk.
   void Append(protocol::LogIndex index, protocol::Change::Kind kind, std::string_view key,
               std::string_view value, std::string* long_value = nullptr);
   void AppendDelta(const kv::Item& item, protocol::LogIndex base, size_t base_bytes,
                    const kv::Keyspace& state);
-  // Completes the record that was appended last.
+  // Sets the remaining fields of the record that was appended last.
   void Annotate(bool hides_value, uint64_t ttl_ms, uint64_t deadline_ms);
   void ReleaseValues();
   void BeginChunk();
-  // Adds what an entry has for `watch` to the page. Returns false if it has no room for all of it.
+  // Adds one log entry's changes for `watch` to the page. Returns false, and adds nothing, if they
+  // do not all fit.
   static bool AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
                        const kv::Keyspace& state, protocol::ChangePage* page, size_t* bytes);
 
   size_t max_bytes_;
   const size_t chunk_bytes_;
   protocol::LogIndex horizon_ = 0;
-  std::deque<Chunk> chunks_;  // none is empty
-  Chunk spare_;               // the memory of the last one that was forgotten
+  std::deque<Chunk> chunks_;  // no chunk is empty
+  Chunk spare_;               // the buffers of the last dropped chunk, for reuse
   size_t bytes_ = 0;
   std::shared_ptr<kv::ValueRefs> refs_;  // null until one is needed
   std::deque<protocol::FeedTick> ticks_;
-  bool last_tick_is_idle_ = false;  // it has only moved the clock, so the next one may replace it
+  // True if the last Tick entry only moved the clock, so that the next tick may replace it.
+  bool last_tick_is_idle_ = false;
 };
 
 }  // namespace tidemark::server

@@ -20,10 +20,13 @@ void LaterWrites::Answered(uint64_t write, const protocol::ReplyBody& reply, con
   const auto* const error = std::get_if<protocol::Error>(&reply);
   if (index == 0 && (error == nullptr || error->code != protocol::ErrorCode::kIndefinite)) return;
   const LogIndex before = index == 0 ? 0 : index - 1;
-  // No term begins with a write, so the entry before it has the same term.
+  // Derive the token for the entry before the write. It has the same term, because no term begins
+  // with a write.
   Token token = session && session->index == index ? session : std::nullopt;
   if (token) token->index = before;
-  // An older poll has all the later writes of a newer one, so it never begins after that.
+  // Long polls that arrived before this write must report it, so move their start to just before
+  // the write. Go from the newest poll to the oldest. Stop at one that already starts early enough,
+  // because older polls never start later.
   auto at = std::make_reverse_iterator(polls_.lower_bound(write));
   for (; at != polls_.rend() && at->second->before_writes_ > before; ++at) {
     at->second->before_writes_ = before;
@@ -43,7 +46,8 @@ PollStart::PollStart(LaterWrites* writes, const StoreView* state, Index seen)
       seen_(seen),
       at_arrival_(state->session()) {}
 
-// A replica may have dropped the copy that it had then.
+// Returns an index that was committed before the poll arrived. The token saved at arrival counts
+// only if still valid, because a read replica may have dropped its data since.
 LogIndex PollStart::Earliest() const {
   return std::max(seen_.value(), HasApplied(state_, at_arrival_) ? at_arrival_->index : 0);
 }

@@ -6,7 +6,8 @@
 namespace tidemark::server {
 namespace {
 
-// The key, or what the canonical texts of the selected keys begin with (protocol::HasKeyPrefix).
+// Returns the watched key. For a prefix watch, returns the text with which each matching key's
+// canonical form begins (protocol::HasKeyPrefix).
 std::string_view TextOf(const protocol::Watch& watch) {
   if (watch.prefix.empty()) return watch.key;
   return {watch.prefix.data(), watch.prefix.size() - 1};

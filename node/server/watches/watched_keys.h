@@ -1,5 +1,5 @@
-// Finds the waiting requests for changes that select a key. It is a radix tree of their keys and
-// prefixes, so a write costs O(length of its key), however many requests wait for other keys.
+// Finds the waiting polls that watch a given key. It is a radix tree of their keys and prefixes, so
+// a write costs O(length of its key), however many polls watch other keys.
 #ifndef TIDEMARK_NODE_SERVER_WATCHES_WATCHED_KEYS_H_
 #define TIDEMARK_NODE_SERVER_WATCHES_WATCHED_KEYS_H_
 
@@ -18,15 +18,15 @@ namespace tidemark::server {
 class WatchedKeys {
  public:
   void Add(const protocol::Watch& watch, uint64_t number);
-  // REQUIRES: it was added with the same key or prefix.
+  // REQUIRES: `number` was added with the same key or prefix.
   void Remove(const protocol::Watch& watch, uint64_t number);
-  // Returns the numbers of those that select `key`.
+  // Returns the numbers of the polls that watch `key`.
   std::vector<uint64_t> Find(std::string_view key) const;
 
  private:
-  // Except for the root, a node has numbers or several children.
+  // A node of the radix tree. Except for the root, each has poll numbers or several children.
   struct Node {
-    std::string edge;                                // the text from its parent to it
+    std::string edge;                                // the label of the edge from the parent
     std::map<char, std::unique_ptr<Node>> children;  // by the first byte of their edge
     std::set<uint64_t> of_prefix;
     std::set<uint64_t> of_key;

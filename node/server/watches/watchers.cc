@@ -17,7 +17,8 @@ void Watchers::Add(Watcher&& incoming, Time wake_at) {
   incoming.number = next_number_++;
   const size_t bytes = HeldBytes(incoming.request);
   Watcher* const watcher = all_.Add(std::move(incoming), bytes);
-  // The position is the leader's, and this node has applied more since.
+  // Wake the long poll at once if its `since`, which came from the leader, is below this node's
+  // applied index. A change may already have been applied in between.
   if (watcher->watch().since->index < node_.applied().value()) return Wake(watcher, Index());
   all_.AwaitChange(watcher, &watcher->watch());
   by_time_.Set(watcher, wake_at);
@@ -69,8 +70,9 @@ void Watchers::PassDeadlines() {
   while (Watcher* const watcher = by_time_.TakeUpTo(node_.now())) Wake(watcher, node_.applied());
 }
 
-// The position moves past what did not concern the watcher, which the history may have forgotten.
-// One that the leader gave and that turns out to be of another history stays, and is refused.
+// Wakes a long poll. Its keys are unchanged up to index `quiet`, so its `since` advances to there
+// and stays valid when older changes are dropped. A `since` from another log history is left
+// unchanged, so that the poll is refused.
 void Watchers::Wake(Watcher* watcher, Index quiet) {
   all_.LeaveQueues(watcher);
   protocol::Watch& watch = watcher->watch();

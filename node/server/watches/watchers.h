@@ -1,5 +1,5 @@
-// The requests for changes that have found none, and wait for one. They are only kept here. One
-// that is woken is decided and answered like a request that arrives then.
+// Stores the polls that found no changes and wait for one. A woken poll is decided and answered
+// elsewhere, like a newly arrived request.
 #ifndef TIDEMARK_NODE_SERVER_WATCHES_WATCHERS_H_
 #define TIDEMARK_NODE_SERVER_WATCHES_WATCHERS_H_
 
@@ -15,7 +15,7 @@
 namespace tidemark::server {
 
 struct Watcher {
-  protocol::ClientRequest request;  // has a `since`
+  protocol::ClientRequest request;  // a long poll for changes, with `since` set
   std::unique_ptr<Poll> poll;
   uint64_t number = 0;
 
@@ -27,17 +27,18 @@ class Watchers {
   explicit Watchers(const StoreView* node);
   ~Watchers();
 
-  // It is woken by a change that it selects, or at `wake_at`, which is in the future.
+  // Adds a watcher, which is woken by a change of a watched key, or at `wake_at`. `wake_at` must be
+  // in the future.
   void Add(Watcher&& incoming, Time wake_at);
-  // The entry at applied() has changed `key`.
+  // Wakes the watchers of `key`, which the entry at the applied index has changed.
   void Changed(std::string_view key);
   void WakeAll();
   void PassDeadlines();
-  // Ends the waits of this client, also those that are added later. If the client `may_read`, they
-  // go on until their places are needed.
+  // Ends the waits of this client's long polls, including those added later. If the client can
+  // still read replies (`may_read`), its polls instead keep waiting until their slots are needed.
   void ClientLeft(const std::string& client, bool may_read);
-  // Ends such waits, at least one, and as many as have `text_bytes`. Returns false if there are too
-  // few.
+  // Ends the waits of watchers whose clients have left: at least one, and enough to free
+  // `text_bytes`. Returns false if there are too few.
   bool Evict(size_t text_bytes);
 
   bool HasWoken() const { return !woken_.empty(); }
@@ -51,7 +52,7 @@ class Watchers {
   void CheckInvariants() const;
 
  private:
-  // Nothing that it selects has changed up to `quiet`.
+  // Wakes the watcher. None of its keys has changed up to index `quiet`.
   void Wake(Watcher* watcher, Index quiet);
   void Abandon(Watcher* watcher, bool may_read);
 
@@ -60,9 +61,9 @@ class Watchers {
   WaitingReads<Watcher> all_;
   WaitingReads<Watcher>::Queue<Time> by_time_;
   WaitingReads<Watcher>::Queue<std::string> by_client_;
-  WaitingReads<Watcher>::Queue<uint64_t> evictable_;  // the oldest first
+  WaitingReads<Watcher>::Queue<uint64_t> evictable_;  // watchers whose clients left, oldest first
   WaitingReads<Watcher>::Queue<uint64_t> woken_;      // in the order of waking
-  // The last clients that have left, and whether they may read.
+  // The clients that have left most recently, and whether each can still read replies.
   std::map<std::string, bool> left_;
   std::deque<std::string> left_in_order_;
 };

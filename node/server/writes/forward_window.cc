@@ -11,13 +11,14 @@ bool ForwardWindow::IsShort(size_t bytes) {
   return bytes <= kShort;
 }
 
-// The last write that is admitted may go beyond the limit, so that none is too long for it.
+// Returns whether another write may be forwarded. Its size is ignored, so that no write is too
+// large.
 bool ForwardWindow::HasRoom(const Lane& lane) const {
   return lane.bytes < node_.options().raft.max_uncommitted_bytes;
 }
 
 bool ForwardWindow::Admit(uint64_t number, size_t bytes) {
-  TM_ASSERT(bytes > 0);  // Remove takes zero for a write that was not admitted
+  TM_ASSERT(bytes > 0);  // in Remove, zero means that the write was not admitted
   Lane& lane = LaneOf(bytes);
   if (!HasRoom(lane)) {
     lane.waiting.insert(number);
@@ -48,17 +49,18 @@ std::optional<uint64_t> ForwardWindow::Next() const {
 }
 
 Time ForwardWindow::NextRetry(size_t bytes) const {
-  // This many intervals pass before a full window is repeated.
+  // When the window is full, a retry is delayed by this many extra election timeouts.
   constexpr uint64_t kMaxIntervals = 8;
   const uint64_t limit = node_.options().raft.max_uncommitted_bytes;
   const Lane& lane = IsShort(bytes) ? short_ : long_;
-  // Otherwise a long write is repeated faster than a slow link carries it, and this node's
-  // acknowledgements wait behind the copies.
+  // Delay the retry by one election timeout per this many bytes. Otherwise a long write is resent
+  // faster than a slow link carries it, and this node's acknowledgements queue behind the copies.
   constexpr uint64_t kBytesPerInterval = uint64_t{16} << 10;
   const uint64_t more =
       std::min(kMaxIntervals, std::max(lane.bytes * kMaxIntervals / std::max<uint64_t>(limit, 1),
                                        bytes / kBytesPerInterval));
-  // Only the first interval grows with the round trip, or a request could expire before its retry.
+  // The extra intervals use the configured election timeout, and do not grow with the round-trip
+  // time. Otherwise a request could expire before its retry.
   return node_.NextRetry() + node_.options().raft.election_timeout_min * static_cast<int64_t>(more);
 }
 

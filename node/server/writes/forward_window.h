@@ -1,6 +1,6 @@
-// How many bytes of its clients' writes a node has handed to the leader without knowing their
-// outcomes. Beyond a limit, further writes wait for these. A leader refuses more than it may have
-// uncommitted, and each write would have been sent in vain.
+// Limits the bytes of writes that a node has forwarded to the leader and that have no outcome yet.
+// Further writes wait, because the leader would refuse them once it reaches its limit on
+// uncommitted entries.
 #ifndef TIDEMARK_NODE_SERVER_WRITES_FORWARD_WINDOW_H_
 #define TIDEMARK_NODE_SERVER_WRITES_FORWARD_WINDOW_H_
 
@@ -14,25 +14,25 @@
 
 namespace tidemark::server {
 
-// Short and long writes have a limit each, so that short ones never wait for long ones.
+// Short and long writes have separate limits, so that short writes never wait for long ones.
 class ForwardWindow {
  public:
   explicit ForwardWindow(const NodeView* node) : node_(*node) {}
 
-  // Returns whether write `number` of `bytes` may be forwarded now, and counts it from then on.
-  // Otherwise Next returns it when its turn has come.
+  // Returns whether write `number` of size `bytes` may be forwarded now, and if so counts it.
+  // Otherwise the write is queued until Next returns it.
   bool Admit(uint64_t number, size_t bytes);
-  // The write is not waited for any more. `bytes` is zero if it was not admitted.
+  // Removes a write that has ended. `bytes` must be zero if the write was not admitted.
   void Remove(uint64_t number, size_t bytes);
   // The next write that Admit would admit now; nullopt if there is none.
   std::optional<uint64_t> Next() const;
-  // When a write of `bytes` is to be forwarded again. The more is on its way, the longer an answer
-  // takes, and the more a repetition would delay the rest.
+  // Returns when to retry a forwarded write of size `bytes`. The delay grows with the bytes in
+  // flight, because replies then take longer, and a retry would delay the other writes.
   Time NextRetry(size_t bytes) const;
 
  private:
   struct Lane {
-    size_t bytes = 0;  // of the writes that were admitted
+    size_t bytes = 0;  // the total size of the admitted writes
     std::set<uint64_t> waiting;
   };
 

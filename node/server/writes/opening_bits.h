@@ -1,4 +1,5 @@
-// The random bits of openings (docs/internals/sessions.md).
+// Generates the random bits in the log entries ("openings") that register a node or a client as a
+// writer (docs/internals/sessions.md).
 #ifndef TIDEMARK_NODE_SERVER_WRITES_OPENING_BITS_H_
 #define TIDEMARK_NODE_SERVER_WRITES_OPENING_BITS_H_
 
@@ -8,8 +9,7 @@
 
 namespace tidemark::server {
 
-// No two openings get the same bits, and nobody can compute the bits of one opening from those of
-// others.
+// Each draw returns different bits, which cannot be predicted from other draws.
 class OpeningBits {
  public:
   // `secret` must be kept secret; `boot_id` must be new at each start.

@@ -10,7 +10,8 @@
 namespace tidemark::server {
 namespace {
 
-// The state machine drops the oldest outcomes if a writer has more open ones than this.
+// The maximum number of ids with unknown outcomes to keep. Beyond it, the state machine drops a
+// writer's oldest outcomes.
 constexpr size_t kMaxOpenSeqs = 65'536;
 
 }  // namespace
@@ -53,8 +54,8 @@ bool OwnWriter::Persisted(uint64_t sequence) {
 std::optional<Obstacle> OwnWriter::Propose() {
   TM_ASSERT(opening_);
   if (!number_durable_) return std::nullopt;
-  // If the opening has arrived in a snapshot, it is in the state, and no entry will be applied for
-  // it.
+  // If the writer's registration has arrived in a snapshot, it is already in the state, and no
+  // entry will be applied for it.
   FindOpeningInState();
   if (!opening_) return std::nullopt;
   retry_at_ = node_.NextRetry();
@@ -79,13 +80,13 @@ void OwnWriter::Applied(const protocol::OpenWriter& opening, const protocol::Out
   const bool awaited = opening_ && opening.number == number_;
   if (!awaited) return;
   if (std::holds_alternative<protocol::Opened>(outcome.result)) return Use(outcome.index);
-  // The opening is void: a snapshot has brought the same opening, or a later one that the disk does
-  // not know.
+  // The state machine ignored this writer registration, so a snapshot must contain the same or a
+  // later one. Look it up.
   FindOpeningInState();
 }
 
-// Looks for openings of this node in the state, because those from a snapshot were not applied
-// here. The disk may not know some of them.
+// Looks up this node's writer registrations in the state, where a snapshot may have put them. If
+// this node's disk has no record of one, the disk was rolled back.
 void OwnWriter::FindOpeningInState() {
   std::vector<std::pair<protocol::LogIndex, protocol::OpenWriter>> own;
   node_.state().writers().nodes().ForEach([&](protocol::LogIndex at, const kv::Writer& writer) {
@@ -102,8 +103,9 @@ bool OwnWriter::IsOwn(const protocol::OpenWriter& opening) const {
   return opening.node == self.id && opening.incarnation == self.incarnation.value();
 }
 
-// An opening is sent only when its number is on disk. So the disk knows all openings of this
-// incarnation, unless it was replaced by an older copy.
+// Returns whether this node's disk has a record of the writer registration `opening`. A
+// registration is sent only after its number is on disk, so this is true unless the disk was
+// replaced by an older copy.
 bool OwnWriter::Remembers(const protocol::OpenWriter& opening) const {
   if (opening.number != on_disk_.number) return opening.number < on_disk_.number;
   return opening.bits == on_disk_.bits;
@@ -135,8 +137,9 @@ bool OwnWriter::Issued(const protocol::Command& command) const {
   return !command.has_clients_id && command.id.writer == writer_;
 }
 
-// Releasing the id is safe, because writes below first_unanswered are never executed any more. A
-// later fate request gets the answer "unknown".
+// Schedules the release of a write id whose outcome is unknown. That is safe, because the cluster
+// never executes a write after dropping its outcome. A later `fate` request gets the answer
+// "unknown".
 void OwnWriter::ReleaseLater(const protocol::WriteId& id) {
   TM_ASSERT(id.writer == writer_);
   open_until_.emplace_back(node_.now() + node_.options().open_outcome_kept, id.seq);
@@ -150,7 +153,8 @@ void OwnWriter::ReleaseOld() {
   }
 }
 
-// Writes are answered nearly in their order, so the seq is the first one or near it.
+// Removes `seq` from the open writes. It is usually the first, since writes are answered nearly in
+// order.
 void OwnWriter::Release(uint64_t seq) {
   if (!open_seqs_.empty() && open_seqs_.front() == seq) return open_seqs_.pop_front();
   const auto at = std::lower_bound(open_seqs_.begin(), open_seqs_.end(), seq);

@@ -27,10 +27,11 @@ using protocol::WriteRequest;
 
 namespace {
 
-// How many ids of clients' writes with an open outcome are remembered.
+// The maximum number of remembered client-chosen ids whose writes have an unknown outcome.
 constexpr size_t kMaxOpenIds = 65'536;
 
-// How many open requests may have the same id. Each entry with it is compared with all of them.
+// The maximum number of open requests with the same write id. Each applied entry with that id is
+// compared with all of them.
 constexpr size_t kMaxWithOneId = 64;
 
 // These functions are defined at the end of this file.
@@ -44,8 +45,8 @@ size_t ExpectedResultBytes(const NodeView& node, const protocol::Operation& oper
 
 }  // namespace
 
-// 1. A write arrives. The write is refused at once if it is too large, or if this node already
-// knows that the write cannot be appended now.
+// 1. A write arrives. The write is refused at once if it is too large, if too many open requests
+// have its id, or if this node already knows that the write cannot be appended now.
 void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& token, Time latest) {
   const bool has_clients_id = request.once.has_value();
   if (const auto beyond = BeyondByItself(node_, request.operation)) {
@@ -76,14 +77,14 @@ void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& t
 }
 
 // 2. The write enters the table, and gets an id under which it is executed at most once. If this
-// node's writer (own_writer.h) is not open yet, the write waits for GiveIdsToWaiting.
+// node is not registered as a writer yet (own_writer.h), the write waits for GiveIdsToWaiting.
 void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft, std::vector<NodeId> awaited,
                           Time latest) {
-  constexpr size_t kFixed = 384;  // nodes of the maps that contain the write; its id in the payload
+  constexpr size_t kFixed = 384;  // overhead: map nodes, and the id in the payload
   Pending* const write = pending_.Add(peers_.NewNumber(), node_.NewExpiry());
   pending_.ExpireBy(write, latest);
   later_writes_.Arrived(write->number);
-  // Recordings depend on this count, and so on the size of Pending.
+  // Replays of recordings depend on this byte count, and so on sizeof(Pending).
   write->bytes = sizeof(Pending) + kFixed + from.client.size() + HeldBytes(draft.operation);
   write->bytes += ExpectedResultBytes(node_, draft.operation);
   write->from = std::move(from);
@@ -114,7 +115,8 @@ void PendingWrites::ProposeOrForward(Pending* write) {
   if (node_.leads()) return ProposeOwn(write);
   const NodeId leader = node_.leader();
   if (leader.empty()) return;
-  // A leader of an older release could not read it, and would close the connection.
+  // Do not forward a command above the cluster's feature level. A leader of an older release could
+  // not parse it, and would close the connection.
   if (!log_.MayForward(write->payload)) {
     const bool refuses =
         node_.log().configuration() != nullptr && MayRefuse(*write, Obstacle::kLevel);
@@ -127,7 +129,9 @@ void PendingWrites::ProposeOrForward(Pending* write) {
     return;
   }
   write->bytes_in_window = size;
-  // If this node keeps room for deletions, the leader probably does too.
+  // A command that stores no value, such as a deletion, may be forwarded although the leader has
+  // reported a full disk. If it fits on this node's full disk, it probably fits on the leader's
+  // too.
   const bool may_fit =
       log_.disk_full() && node_.raft().HasRoomForCommands(size) && StoresNoValue(write->payload);
   if (!may_fit && node_.now() < no_room_until_ && MayRefuse(*write, reported_obstacle_)) {
@@ -138,8 +142,8 @@ void PendingWrites::ProposeOrForward(Pending* write) {
   peers_.Ask(leader, write->number, ForwardWrite{write->payload});
 }
 
-// 4. Or this node leads, and appends the write to its log, once in each term. Raft then replicates
-// and commits the entry.
+// 4. If this node leads, it appends the write to its own log, once in each term. Raft then
+// replicates and commits the entry.
 void PendingWrites::ProposeOwn(Pending* write) {
   TM_ASSERT(node_.leads());
   if (!log_.CanAppend(write->payload)) {
@@ -165,27 +169,29 @@ void PendingWrites::Applied(const AppliedCommand& done) {
   const auto numbers = same->second;  // a copy, since Finish removes its write
   bool answered = false;
   for (const uint64_t number : numbers) {
-    // A client may have sent it very often. The others are proposed again, and the next copy in the
-    // log answers them.
+    // If a client has sent the write many times and the reply budget is spent, stop. The remaining
+    // requests are answered when another copy of the write is applied.
     if (answered && clients_.output_full()) return;
     Pending* const write = pending_.Find(number);
     TM_ASSERT(write != nullptr);
-    // Another command with the same id has its own outcome.
+    // Skip a different command with the same id, which has its own outcome.
     if (write->payload != *done.payload) continue;
     Finish(write, done.command, done.applied);
     answered = true;
   }
 }
 
-// 6. Or the leader's answer to a forwarded write brings the outcome first.
+// 6. For a forwarded write, the leader's reply may bring the outcome before this node applies the
+// entry.
 void PendingWrites::Answered(uint64_t number, const protocol::ApplyResult& applied) {
   Pending* const write = pending_.Find(number);
   if (write == nullptr || !write->has_id()) return;
-  // If an earlier answer was lost, the write may have been executed, and be forgotten since. The
-  // log has its first copy, which this node will apply.
+  // Ignore the reply that the outcome is no longer stored, because an earlier attempt may have
+  // executed the write. This node learns the outcome by applying that entry.
   const bool forgotten = std::holds_alternative<protocol::OutcomeForgotten>(applied.outcome.result);
   if (forgotten && kv::HasClientsId(write->payload)) return;
-  // The same holds for what a transaction has read.
+  // Ignore a reply that lacks the values that a transaction read. Applying the entry here will
+  // produce them.
   if (std::holds_alternative<protocol::ReadsForgotten>(applied.outcome.result)) return;
   const bool whole = NeedsWholeCommand(applied.outcome.result);
   const protocol::Command command =
@@ -201,14 +207,16 @@ void PendingWrites::Finish(Pending* pending, const protocol::Command& command,
                            const protocol::ApplyResult& applied) {
   TM_ASSERT(pending->has_id());
   TM_ASSERT(!pending->is_in_a_snapshot || command.has_clients_id);
-  // A client can construct two operations with the same hash. If it uses one id for both, the
-  // second gets the outcome of the first.
+  // Report the write id as reused if this operation cannot have the stored outcome. That happens if
+  // a client uses one id for two operations whose hashes collide: the second gets the outcome of
+  // the first.
   if (!CanComeOf(command.operation, applied.outcome.result)) {
     return Finish(pending, command, {{applied.outcome.index, protocol::SeqReused{}}, std::nullopt});
   }
   const protocol::Result& result = applied.outcome.result;
   const bool forgotten = std::holds_alternative<protocol::OutcomeForgotten>(result);
-  // This is a later copy. A client that was told "forgotten" would conclude that nothing was done.
+  // An entry that this node skipped by installing a snapshot may have executed the write. Report an
+  // unknown outcome, because "forgotten" would make the client conclude that nothing was done.
   if (forgotten && pending->is_in_a_snapshot) return GiveUp(pending, OutcomeMissed(node_, command));
   const std::unique_ptr<Pending> write = Remove(pending);
   if (command.has_clients_id) open_ids_.erase(command.id.name());
@@ -216,7 +224,8 @@ void PendingWrites::Finish(Pending* pending, const protocol::Command& command,
   const bool own = writer_.Issued(command);
   if (own) Release(command.id, result);
   if (own && (forgotten || closed)) writer_.Abandon();
-  // A closed writer executes nothing more, so the write can be sent again under another id.
+  // The write's id belongs to a closed writer, whose writes the cluster no longer executes. So the
+  // write can safely be resubmitted under a new id.
   if (closed) {
     later_writes_.Answered(write->number, Error{ErrorCode::kAborted}, {});
     return Enter(std::move(write->from), {{}, command.operation, false, command.session},
@@ -233,17 +242,17 @@ void PendingWrites::Finish(Pending* pending, const protocol::Command& command,
   clients_.Reply(std::move(write->from), std::move(reply), session);
 }
 
-// 8. Or time passes without an outcome: the write is sent again, or times out.
+// 8. If no outcome arrives in time, the write is sent again, or times out.
 void PendingWrites::PassDeadlines() {
   Expire(node_.now());
-  // Opens the next writer even if no write waits for it, because one will probably come.
+  // Retry the writer's registration even if no write waits for it, because one will probably come.
   if (writer_.deadline() <= node_.now()) ProposeOpening();
   while (Pending* const write = pending_.TakeDue(node_.now())) Retry(write);
 }
 
-// If this node has the entry in its log, it will learn the outcome by applying it. If the entry is
-// replaced there, this node asks again. A log that ends in an earlier term may not be the leader's,
-// and stays so while the disk is full.
+// Sends the write again, unless this follower's log already has it. Then only the retry timer
+// restarts, because the entry may still be replaced. A log that ends in an older term is not
+// consulted, because a node with a full disk may keep outdated entries indefinitely.
 void PendingWrites::Retry(Pending* write) {
   const bool has_leaders_log = node_.log().last().term == node_.raft().term();
   const bool seen = !node_.leads() && has_leaders_log && write->has_id() &&
@@ -254,7 +263,8 @@ void PendingWrites::Retry(Pending* write) {
 
 void PendingWrites::Expire(Time until) {
   while (Pending* const write = pending_.NextExpired(until)) {
-    // GiveUp has another error for a write that was appended or forwarded.
+    // Name what the write was waiting for. The error says so only if the write was never appended
+    // or forwarded.
     const Awaited awaited = !write->has_id()    ? Awaited::kRegistration
                             : node_.leads()     ? Awaited::kLog
                             : write->has_waited ? Awaited::kLink
@@ -264,8 +274,8 @@ void PendingWrites::Expire(Time until) {
   changes_.Expire(until);
 }
 
-// If the write was proposed, its outcome is kept for a while, because the client may ask for its
-// fate. If it was not, it never happens, and its id is released at once.
+// Fails a write. If it may be in a log, its id is kept for a while, so that the client can ask for
+// the outcome with a `fate` request. Otherwise the id is released at once.
 void PendingWrites::GiveUp(Pending* pending, Error error) {
   TM_ASSERT(pending != nullptr);
   const std::unique_ptr<Pending> write = Remove(pending);
@@ -296,8 +306,8 @@ std::unique_ptr<PendingWrites::Pending> PendingWrites::Remove(Pending* write) {
   return pending_.Remove(write);
 }
 
-// That is the whole path. The rest of this file resumes waiting writes, refuses writes that cannot
-// be appended, and keeps track of ids.
+// The path of a write ends here. The rest of this file resumes waiting writes, refuses writes that
+// cannot be appended, and keeps track of ids.
 
 void PendingWrites::LeaderChanged() {
   if (node_.leader().empty()) return;
@@ -309,7 +319,7 @@ void PendingWrites::LeaderChanged() {
 
 void PendingWrites::ForwardNext() {
   if (node_.leads() || node_.leader().empty()) return;
-  // The leader would refuse them.
+  // The leader has just reported too many uncommitted entries, and would refuse more writes.
   if (node_.now() < no_room_until_ && reported_obstacle_ == Obstacle::kTail) return;
   while (const std::optional<uint64_t> next = window_.Next()) {
     ProposeOrForward(pending_.Find(*next));
@@ -326,10 +336,9 @@ void PendingWrites::RetryAppending() {
 void PendingWrites::Replaced() {
   writer_.FindOpeningInState();
   GiveIdsToWaiting();
-  // The entries that the snapshot stands for are never applied here, so its state has to say what
-  // became of the writes with an id of their client. All others stay pending, and so do those
-  // whose answers are more than a step gives. Retry sends them to the leader again, which looks up
-  // their outcomes.
+  // This node never applies the snapshot's entries, so it looks up the outcomes of pending writes
+  // in the new state. It does so only for client-chosen ids, and within this step's reply budget.
+  // The other writes are later resent to the leader, which looks up their outcomes.
   pending_.ForEach([this](Pending* write) {
     const bool has_clients_id = write->has_id() && kv::HasClientsId(write->payload);
     if (!has_clients_id || !write->may_be_in_a_log) return;
@@ -348,8 +357,9 @@ std::optional<Obstacle> PendingWrites::KnownObstacle() const {
   return node_.now() < no_room_until_ ? std::optional(reported_obstacle_) : std::nullopt;
 }
 
-// A write that may be in a log cannot be refused for good. One that has waited in window_ is not
-// refused for a long tail, which the writes before it have caused: it goes on waiting.
+// Returns whether the write may be refused as not executed. That requires that it is in no log. A
+// write that has already queued for forwarding keeps waiting if the obstacle is just too many
+// uncommitted entries.
 bool PendingWrites::MayRefuse(const Pending& write, Obstacle obstacle) {
   return !write.may_be_in_a_log && (!write.has_waited || obstacle != Obstacle::kTail);
 }
@@ -365,17 +375,19 @@ void PendingWrites::RefuseWithoutId(Obstacle obstacle) {
   }
 }
 
-// Another copy of this request may still find room, so the write is not refused with a definite
-// error. Writes that arrive from now on are refused before they are forwarded.
+// Handles the leader's reply that it cannot append. The forwarded write stays pending, because
+// another copy of it may still be appended. For a while, new writes are refused without being
+// forwarded.
 void PendingWrites::CannotAppend(uint64_t number, Obstacle obstacle) {
   if (obstacle == Obstacle::kQuorum) return RefusedByLeader(number);
-  if (obstacle == Obstacle::kLevel) return;  // says nothing of other writes
+  if (obstacle == Obstacle::kLevel) return;  // specific to this command, so no backoff
   no_room_until_ = node_.NextRetry();
   reported_obstacle_ = obstacle;
   if (writer_.asked_as(number)) RefuseWithoutId(obstacle);
 }
 
-// The operator has to decide, so the answer does not wait for voters that may never come back.
+// Fails a membership change that the leader has refused. It does not wait for voters that may never
+// come back, because the operator has to decide what to do.
 void PendingWrites::RefusedByLeader(uint64_t number) {
   Pending* const write = pending_.Find(number);
   const bool is_change = write != nullptr && write->has_id() && kv::ChangesMembers(write->payload);
@@ -439,8 +451,8 @@ void PendingWrites::ForgetId(const Pending& write) {
   if (numbers.empty()) by_id_.erase(same);
 }
 
-// If the client is told that its write was executed, but not with which result, it may still ask
-// for the fate.
+// Releases a finished write's id. The release is delayed if a transaction's read values were
+// dropped, because the client may still send a `fate` request.
 void PendingWrites::Release(const protocol::WriteId& id, const protocol::Result& result) {
   if (std::holds_alternative<protocol::ReadsForgotten>(result)) return writer_.ReleaseLater(id);
   writer_.Release(id);
@@ -463,8 +475,8 @@ PendingWrites::PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort*
 
 namespace {
 
-// Returns whether the answer quotes the command, or the command must be sent again. For all other
-// results the outline of the command is enough.
+// Returns whether the reply quotes the command, or the command must be resubmitted. For all other
+// results, a partial decoding (kv::OutlineOf) is enough.
 bool NeedsWholeCommand(const protocol::Result& result) {
   return std::visit(Overloaded{[](const protocol::Done&) { return false; },
                                [](const protocol::TxnDone&) { return false; },
@@ -488,28 +500,30 @@ bool NeedsWholeCommand(const protocol::Result& result) {
                     result);
 }
 
-// Before a configuration is applied here, the limits are not known, and the state machine decides.
+// Checks the operation's own size against the cluster's limits. Until a configuration is applied
+// here, the limits are unknown, so the check is left to the state machine.
 std::optional<protocol::TooLarge> BeyondByItself(const NodeView& node,
                                                  const protocol::Operation& operation) {
   if (node.state().history().empty()) return std::nullopt;
   return kv::BeyondByItself(operation, node.state().limits());
 }
 
-// Whether this node knows that the cluster does not take `operation` yet.
+// Returns whether this node knows that the cluster's feature level is too low for `operation`.
 bool IsAboveLevel(const NodeView& node, const protocol::Operation& operation) {
   return node.log().configuration() != nullptr &&
          !node.raft().Allows(raft::Level(kv::LevelOf(operation)));
 }
 
-// Whether the state no longer knows what became of the write with this id of a client. It knows
-// nothing yet of a client that was opened later.
+// Returns whether the state has dropped the outcome of the write with this client-chosen id.
+// Returns false if the client registered after the state's last applied index.
 bool IsForgotten(const kv::StateMachine& state, const protocol::WriteId& id) {
   if (id.writer > state.last_applied()) return false;
   const kv::Writer* const writer = state.writers().clients().Find(id.writer);
   return writer == nullptr || writer->opened_as.bits != id.key || writer->outcomes.Dropped(id.seq);
 }
 
-// Returns the nodes for which the client waits, if it does.
+// Returns the nodes whose membership change the client wants to wait for; empty if it does not
+// wait.
 std::vector<NodeId> AwaitedBy(const WriteRequest& request) {
   const auto* const change = std::get_if<protocol::ChangeMember>(&request.operation);
   if (!request.wait || change == nullptr) return {};
@@ -517,9 +531,9 @@ std::vector<NodeId> AwaitedBy(const WriteRequest& request) {
   return {change->node, change->by};
 }
 
-// Every node keeps what a transaction has read until that is answered, up to the 128 MiB of
-// kv::WriterLimits. So where `serve` has less memory for requests than usual, long results count
-// in advance, by the present size of their values.
+// Estimates the size of a transaction's result from the values that it reads. Every node stores
+// those values until the reply, up to the 128 MiB of kv::WriterLimits. Returns zero for a small
+// result. Also returns zero unless `serve` runs with `max_open_bytes` below its default.
 size_t ExpectedResultBytes(const NodeView& node, const protocol::Operation& operation) {
   constexpr size_t kShortResult = 1'024;
   const auto* const txn = std::get_if<protocol::Txn>(&operation);

@@ -1,5 +1,5 @@
-// The writes that this node's clients wait for. Each gets an id of this node's writer and is
-// forwarded to the leader until its outcome is known. It is executed at most once (dissertation
+// The unanswered writes of this node's clients. Each gets a unique id, and is forwarded to the
+// leader until its outcome is known. The id ensures that it is executed at most once (dissertation
 // §6.3).
 #ifndef TIDEMARK_NODE_SERVER_WRITES_PENDING_WRITES_H_
 #define TIDEMARK_NODE_SERVER_WRITES_PENDING_WRITES_H_
@@ -33,47 +33,47 @@ namespace tidemark::server {
 
 class PendingWrites {
  public:
-  // `writer_number` is the highest number under which this incarnation has opened a writer.
+  // `writer_number` is this node's latest writer registration, as recovered from its disk.
   PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers, LogPort* log,
                 StoragePort* storage, EventPort* events, OpeningBits* bits,
                 LaterWrites* later_writes, const WriterNumber& writer_number);
 
-  // Adds a write. `token` is what its client has seen. A write that comes with an id of its client
-  // keeps that id.
-  // The write expires at `latest`, if that is before its usual time.
+  // Adds a write. `token` is the client's session token. A write with a client-chosen id keeps that
+  // id. The write expires at `latest`, if that is before its usual timeout.
   void Add(protocol::ClientRef&& from, protocol::WriteRequest&& request, const Token& token,
            Time latest);
 
-  // Call this when a command was applied, also if it was a repetition. May find that this node's
+  // Call this when a command was applied, even if it was a duplicate. May detect that this node's
   // disk was rolled back.
   void Applied(const AppliedCommand& done);
-  // Call this when a snapshot of another node has replaced the state. It may contain the opening of
-  // this node's writer, or show that this node's disk was rolled back.
+  // Call this when another node's snapshot has replaced the state. The snapshot may contain this
+  // node's writer registration, or show that this node's disk was rolled back.
   void Replaced();
-  // The leader answers question `number` with the outcome of the write.
+  // The leader has replied to request `number` with the outcome of the write.
   void Answered(uint64_t number, const protocol::ApplyResult& applied);
-  // The leader answers question `number`: it cannot append the write.
+  // The leader has replied to request `number` that it cannot append the write.
   void CannotAppend(uint64_t number, Obstacle obstacle);
-  // If this node leads, appends what it could not append before: there is more room, its term has
-  // begun, or a transfer of its leadership has failed. Refuses it if the disk is full by now.
+  // If this node leads, retries the writes that it could not append. Call it when space was freed,
+  // the term's first entry was committed, or a leadership transfer failed. Refuses the writes if
+  // the disk is full by now.
   void RetryAppending();
-  // This node's state can no longer be trusted. Answers the pending writes without telling their
-  // outcome.
+  // Fails all pending writes, because this node's state can no longer be trusted. Proposed writes
+  // are reported as having an unknown outcome.
   void Suspend();
   // The leader or the term has changed, or there is no leader any more.
   void LeaderChanged();
-  // Entries were applied, so that the members may be others.
+  // Call this after entries were applied, because a membership change may be complete.
   void Advanced() { changes_.Advanced(); }
-  // Forwards the writes whose turn has come, because the leader has dealt with earlier ones.
+  // Forwards the queued writes that now fit under the limit on forwarded bytes.
   void ForwardNext();
   // All records up to those of step `sequence` are on disk.
   void Persisted(uint64_t sequence);
   void PassDeadlines();
-  // Answers the writes whose time ends up to `until`.
+  // Fails the writes that expire at or before `until`.
   void Expire(Time until);
-  // Opens a writer before any write needs one, if a leader is known.
+  // Registers this node as a writer before any write needs that, if a leader is known.
   void OpenAhead();
-  // Whether this node knows that a write with this id of a client may still be executed.
+  // Returns whether this node knows that a write with the client-chosen `id` may be in a log.
   bool MayBeInALog(const protocol::WriteId& id);
 
   bool has_writer() const { return writer_.usable(); }
@@ -81,9 +81,10 @@ class PendingWrites {
     return std::min({pending_.deadline(), writer_.deadline(), changes_.deadline()});
   }
   size_t size() const { return pending_.size(); }
-  // How many changes of the members are recorded, and wait until they are carried out.
+  // Returns how many applied membership changes have clients that wait for their completion.
   size_t waiting_changes() const { return changes_.size(); }
-  // Returns the number of the first write without an outcome; the highest number if there is none.
+  // Returns the number of the first write without an outcome, or the maximum uint64_t if there is
+  // none.
   uint64_t first_open() const { return pending_.first_number(); }
   size_t bytes() const { return bytes_ + changes_.bytes(); }
 
@@ -91,19 +92,21 @@ class PendingWrites {
   struct Pending : OutstandingRequest {
     protocol::ClientRef from;
     std::unique_ptr<protocol::Command> draft;  // the command while it waits for an id
-    protocol::WriteName name;                  // of the command, once it has an id
+    protocol::WriteName name;                  // the command's write id, once it has one
     raft::Payload payload;                     // the encoded command, once it has an id
     size_t bytes = 0;                          // the memory that the request takes
-    // Of a change of the members: its client waits until these have changed.
+    // Only for membership changes: the nodes whose change must be complete before the client gets
+    // its reply.
     std::vector<NodeId> awaited;
-    // This node has proposed or forwarded it, or another command with the same id, or has seen that
-    // id in its own log. The outcome is open until the entry is applied. Copies that other nodes
-    // hold are not known here.
+    // True if this node has proposed or forwarded a command with this id, or has seen the id in its
+    // own log. The outcome is then unknown until the entry is applied. Copies held by other nodes
+    // are not tracked.
     bool may_be_in_a_log = false;
-    // An installed snapshot had an outcome under its id, so this node never applies the first copy.
+    // True if an installed snapshot had an outcome for this id, so that this node never applies the
+    // entry that executed the write.
     bool is_in_a_snapshot = false;
-    size_t bytes_in_window = 0;  // of window_
-    bool has_waited = false;     // for room in window_
+    size_t bytes_in_window = 0;  // the bytes that it counts against the forwarding limit
+    bool has_waited = false;     // true if the forwarding limit has held the write back
 
     bool has_id() const { return !payload.empty(); }
   };
@@ -113,12 +116,12 @@ class PendingWrites {
              Time latest = Time::Never());
   // Removes the write and returns it.
   std::unique_ptr<Pending> Remove(Pending* write);
-  // Proposes the write as `command`, which gets an id unless it has one of its client.
+  // Proposes the write as `command`, after assigning an id unless the client chose one.
   void GiveIdAndPropose(Pending* write, protocol::Command* command);
   void ForgetId(const Pending& write);
-  // Whether no further request with this id of a client is accepted for now.
+  // Returns whether the limit on open requests with this client-chosen id is reached.
   bool HasManyOpen(const protocol::WriteId& id) const;
-  // Gives ids to the writes that waited for the writer, if it is usable now.
+  // Assigns ids to the writes that waited for this node's writer registration, if that is complete.
   void GiveIdsToWaiting();
   void ProposeOpening();
 
@@ -130,19 +133,20 @@ class PendingWrites {
   static bool MayRefuse(const Pending& write, Obstacle obstacle);
   // Refuses a write that was never proposed.
   void Refuse(Pending* write, Obstacle obstacle);
-  // The leader has refused change `number` of the members, since too few voters would answer.
+  // The leader has refused the membership change `number`, because too few voters would be
+  // reachable.
   void RefusedByLeader(uint64_t number);
-  // Refuses all writes that still wait for the writer.
+  // Refuses all writes that still wait for this node's writer registration.
   void RefuseWithoutId(Obstacle obstacle);
 
   // Answers the client with the outcome of `command`, which is the decoded write.
   void Finish(Pending* pending, const protocol::Command& command,
               const protocol::ApplyResult& applied);
-  // The write with this id, which this node's writer gave, has had this result.
+  // Releases an id that this node's writer issued, now that the write has this result.
   void Release(const protocol::WriteId& id, const protocol::Result& result);
-  // Answers and removes a write about which this node will learn nothing more: with an open outcome
-  // if it was proposed, otherwise with `error`. An `error` that says itself that the outcome is
-  // open is always given.
+  // Fails and removes a write about which this node will learn nothing more. The reply is `error`
+  // if the write was never proposed, or if `error` itself says that the outcome is unknown.
+  // Otherwise it is a timeout with an unknown outcome.
   void GiveUp(Pending* pending, protocol::Error error);
 
   const NodeView& node_;
@@ -157,19 +161,20 @@ class PendingWrites {
   ForwardWindow window_;
   OwnWriter writer_;
   Outstanding<Pending> pending_;
-  size_t bytes_ = 0;               // of pending_
-  std::set<uint64_t> without_id_;  // writes that wait for the writer
-  // Writes that this node, as the leader, cannot append yet: they wait for room, for this term's
-  // first entry to be committed, or for the end of a transfer of the leadership.
+  size_t bytes_ = 0;               // the memory of the writes in pending_
+  std::set<uint64_t> without_id_;  // writes that wait for this node's writer registration
+  // Writes that this leader cannot append yet. They wait, for example, for log space, for this
+  // term's first entry to be committed, or for a leadership transfer to end.
   std::set<uint64_t> waiting_for_room_;
   // The numbers of the writes with each id, in ascending order. A client may send the same id
   // several times, with the same command or with another one.
   absl::flat_hash_map<protocol::WriteName, absl::InlinedVector<uint64_t, 1>> by_id_;
-  // The leader has just said that it has no room. Until this time it is not asked again.
+  // The leader has reported that it cannot append. Until this time, new writes are refused without
+  // being forwarded.
   Time no_room_until_;
   Obstacle reported_obstacle_ = Obstacle::kDisk;
-  // Clients' ids that were proposed here and have no known outcome. Together with the ids in the
-  // log they say which writes may still be executed, whatever becomes of a repeated request.
+  // Client-chosen ids that this node proposed or forwarded, and whose outcome is unknown. With the
+  // ids in the log, they show which writes may still be executed, even if a retry is refused.
   std::set<protocol::WriteName> open_ids_;
   TailIds tail_ids_;
 };

@@ -15,7 +15,7 @@ bool TailIds::Has(const NodeView& node, const protocol::WriteName& name, bool of
 
 void TailIds::Refresh(const NodeView& node) {
   const raft::Log& log = node.log();
-  // Entries were replaced: begin again.
+  // If log entries were replaced, rebuild the set.
   if (!log.Holds(seen_, seen_hash_)) {
     ids_.clear();
     sorted_.clear();

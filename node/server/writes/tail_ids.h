@@ -14,19 +14,19 @@ namespace tidemark::server {
 
 class TailIds {
  public:
-  // Returns whether an entry that is not applied yet has this id, which is that of a client or of a
-  // node. Looks at each entry only once.
+  // Returns whether an unapplied entry has this write id. `of_client` says whether a client or a
+  // node chose the id. Each entry is decoded only once.
   bool Has(const NodeView& node, const protocol::WriteName& name, bool of_client);
 
  private:
-  using Id = std::pair<bool, protocol::WriteName>;  // whether it is that of a client, and its name
+  using Id = std::pair<bool, protocol::WriteName>;  // whether a client chose the id, and the id
 
   void Refresh(const NodeView& node);
 
   raft::LogPosition seen_;
   raft::HistoryHash seen_hash_;
   std::deque<std::pair<Index, Id>> ids_;  // in the order of the log
-  std::multiset<Id> sorted_;              // the same ids
+  std::multiset<Id> sorted_;              // the ids in `ids_`, for lookup
 };
 
 }  // namespace tidemark::server

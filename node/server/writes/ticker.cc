@@ -10,14 +10,18 @@
 namespace tidemark::server {
 namespace {
 
-// Each tick costs every node a sync. A key is late by up to twice the first of these.
+// The usual minimum interval between Tick entries, each of which costs every node a disk sync. A
+// key expires late by up to twice this interval.
 constexpr Duration kMinTickGap = Duration::Millis(20);
-// What has passed since the last tick is lost with the leader.
+// The maximum interval between Tick entries. When the leader fails, the replicated clock loses the
+// time since the last tick.
 constexpr uint64_t kMaxTickGapMs = 1'000;
-// So that leaders which last less than that also count their time, a leader that has inherited keys
-// lets at most this part of its time in office pass between two ticks.
+// A new leader ticks more often if keys with a TTL already exist, so that even short-lived leaders
+// advance the replicated clock. The gap between its Tick entries is at most its time as leader so
+// far, divided by this number.
 constexpr uint64_t kGapsPerTimeInOffice = 8;
-// While ticks leave work undone, they come faster, and do not wait for each other.
+// While Tick entries leave key expiry work undone, they are appended at this shorter interval,
+// without waiting for earlier ones to be applied.
 constexpr Duration kCatchUpTickGap = Duration::Millis(1);
 constexpr size_t kMaxCatchUpTicks = 16;
 
@@ -39,7 +43,7 @@ bool Ticker::Advance() {
   deadline_ = term_ == node_.raft().term() ? NextTick() : node_.now();
   if (deadline_ > node_.now()) return false;
   const bool appended = Append();
-  // If the log has no room, the next tick carries this one's time too.
+  // If the tick cannot be appended, retry soon. The next tick then covers this one's time too.
   deadline_ = appended ? NextTick() : node_.now() + kMinTickGap;
   return appended;
 }
@@ -49,8 +53,8 @@ Time Ticker::NextTick() const {
   const std::optional<uint64_t> until_due = node_.state().ms_until_due();
   const bool work_is_left = until_due == 0 || (unfixed != 0 && unfixed < last_applied_.value());
   if (work_is_left && unapplied_.size() < kMaxCatchUpTicks) return appended_at_ + kCatchUpTickGap;
-  // So a leader that is cut off does not fill its log, and the state's clock is that of
-  // counted_to_.
+  // Append no Tick entry until the earlier ones are applied. This keeps a partitioned leader from
+  // filling its log. It also ensures that the state's clock, used below, includes all ticks so far.
   if (!unapplied_.empty()) return Time::Never();
   const uint64_t wait_ms = unfixed != 0 ? 0 : std::min(until_due.value_or(0), MaxGapMs());
   return std::max(counted_to_ + Duration::Millis(static_cast<int64_t>(wait_ms)),
@@ -63,7 +67,8 @@ uint64_t Ticker::MaxGapMs() const {
   return std::min(in_office_ms / kGapsPerTimeInOffice, kMaxTickGapMs);
 }
 
-// A term's first tick carries nothing: other leaders may have counted the time before it.
+// Appends a Tick entry with the time since the last one, if possible. A term's first tick counts
+// zero, because other leaders may have counted the time before it.
 bool Ticker::Append() {
   const bool is_first = term_ != node_.raft().term();
   const Time from = is_first ? node_.now() : counted_to_;
@@ -80,7 +85,7 @@ bool Ticker::Append() {
 
 void Ticker::BeginTerm() {
   term_ = node_.raft().term();
-  unapplied_.clear();  // another leader may have replaced them
+  unapplied_.clear();  // another leader may have replaced the earlier term's ticks
   const Index term_start = node_.log().FirstOfTermAt(node_.log().last_index());
   const bool inherits = node_.state().ms_until_due().has_value() ||
                         node_.state().first_without_deadline() < term_start.value();
@@ -88,7 +93,8 @@ void Ticker::BeginTerm() {
   if (inherits && node_.rules().ticks_around_term) inherited_at_ = node_.now();
 }
 
-// A request to hand over may be refused and repeated, so this tick keeps the usual distance too.
+// Appends a last Tick entry before a leadership transfer, but no sooner than kMinTickGap after the
+// previous one, because a transfer may be refused and requested again.
 void Ticker::BeforeHandOver() {
   const bool ticks = node_.state().expiring() > 0 && term_ == node_.raft().term();
   if (!ticks || !node_.rules().ticks_around_term) return;

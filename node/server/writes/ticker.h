@@ -1,4 +1,4 @@
-// Lets time pass in the replicated state: as the leader, appends ticks while keys can expire
+// Advances the replicated clock: as the leader, appends Tick entries while any key has a TTL
 // (docs/internals/consensus.md, versions and expiry).
 #ifndef TIDEMARK_NODE_SERVER_WRITES_TICKER_H_
 #define TIDEMARK_NODE_SERVER_WRITES_TICKER_H_
@@ -19,13 +19,14 @@ class Ticker {
   Ticker(const Ticker&) = delete;
   Ticker& operator=(const Ticker&) = delete;
 
-  // Appends a tick if one is due, and returns whether it has. Call this after everything that may
-  // have changed the state or the role, and at the deadline.
+  // Appends a Tick entry if one is due, and returns whether it did. Call this after anything that
+  // may have changed the state or the role, and at the deadline.
   bool Advance();
   Time deadline() const { return deadline_; }
 
  private:
-  // When the next tick is due. REQUIRES: this node has appended one in its present term.
+  // Returns when the next Tick entry is due. REQUIRES: this node has appended one in its current
+  // term.
   Time NextTick() const;
   uint64_t MaxGapMs() const;
   bool Append();
@@ -36,14 +37,15 @@ class Ticker {
   LogPort& log_;
 
   Time deadline_ = Time::Never();
-  Term term_;  // in which this node has appended its last tick; the rest is of that term
-  // The time of its first tick, if keys of earlier terms could expire then.
+  Term term_;  // the term of this node's last tick; the fields below refer to that term
+  // The time of this term's first tick, if expiring keys from earlier terms existed then.
   std::optional<Time> inherited_at_;
   Time appended_at_;
-  // Its ticks have carried the time up to here: less than a millisecond before `appended_at_`.
+  // The time up to which this term's ticks have advanced the replicated clock: less than a
+  // millisecond before `appended_at_`.
   Time counted_to_;
-  std::vector<Index> unapplied_;  // its ticks that are not applied yet
-  Index last_applied_;            // and the last one that is
+  std::vector<Index> unapplied_;  // this term's ticks that are not applied yet
+  Index last_applied_;            // the last applied tick
 };
 
 }  // namespace tidemark::server

@@ -7,7 +7,8 @@ namespace tidemark::server {
 namespace {
 
 constexpr size_t kReadWindowBytes = size_t{8} << 20;
-// Large answers may follow small ones at any time, so the window does not grow without bound.
+// The window grows to at most this multiple of its initial size, because large replies may follow
+// small ones at any time.
 constexpr size_t kMaxWindowGrowth = 16;
 constexpr size_t kFewestPlaces = 4;
 constexpr Duration kStaysShrunkFor = Duration::Millis(1'000);
@@ -60,14 +61,15 @@ void ReadWindow::NoteSize(size_t bytes) {
   answer_bytes_ = std::max(bytes, answer_bytes_ - answer_bytes_ / 8);
 }
 
-// No other read gets the place that has become free.
+// Shrinks the window to the slots in use, so that no other read gets the slot that was just freed.
 void ReadWindow::Shrink(Time now) {
   shrunk_to_ = std::max(kFewestPlaces, std::min(places(), shrunk_to_.value_or(places())));
   shrunk_until_ = std::max(shrunk_until_, now + kStaysShrunkFor);
 }
 
-// The oldest reads are the next that this node can serve. If a shrunk window took them first, all
-// answers would be late, and it would never grow again.
+// Returns the next read to forward: normally the oldest, but the newest while the window is shrunk.
+// This node will soon serve the oldest reads itself, so the leader's replies to them would come too
+// late. Late replies would keep the window small.
 std::optional<uint64_t> ReadWindow::TakeNext() {
   if (waiting_.empty() || !HasRoom()) return std::nullopt;
   return waiting_.extract(shrunk_to_ ? std::prev(waiting_.end()) : waiting_.begin()).value();

@@ -1,6 +1,6 @@
-// Limits the reads of one class that a follower has asked the leader to serve. The size of an
-// answer is not known in advance, so the window begins small, and then follows the size of recent
-// answers. It shrinks while answers come too late to be of use, because these only fill the link.
+// Limits how many reads of one class a follower has forwarded to the leader. Reply sizes are not
+// known in advance, so the window starts small, and then adapts to recent replies. It shrinks while
+// replies arrive too late to be used, because those only waste bandwidth.
 #ifndef TIDEMARK_NODE_SERVER_LINK_RELEASED_READ_WINDOW_H_
 #define TIDEMARK_NODE_SERVER_LINK_RELEASED_READ_WINDOW_H_
 
@@ -16,23 +16,24 @@ namespace tidemark::server {
 
 class ReadWindow {
  public:
-  // Returns whether read `number` may be sent now, for the first time or again. Otherwise TakeNext
-  // returns it when its turn has come. Before any answer, `initial` reads may be in flight.
+  // Returns whether read `number` may be forwarded now, for the first time or again. If not,
+  // TakeNext returns it later. Before any answer, `initial` reads may be in flight.
   bool Admit(uint64_t number, size_t initial);
   void Remove(uint64_t number);
-  // The read has ended without the leader's answer. If that is on its way, the read keeps its place
-  // until it comes, but at most `until`.
+  // Marks a read that has ended without the leader's reply. If the read was in flight, it keeps its
+  // slot in the window until the reply arrives, but no later than `until`.
   void Abandon(uint64_t number, Time until);
   void Answered(size_t bytes);
-  // Does nothing unless read `number` was abandoned here.
+  // Records the late reply to an abandoned read, and shrinks the window. Does nothing for other
+  // reads.
   void AnsweredLate(uint64_t number, size_t bytes, Time now);
-  // Gives up the answers that are overdue.
+  // Frees the slots of abandoned reads whose replies are overdue.
   void Expire(Time now);
   void ForgetAbandoned() { abandoned_.clear(); }
   std::optional<uint64_t> TakeNext();
-  // Of the largest recent answer.
+  // Returns the size of the largest recent reply.
   size_t answer_bytes() const { return answer_bytes_; }
-  // Of the answers that are expected.
+  // Returns the estimated total size of the outstanding replies.
   size_t bytes_in_flight() const { return places() * answer_bytes_; }
 
  private:
@@ -43,7 +44,7 @@ class ReadWindow {
 
   size_t initial_ = 0;
   size_t answers_ = 0;
-  size_t answer_bytes_ = 0;  // a maximum that decays
+  size_t answer_bytes_ = 0;  // the decaying maximum of recent reply sizes
   std::optional<size_t> shrunk_to_;
   Time shrunk_until_;
   std::set<uint64_t> in_flight_;

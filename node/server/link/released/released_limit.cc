@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kInitialScans = 4;
 constexpr size_t kInitialReads = 128;
 constexpr size_t kAnswerBytesPerInterval = size_t{128} << 10;
-// Guesses of an answer's size.
+// Constants for estimating the size of a reply.
 constexpr size_t kBytesAroundValue = 128;
 constexpr size_t kLeastPageBytes = size_t{64} << 10;
 

@@ -1,6 +1,6 @@
 // Limits forwarded reads in the way that releases up to 0.7 did. Recordings made by those releases
 // are replayed with this code, so no change in this folder may alter the server's output. A node
-// that serves requests on stdin also uses this code, but with the limits turned off.
+// that serves requests on stdin also uses this code, but by default with the limits turned off.
 #ifndef TIDEMARK_NODE_SERVER_LINK_RELEASED_RELEASED_LIMIT_H_
 #define TIDEMARK_NODE_SERVER_LINK_RELEASED_RELEASED_LIMIT_H_
 
