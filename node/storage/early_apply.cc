@@ -24,7 +24,8 @@ EarlyApply::EarlyApply(const LoadedSnapshot* newest, uint64_t kept_bytes, uint64
   if (newest_.snapshot) last_ = newest_.snapshot->last_included;
 }
 
-// A log of another history is not applied, so that the start can say what is wrong with it.
+// Whether the log continues the snapshot, so that its entries may be applied. A mismatch is left
+// for the startup checks to report.
 bool EarlyApply::MayApply(const RecordReplay& replay) const {
   const std::optional<RecordReplay::Stamped> shared = replay.Continues(newest_.snapshot);
   return shared && (!newest_.snapshot || Contains(newest_, *shared));
@@ -38,7 +39,8 @@ void EarlyApply::Advance(RecordReplay* replay) {
   uint64_t bytes = 0;
   for (const raft::EntryRef& entry : entries) bytes += entry->SizeBytes();
   if (bytes < kBytesWorthAThread) return ApplyAll(entries);
-  // This thread frees the previous entries while the other one applies these.
+  // Swap, so that this thread frees the previous batch of entries while the background thread
+  // applies the new one.
   entries_.swap(entries);
   applying_ = RunInBackground([this] { ApplyAll(entries_); });
 }

@@ -1,5 +1,6 @@
-// Applies the committed entries of a long log while a start reads it, so that only its end is in
-// memory at once. The node then begins as if it had a snapshot there.
+// Applies the committed entries of a long log while the log is read at startup, so that only its
+// tail is in memory at once. The node then starts as if it had a snapshot at the last applied
+// entry.
 #ifndef TIDEMARK_NODE_STORAGE_EARLY_APPLY_H_
 #define TIDEMARK_NODE_STORAGE_EARLY_APPLY_H_
 
@@ -20,18 +21,21 @@ namespace tidemark::storage {
 
 class EarlyApply {
  public:
-  // Changes the state of `newest`, whose keys must not be sorted yet, and which must outlive the
-  // calls of Advance. The last `kept_bytes` of the log are left to the node; zero: all of it. Keeps
-  // `change_bytes` of the latest changes.
+  // Entries will be applied to the state of the snapshot `newest`. Its keys must not be sorted yet,
+  // and it must outlive the calls of Advance. The last `kept_bytes` of the log stay unapplied; zero
+  // disables applying altogether. `change_bytes` limits the history of changes kept for watchers.
   EarlyApply(const LoadedSnapshot* newest, uint64_t kept_bytes, uint64_t change_bytes);
 
-  // To be called after each segment. Another thread may apply it while the next one is read.
+  // Call this after reading each log segment. A background thread may apply its entries while the
+  // next segment is read.
   void Advance(RecordReplay* replay);
-  // After this, the state may be looked at.
+  // Waits for the background thread, after which the state may be read.
   void Wait();
-  // Returns an error unless the state has every entry before the log of `recovered`.
+  // Returns an error unless the log that remains in `recovered` starts directly after the last
+  // applied entry.
   absl::Status CheckComplete(const std::string& node_dir, const server::Recovered& recovered) const;
-  // Sorts the keys, and puts the state, and what was applied to it, into `recovered`.
+  // Sorts the keys, and moves the state machine and the summary of the applied entries into
+  // `recovered`.
   void Finish(server::Recovered* recovered);
 
  private:
@@ -42,11 +46,11 @@ class EarlyApply {
   const LoadedSnapshot& newest_;
   const uint64_t kept_bytes_;
   const uint64_t change_bytes_;
-  std::shared_ptr<kv::StateMachine> machine_;  // null as long as there is nothing in it
-  raft::LogPosition last_;                     // the last entry in it
+  std::shared_ptr<kv::StateMachine> machine_;  // null until there is a snapshot or an applied entry
+  raft::LogPosition last_;                     // the last entry that machine_ includes
   server::AppliedEarly applied_;
-  std::vector<raft::EntryRef> entries_;  // that are being applied
-  std::future<void> applying_;           // uses the members above, so it ends first
+  std::vector<raft::EntryRef> entries_;  // the batch for the background thread
+  std::future<void> applying_;           // declared last: the task uses the other members
 };
 
 }  // namespace tidemark::storage

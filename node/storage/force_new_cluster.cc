@@ -13,8 +13,8 @@
 namespace tidemark::storage {
 namespace {
 
-// Copies everything else from `old`, including the limits, because the entries in the log were
-// accepted under them.
+// Builds the new cluster's configuration entry, with `self` as the only member. It keeps the limits
+// of `old`, because the existing entries were accepted under them.
 raft::EntryRef NewConfiguration(raft::LogPosition at, const raft::Configuration& old,
                                 const raft::LogPosition& last, const Member& self, Random* random) {
   raft::ConfigurationEntry body;
@@ -95,7 +95,8 @@ absl::Status CanForce(const NodeId& node_id, ClusterId replaced,
         ". If you want to replace that one, use --force-new-cluster=", Hex(latest->cluster)));
   }
   const raft::LogPosition last = LastOf(recovered);
-  // In the highest term nobody starts an election, not even a node that is alone.
+  // Require a new term below kHighestTerm, because the node must be able to raise its term once
+  // more to be elected.
   if (replaced != latest->cluster || last.term.Next() < raft::kHighestTerm) return absl::OkStatus();
   return absl::FailedPreconditionError(
       Concat("no new cluster can be forced at ", node_id, ": its last entry is of term ",
@@ -130,22 +131,25 @@ absl::Status ForceNewCluster(const NodeId& node_id, ClusterId replaced, Random* 
   }
   const raft::LogPosition last = LastOf(recovered);
   const Term term = last.term.Next();
-  // The node forgets how it voted in terms after that of its last entry. And the log may say of its
-  // former incarnation that it was removed, or has opened a writer that this disk does not know.
+  // Give the node a new identity (incarnation). Reusing the old one is unsafe, because the node is
+  // about to forget its votes in terms after its last entry. The cluster may also have removed the
+  // old identity, or given it a writer id that this disk lacks.
   const raft::NewIncarnation new_incarnation{Incarnation(random->NextIdentity())};
   const Member self{node_id, new_incarnation.incarnation};
   const raft::HardState vote{term, self};
   const raft::EntryRef entry = NewConfiguration({term, last.index.Next()}, old, last, self, random);
   if (absl::Status room = MakeRoomFor(*entry, storage->log.get()); !room.ok()) return room;
-  // The new cluster exists as soon as the entry is on disk, and not before. A crash may leave any
-  // part of this batch, so nothing may follow the entry that matters (IsForcedHere).
+  // Write the configuration entry last, because it creates the new cluster. A crash may persist
+  // only part of this batch, and the entry must not survive without the other two records (see
+  // IsForcedHere).
   storage->log->Append({new_incarnation, vote, entry});
   if (absl::Status synced = storage->log->Sync(); !synced.ok()) return synced;
   storage->incarnation = self.incarnation;
   recovered.new_incarnation = new_incarnation;
   recovered.hard_state = vote;
   storage->notices.push_back(Notice(node_id, old, recovered.quarantine, *entry));
-  // The operator chose this node's state, so it is trusted even if a majority had a different one.
+  // Clear the quarantine that marks this node's state as differing from the majority's. The
+  // operator has chosen to trust this state.
   recovered.quarantine = {};
   recovered.rolled_back = {};
   recovered.removal = {};

@@ -11,20 +11,20 @@
 
 namespace tidemark::storage {
 
-// The cluster that the log and the snapshot belong to; zero if they name none.
+// Returns the id of the cluster in the node's latest configuration, or zero if there is none.
 ClusterId ClusterOf(const server::Recovered& recovered);
 
-// Appends a configuration to the log of `storage`, which must just have been opened. Its only
-// member is this node, its cluster id and stamp are drawn from `random`, it names cluster
-// `replaced` as its predecessor, and it copies everything else from the old configuration. The
-// entry begins a new term in which the node has voted for itself. When this returns, entry and vote
-// are on disk and in `recovered`, and a notice describes what was done.
+// Appends a configuration entry to the log of `storage`, which must just have been opened. The
+// entry makes this node the only member, takes a new cluster id and stamp (random term id) from
+// `random`, names cluster `replaced` as its predecessor, and copies everything else from the old
+// configuration. It begins a new term in which the node has voted for itself. When this returns,
+// entry and vote are on disk and in `recovered`, and a notice describes what was done.
 //
 // The node then becomes leader without asking anyone. Everything in its log is committed, even
-// entries that only a minority of the old cluster had. What was acknowledged but never reached this
-// node is lost. Sessions of the old cluster are refused.
+// entries that only a minority of the old cluster had. Acknowledged writes that never reached this
+// node are lost. Session tokens of the old cluster are refused.
 //
-// If the directory belongs to another cluster than `replaced`, this only adds a notice: the new
+// If the directory belongs to a cluster other than `replaced`, this only adds a notice: the new
 // cluster was forced at an earlier start, or the flag is meant for another directory.
 //
 // Errors: InvalidArgument (`replaced` is zero; says which value to use), FailedPrecondition (the

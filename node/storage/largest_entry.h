@@ -1,4 +1,5 @@
-// Whether a node's log can store every entry that its cluster's limits allow.
+// Checks whether a node's log segments are large enough for every entry that the cluster's limits
+// allow.
 #ifndef TIDEMARK_NODE_STORAGE_LARGEST_ENTRY_H_
 #define TIDEMARK_NODE_STORAGE_LARGEST_ENTRY_H_
 
@@ -12,13 +13,14 @@
 
 namespace tidemark::storage {
 
-// The size of the smallest segments that suffice. No record may be larger than half a segment, and
-// an entry takes at most twice as many bytes as the client's line that it came from.
+// Returns the minimum log segment size for `limits`. A record may take at most half a segment, and
+// an entry is at most twice the size of the client's request line.
 constexpr uint64_t MinSegmentBytes(const Limits& limits) { return 4 * limits.line; }
-// The longest line of clients for which the segments suffice.
+// Returns the longest client request line whose log entry fits the configured segment size.
 constexpr uint64_t MaxLineBytesFor(const Options& options) { return options.segment_bytes / 4; }
 
-// Returns FailedPrecondition, with the flag to start the node with, if the segments are too small.
+// Returns FailedPrecondition if the log segments are too small for `limits`. The message gives the
+// flag that fixes this.
 absl::Status HoldsEntriesOf(const Limits& limits, const Options& options);
 
 // The configuration in force at the end of the log (the latest entry counts, paper §6), or nullptr.

@@ -10,7 +10,7 @@
 namespace tidemark::storage {
 namespace {
 
-// Stores nothing: nobody can read the log after the process has ended.
+// A log store that discards its records, because an in-memory node never restarts from them.
 class MemoryLog final : public LogStore {
  public:
   void Append(const std::vector<server::Record>& /*records*/) override {}

@@ -41,8 +41,8 @@ bool IsOnlyVoter(const Member& self, const raft::Configuration& configuration) {
   });
 }
 
-// The identity may also belong to a cluster that this one has replaced, or to none yet, because an
-// entry that names a new cluster reaches the disk before the identity does.
+// Checks that the identity file and the log belong to the same cluster. The file is updated after
+// the log, so it may also name an earlier cluster, or none.
 absl::Status CheckCluster(const std::string& node_dir, const Identity& identity,
                           const FoundLog& found) {
   const std::vector<ClusterId>& replaced = found.result.predecessors;
@@ -63,9 +63,8 @@ absl::Status CheckCluster(const std::string& node_dir, const Identity& identity,
              found.result.cluster ? ": one of the two was put here from elsewhere" : ""));
 }
 
-// A log that ends before the snapshot does, or has other entries there, is what an interrupted
-// installation leaves behind: the snapshot came from another node, and the log begins anew after
-// it. But what was committed in the log is committed in the snapshot, too.
+// Checks that the snapshot agrees with the committed part of the log. The log may be shorter, or
+// differ in uncommitted entries, after a crash during the installation of a received snapshot.
 absl::Status CheckHistory(const std::string& node_dir, const LoadedSnapshot& newest,
                           const FoundLog& found) {
   const RecordReplay::Stamped& known = found.result.shared;
@@ -75,14 +74,16 @@ absl::Status CheckHistory(const std::string& node_dir, const LoadedSnapshot& new
       Concat("the log beside it, which was committed up to entry ", found.noted_commit.value()));
 }
 
-// If this node is the only voter, everything in its snapshot was in its log first.
+// Returns an error if this node is the only voter and its log ends before its snapshot. Such a node
+// can only have made the snapshot from its own log, so the end of the log was lost.
 absl::Status CheckReach(const std::string& node_dir, const Identity& identity,
                         const FoundLog& found) {
   const server::Recovered& recovered = found.result.recovered;
   const Incarnation reborn = recovered.new_incarnation.incarnation;
   const Member self{identity.owner.id, reborn ? reborn : identity.owner.incarnation};
   const bool goes_on = !recovered.snapshot || !found.result.reset;
-  // The founder of a restored cluster installs a snapshot before it has had any entry.
+  // The log may end before the snapshot in one case: the first node of a restored cluster installs
+  // a snapshot before it has any log entry.
   const bool founded = !identity.cluster && !found.last.index;
   if (goes_on || founded || !IsOnlyVoter(self, recovered.snapshot->configuration))
     return absl::OkStatus();
@@ -94,7 +95,8 @@ absl::Status CheckReach(const std::string& node_dir, const Identity& identity,
              ", which only this node can have committed: a later part of the log is lost"));
 }
 
-// The identity names its cluster only some time after the first entry is on disk.
+// Whether the node has any log entry or snapshot. The identity file alone cannot tell, because it
+// gets its cluster id only after the first entry is on disk.
 absl::StatusOr<bool> HasEntries(FileSystem* file_system, const std::string& node_dir,
                                 const Identity& identity) {
   if (identity.cluster) return true;
@@ -113,8 +115,8 @@ bool MayHideData(const absl::Status& status) {
   return absl::IsUnknown(status) || absl::IsInternal(status) || absl::IsUnavailable(status);
 }
 
-// Whether `path` is a file that begins with `magic`, or may not be read. A name alone says little,
-// because nodes and the operator's own files can have any.
+// Whether `path` is a file that begins with `magic`. Also true if we lack permission to read it.
+// The contents are checked because an unrelated file may have the same name.
 absl::StatusOr<bool> IsFileWith(FileSystem* file_system, const std::string& path,
                                 std::string_view magic) {
   const absl::StatusOr<std::unique_ptr<File>> file =
@@ -151,7 +153,7 @@ absl::StatusOr<bool> HoldsData(FileSystem* file_system, const std::string& dir) 
              !unused.ok()) {
     has_entries = unused;
   }
-  // A damaged directory may have had some.
+  // Assume that a damaged directory had entries.
   return has_entries.ok() || MayHideData(has_entries.status()) ? has_entries : true;
 }
 
@@ -183,7 +185,7 @@ std::vector<std::string> PlacesWithRepeatedId(std::string data_dir, const NodeId
     places.push_back((by_name /= name) / name);
     if (is_escaped) places.push_back((by_id /= node) / name);
   }
-  // The path may also reach a folder of that name through a link or a dot.
+  // `dir` may also resolve to a folder named like the node, through a symlink or a `.` component.
   std::error_code error;
   const std::filesystem::path folder =
       dir.filename() == node ? dir : std::filesystem::canonical(dir, error);
@@ -242,13 +244,15 @@ std::string DataElsewhere(const std::string& other, const std::string& own, cons
                 " keeps its data in ", own);
 }
 
-// Says how the node with the directory `name` gets to use the data in `node_dir`.
+// Returns advice for the operator on how to make the node use the data in `node_dir`. `name` is the
+// node's directory name.
 std::string AdviceOnUsing(const std::string& node_dir, const std::string& name) {
   std::filesystem::path path = node_dir;
   while (path.has_relative_path() && (path.filename().empty() || path.filename() == ".")) {
     path = path.parent_path();
   }
-  // The node's directory may be a link itself, so links are followed only if the name is another.
+  // Resolve symlinks only if the path does not already end in `name`. The node's directory may
+  // itself be a symlink, whose target has another name.
   std::error_code error;
   if (path.filename() != name) path = std::filesystem::canonical(node_dir, error);
   if (path.filename() != name) {
@@ -265,7 +269,8 @@ bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry
   if (entry.at.index == last.index && entry.at.term != last.term) return false;
   const kv::History& history = snapshot.machine->history();
   const protocol::LogIndex index = entry.at.index.value();
-  if (history.empty() || history.terms().front().first > index) return true;  // It does not say.
+  // The snapshot has no term for this index, so it cannot contradict the entry.
+  if (history.empty() || history.terms().front().first > index) return true;
   const protocol::Session there = history.At(index);
   return there.term == entry.at.term.value() &&
          (!entry.stamp || there.stamp == entry.stamp.value());
@@ -302,7 +307,7 @@ absl::Status CheckPrepared(FileSystem* file_system, const std::string& node_dir)
   std::vector<std::string> paths;
   for (const std::string_view name : kFilled) paths.push_back(Concat(node_dir, "/", name));
   for (const std::string_view name : kRemoved) {
-    // Anything but a directory can be removed.
+    // Startup only removes these files, so they are a problem only if they are directories.
     const std::string path = Concat(node_dir, "/", name);
     if (file_system->List(path).ok()) paths.push_back(path);
   }
@@ -320,7 +325,7 @@ absl::Status CheckWritable(FileSystem* file_system, const std::string& node_dir)
     if (absl::Status removed = file_system->Remove(path); !removed.ok()) return removed;
   }
   absl::Status made = file_system->Open(path, FileSystem::Mode::kCreateNew).status();
-  // A node starts on a full disk, too.
+  // A full disk does not prevent the node from starting.
   if (absl::IsResourceExhausted(made)) return absl::OkStatus();
   return made.ok() ? file_system->Remove(path) : made;
 }
@@ -359,7 +364,7 @@ absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
     }
     const absl::StatusOr<bool> has_entries = HasEntries(file_system, node_dir, **identity);
     if (MayHideData(has_entries.status())) return has_entries.status();
-    // A damaged log may have had some.
+    // Assume that a damaged log had entries.
     if (has_entries.value_or(true)) nodes.push_back((*identity)->owner.id);
   }
   return nodes;
@@ -375,7 +380,8 @@ absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std
     if (!found.ok() || *found) break;
     other = place;
     found = HoldsData(file_system, other);
-    // As after a restore by another user.
+    // If we lack permission to list the directory, assume that it has data. Another user may have
+    // restored a backup there.
     if (found.ok() && !*found && file_system->Lookup(other).value_or(false)) {
       found = absl::IsPermissionDenied(file_system->List(other).status());
     }

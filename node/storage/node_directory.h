@@ -15,44 +15,44 @@
 
 namespace tidemark::storage {
 
-// A backup that waits for the bootstrap of a new cluster (node/backup), and one that is being
-// copied.
+// The file names of a restored backup that waits for a new cluster's bootstrap (node/backup), and
+// of one that is still being copied.
 inline constexpr std::string_view kRestoredName = "restored";
 inline constexpr std::string_view kRestoringName = "restored.new";
 
-// To be called if the directory has no identity. That is normal if an earlier start was
-// interrupted: the identity is written last, and no record is written before. Changes nothing.
-// Errors: DataLoss (there are files that only a node with an identity can have written; names
-// them), FailedPrecondition (another format).
+// Checks a directory that has no identity file, without changing it. The file may be missing
+// because the first start was interrupted. Returns DataLoss if there are log records or snapshots,
+// since the identity file is written before those. Returns FailedPrecondition for an unsupported
+// format.
 absl::Status CheckLeftovers(FileSystem* file_system, const std::string& node_dir);
 
-// Checks the files whose contents do not matter: those that a start fills or removes. An error if
-// it could not, for example because somebody has put a directory there.
+// Checks the scratch files that startup overwrites or removes. Returns an error if one is unusable,
+// for example because it is a directory.
 absl::Status CheckPrepared(FileSystem* file_system, const std::string& node_dir);
 
-// Checks that files can be created in the directory, and removed. Otherwise the node would stop as
-// soon as it takes a snapshot. This changes the directory, so its next sync also writes the names
-// that a failed sync has left in the system's memory.
+// Checks that files can be created and removed in the directory, so that the node does not fail at
+// its first snapshot. As a side effect, the directory becomes dirty. Its next fsync then also
+// persists file names that an earlier failed fsync did not.
 absl::Status CheckWritable(FileSystem* file_system, const std::string& node_dir);
 
-// Checks that identity, snapshot and log belong together. The start, `node check` and `node dump`
-// all call this, so that they agree. `newest` is empty if there is no snapshot, or if it could not
-// be read. DataLoss if something was put there from elsewhere, or is lost.
+// Checks that the identity file, snapshot and log belong together. Startup, `node check` and `node
+// dump` share this check. `newest` is empty if there is no readable snapshot. Returns DataLoss if a
+// file comes from elsewhere or data is lost.
 absl::Status CheckTogether(const std::string& node_dir, const Identity& identity,
                            const LoadedSnapshot& newest, const FoundLog& found);
 
-// The names of files in the directory that no node creates, sorted.
+// Returns the sorted names of unexpected files in the directory, which a node would not create.
 absl::StatusOr<std::vector<std::string>> StrayNames(const FileSystem& file_system,
                                                     const std::string& node_dir);
 
-// Returns the nodes that have the data of a cluster in `data_dir`, which may be missing. Passes
-// over what is no node's directory, such as lost+found or a renamed copy.
+// Returns the ids of the nodes that have cluster data in `data_dir`, which may be missing. Skips
+// other directories, such as lost+found or a renamed copy.
 absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
                                                   const std::string& data_dir);
 
-// A node keeps its data in DATA_DIR/ID. This function detects a --data-dir that wrongly includes
-// the node's id, or wrongly omits a directory named like the id. It looks for data where such a
-// mistake would leave it, and changes nothing. Returns:
+// Detects a --data-dir that is too deep or too shallow. A node keeps its data in DATA_DIR/ID, so an
+// operator may wrongly include the id, or omit a directory named like the id. Looks for the node's
+// data in those places, and changes nothing. Returns:
 // - an empty string if there is no such data;
 // - a warning if there is such data, but the node also has data in `data_dir`;
 // - otherwise a FailedPrecondition error that names the right --data-dir.
@@ -65,11 +65,11 @@ absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std
 absl::Status CheckNoDataNearby(FileSystem* file_system, const std::string& data_dir,
                                const NodeId& node);
 
-// Whether a process uses the directory of `node` in `data_dir`.
+// Whether a process holds the lock on the directory of `node` in `data_dir`.
 bool IsRunning(FileSystem* file_system, const std::string& data_dir, const NodeId& node);
 
-// Whether the entry is in the history of `snapshot`, as far as that says. REQUIRES: there is a
-// snapshot.
+// Whether `entry` is consistent with the snapshot. False if the snapshot has another term or stamp
+// (random term id) at that index. REQUIRES: there is a snapshot.
 bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry);
 
 }  // namespace tidemark::storage

@@ -28,7 +28,8 @@ absl::Status CheckName(const std::string& dir, const NodeId& node_id) {
                                            " bytes; this one has ", node_id.size()));
 }
 
-// Between two renames of an upgrade a node has no directory. It must not begin an empty one.
+// Refuses to start during an unfinished upgrade. The node's directory may be missing between the
+// upgrade's two renames, and must not be recreated empty.
 absl::Status CheckNoUpgrade(const FileSystem& file_system, const std::string& node_dir) {
   const std::string draft = Concat(node_dir, kUpgradingSuffix);
   const absl::StatusOr<bool> exists = file_system.Lookup(draft);
@@ -91,8 +92,9 @@ absl::Status OpenStores(FileSystem* file_system, LogPlace place, const Options& 
   absl::Status fits = CheckTogether(place.node_dir, place.identity, *newest, *found);
   if (fits.ok()) fits = early.CheckComplete(place.node_dir, found->result.recovered);
   if (!fits.ok()) return fits;
-  // Nothing is changed before this. Otherwise a snapshot that was put here from elsewhere would
-  // replace the one that the log needs.
+  // Open the snapshot store only after all checks have passed, because that deletes older
+  // snapshots. If the newest snapshot came from another cluster, the log would still need an older
+  // one.
   absl::StatusOr<OpenedSnapshots> snapshots =
       OpenSnapshots(file_system, place.node_dir, *std::move(newest));
   if (!snapshots.ok()) return snapshots.status();
@@ -142,7 +144,8 @@ absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::
   storage.incarnation = place.identity.owner.incarnation;
   if (absl::Status opened = OpenStores(file_system, place, options, &storage); !opened.ok())
     return opened;
-  // An earlier start may have been interrupted before the name of the directory was on disk.
+  // Sync the parent directory, in case an earlier start created the node's directory and crashed
+  // before doing so.
   if (absl::Status synced = file_system->SyncDirectory(dir); !synced.ok()) return synced;
   storage.lock = *std::move(lock);
   return storage;

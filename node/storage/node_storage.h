@@ -18,53 +18,55 @@
 namespace tidemark::storage {
 
 struct Options {
-  // The size of each segment of the log. It is rounded up to 4 KiB, and is at least 16 KiB. A
-  // record and what precedes it in a segment must fit into one segment.
+  // The size of each log segment file: at least 16 KiB, and rounded up to a multiple of 4 KiB.
+  // Every record must fit into one segment, after the segment's header and repeated records.
   uint64_t segment_bytes = uint64_t{4} << 20;
-  // Of a longer log, a start applies the committed entries itself, except about this many bytes at
-  // the end (server::AppliedEarly). Zero: it leaves the whole log to the node.
+  // About how many bytes of the log's tail stay in memory at startup. Earlier committed entries are
+  // applied while the log is read (server::AppliedEarly). Zero keeps the whole log.
   uint64_t resident_log_bytes = 0;
-  // The memory for the latest changes of the entries that it applies.
+  // The memory limit for the watchers' history of changes while entries are applied at startup.
   uint64_t change_history_bytes = uint64_t{16} << 20;
 };
 
 struct Owner {
   NodeId node_id;
-  std::vector<NodeId> node_ids;  // sorted: the nodes that this start was told of
-  // Whether earlier starts may have been told of others. Then the node does not rely on the names
-  // to find out that a directory is another cluster's.
+  std::vector<NodeId> node_ids;  // the cluster's nodes as given at this start, sorted
+  // Whether `node_ids` may differ from those of the first start. If so, a difference does not mean
+  // that the directory belongs to another cluster.
   bool may_differ = false;
 };
 
 struct NodeStorage {
   Incarnation incarnation;
-  bool fresh = false;  // this is the node's first start: there was no data
+  bool fresh = false;  // whether this is the node's first start, with no data yet
   server::Recovered recovered;
   std::vector<std::string> notices;    // for the operator, one line each ("cut 17 bytes …")
-  std::unique_ptr<Lock> lock;          // held as long as the stores are in use
+  std::unique_ptr<Lock> lock;          // the directory lock; held while the stores are in use
   std::unique_ptr<FileSystem> memory;  // the files of a node that keeps nothing on disk
   std::unique_ptr<LogStore> log;
   std::unique_ptr<SnapshotStore> snapshots;
 };
 
-// Opens the directory `DIR/<node id>`. Creates it, with `fresh_incarnation` as the node's
-// incarnation, if there is no data yet.
+// Opens the directory `DIR/<node id>`. If there is no data yet, creates it with `fresh_incarnation`
+// as the id of the node's data.
 //
-// A torn tail, which is what a crash leaves of records that were never synced, is removed, with a
-// notice. Errors: DataLoss (damage; names file and offset), FailedPrecondition (the directory is
-// locked by another process, belongs to another node or to the cluster of other nodes than
-// `owner.node_ids` although these may not differ, or has another format), InvalidArgument (the node
-// id is empty or too long), and those of the file system. Each message says what to do.
+// Removes a torn tail (records that a crash left half written), with a notice. Errors, whose
+// messages say what to do:
+// - DataLoss: damage; the message names the file and offset.
+// - FailedPrecondition: the directory is locked by another process, belongs to another node, has
+//   another format, or was created with other `owner.node_ids` and `may_differ` is false.
+// - InvalidArgument: the node id is empty or too long.
+// - Any error of the file system.
 absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::string& dir,
                                             const Owner& owner, Incarnation fresh_incarnation,
                                             const Options& options = {});
 
-// Whether OpenNodeStorage failed because the directory belongs to a cluster of other nodes than
-// owner.node_ids. The directory itself is intact then.
+// Whether OpenNodeStorage failed because the directory was created with a different list of nodes.
+// The directory itself is intact then.
 bool IsOtherCluster(const absl::Status& status);
 
-// Storage in memory only, which ends with the process: each start is a new incarnation. The log
-// always has room, because it stores nothing. Snapshots are files in memory.
+// Returns storage that lives only in memory, so each start needs a new `incarnation` (id of the
+// node's data). The log stores nothing, so it is never full. Snapshots are files in memory.
 NodeStorage NewMemoryStorage(Incarnation incarnation);
 
 }  // namespace tidemark::storage

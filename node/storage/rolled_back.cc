@@ -24,7 +24,8 @@ std::string_view SuffixOf(Aside why) {
   return "";
 }
 
-// The result is not the name of a node's directory, because those contain no dot.
+// Returns an unused name for `path`. It cannot collide with a node's directory, whose name never
+// contains a dot.
 absl::StatusOr<std::string> FreeName(const FileSystem& file_system, const std::string& path,
                                      Aside why) {
   const std::string first = Concat(path, SuffixOf(why));

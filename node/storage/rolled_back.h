@@ -1,5 +1,5 @@
-// What becomes of a directory that its node must not use any more: mostly because it was rolled
-// back, that is, replaced by an older copy of itself.
+// Handles a data directory that its node must no longer use, usually because it was rolled back
+// (replaced by an older copy of itself).
 #ifndef TIDEMARK_NODE_STORAGE_ROLLED_BACK_H_
 #define TIDEMARK_NODE_STORAGE_ROLLED_BACK_H_
 
@@ -19,22 +19,22 @@ struct MarkedDirectory {
   server::RolledBack mark;
 };
 
-// The message for the operator, whose node does not start: what has happened, and the ways out.
+// Returns the message that tells the operator why the node does not start, and how to recover.
 std::string WhatToDo(const MarkedDirectory& marked);
 
-// Why a directory is moved aside. Its new name says so: n1.rolled-back, n1.rolled-back-2.
+// Why a node's directory is renamed. This selects the suffix, as in n1.rolled-back or n1.former.
 enum class Aside { kRolledBack, kFormer };
 
-// Renames the directory of `node_id` in `dir` to an unused name beside it, so that the node finds
-// no directory at its next start. The new name is on disk when this returns.
-// Returns it. After an error of the file system, either nothing was renamed, or the new name may
-// not be on disk.
+// Renames the directory of `node_id` in `dir` to an unused name, so that the node's next start
+// finds no data. Syncs the rename, and returns the new path. After an error, the rename either did
+// not happen or may not be durable.
 absl::StatusOr<std::string> MoveAside(FileSystem* file_system, const std::string& dir,
                                       const NodeId& node_id, Aside why);
-// The same for a marked directory. Returns a notice for the operator.
+// Renames a directory that was replaced by an older copy of itself, and returns a notice for the
+// operator.
 absl::StatusOr<std::string> MoveAside(FileSystem* file_system, const MarkedDirectory& marked);
 
-// Whether MoveAside has given this name to a directory of `node_id`.
+// Whether `name` has the form that MoveAside gives to a directory of `node_id`.
 bool IsMovedAside(std::string_view name, const NodeId& node_id);
 
 }  // namespace tidemark::storage

@@ -52,7 +52,7 @@ absl::StatusOr<std::unique_ptr<File>> MemoryFileSystem::Open(const std::string& 
   auto found = files_.find(path);
   if (mode == Mode::kCreateNew && found != files_.end()) return absl::AlreadyExistsError(path);
   if (mode == Mode::kCreate || mode == Mode::kCreateNew) {
-    // Files that are already open keep the former contents.
+    // Use a new buffer, so that files that are already open keep the old contents.
     found = files_.insert_or_assign(path, std::make_shared<std::string>()).first;
   }
   if (found == files_.end()) return Missing(path);

@@ -30,7 +30,8 @@ class MemoryFileSystem final : public FileSystem {
   }
 
  private:
-  // Shared with open files, which stay usable after the name has been removed.
+  // The contents of each file, by path. They are shared with open files, which stay usable after
+  // the name has been removed.
   std::map<std::string, std::shared_ptr<std::string>> files_;
 };
 

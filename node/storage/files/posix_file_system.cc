@@ -22,7 +22,8 @@
 namespace tidemark::storage {
 namespace {
 
-// Linux transfers at most 2 GiB - 4 KiB per call. With less per call, all counts stay in range.
+// The most bytes per read or write call. Linux transfers at most 2 GiB - 4 KiB per call, and this
+// lower limit keeps all counts in range.
 constexpr size_t kMaxBytesAtOnce = size_t{1} << 30;
 
 std::string Parent(const std::string& path) {
@@ -68,7 +69,7 @@ class Descriptor {
   static absl::StatusOr<Descriptor> OpenFile(const std::string& path, int flags) {
     absl::StatusOr<Descriptor> opened = Open(path, flags | O_NONBLOCK | O_NOCTTY);
     struct stat about = {};
-    // Opening a directory for writing fails, for example. The message should then say what it is.
+    // If open failed on something that is not a regular file, such as a directory, report its type.
     if (!opened.ok()) {
       const bool other = stat(path.c_str(), &about) == 0 && !S_ISREG(about.st_mode);
       return other ? NoFile(path, about.st_mode) : opened.status();
@@ -97,14 +98,15 @@ class Descriptor {
   std::string path_;
 };
 
-// Frees a large file that has no name any more bit by bit, in the background. Closing it would free
-// all its blocks at once, and the log's syncs would wait for that: half a second for a gigabyte, if
-// the disk is told about free blocks. If anything fails here, the file is simply closed.
+// Closes `file`. If it is large and unlinked, a background thread first truncates it in steps.
+// Freeing all its blocks at once would stall the log's syncs, for half a second per gigabyte on a
+// disk with discard. On any error, the file is simply closed.
 void CloseGradually(Descriptor file) {
   static constexpr off_t kStep = off_t{4} << 20;
   struct stat about = {};
   if (fstat(file.number(), &about) != 0 || about.st_nlink > 0 || about.st_size <= 8 * kStep) return;
-  // The next snapshot may need the room at once.
+  // If the disk is nearly full, free the file at once, because the next snapshot may need the
+  // space.
   struct statvfs disk = {};
   if (fstatvfs(file.number(), &disk) != 0) return;
   if (disk.f_bavail * disk.f_frsize / 2 < static_cast<uint64_t>(about.st_size)) return;
@@ -112,8 +114,9 @@ void CloseGradually(Descriptor file) {
       Descriptor::Open(absl::StrCat("/proc/self/fd/", file.number()), O_WRONLY | O_NONBLOCK);
   if (!writable.ok()) return;
   { const Descriptor closed = std::move(file); }
-  // There is a lease only for a file that nobody else has open, to copy it for example.
-  // If somebody opens it just now, the signal for that must not end the process.
+  // Take a write lease, which succeeds only if no other process has the file open. Only then is
+  // truncating safe. If another process opens the file meanwhile, the kernel sends a signal. Choose
+  // SIGURG, because the default would kill this process.
   (void)fcntl(writable->number(), F_SETSIG, SIGURG);
   if (fcntl(writable->number(), F_SETLEASE, F_WRLCK) != 0) return;
   (void)fcntl(writable->number(), F_SETLEASE, F_UNLCK);
@@ -165,8 +168,7 @@ class PosixFile final : public File {
                       static_cast<off_t>(offset));
       });
       if (put < 0) return SystemError(errno, "write to", path());
-      // A regular file accepts at least one byte or reports an error. Anything else would loop
-      // here.
+      // Treat a write of zero bytes as an error, to avoid an endless loop.
       if (put == 0) return SystemError(EIO, "write to", path());
       offset += static_cast<uint64_t>(put);
       bytes.remove_prefix(static_cast<size_t>(put));
@@ -174,7 +176,8 @@ class PosixFile final : public File {
     return absl::OkStatus();
   }
 
-  // After any error but EIO the caller writes zeros instead, which reports a full disk or a limit.
+  // Allocates disk space with fallocate. Reports any error except EIO as Unimplemented, so that the
+  // caller writes zeros instead. A full disk or a size limit then shows up in those writes.
   absl::Status Allocate(uint64_t size) override {
     const int result = RetryInterrupted(
         [&] { return fallocate(descriptor_.number(), 0, 0, static_cast<off_t>(size)); });
@@ -182,8 +185,8 @@ class PosixFile final : public File {
     return StatusOf(result, "allocate space for", path());
   }
 
-  // If ext4 cannot allocate blocks for these pages, it may discard the pages and tell only this
-  // call. The system's next sync then succeeds, so the error is kept for that sync.
+  // Starts writeback, and saves any error for the next sync to return. That is needed because ext4
+  // may report a failed block allocation only here, drop the data, and let the next fsync succeed.
   void StartWriting(uint64_t offset, uint64_t bytes) override {
     const int result = RetryInterrupted([&] {
       return sync_file_range(descriptor_.number(), static_cast<off64_t>(offset),
@@ -211,7 +214,8 @@ class PosixFile final : public File {
   }
 
  private:
-  // A full disk is survivable, so it must not hide an error that is final.
+  // Saves `error` for the next sync to return. An earlier saved error is kept, unless it is "disk
+  // full", which is recoverable and must not hide a fatal error.
   void KeepSyncError(int error) {
     if (sync_error_.ok() || absl::IsResourceExhausted(sync_error_)) {
       sync_error_ = SystemError(error, "sync to disk", path());
@@ -229,7 +233,7 @@ class PosixFile final : public File {
   }
 
   Descriptor descriptor_;
-  absl::Status sync_error_;  // what the next sync returns
+  absl::Status sync_error_;  // the saved error that the next sync returns
 };
 
 // Locks the file and its directory. If somebody removes the file and starts another process, that
@@ -241,7 +245,8 @@ class PosixLock final : public Lock {
                                                     std::optional<Descriptor> file) {
     absl::StatusOr<Descriptor> directory = Descriptor::Open(Parent(path), O_RDONLY | O_DIRECTORY);
     if (!directory.ok()) return directory.status();
-    // Some file systems cannot lock directories, so other errors are ignored here.
+    // Lock the directory. Ignore errors other than "already locked", because some file systems
+    // cannot lock directories.
     if (Flock(*directory, how) == EWOULDBLOCK) return InUse(path);
     const int error = file ? Flock(*file, how) : 0;
     if (error == EWOULDBLOCK) return InUse(path);
@@ -281,7 +286,7 @@ class PosixLock final : public Lock {
   const std::string path_;
   const Descriptor directory_;
   const std::optional<Descriptor> file_;
-  std::optional<struct stat> held_;  // says which file that is
+  std::optional<struct stat> held_;  // identifies the locked file by device and inode
 };
 
 int Flags(FileSystem::Mode mode) {
@@ -308,13 +313,14 @@ class Posix final : public FileSystem {
 
   bool Exists(const std::string& path) const override { return Lookup(path).value_or(true); }
 
-  // A link that leads nowhere exists: an error on opening it is better than replacing it.
+  // A dangling symlink counts as existing, so that the caller fails to open it instead of replacing
+  // it.
   absl::StatusOr<bool> Lookup(const std::string& path) const override {
     struct stat about = {};
     if (lstat(path.c_str(), &about) == 0) return true;
     if (errno == ENOENT || errno == ENOTDIR) return false;
     const int error = errno;
-    // Only the permissions of a directory can refuse this.
+    // EACCES can only come from a directory on the path, so name the parent in the error.
     return error == EACCES ? SystemError(error, "enter", Parent(path))
                            : SystemError(error, "look for", path);
   }
@@ -337,7 +343,7 @@ class Posix final : public FileSystem {
     if (errno == EEXIST) return absl::OkStatus();
     const std::string parent = Parent(path);
     if (errno != ENOENT || parent == path) return SystemError(errno, "make directory", path);
-    // If the parent exists now, another node has just made it.
+    // Create the parent. It is no error if another node has just created it.
     if (absl::Status made = MakeDirectories(parent); !made.ok()) return made;
     if (mkdir(path.c_str(), S_IRWXU) == 0) return SyncNewDirectory(path);
     return errno == EEXIST ? absl::OkStatus() : SystemError(errno, "make directory", path);
@@ -350,7 +356,8 @@ class Posix final : public FileSystem {
     return StatusOf(result, "sync to disk", path);
   }
 
-  // If a link to a directory were renamed, what is created in its place would be on another disk.
+  // Refuses to rename a symlink to a directory. The node would recreate a plain directory under the
+  // old name, possibly on a different disk than the link's target.
   absl::Status Rename(const std::string& from, const std::string& to) override {
     std::error_code error;
     if (std::filesystem::is_symlink(from, error) && std::filesystem::is_directory(from, error)) {

@@ -8,7 +8,7 @@
 
 namespace tidemark::storage {
 
-// The error for errno `error`, when `action` ("write to", "open") failed on `path`. It is
+// Returns the status for errno `error`, when `action` ("write to", "open") failed on `path`. It is
 // ResourceExhausted exactly if the disk (or the user's quota on it) is full.
 absl::Status SystemError(int error, const std::string& action, const std::string& path);
 

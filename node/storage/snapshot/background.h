@@ -1,4 +1,4 @@
-// Runs a task on another core if the system grants a thread.
+// Runs tasks on other threads, or on the calling thread if none can be started.
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_BACKGROUND_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_BACKGROUND_H_
 
@@ -13,18 +13,20 @@
 
 namespace tidemark::storage {
 
-// If no thread can be started, the future's get() does the work. The future owns `task`.
+// Runs `task` on a new thread. If no thread can be started, the future's get() runs it. The future
+// owns `task`.
 template <typename Task>
 std::future<void> RunInBackground(Task task) {
-  // libstdc++ moves from an rvalue for the thread, and defers the empty remainder if that thread
-  // is refused. So it gets an lvalue, which it copies for each attempt.
+  // Pass std::async an lvalue, so that it copies the task. If no thread can be started, libstdc++
+  // falls back to a deferred call, and an rvalue would already be moved from.
   const auto run = [shared = std::make_shared<Task>(std::move(task))] { (*shared)(); };
   return std::async(std::launch::async | std::launch::deferred, run);
 }
 
-// A kv::RunBoth that starts threads as long as there are cores for them.
+// Runs `first` and `second` in parallel if a core is free, and otherwise one after the other.
 inline void RunOnFreeCores(absl::FunctionRef<void()> first, absl::FunctionRef<void()> second) {
-  // More would only wait for the memory, and a container may be allowed far fewer than it sees.
+  // Cap the threads, because more would be limited by memory speed, and a container may get far
+  // fewer cores than it sees.
   constexpr unsigned kMaxCores = 16;
   static std::atomic<int> free_cores =
       static_cast<int>(std::min(std::thread::hardware_concurrency(), kMaxCores)) - 1;
@@ -33,7 +35,7 @@ inline void RunOnFreeCores(absl::FunctionRef<void()> first, absl::FunctionRef<vo
     first();
     return second();
   }
-  // The half that ends first frees a core, which the other half can then use.
+  // Whichever of the two functions ends first frees a core, which the other can then use.
   std::atomic<bool> one_has_ended = false;
   const auto run = [&](absl::FunctionRef<void()> half) {
     half();

@@ -15,8 +15,8 @@
 namespace tidemark::storage {
 namespace {
 
-// A crash may leave the snapshot that the newest one has replaced. That one is of the same history.
-// If it cannot be read, that does no harm, because nobody needs it any more.
+// Checks that `former`, an older snapshot left by a crash, comes from the same log as `newest`. An
+// unreadable one is ignored, because it is no longer needed.
 absl::Status CheckFormer(const LoadedSnapshot& newest, raft::LogPosition former,
                          FileSystem* file_system, const std::string& directory) {
   absl::StatusOr<kv::StateHead> head =

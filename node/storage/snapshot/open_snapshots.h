@@ -25,21 +25,22 @@ struct LoadedSnapshot {
   std::shared_ptr<kv::StateMachine> machine;
 };
 
-// With kLater, the caller must call SortKeys. Commands are applied faster before that.
+// When to sort a loaded snapshot's keys. With kLater the caller must call SortKeys, and commands
+// apply faster until then.
 enum class Sorting { kNow, kLater };
-// Ends the load of a state, on all cores if the state is large.
+// Finishes loading a state machine by sorting its keys, on several cores if there are many.
 void SortKeys(kv::StateMachine* machine);
 
 // Reads the newest snapshot and changes nothing. `directory` must exist and belong to one node.
-// DataLoss if the snapshot is damaged; names the file, the offset and what to do. Older snapshots
-// are not used instead, because the log may not reach back to them. DataLoss too if there is
-// another snapshot that this one does not continue.
+// Returns DataLoss, with the file, the offset and advice, if the snapshot is damaged. Older
+// snapshots are not used instead, because the log may not reach back to them. Also returns DataLoss
+// if an older snapshot there comes from a different log.
 absl::StatusOr<LoadedSnapshot> ReadNewestSnapshot(FileSystem* file_system,
                                                   const std::string& directory,
                                                   Sorting sorting = Sorting::kNow);
 
-// The error for a snapshot that does not contain what is committed according to `other`, which is
-// in the same directory.
+// Returns the error for a snapshot that contradicts the committed entries of `other`, a log or
+// snapshot in the same directory.
 absl::Status OfAnotherHistory(const std::string& directory, raft::LogPosition last_included,
                               std::string_view other);
 
@@ -47,17 +48,17 @@ struct OpenedSnapshots {
   std::unique_ptr<SnapshotStore> store;
   std::optional<raft::Snapshot> snapshot;
   std::shared_ptr<kv::StateMachine> machine;
-  std::vector<std::string> notices;                              // for the operator, one line each
-  std::shared_ptr<const std::atomic<uint64_t>> installed_bytes;  // the store keeps it up to date
+  std::vector<std::string> notices;  // for the operator, one line each
+  // The installed snapshot's size, updated by the store.
+  std::shared_ptr<const std::atomic<uint64_t>> installed_bytes;
 };
 
-// Goes on with what ReadNewestSnapshot has returned. Removes snapshots that are incomplete after a
-// crash, and those that this one has replaced. So the caller must know that the log continues this
-// one: otherwise the log may need one of the others. The caller must hold the node's lock.
-// `file_system` must outlive the store.
+// Opens the snapshot store with `newest`, the result of ReadNewestSnapshot. Removes incomplete and
+// older snapshots, so the caller must first check that the log continues `newest`. The caller must
+// hold the node's lock, and `file_system` must outlive the store.
 absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system, const std::string& directory,
                                               LoadedSnapshot newest);
-// Reads the newest snapshot itself, for a directory without a log.
+// Reads the newest snapshot and opens the store, for a directory without a log.
 absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system,
                                               const std::string& directory);
 

@@ -19,7 +19,6 @@ class RunningChecksum {
   }
 
   void Add(std::string_view bytes) { XXH3_64bits_update(state_.get(), bytes.data(), bytes.size()); }
-  // The checksum of everything that has been added so far.
   uint64_t value() const { return XXH3_64bits_digest(state_.get()); }
 
  private:

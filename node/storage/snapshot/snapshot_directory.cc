@@ -13,7 +13,7 @@ namespace {
 
 constexpr uint64_t kSmallBytes = uint64_t{64} << 10;
 
-// The error if a received snapshot is not the one that was announced.
+// Returns the error for a snapshot file that does not match its metadata.
 absl::Status Unlike(std::string_view what) { return absl::DataLossError(std::string(what)); }
 
 absl::Status CheckIsWhat(const raft::Snapshot& announced, const SnapshotDraft& draft) {
@@ -41,7 +41,8 @@ absl::Status SnapshotDirectory::Adopt(const raft::Snapshot& installed) {
   CloseFormer();
   *installed_bytes_ = installed.bytes;
   former_ = std::exchange(installed_, Installed{installed, *std::move(file)});
-  // An open file keeps its room on the disk, which should come back after deletions.
+  // The previous snapshot keeps its disk space while it is open. Close it if it is much larger than
+  // the new one, so that deleting many keys frees disk space promptly.
   const bool shrunk =
       former_ && former_->snapshot.bytes > installed.bytes + installed.bytes / 4 + kSmallBytes;
   if (shrunk) CloseFormer();
@@ -54,7 +55,8 @@ void SnapshotDirectory::CloseFormer() {
   former_.reset();
 }
 
-// The state may have grown, and the log needs room meanwhile.
+// Closes the previous snapshot to free its disk space, unless three times `bytes` is free. The
+// margin allows for data growth and for the log.
 void SnapshotDirectory::MakeRoomFor(uint64_t bytes) {
   if (former_ && file_system_->FreeBytes(directory_) / 3 < bytes) CloseFormer();
 }
@@ -66,7 +68,8 @@ absl::Status SnapshotDirectory::SettleOn(const raft::Snapshot& installed) {
   if (absl::Status adopted = Adopt(installed); !adopted.ok()) return adopted;
   const absl::Status removed =
       RemoveSnapshotsBut(installed.last_included, file_system_, directory_);
-  // Some file systems need room to remove a file. The next installation will try again.
+  // Ignore a full disk: some file systems need space to remove a file, and the next installation
+  // retries.
   return absl::IsResourceExhausted(removed) ? absl::OkStatus() : removed;
 }
 
@@ -87,13 +90,15 @@ absl::Status SnapshotDirectory::Drop(const char* draft, const absl::Status& why)
   return removed.ok() ? why : removed;
 }
 
-// --- Taking one ---------------------------------------------------------------------------------
+// --- Creating a snapshot ---
 
 absl::Status SnapshotDirectory::Begin(const raft::Snapshot& snapshot) {
   taking_.reset();
   const uint64_t bytes = *installed_bytes_;
   MakeRoomFor(bytes);
-  // Otherwise only a failure would free these files, and the log could then take their room.
+  // If disk space is short, free it now by closing the old snapshots that are kept open for
+  // transfers. Waiting until this snapshot fails would let the log take the freed space before the
+  // retry.
   if (!kept_.empty() && file_system_->FreeBytes(directory_) < bytes + bytes / 8) kept_.clear();
   absl::StatusOr<SnapshotWriter> writer =
       SnapshotWriter::Create(file_system_, PathOf(kTakingName), snapshot);
@@ -104,7 +109,7 @@ absl::Status SnapshotDirectory::Begin(const raft::Snapshot& snapshot) {
 
 absl::StatusOr<SnapshotWriter*> SnapshotDirectory::Taking() {
   if (taking_) return &*taking_;
-  TM_ASSERT(!taking_dropped_.ok());  // nothing was begun
+  TM_ASSERT(!taking_dropped_.ok());  // fails if Begin was never called
   return taking_dropped_;
 }
 
@@ -148,11 +153,11 @@ absl::StatusOr<raft::Snapshot> SnapshotDirectory::FinishTaking() {
 void SnapshotDirectory::Abandon() {
   if (!taking_) return;
   taking_.reset();
-  // It does no harm if this fails: the next snapshot overwrites the file, and a start removes it.
+  // Ignore errors: the next snapshot overwrites the file, and startup removes it.
   file_system_->Remove(PathOf(kTakingName)).IgnoreError();
 }
 
-// --- Sending one --------------------------------------------------------------------------------
+// --- Sending a snapshot ---
 
 bool SnapshotDirectory::Wants(const raft::Snapshot& snapshot) const {
   return std::find(wanted_.begin(), wanted_.end(), snapshot) != wanted_.end();
@@ -187,7 +192,8 @@ absl::StatusOr<raft::SnapshotPiece> SnapshotDirectory::Read(const raft::Snapshot
   return piece;
 }
 
-// Pieces are mostly read in order, so the check rarely reads anything a second time.
+// Reads a chunk, and verifies the whole file's checksum at the last chunk. Chunks are mostly read
+// in order, so this rarely reads anything twice.
 absl::Status SnapshotDirectory::ReadChecked(Installed* from, raft::SnapshotPiece* piece) {
   absl::Status read = from->file->ReadAt(piece->offset, piece->bytes.size(), piece->bytes.data());
   const bool is_last = piece->end() == from->snapshot.bytes;
@@ -204,7 +210,7 @@ absl::Status SnapshotDirectory::ReadChecked(Installed* from, raft::SnapshotPiece
   return Unlike("it is damaged");
 }
 
-// --- Being sent one -----------------------------------------------------------------------------
+// --- Receiving a snapshot ---
 
 absl::Status SnapshotDirectory::Receive(const raft::SnapshotPiece& piece) {
   if (piece.offset == 0) {
@@ -245,13 +251,13 @@ void SnapshotDirectory::AbandonReceived() {
   if (!receiving_) return;
   receiving_dropped_ = Dropped{receiving_->snapshot, absl::ResourceExhaustedError("abandoned")};
   receiving_.reset();
-  // As in Abandon, it does no harm if this fails.
+  // Ignore errors: the next transfer overwrites the file, and startup removes it.
   file_system_->Remove(PathOf(kReceivingName)).IgnoreError();
 }
 
-// If the received snapshot does not fit in memory beside the current state, the node will drop that
-// state to make room. So verify and sync the file first. If the file is damaged, the node then
-// still has its current state.
+// Returns whether the received snapshot fits in memory beside the current state. If not, the node
+// may drop that state to make room. So verify and sync the file first, while the node still has its
+// state.
 absl::StatusOr<bool> SnapshotDirectory::Fits(const raft::Snapshot& snapshot) {
   TM_ASSERT(receiving_ && receiving_->snapshot == snapshot);
   if (receiving_->loader->FitsInto(spare_memory_)) return true;
@@ -284,7 +290,7 @@ absl::StatusOr<std::shared_ptr<kv::StateMachine>> SnapshotDirectory::LoadReceive
   return loaded->machine;
 }
 
-// If a later snapshot has been taken in the meantime, that one stays.
+// Installs the received snapshot, or deletes it if the installed one is at least as new.
 absl::Status SnapshotDirectory::KeepReceived() {
   if (HasOneAsLate(receiving_->snapshot)) return file_system_->Remove(PathOf(kReceivingName));
   if (absl::Status synced = receiving_->draft.Sync(); !synced.ok()) return synced;

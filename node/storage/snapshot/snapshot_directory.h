@@ -30,10 +30,10 @@ class SnapshotDirectory final : public SnapshotStore {
   SnapshotDirectory(FileSystem* file_system, std::string directory)
       : file_system_(file_system), directory_(std::move(directory)) {}
 
-  // Opens the snapshot whose file has just got its final name, and removes those that it replaces.
-  // To be called at a start too, because the process may have been killed before it had done that.
+  // Opens a snapshot that has just been renamed to its final name, and removes the other snapshots.
+  // Also called at startup, in case the process was killed before removing them.
   absl::Status SettleOn(const raft::Snapshot& installed);
-  // The size of the installed snapshot, for other threads.
+  // The installed snapshot's size in bytes, which other threads may read.
   std::shared_ptr<const std::atomic<uint64_t>> installed_bytes() const { return installed_bytes_; }
 
   absl::Status Begin(const raft::Snapshot& snapshot) override;
@@ -59,14 +59,14 @@ class SnapshotDirectory final : public SnapshotStore {
   struct Installed {
     raft::Snapshot snapshot;
     std::unique_ptr<File> file;
-    RunningChecksum checksum;  // of the first `checked` bytes
+    RunningChecksum checksum;  // covers the file's first `checked` bytes
     uint64_t checked = 0;
     bool damaged = false;
   };
   struct Receiving {
     raft::Snapshot snapshot;
     SnapshotDraft draft;
-    std::unique_ptr<SnapshotLoader> loader;  // builds the state while the pieces arrive
+    std::unique_ptr<SnapshotLoader> loader;  // builds the state while the snapshot's chunks arrive
   };
   // A snapshot that was dropped while it was being received, and why. More of its pieces may still
   // arrive.
@@ -79,15 +79,16 @@ class SnapshotDirectory final : public SnapshotStore {
   bool HasOneAsLate(const raft::Snapshot& snapshot) const;
   absl::Status Adopt(const raft::Snapshot& installed);
   void CloseFormer();
-  // Gives up `former_` if a new snapshot of about this size could need its room.
+  // Closes the previous snapshot, to free its disk space, if a new snapshot of about `bytes` might
+  // need it.
   void MakeRoomFor(uint64_t bytes);
   bool Wants(const raft::Snapshot& snapshot) const;
   Installed* Find(const raft::Snapshot& snapshot);
   static absl::Status ReadChecked(Installed* from, raft::SnapshotPiece* piece);
   // Replaces the installed snapshot by the file `draft`, which must be complete and on disk.
   absl::Status PutInPlace(const char* draft, const raft::Snapshot& snapshot);
-  // Removes the file `draft`. If the disk is full, also gives up earlier snapshots, so that there
-  // is room to start again. Returns `why`, or the error of removing the file.
+  // Removes the incomplete file `draft` if `why` is a full disk or damage. On a full disk, also
+  // closes older snapshots to free space for a retry. Returns `why`, or the error from the removal.
   absl::Status Drop(const char* draft, const absl::Status& why);
 
   absl::StatusOr<SnapshotWriter*> Taking();
@@ -105,15 +106,17 @@ class SnapshotDirectory final : public SnapshotStore {
   std::optional<Installed> installed_;
   std::shared_ptr<std::atomic<uint64_t>> installed_bytes_ =
       std::make_shared<std::atomic<uint64_t>>();
-  // The previously installed snapshot, whose file has no name any more. It stays open so that a
-  // node that has received half of it need not start again, unless its room is needed.
+  // The previously installed snapshot, already unlinked. Unless its disk space is needed, it stays
+  // open, so that a transfer to another node need not restart.
   std::optional<Installed> former_;
-  // The snapshots that are being sent, and the open files of those that are older than `former_`.
+  // `wanted_` lists the snapshots that are being sent to other nodes. `kept_` keeps their files
+  // open once they are no longer in `installed_` or `former_`.
   std::vector<raft::Snapshot> wanted_;
   std::vector<Installed> kept_;
   std::optional<SnapshotWriter> taking_;
   absl::Status taking_dropped_;
-  std::atomic<uint64_t> loading_bytes_ = 0;  // must outlive the loader of `receiving_`
+  // Declared before `receiving_`, whose loader writes to it.
+  std::atomic<uint64_t> loading_bytes_ = 0;
   std::optional<Receiving> receiving_;
   std::optional<Dropped> receiving_dropped_;
   uint64_t spare_memory_ = UINT64_MAX;

@@ -5,10 +5,10 @@
 namespace tidemark::storage {
 namespace {
 
-// The log's fdatasync may have to wait for this many bytes. With fewer, the syncs of a slow disk
-// would take up most of a snapshot's time.
+// The snapshot file is synced after this many bytes, so that the log's fdatasync never waits behind
+// more. Syncing more often would make snapshots too slow on a slow disk.
 constexpr uint64_t kSyncEveryBytes = uint64_t{2} << 20;
-// The disk writes each part while the next part is encoded.
+// Writeback is started every this many bytes, so that disk writes overlap with encoding.
 constexpr uint64_t kPartBytes = uint64_t{256} << 10;
 
 uint64_t WholeParts(uint64_t bytes) { return bytes - bytes % kPartBytes; }

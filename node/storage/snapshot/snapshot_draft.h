@@ -1,5 +1,5 @@
-// A snapshot's file while it is being written, from its beginning to its end. It has one of the
-// names that a start removes.
+// A snapshot file that is being written sequentially. It has a temporary name, so that startup
+// removes it after a crash.
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_DRAFT_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_DRAFT_H_
 
@@ -15,10 +15,10 @@
 
 namespace tidemark::storage {
 
-// All errors are those of the file system.
+// All errors of this class come from the file system.
 class SnapshotDraft {
  public:
-  // Replaces an existing file.
+  // Creates the file at `path`, replacing any existing one.
   static absl::StatusOr<SnapshotDraft> Create(FileSystem* file_system, const std::string& path);
 
   absl::Status Append(std::string_view bytes);

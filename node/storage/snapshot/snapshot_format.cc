@@ -16,20 +16,20 @@ namespace {
 
 constexpr std::string_view kMagic = "TIDESNAP";
 
-// Offsets of the fields. All versions have these fields in the same place, so that a file of
+// Offsets of the header's fields. They are the same in all format versions, so that a file of
 // another version is recognized as such.
 constexpr size_t kVersionAt = 8;
 constexpr size_t kContentsBytesAt = 12;
 constexpr size_t kContentsAt = kSnapshotStartBytes;
 constexpr size_t kChecksumBytes = 8;
-// Enough for a configuration of several thousand members.
+// The size limit of the header's contents: enough for a configuration of several thousand members.
 constexpr size_t kMaxContentsBytes = size_t{16} << 20;
 
 constexpr size_t kFrameChecksumAt = 0;
 constexpr size_t kPayloadBytesAt = 8;
 constexpr size_t kStateBytesAt = 12;
 constexpr size_t kPayloadChecksumAt = 16;
-// Data that cannot be compressed grows slightly.
+// The size limit of a compressed block. Data that cannot be compressed grows slightly.
 constexpr size_t kMaxBlockPayloadBytes = kSnapshotBlockBytes + (kSnapshotBlockBytes >> 4);
 
 uint64_t Checksum(uint64_t position, std::string_view bytes) {
@@ -40,7 +40,7 @@ uint64_t FrameChecksum(uint64_t position, std::string_view frame) {
   return Checksum(position, frame.substr(kPayloadBytesAt, kBlockFrameBytes - kPayloadBytesAt));
 }
 
-// The configuration, as the last entry that the snapshot includes.
+// Wraps the snapshot's configuration in a log entry with the snapshot's last index and term.
 raft::EntryRef ToEntry(const raft::Snapshot& snapshot) {
   const raft::ConfigurationEntry configuration{snapshot.configuration, {}};
   return std::make_shared<raft::Entry>(raft::Entry{snapshot.last_included, configuration});

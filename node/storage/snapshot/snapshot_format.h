@@ -22,8 +22,9 @@ std::string EncodeSnapshotHeader(const raft::Snapshot& snapshot);
 // This many bytes from the beginning of the file are enough to know the length of the header.
 inline constexpr size_t kSnapshotStartBytes = 16;
 
-// Errors of both functions: DataLoss. DecodeSnapshotHeader also returns FailedPrecondition if the
-// header is intact but of another format. The messages do not name the file.
+// SnapshotHeaderBytes returns the header's length, and DecodeSnapshotHeader its contents. Both
+// return DataLoss for a damaged header. The latter returns FailedPrecondition for an unsupported
+// format or feature level. The messages do not name the file.
 absl::StatusOr<size_t> SnapshotHeaderBytes(std::string_view start);
 absl::StatusOr<raft::Snapshot> DecodeSnapshotHeader(std::string_view header);
 
@@ -35,15 +36,17 @@ inline constexpr size_t kBlockFrameBytes = 24;
 
 struct BlockFrame {
   uint32_t payload_bytes = 0;
-  uint32_t state_bytes = 0;  // after decompression; zero: the payload is the end
+  uint32_t state_bytes = 0;  // size after decompression; zero marks the end block
   uint64_t payload_checksum = 0;
 };
 
-// The frame for the block that begins at offset `position` of the file.
+// Encodes the header (frame) of the block at file offset `position`.
 std::string EncodeBlockFrame(uint64_t position, size_t state_bytes, std::string_view payload);
-// Decodes a frame of kBlockFrameBytes bytes; nullopt if there is no intact frame for `position`.
+// Decodes the header (frame) of the block at file offset `position` from kBlockFrameBytes bytes.
+// Returns nullopt if it is damaged.
 std::optional<BlockFrame> DecodeBlockFrame(uint64_t position, std::string_view bytes);
-// Whether `payload` is the intact payload of `frame`, which is at `position`.
+// Whether `payload` matches the size and checksum in `frame`, the header of the block at file
+// offset `position`.
 bool IsWhole(uint64_t position, const BlockFrame& frame, std::string_view payload);
 
 // --- The end: the payload of the last block ------------------------------------------------------
@@ -51,7 +54,8 @@ bool IsWhole(uint64_t position, const BlockFrame& frame, std::string_view payloa
 struct SnapshotEnd {
   uint64_t blocks = 0;
   uint64_t state_bytes = 0;
-  // Detects a block of an earlier snapshot that is still on the disk in the same place, intact.
+  // A checksum of the whole state. If the disk loses a write, a block of an earlier snapshot may
+  // remain in its place. That block's own checksum is valid, so only this one detects it.
   uint64_t state_checksum = 0;
   bool operator==(const SnapshotEnd&) const = default;
 };

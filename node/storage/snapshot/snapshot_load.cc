@@ -16,7 +16,8 @@
 namespace tidemark::storage {
 namespace {
 
-// More than a block takes in a file, or the header of any real cluster.
+// While a snapshot file is still growing, Advance leaves this many bytes at its end unread. That
+// exceeds any block or realistic header, so it never reads an incomplete one.
 constexpr uint64_t kAheadBytes = 2 * kSnapshotBlockBytes;
 
 }  // namespace
@@ -39,8 +40,8 @@ void SnapshotLoader::Advance(uint64_t size, uint64_t max_memory) {
   }
 }
 
-// Unlike Advance, this does not stop short of the end of the file. The last few kilobytes may
-// decompress to most of the state, so they matter for the answer.
+// Loads the whole file, unless `max_memory` is reached first. Even the last few kilobytes must be
+// loaded, because they may decompress to most of the state.
 bool SnapshotLoader::FitsInto(uint64_t max_memory) {
   while (!end_ && memory_ < max_memory) ReadBlock();
   return end_.has_value();

@@ -21,11 +21,11 @@
 
 namespace tidemark::storage {
 
-// Reads and unpacks a file in the calling thread, while other threads build the state from what was
-// read before. Errors are those of LoadSnapshot.
+// Reads and decompresses a snapshot file in the calling thread, while other threads build the state
+// from earlier blocks. Returns the same errors as LoadSnapshot.
 class SnapshotLoader {
  public:
-  // `gauge` shows other threads how much memory the loader holds.
+  // The loader publishes its memory use in `*gauge`, if given, for other threads to read.
   SnapshotLoader(FileSystem* file_system, std::string path, std::atomic<uint64_t>* gauge = nullptr);
   ~SnapshotLoader();
   SnapshotLoader(const SnapshotLoader&) = delete;
@@ -38,7 +38,8 @@ class SnapshotLoader {
   // Call this once the file is complete. Loads the rest of the file, but stops and returns false if
   // the loaded state grows to about `max_memory` bytes.
   bool FitsInto(uint64_t max_memory);
-  // Loads the rest. If Advance was called, then last with the whole size.
+  // Loads the rest of the file. REQUIRES: the last call of Advance, if any, passed the file's full
+  // size.
   absl::StatusOr<LoadedSnapshot> Finish(Sorting sorting);
 
  private:
@@ -46,7 +47,7 @@ class SnapshotLoader {
     uint64_t at = 0;
     std::string state;
   };
-  // Enough blocks to pay for some threads.
+  // A batch of decompressed blocks, large enough to be worth several threads.
   struct Batch {
     std::array<Block, 16> blocks;
     size_t size = 0;
@@ -61,30 +62,32 @@ class SnapshotLoader {
   const std::string path_;
   std::atomic<uint64_t>* const gauge_;  // may be null
   std::optional<SnapshotReader> reader_;
-  std::optional<absl::Status> end_;  // OK at the end of the file, or the error that came first
+  // Set when reading has ended: OK at the end of the file, or else the first error.
+  std::optional<absl::Status> end_;
   Batch read_;
   // The estimated peak memory use of the state built so far. Blocks that are still being processed
   // are not counted.
   uint64_t memory_ = 0;
 
-  // These belong to `building_` while it runs.
+  // Only the background task `building_` may use these members while it runs.
   Batch built_;
   kv::StateBuilder builder_;
   wire::StateReader parts_;
   absl::Status status_;
-  std::future<void> building_;  // last, so that it ends first
+  std::future<void> building_;  // declared last, so that the task is joined first
 };
 
-// Errors: DataLoss (the file is damaged, or its contents are no valid state; names file and
-// offset), FailedPrecondition (another format), and those of the file system.
+// Loads the snapshot file at `path`. Errors: DataLoss (the file is damaged or holds an invalid
+// state; names the file and offset), FailedPrecondition (another format), and those of the file
+// system.
 absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::string& path,
                                             Sorting sorting = Sorting::kNow);
 
-// Reads the head of the state, which the file begins with, and no more than that.
+// Reads only the StateHead at the beginning of a snapshot file.
 absl::StatusOr<kv::StateHead> ReadStateHead(FileSystem* file_system, const std::string& path);
 
-// Calls `take` with each part of the state, in order, without building the state. An error from
-// `take` ends this and is returned. A part is valid during its call only.
+// Calls `take` with each part of the snapshot's state, in order, without building the state. Stops
+// at the first error from `take`, and returns it. A part is valid only during its call.
 absl::StatusOr<raft::Snapshot> ReadSnapshotParts(
     FileSystem* file_system, const std::string& path,
     absl::FunctionRef<absl::Status(const kv::StatePart&)> take);

@@ -13,7 +13,8 @@ namespace {
 constexpr std::string_view kPrefix = "snapshot-";
 constexpr int kDigits = 16;
 
-// Accepts other spellings, too. ParseSnapshotName refuses them by comparing the name.
+// Parses hexadecimal `digits` without validation. The caller validates by formatting the result and
+// comparing.
 uint64_t ParseHex(std::string_view digits) {
   uint64_t number = 0;
   std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);

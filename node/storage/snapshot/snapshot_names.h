@@ -14,8 +14,8 @@
 
 namespace tidemark::storage {
 
-// A snapshot that is being taken, and one that is being received. Files with these names are
-// incomplete; a start removes them.
+// The temporary file names of a snapshot being created and of one being received. Startup removes
+// these files.
 inline constexpr char kTakingName[] = "snapshot.taking";
 inline constexpr char kReceivingName[] = "snapshot.receiving";
 

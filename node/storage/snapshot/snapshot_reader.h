@@ -1,4 +1,4 @@
-// Reads the bytes of a state from a snapshot's file. Everything is checked before it is returned.
+// Reads the serialized state from a snapshot file. All bytes are verified before they are returned.
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_READER_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_READER_H_
 
@@ -25,7 +25,8 @@ class SnapshotReader {
  public:
   using HeaderDecoder = absl::StatusOr<raft::Snapshot> (*)(std::string_view header);
 
-  // Opens the file and reads its header. Formats differ in that, but not in the blocks after it.
+  // Opens the file and reads its header with `decode`. File formats differ in the header, but not
+  // in the block layout.
   static absl::StatusOr<SnapshotReader> Open(FileSystem* file_system, const std::string& path,
                                              HeaderDecoder decode = DecodeSnapshotHeader);
 
@@ -33,19 +34,21 @@ class SnapshotReader {
   // there are no more and the file ends where it should.
   absl::StatusOr<std::optional<std::string_view>> Next();
 
-  // The file has grown to `size` bytes.
+  // Tells the reader that the file has grown to `size` bytes.
   void Grow(uint64_t size) { size_ = size; }
   uint64_t unread() const { return size_ - next_; }
 
   // The offset of the block that Next returned last.
   uint64_t block_at() const { return block_at_; }
-  // Moves the bytes that Next returned last into `state`, whose memory is used for the next ones.
+  // Swaps the bytes that Next returned last into `state`, and reuses its old buffer for the next
+  // block.
   void TakeState(std::string* state) { state_.swap(*state); }
 
-  // From the header. Size and checksum are zero until the end has been reached.
+  // The snapshot's metadata from the file header. Size and checksum are zero until the whole file
+  // has been read.
   const raft::Snapshot& snapshot() const { return snapshot_; }
 
-  // DataLoss that names the file and the block that Next returned last.
+  // Returns a DataLoss error that names the file and the offset of the current block.
   absl::Status Damaged(std::string_view what) const {
     return DamageAt(file_->path(), block_at_, what);
   }
@@ -66,8 +69,8 @@ class SnapshotReader {
 
   std::unique_ptr<File> file_;
   uint64_t size_;
-  uint64_t block_at_ = 0;  // offset of the current block
-  uint64_t next_ = 0;      // how much of the file has been read
+  uint64_t block_at_ = 0;
+  uint64_t next_ = 0;  // how much of the file has been read
   RunningChecksum checksum_;
   raft::Snapshot snapshot_;
   std::unique_ptr<ZSTD_DCtx, Free> context_;

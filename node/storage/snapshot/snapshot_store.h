@@ -1,6 +1,6 @@
-// The snapshots of a node on disk: the installed one, the one being taken and the one being
-// received. The installed one is what the node would start from, whether it has taken that itself
-// or was sent it. README.md describes the format.
+// A node's snapshots on disk: the installed one, the one being created and the one being received.
+// The node restarts from the installed one, whether it created or received it. README.md describes
+// the format.
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_STORE_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_STORE_H_
 
@@ -25,51 +25,51 @@ class SnapshotStore {
  public:
   virtual ~SnapshotStore() = default;
 
-  // --- Taking one -------------------------------------------------------------------------------
+  // --- Creating a snapshot ---
   // Begins to write `snapshot`, whose size and checksum are not known yet. Drops an unfinished one.
   virtual absl::Status Begin(const raft::Snapshot& snapshot) = 0;
   // Adds the next bytes of the state, as encoded by wire::AppendStatePart. They are written
   // compressed.
   virtual absl::Status Add(std::string_view state) = 0;
-  // Installs the snapshot: after a crash either it or the previous one is there, complete. Returns
-  // it with its size and checksum. If a later snapshot has been installed in the meantime, that one
-  // stays and is returned.
+  // Installs the new snapshot atomically: after a crash, either it or the previous one is there,
+  // complete. Returns it with its size and checksum. If a later snapshot has been installed in the
+  // meantime, that one stays and is returned.
   virtual absl::StatusOr<raft::Snapshot> Finish() = 0;
   // Drops the unfinished snapshot, if there is one.
   virtual void Abandon() = 0;
 
-  // --- Sending one ------------------------------------------------------------------------------
-  // Returns a part of the file; fewer bytes than requested at its end. NotFound: the snapshot is no
-  // longer here. DataLoss: its file is damaged, which shows at the last piece. Finish replaces such
-  // a file even by a snapshot of the same index.
+  // --- Sending a snapshot ---
+  // Returns a chunk of the snapshot's file; the last one may be short. Errors: NotFound (the
+  // snapshot is gone), DataLoss (the file is damaged, detected at the last chunk). After DataLoss,
+  // Finish replaces the file even if the new snapshot has the same index.
   virtual absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& read) = 0;
-  // Those of `snapshots` that can be read now stay readable until the next call, even if others are
-  // installed. Only a full disk or a restart ends this.
+  // Keeps `snapshots` readable until the next call, even when newer ones are installed. This has no
+  // effect on a snapshot that is already gone. Low disk space or a restart can still drop them.
   virtual void Keep(std::vector<raft::Snapshot> snapshots) = 0;
-  // Returns a part of the log that continues a snapshot, as an EntryReader does. No error of
-  // this is final.
+  // Reads committed log entries from the disk, starting at index `first`; see EntryReader. Errors
+  // here are not fatal.
   virtual absl::StatusOr<raft::SentEntries> ReadEntries(Index first) = 0;
 
-  // --- Being sent one ---------------------------------------------------------------------------
-  // Writes a piece of a snapshot that another node sends. A piece at offset zero starts a new
-  // snapshot and drops an unfinished one. The pieces of a snapshot must come in order and without
-  // gaps (asserted).
+  // --- Receiving a snapshot ---
+  // Writes a chunk of a snapshot that another node sends. A chunk at offset zero starts a new
+  // snapshot and drops an unfinished one. Chunks must come in order and without gaps (asserted).
   virtual absl::Status Receive(const raft::SnapshotPiece& piece) = 0;
   // Limits the memory used to load a snapshot while it is still being received, that is, before
   // Install. There is no limit by default.
   virtual void SetSpareMemory(uint64_t bytes) = 0;
-  // The memory that this load takes now. Any thread may call this.
+  // Returns the memory used so far to load the snapshot being received. Any thread may call this.
   virtual uint64_t loading_bytes() const { return 0; }
   // Call this after receiving the snapshot's last piece. Returns whether the loaded snapshot fits
   // within the limit set by SetSpareMemory. If it does not fit, the file is also checked against
   // the sender's checksum and synced. Returns the same errors as Install.
   virtual absl::StatusOr<bool> Fits(const raft::Snapshot& snapshot) = 0;
-  // Call this after the last piece. Verifies the snapshot, installs it like Finish, and returns its
-  // state. DataLoss: its contents are not what the sender announced; it has been removed.
+  // Call this after the last chunk. Verifies the received snapshot, installs it like Finish, and
+  // returns its state. Returns DataLoss, and removes the file, if the contents are not what the
+  // sender announced.
   virtual absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(
       const raft::Snapshot& snapshot) = 0;
-  // Drops the unfinished snapshot and its state, if there is one. Its further pieces are refused
-  // with ResourceExhausted, so that a sender starts again.
+  // Drops the partly received snapshot and its loaded state, if any. Its remaining chunks get
+  // ResourceExhausted, so that the sender starts over.
   virtual void AbandonReceived() = 0;
 };
 

@@ -11,7 +11,7 @@ namespace tidemark::storage {
 
 EncodedSlice Encode(const server::StateSlice& slice) {
   EncodedSlice encoded{slice.snapshot, slice.first, slice.last, slice.abandoned, ""};
-  // A string that grows would copy a large value again.
+  // Reserve the whole size first, because growing the string would copy large values again.
   constexpr size_t kAroundAKey = 40;
   size_t bytes = 0;
   for (const kv::StatePart& part : slice.parts) {
@@ -95,9 +95,8 @@ absl::Status SnapshotWork::Install(const raft::Snapshot& snapshot,
   return absl::OkStatus();
 }
 
-// Loads or deletes the received snapshot, as the node has decided. A node that asks for the load
-// has already dropped its keys and is waiting for the result. So the node must also be told if the
-// load fails because the disk is full.
+// Loads or deletes the received snapshot, as `decision` says. A result is reported even if the load
+// fails on a full disk, because the node has already dropped its keys and is waiting.
 absl::Status SnapshotWork::DoOne(const server::LoadDecision& decision,
                                  std::vector<server::Input>* news) {
   const bool is_stored = stored_ == decision.snapshot;

@@ -1,5 +1,5 @@
-// Carries out a node's requests that concern snapshots (server::Output) on a SnapshotStore, and
-// produces the answers for the node (server::Input). All hosts of a node use this.
+// Executes a node's snapshot requests (server::Output) on a SnapshotStore, and produces the results
+// (server::Input). Every program that runs a node uses this.
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_WORK_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_WORK_H_
 
@@ -16,8 +16,8 @@
 
 namespace tidemark::storage {
 
-// A StateSlice whose parts are encoded, because the state that the parts refer to may be gone when
-// the slice is written.
+// A serialized StateSlice, that is, one batch of a snapshot. It owns its bytes, because the state
+// may change before the batch is written.
 struct EncodedSlice {
   raft::Snapshot snapshot;
   bool first = false;
@@ -27,20 +27,20 @@ struct EncodedSlice {
 };
 EncodedSlice Encode(const server::StateSlice& slice);
 
-// The snapshots that are being sent now.
+// A task that names the snapshots being sent to other nodes, so that they stay readable.
 struct KeptSnapshots {
   std::vector<raft::Snapshot> snapshots;
 };
 
-// A state that is freed with its task.
+// A task that only destroys an old state machine.
 struct ReplacedState {
   std::shared_ptr<kv::StateMachine> state;
 };
 
-// The rest of the snapshot that is being received is not expected any more.
+// A task that discards the partly received snapshot, because the rest is no longer expected.
 struct AbandonedTransfer {};
 
-// See SnapshotStore::SetSpareMemory.
+// A task that limits the memory for loading a snapshot while it is being received.
 struct SpareMemory {
   uint64_t bytes = 0;
 };
@@ -49,12 +49,12 @@ using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::Snaps
                                   raft::LogRead, KeptSnapshots, ReplacedState, AbandonedTransfer,
                                   SpareMemory, server::LoadDecision>;
 
-// Carries out tasks in the given order. Appends the following inputs for the node to `news`:
-// - For the last slice: SnapshotTaken, which has no snapshot if there was no room for one of the
-//   slices. SliceAccepted is left to the caller, who knows how many slices are waiting.
-// - For each piece: PieceWritten, and after the last piece also SnapshotReceived. If there was no
-//   room for a piece, that piece and all later ones are refused, each by its own PieceWritten,
-//   until the snapshot starts again. If there was no room to install the snapshot, a second
+// Executes snapshot tasks in the given order, and appends their results to `news`:
+// - For the last batch (slice) of the node's own snapshot: SnapshotTaken, which has no snapshot if
+//   the disk was full. The caller sends SliceAccepted, because it knows how many batches wait.
+// - For each received chunk (piece): PieceWritten, and after the last one also SnapshotReceived. If
+//   the disk was full, that chunk and all later ones are refused, each by its own PieceWritten,
+//   until the snapshot starts again. If the disk was too full to install the snapshot, a second
 //   PieceWritten says so. If the snapshot's state does not fit into the spare memory,
 //   SnapshotStored is appended instead of SnapshotReceived.
 // - For a LoadDecision with `load` set: SnapshotReceived.
@@ -65,8 +65,7 @@ class SnapshotWork {
   // `store` must outlive this object.
   explicit SnapshotWork(SnapshotStore* store) : store_(store) {}
 
-  // Returns an error only for errors of the file system other than a full disk. Such an error is
-  // final.
+  // Executes `task`. Returns only fatal file system errors; a full disk is not one of them.
   absl::Status Do(const SnapshotTask& task, std::vector<server::Input>* news);
 
  private:
@@ -87,9 +86,9 @@ class SnapshotWork {
   void RefusePieces(const raft::Snapshot& snapshot, std::vector<server::Input>* news);
 
   SnapshotStore* store_;
-  bool no_room_ = false;                   // for the snapshot that is being taken
-  std::optional<raft::Snapshot> taken_;    // set by its last slice
-  std::optional<raft::Snapshot> refused_;  // there was no room for its pieces
+  bool no_room_ = false;                   // the disk filled up during the current snapshot
+  std::optional<raft::Snapshot> taken_;    // the finished snapshot, until it is reported
+  std::optional<raft::Snapshot> refused_;  // an incoming snapshot for which the disk was full
   // A snapshot that has been received completely. The node has not yet decided whether to load it.
   std::optional<raft::Snapshot> stored_;
 };

@@ -10,10 +10,11 @@
 namespace tidemark::storage {
 namespace {
 
-// README.md compares the levels.
+// The zstd level. README.md compares it with others.
 constexpr int kCompressionLevel = 1;
-// Text that is random, such as base64, keeps three quarters of its size. After a block that keeps
-// more than this, the next ones get zstd's lowest level, which hardly does more than copy them.
+// If a block compresses to more than this percentage of its size, compression is not worth its
+// time, and the next blocks use zstd's fastest level. Random base64 text, for example, only shrinks
+// to 75%.
 constexpr size_t kWorthPercent = 70;
 constexpr int kBlocksBetweenTries = 15;
 
@@ -65,7 +66,8 @@ absl::Status SnapshotWriter::WriteBlock(std::string_view block) {
   return WritePacked(block.size(), packed);
 }
 
-// The payload is in packed_, after the room for its frame.
+// Fills in the block header at the start of packed_, and writes it with the payload that follows it
+// there.
 absl::Status SnapshotWriter::WritePacked(size_t state_bytes, size_t payload_bytes) {
   const std::string_view whole(packed_.data(), kBlockFrameBytes + payload_bytes);
   EncodeBlockFrame(draft_.bytes(), state_bytes, whole.substr(kBlockFrameBytes))

@@ -17,15 +17,14 @@
 
 namespace tidemark::storage {
 
-// Errors are those of the file system; the writer must not be used after one. Equal states give
-// equal files, however the calls of Add divide them.
+// Returns only file system errors, and must not be used after one. Equal states give equal files,
+// however their bytes are split among the calls of Add.
 class SnapshotWriter {
  public:
   // Creates the file, or replaces it, and writes the header for `snapshot`.
   static absl::StatusOr<SnapshotWriter> Create(FileSystem* file_system, const std::string& path,
                                                const raft::Snapshot& snapshot);
 
-  // Adds the next bytes of the state.
   absl::Status Add(std::string_view state);
   // Completes the file and syncs it. Returns the snapshot with its size and checksum.
   absl::StatusOr<raft::Snapshot> Finish();
@@ -45,8 +44,8 @@ class SnapshotWriter {
   raft::Snapshot snapshot_;
   std::unique_ptr<ZSTD_CCtx, Free> context_;
   std::string block_;        // the part of the state that is not written yet
-  std::string packed_;       // buffer for a frame and its payload
-  int unpacked_blocks_ = 0;  // this many of the next blocks are not worth compressing
+  std::string packed_;       // buffer for a block's header and compressed payload
+  int unpacked_blocks_ = 0;  // how many more blocks get minimal compression
   SnapshotEnd end_;
   RunningChecksum state_checksum_;
 };

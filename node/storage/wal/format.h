@@ -12,28 +12,31 @@
 
 namespace tidemark::storage {
 
-// Of identity, log and snapshots. A change to any of them gets the next number.
+// The format version of the identity file, log and snapshots. Increment it when any of them
+// changes.
 inline constexpr uint32_t kFormatVersion = 9;
-// The oldest that is read as it is. A file that needs nothing newer is written with this number,
-// because an older release may have to read it until the cluster's level rises.
+// The oldest format version that can be read without conversion. Files are written in this version
+// unless they need a newer feature, so that an older release can still read them.
 inline constexpr uint32_t kOldestFormat = 8;
 
 constexpr bool ReadsFormat(uint32_t version) {
   return version >= kOldestFormat && version <= kFormatVersion;
 }
 
-// The format of a snapshot with this configuration.
+// Returns the format version in which a snapshot with this configuration is written.
 inline uint32_t FormatOf(const raft::Configuration& configuration) {
   return configuration.level <= raft::kFirstLevel ? kOldestFormat : kFormatVersion;
 }
 
-// The format that `node upgrade` converts (node/upgrade). It writes a node's new directory under
-// its name with the first suffix, and then gives the old one the second.
+// The old format version that `node upgrade` can convert (node/upgrade). It writes the new
+// directory under a name ending in kUpgradingSuffix, and then appends kUpgradedSuffix to the old
+// directory's name.
 inline constexpr uint32_t kUpgradableFormat = 2;
 inline constexpr std::string_view kUpgradingSuffix = ".upgrading";
 inline constexpr std::string_view kUpgradedSuffix = ".format2";
 
-// FailedPrecondition for a file of format `version`. The message does not name the file.
+// Returns the FailedPrecondition error for a file of the unsupported format `version`. The message
+// does not name the file.
 inline absl::Status OtherFormat(uint32_t version) {
   return absl::FailedPreconditionError(Concat(
       "it has format ", version, ", and this program reads format ", kFormatVersion, ". ",
@@ -43,8 +46,8 @@ inline absl::Status OtherFormat(uint32_t version) {
           : "Start the program that wrote it"));
 }
 
-// FailedPrecondition if this program does not know the level of the cluster that `configuration` is
-// of: there may be entries that it cannot apply (docs/internals/consensus.md, levels).
+// Returns FailedPrecondition if the cluster's feature level is too new for this release, which
+// might not be able to apply its entries (docs/internals/consensus.md, levels).
 inline absl::Status CheckLevel(const raft::Configuration& configuration) {
   if (configuration.level <= raft::kNewestLevel) return absl::OkStatus();
   return absl::FailedPreconditionError(

@@ -15,39 +15,41 @@ namespace tidemark::storage {
 // of these at once.
 inline constexpr size_t kSectorBytes = 512;
 inline constexpr size_t kFrameBytes = 24;
-// Follows the payload. It is not zero, so a record has a non-zero byte in its last sector.
+// The byte after each payload. It is not zero, so a record's last sector is never all zeros.
 inline constexpr char kEndMark = '\x96';
-// The bytes that a record takes in addition to its payload, without the gap before it.
+// The bytes that a record takes in addition to its payload, excluding any padding before it.
 inline constexpr size_t kRecordOverhead = kFrameBytes + 1;
-// The largest payload. The gateway accepts no lines that could lead to larger ones.
+// The maximum size of a record's payload. Client requests that could exceed it are rejected on
+// arrival.
 inline constexpr size_t kMaxPayloadBytes = size_t{256} << 20;
 
-// Where the next record begins if the last one ended at `end`. That is `end`, unless the frame
-// would cross the boundary of a sector: each frame is in one sector, so it is on disk completely or
-// not at all.
+// Returns where the next record begins if the last one ended at `end`. Skips to the next sector if
+// the record's header would cross a sector boundary, so that each header is written atomically.
 constexpr uint64_t PlaceForFrame(uint64_t end) {
   const uint64_t left = kSectorBytes - end % kSectorBytes;
   return left < kFrameBytes ? end + left : end;
 }
 
-// `synced` and `position` count bytes over all segments of the log.
+// The header of a log record. Log positions, such as `synced`, are byte offsets over all segments.
 struct Frame {
   uint32_t payload_bytes = 0;
-  uint64_t synced = 0;  // the log's end at the last sync before this record was written
+  uint64_t synced = 0;  // the log's synced length when this record was written
   uint64_t payload_checksum = 0;
 
   uint64_t RecordBytes() const { return kRecordOverhead + payload_bytes; }
 };
 
-// Completes the record whose payload goes from at + kFrameBytes to the end of the buffer: fills in
-// the frame before it and appends the end mark. The frame will be written at `position`. REQUIRES:
-// the payload has at most kMaxPayloadBytes.
+// Completes the log record whose payload runs from at + kFrameBytes to the end of `buffer`: fills
+// in the header (frame) at `at`, and appends the end mark. The record will be written at log offset
+// `position`. REQUIRES: the payload has at most kMaxPayloadBytes.
 void SealRecord(uint64_t position, uint64_t synced, size_t at, std::string* buffer);
 
-// The frame at the beginning of `bytes`, or nullopt if there is no intact frame for `position`.
+// Decodes the record header (frame) at the start of `bytes`. Returns nullopt unless it is intact
+// and was written at log offset `position`.
 std::optional<Frame> DecodeFrame(uint64_t position, std::string_view bytes);
 
-// Whether `record`, which has frame.RecordBytes() bytes, is intact at `position`.
+// Whether `record`, read at log offset `position`, matches the size and checksum in its header
+// `frame`.
 bool IsWhole(uint64_t position, const Frame& frame, std::string_view record);
 
 inline std::string_view PayloadOf(std::string_view record) {

@@ -13,8 +13,9 @@
 
 namespace tidemark::storage {
 
-// The entry in `record`, or nullptr if `record` is not an entry. Records that are not entries are
-// repeated at the beginning of each new segment.
+// Returns the Raft entry in `record`, or nullptr for other kinds of record. Only entries can
+// prevent the removal of a segment, because each new segment repeats the other kinds, such as term
+// and vote.
 inline const raft::EntryRef* EntryIn(const server::Record& record) {
   using Entry = const raft::EntryRef*;
   return std::visit(Overloaded{
@@ -31,9 +32,9 @@ inline const raft::EntryRef* EntryIn(const server::Record& record) {
                     record);
 }
 
-// Notes that `record` was appended to the last of `segments`. `highest` is the index of the last
-// entry in a segment that may still be needed. A log base empties the log, so no earlier entry is
-// needed after it.
+// Updates each segment's `highest` (its highest entry index that may still be needed) after
+// `record` was appended to the last segment. A LogBase record empties the log, so it resets them
+// all.
 template <typename Segments>
 void NoteHighest(const server::Record& record, Segments* segments) {
   TM_ASSERT(!segments->empty());

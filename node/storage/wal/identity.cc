@@ -21,7 +21,7 @@ constexpr size_t kIdentityIncarnationAt = 16;
 constexpr size_t kIdentityClusterAt = 24;
 constexpr size_t kNamesAt = 28;
 constexpr size_t kChecksumBytes = 8;
-// Much larger than any real identity. A larger file is not read.
+// The size limit for an identity file, far above any real one. A larger file is not read.
 constexpr uint64_t kMaxIdentityBytes = uint64_t{64} << 20;
 
 uint64_t Checksum(std::string_view bytes) { return XXH3_64bits(bytes.data(), bytes.size()); }
@@ -31,7 +31,7 @@ void AppendName(std::string_view name, std::string* out) {
   out->append(name);
 }
 
-// Removes a name from the beginning of `bytes`. Returns false if there is none.
+// Consumes a length-prefixed name from the front of `bytes`. Returns false if it is truncated.
 bool TakeName(std::string_view* bytes, std::string* name) {
   if (bytes->size() < sizeof(uint32_t)) return false;
   const auto size = GetInteger<uint32_t>(*bytes, 0);

@@ -20,8 +20,8 @@ inline constexpr size_t kMaxNodeIdBytes = 4096;
 struct Identity {
   Member owner;
   std::vector<NodeId> node_ids;  // sorted: the cluster's nodes at this node's first start
-  // The cluster that the log belongs to. It may still be the one that a forced new cluster has
-  // replaced. Zero: not known yet.
+  // The id of the log's cluster, or zero if not known yet. Just after --force-new-cluster, it may
+  // still be the old cluster's id.
   ClusterId cluster;
   bool operator==(const Identity&) const = default;
 };
@@ -30,7 +30,7 @@ struct Identity {
 // [A-Za-z0-9_-] become %XX. The end of a long name is replaced by a hash.
 std::string DirectoryName(const NodeId& node_id);
 
-// The name of an identity that is not complete yet.
+// The temporary name of the identity file while it is being written.
 inline constexpr std::string_view kIdentityDraftName = "identity.new";
 
 std::string IdentityPath(const std::string& node_dir);

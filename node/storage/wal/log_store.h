@@ -13,7 +13,7 @@
 
 namespace tidemark::storage {
 
-// room() of a store that needs no disk.
+// The free space that room() reports for a store that needs no disk.
 inline constexpr uint64_t kUnlimitedRoom = ~uint64_t{0};
 
 // Makes records durable in the order in which they are appended. Not thread-safe.
@@ -30,30 +30,32 @@ class LogStore {
   // to write. A full disk causes no error as long as the appended entries fit into room().
   virtual absl::Status Sync() = 0;
 
-  // Notes that the log is committed up to `index`. Everything up to there must have been appended.
-  // This is a hint for the next start. It is written after the records of the next batch.
+  // Notes that the log is committed up to `index`, which must already have been appended. This
+  // commit hint is written after the next batch, for use at the next startup.
   virtual void NoteCommitted(Index index) = 0;
-  // Writes the latest hint, if it is new, without syncing it. It survives the end of the process;
-  // it survives a power failure once something else has been synced. Errors are those of Sync.
+  // Writes the latest commit index, if it is new, without syncing. It survives a process crash, and
+  // after the next sync also a power failure. Returns the same errors as Sync.
   virtual absl::Status WriteHint() = 0;
 
-  // How many bytes of further entries (raft::RoomFor each) are certain to fit, whatever else fills
-  // the disk. There is always additional room for terms and votes.
+  // Returns how many bytes of further entries (as measured by raft::RoomFor) are certain to fit,
+  // whatever else fills the disk. Additional space is reserved for terms and votes.
   virtual uint64_t room() const = 0;
   // Whether the disk was full at the last MakeRoom.
   virtual bool full() const { return false; }
-  // Whether the log takes more than a quarter of what is free on the disk beyond the room for
-  // the next snapshot. While there is plenty, this is checked only when the segments change.
+  // Whether disk space is low: the log is larger than a quarter of the space that would be free
+  // after the next snapshot. A false result may be outdated until the number of segments changes.
   virtual bool scarce() const { return false; }
-  // Prepares more room, one part at a time. Returns true if there is more to prepare: call it again
-  // soon, for example after the next Sync. A full disk is no error: room() stays the same, and the
-  // next call tries again.
+  // Does one step of preallocating disk space for the log. Returns true if more steps remain: call
+  // it again soon, for example after the next Sync. A full disk is not an error: room() stays the
+  // same, and the next call retries.
   virtual absl::StatusOr<bool> MakeRoom() = 0;
-  // Whether the next MakeRoom can wait for a moment, because the preparation is ahead of the log.
+  // Whether the next MakeRoom may be delayed briefly, because preallocation is well ahead of the
+  // log.
   virtual bool may_pause() const { return false; }
 
-  // No entry below `first` is needed any more, because a snapshot that is on disk replaces them.
-  // Segments without other entries are removed or reused; of very many, MakeRoom removes the rest.
+  // Discards the entries below `first`, which a durable snapshot must cover. Segments that hold
+  // only such entries are removed or reused. If there are many, later calls of MakeRoom remove the
+  // rest.
   virtual absl::Status DropBelow(Index first) = 0;
 };
 

@@ -11,7 +11,8 @@ namespace tidemark::storage {
 namespace {
 
 constexpr uint64_t kPartBytes = uint64_t{64} << 10;
-// Each request to the disk costs CPU time, but a sync of the log may have to wait for one.
+// Writeback is started every this many bytes. Smaller requests cost more CPU time, and larger ones
+// can delay the log's syncs.
 constexpr uint64_t kStartEveryBytes = 4 * kPartBytes;
 constexpr uint64_t kSyncEveryBytes = uint64_t{16} << 20;
 
@@ -74,8 +75,7 @@ absl::Status PreparedFile::PrepareAll(Fill fill) {
   return absl::OkStatus();
 }
 
-// If the disk turns out to be full only at the sync, nothing since the last sync is certain to be
-// on disk.
+// If the sync fails, for example on a full disk, the zeros since the last sync count as unwritten.
 absl::Status PreparedFile::Sync() {
   absl::Status synced = file_->SyncData();
   if (synced.ok()) {

@@ -1,5 +1,5 @@
-// A file that is being filled with zeros and will become a segment. Writing to it later needs no
-// further disk space and does not change the file's length.
+// A file that is being filled with zeros and will become a log segment. Writing to it later needs
+// no further disk space and does not change the file's length.
 #ifndef TIDEMARK_NODE_STORAGE_WAL_PREPARED_FILE_H_
 #define TIDEMARK_NODE_STORAGE_WAL_PREPARED_FILE_H_
 
@@ -16,27 +16,27 @@ namespace tidemark::storage {
 
 class PreparedFile {
  public:
-  // Opens the file, or creates it. What it already contains is overwritten, even zeros, because
-  // they may not have disk space allocated yet. `size` is the size that it will have when complete.
+  // Opens or creates the file, which will have `size` bytes when complete. Existing contents are
+  // overwritten, even zeros, because they may not have disk space allocated yet.
   static absl::StatusOr<PreparedFile> Open(FileSystem* file_system, const std::string& path,
                                            uint64_t size);
 
   const std::string& path() const { return file_->path(); }
-  // How many zeros at the beginning of the file are on disk.
+  // How many zero bytes at the start of the file have been synced.
   uint64_t ready() const { return ready_; }
-  // The same, including the zeros that are not synced yet.
+  // How many zeros have been written, including those not yet synced.
   uint64_t written() const { return written_; }
   bool complete() const { return ready_ == size_; }
-  // Whether the remaining zeros have their disk space already.
+  // Whether disk space for the whole file is already reserved.
   bool preallocated() const { return preallocated_; }
 
-  // Zeros that are only allocated cost next to nothing, but then each sync of what replaces them
-  // has to write the file's metadata too.
+  // How to fill the file with zeros. Allocating (fallocate) is much cheaper than writing, but then
+  // each later sync must write the file's metadata too.
   enum class Fill { kWrite, kAllocateIfPossible };
 
-  // Prepares the next part. After ResourceExhausted this may be called again later.
+  // Fills the next part of the file with zeros. May be retried after ResourceExhausted.
   absl::Status Prepare(Fill fill = Fill::kWrite);
-  // Prepares everything. Returns ResourceExhausted if the disk is full.
+  // Fills the rest of the file with zeros. Returns ResourceExhausted if the disk is full.
   absl::Status PrepareAll(Fill fill = Fill::kWrite);
 
   std::unique_ptr<File> Take() && { return std::move(file_); }
@@ -52,7 +52,9 @@ class PreparedFile {
   uint64_t size_;
   uint64_t written_ = 0;
   uint64_t ready_ = 0;
-  bool is_empty_ = false;  // only an empty file is allocated: fallocate keeps old contents
+  // Whether the file is still empty. fallocate does not erase old contents, so it can zero-fill
+  // only an empty file.
+  bool is_empty_ = false;
   bool preallocated_ = false;
 };
 

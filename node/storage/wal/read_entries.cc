@@ -24,8 +24,8 @@ constexpr uint64_t kMaxPortionBytes = uint64_t{4} << 20;
 constexpr uint64_t kBytesPerRead = uint64_t{256} << 10;
 constexpr size_t kMaxBookmarks = 32;
 
-// Collects the entries from `first` on. A later record may replace an entry until a commit hint
-// covers it, so only the entries before a hint count.
+// Collects the log entries from index `first` on. Returns only those that a CommitHint record shows
+// to be committed, because a later record may replace the others.
 class Portion {
  public:
   explicit Portion(Index first) : first_(first) {}
@@ -44,7 +44,8 @@ class Portion {
                },
                record);
   }
-  // The entries so far are enough, but their hint may still have to come.
+  // Stops collecting further entries, unless none has been collected yet. Later records are still
+  // read, because a CommitHint among them may show that the collected entries are committed.
   void Close() {
     if (!entries_.empty()) wanted_ = std::min(wanted_, entries_.size());
   }
@@ -61,7 +62,7 @@ class Portion {
   }
   void Commit(Index index) {
     committed_ = std::max(committed_, CountBefore(index.Next()));
-    if (entries_.empty() && index >= first_) wanted_ = 0;  // they cannot come any more
+    if (entries_.empty() && index >= first_) wanted_ = 0;  // `first` is committed but was not found
   }
   void AddEntry(const raft::EntryRef& entry, uint64_t segment, uint64_t end) {
     entries_.resize(std::max(committed_, CountBefore(entry->at.index)));
@@ -76,13 +77,14 @@ class Portion {
   const Index first_;
   raft::SentEntries entries_;
   std::vector<EntryReader::Bookmark> ends_;
-  size_t committed_ = 0;  // how many of them
+  size_t committed_ = 0;  // how many of entries_ are committed
   size_t wanted_ = SIZE_MAX;
   uint64_t bytes_ = 0;
 };
 
 struct OpenSegment {
-  // The result is valid until the next call, whose `at` must not be lower.
+  // Returns `bytes` bytes at offset `at`, valid until the next call. `at` must not decrease between
+  // calls.
   absl::StatusOr<std::string_view> View(uint64_t at, uint64_t bytes) {
     if (at + bytes > header.size) return DamageAt(file->path(), at, "a record is too long");
     if (at + bytes > buffer_at + buffer.size()) {
@@ -112,7 +114,7 @@ absl::StatusOr<OpenSegment> OpenNumbered(FileSystem* file_system, const std::str
   return OpenSegment{*std::move(file), *header};
 }
 
-// Adds the records from `*offset` on, and leaves it at the end of the last one.
+// Adds the segment's records from `*offset` on to `portion`, and advances `*offset` past them.
 absl::Status AddRecords(OpenSegment* segment, uint64_t* offset, Portion* portion) {
   const SegmentHeader& header = segment->header;
   while (!portion->complete()) {
@@ -145,7 +147,7 @@ absl::Status FillPortion(FileSystem* file_system, const std::string& node_dir,
     if (!added.ok() || portion->complete()) return added;
     auto next = OpenNumbered(file_system, node_dir, segment->header.number + 1);
     if (absl::IsNotFound(next.status())) {
-      // The trailer tells the end of the log from a lost segment.
+      // A missing next segment is the normal end of the log if this segment's trailer is all zeros.
       const auto trailer = segment->View(segment->header.TrailerAt(), kSegmentTrailerBytes);
       if (trailer.ok() && IsZero(*trailer)) return absl::OkStatus();
     }
@@ -163,8 +165,8 @@ absl::StatusOr<EntryReader::Bookmark> EntryReader::Seek(Index first) const {
   const absl::StatusOr<std::vector<uint64_t>> numbers = ListSegments(file_system_, node_dir_);
   if (!numbers.ok()) return numbers.status();
   if (numbers->empty()) return absl::NotFoundError(node_dir_ + " has no segments");
-  // Any segment that began before `first` is a correct start, and the last one is the nearest. One
-  // that cannot be opened is probably an old one that has just been dropped.
+  // Binary search for the last segment that began before entry `first`. If a segment cannot be
+  // opened, search after it, since it is probably an old one that was just removed.
   size_t at = 0;
   for (size_t beyond = numbers->size(); at + 1 < beyond;) {
     const size_t middle = (at + beyond) / 2;
@@ -181,7 +183,8 @@ absl::StatusOr<raft::SentEntries> EntryReader::Read(Index first) {
   if (!from.ok()) return from.status();
   Portion portion(first);
   absl::Status status = FillPortion(file_system_, node_dir_, *from, &portion);
-  // A record that is just being written looks damaged. The entries before it are good.
+  // If some entries were read, return them and ignore any error. A record that another thread is
+  // still writing looks damaged.
   raft::SentEntries entries = portion.Take();
   if (entries.empty() && !status.ok()) return status;
   if (!entries.empty()) bookmarks_.push_back(portion.EndOf(entries.size() - 1));

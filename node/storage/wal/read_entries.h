@@ -13,11 +13,11 @@
 
 namespace tidemark::storage {
 
-// It shares nothing with the LogStore, so another thread may write the log meanwhile, and never
-// waits for it.
+// This reader shares nothing with the LogStore, so another thread can write the log meanwhile
+// without waiting.
 class EntryReader {
  public:
-  // Where the record of an entry ends.
+  // The segment and offset at which an entry's record ends.
   struct Bookmark {
     Index entry;
     uint64_t segment = 0;
@@ -27,8 +27,8 @@ class EntryReader {
   EntryReader(FileSystem* file_system, std::string node_dir)
       : file_system_(file_system), node_dir_(std::move(node_dir)) {}
 
-  // Returns the entries from `first` on, a few megabytes at most. Returns none if the log does not
-  // have `first`, or no commit hint that covers it.
+  // Returns committed entries from `first` on, a few megabytes at most. Returns none if the log
+  // lacks `first`, or does not record it as committed.
   absl::StatusOr<raft::SentEntries> Read(Index first);
 
  private:
@@ -36,7 +36,8 @@ class EntryReader {
 
   FileSystem* file_system_;
   std::string node_dir_;
-  std::deque<Bookmark> bookmarks_;  // of the latest reads, where the next ones probably begin
+  // Where recent reads ended, which is where the next reads probably begin.
+  std::deque<Bookmark> bookmarks_;
 };
 
 }  // namespace tidemark::storage

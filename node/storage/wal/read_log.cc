@@ -23,15 +23,16 @@
 namespace tidemark::storage {
 namespace {
 
-// What another release has written is not damaged.
+// Turns `why` into an error that names the file. A format of another release is reported as
+// unusable, not as damaged.
 absl::Status Refused(const std::string& path, uint64_t offset, const absl::Status& why) {
   const std::string problem(why.message());
   if (!absl::IsFailedPrecondition(why)) return Damaged(path, offset, problem);
   return absl::FailedPreconditionError(Concat(path, " cannot be used: ", problem));
 }
 
-// Allocates memory for a file, in huge pages if possible. With small pages, Linux needs up to 4 ms
-// to provide the 4 MiB of a segment, which was most of the time of a start with a short log.
+// An allocator for file contents that uses huge pages if possible. With small pages, Linux needs up
+// to 4 ms to provide the 4 MiB of a segment, which would dominate startup with a short log.
 template <typename Char>
 struct InHugePages {
   using value_type = Char;
@@ -49,7 +50,7 @@ struct InHugePages {
   bool operator==(const InHugePages&) const = default;
 };
 
-// A damaged file system may claim any length.
+// Limits how much of a damaged file is read, because a damaged file system may report any length.
 constexpr uint64_t kMaxDamagedBytes = uint64_t{1} << 30;
 
 // A segment's file in memory. One object reads several files, to reuse its buffer.
@@ -66,15 +67,15 @@ class SegmentFile {
     return (*file)->ReadAt(0, header_.size, bytes_.data());
   }
 
-  // The same for a file that may be damaged: what is missing or cannot be read becomes zeros, and
-  // the fields of a damaged header are taken as they are. (If the wrong one matters, no record will
-  // be intact.) Returns the damage. bytes() is empty if there is nothing to look at.
+  // Like Read, but tolerates damage: unreadable parts become zeros, and the header is used
+  // unchecked. (If a field that matters is wrong, no record will verify.) Returns Read's error.
+  // bytes() is empty if nothing can be salvaged.
   absl::Status ReadDamaged(FileSystem* file_system, const std::string& path) {
     absl::Status damage = Read(file_system, path);
     if (damage.ok()) return damage;
     bytes_.clear();
     absl::StatusOr<std::unique_ptr<File>> file = file_system->Open(path, FileSystem::Mode::kRead);
-    // What another release has written is not damaged.
+    // Give up if the file cannot be opened, or has another release's format.
     if (!file.ok() || absl::IsFailedPrecondition(damage)) return damage;
     const uint64_t size = std::min((*file)->Size().value_or(0), kMaxDamagedBytes);
     bytes_.assign(size + kBlockBytes, '\0');
@@ -86,7 +87,8 @@ class SegmentFile {
     return damage;
   }
 
-  // Checks that the segment has the number in its file name and belongs to this incarnation.
+  // Checks that the segment's header matches the `number` in its file name, and the id of this
+  // node's data (`incarnation`).
   absl::Status Check(uint64_t number, Incarnation incarnation) const {
     if (header_.incarnation != incarnation) {
       return Damaged(path_, 0, "it was written for another start of a node");
@@ -98,7 +100,7 @@ class SegmentFile {
                            "move it away if that file is there and is the right one"));
   }
 
-  // Whether its trailer says that another segment follows.
+  // Whether the segment's trailer records that another segment follows.
   absl::StatusOr<bool> Announces() const {
     if (FlippedIn(trailer())) return false;
     absl::StatusOr<bool> output = DecodeTrailer(header_, trailer());
@@ -114,9 +116,10 @@ class SegmentFile {
   std::string_view bytes() const { return bytes_; }
 
  private:
-  // A segment was filled and synced before it got its final name, so a shorter file is damaged. A
-  // longer file is possible if the disk was full when it was prepared: the rest is ignored, and not
-  // read, because a damaged file system may claim any length.
+  // Reads the header, and checks that the file is at least as long as the header says. Segments are
+  // zero-filled and synced before they are named, so a shorter file is damaged. A longer one can
+  // result from a full disk. The excess is not read, because a damaged file system may report any
+  // length.
   absl::Status TakeHeader(const File& file, uint64_t size) {
     std::string bytes(std::min<uint64_t>(size, kSegmentHeaderBytes), '\0');
     if (absl::Status read = file.ReadAt(0, bytes.size(), bytes.data()); !read.ok()) return read;
@@ -194,16 +197,17 @@ class LogSum {
   RecordReplay recovery_;
 };
 
-// The index of the first segment after the last gap in the numbers. Segments before the gap were
-// being removed when the machine stopped. If they are needed after all, RecordReplay reports that
-// the log begins too late.
+// Returns the index in `numbers` of the first segment after the last gap in the numbering. Segments
+// before the gap were being removed when the machine stopped. If they are needed after all,
+// RecordReplay reports that the log begins too late.
 size_t FirstOfRun(const std::vector<uint64_t>& numbers) {
   size_t first = numbers.size() - 1;
   while (first > 0 && numbers[first - 1] + 1 == numbers[first]) --first;
   return first;
 }
 
-// Whether the records of `file` are intact and end elsewhere than the segment after it says.
+// Whether the records of `file` are intact, but do not end at the position recorded in the next
+// segment's header.
 bool EndsElsewhere(const SegmentFile& file, const SegmentHeader& next) {
   SegmentReader reader(file.bytes(), file.header(), /*known_end=*/std::nullopt);
   absl::StatusOr<SegmentReader::Payload> payload = reader.Next();
@@ -211,16 +215,17 @@ bool EndsElsewhere(const SegmentFile& file, const SegmentHeader& next) {
   return payload.ok() && file.header().start + reader.end() != next.previous_end;
 }
 
-// Whether `next` may be the segment after `file`, although that one does not say that another
-// follows. A crash came before the mark was written if `next` is the newest one, and nothing in it
-// has been acknowledged. `read` says whether `next` could be read.
+// Whether `next` is a valid successor of the segment `file`, even though `file` lacks the trailer
+// that announces a successor. A crash can leave that trailer unwritten only if `next` is the newest
+// segment and holds nothing acknowledged. `read` is the status of reading `next`.
 bool MayFollow(const SegmentFile& file, const absl::Status& read, const SegmentFile& next,
                bool is_newest) {
   if (!is_newest || absl::IsDataLoss(read)) return false;
   return !read.ok() || !EndsElsewhere(file, next.header());
 }
 
-// Segment `number` is there, and `last`, before it, was the end of a log.
+// Returns the error for finding segment `number` after segment `last`, although `last` was the end
+// of its log.
 absl::Status DoesNotContinue(const std::string& node_dir, uint64_t number, uint64_t last) {
   return absl::DataLossError(Concat(
       node_dir, "/", SegmentName(number), " does not continue ", SegmentName(last),
@@ -230,9 +235,9 @@ absl::Status DoesNotContinue(const std::string& node_dir, uint64_t number, uint6
       "move the files away that do not belong here"));
 }
 
-// A segment that was being removed when the machine stopped says that another one follows. If it
-// does not, it was the end of another log, and may have the only copy of what was acknowledged
-// there.
+// Checks that a segment before a gap in the numbering is only left over from an interrupted
+// removal. A leftover has a trailer that announces a successor. A segment without one is the end of
+// another log, and may hold the only copy of acknowledged entries.
 absl::Status CheckDropped(FileSystem* file_system, const std::string& node_dir, uint64_t number,
                           uint64_t next) {
   SegmentFile file;

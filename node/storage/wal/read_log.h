@@ -21,42 +21,42 @@ namespace tidemark::storage {
 struct FoundSegment {
   SegmentHeader header;
   Index highest;  // the highest entry in the segment that may still be needed
-  // Offsets of bytes that were not in use and have changed, which does no harm (README.md).
+  // Offsets of harmless single-bit flips in the segment's unused space (README.md).
   std::vector<uint64_t> flipped;
 };
 
 struct FoundLog {
   std::vector<FoundSegment> segments;  // in order; at least one; new records go to the last one
   std::vector<std::string> obsolete;   // names of earlier segments that are no longer needed
-  // Offsets in the last segment's file: where its records end, and the end of the last byte after
-  // them that is not zero.
+  // Offsets in the last segment's file: the end of its intact records, and the end of the torn tail
+  // after them.
   uint64_t end = 0;
   uint64_t remains_end = 0;
-  std::string verified;  // the bytes of that file up to `end`
-  // The end of the log and the last commit hint as recorded, before the snapshot is taken into
-  // account.
+  std::string verified;  // the last segment's bytes up to `end`
+  // The last entry and the commit index as recorded in the log, without regard to the snapshot.
   raft::LogPosition last;
   Index noted_commit;
   RecordReplay::Result result;
 };
 
-// Errors: DataLoss (names file and offset), FailedPrecondition (another format), and those of the
-// file system. `after_segment` may release entries, so that a long log need not fit into memory.
+// Reads and verifies the node's log. `after_segment` is called after each segment, and may release
+// entries, so that a long log need not fit into memory. Errors: DataLoss (names the file and
+// offset), FailedPrecondition (another format), and those of the file system.
 absl::StatusOr<FoundLog> ReadLog(FileSystem* file_system, const std::string& node_dir,
                                  Incarnation incarnation,
                                  const std::optional<raft::Snapshot>& snapshot,
                                  const std::function<void(RecordReplay*)>& after_segment = nullptr);
 
-// Describes FoundSegment::flipped for the operator, in one line for each segment that has some.
+// Returns one warning for the operator per segment that has flipped bits in its unused space.
 std::vector<std::string> DescribeFlipped(const std::string& node_dir, const FoundLog& found);
 
-// Called with a record, its file and its offset.
+// A callback that receives a log record, its file and its offset.
 using RecordVisit =
     std::function<void(const std::string& path, uint64_t offset, const server::Record& record)>;
 
-// Visits what is left of a damaged log: in each segment all records up to its first damage,
-// whatever is wrong with the others. Each record is verified, but nothing says that they belong
-// together. Passes what is wrong with a segment to `problem`. Changes nothing on disk.
+// Visits the records of a damaged log: in each segment, those before its first damage. Each
+// record's checksum is verified, but not that the records belong together. Reports each segment's
+// error to `problem`. Changes nothing on disk.
 void SalvageLog(FileSystem* file_system, const std::string& node_dir, const RecordVisit& visit,
                 const std::function<void(const absl::Status&)>& problem);
 

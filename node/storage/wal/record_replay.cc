@@ -22,7 +22,7 @@ std::string Name(ClusterId cluster) {
   return text;
 }
 
-// Only the first entry of a term has a stamp.
+// Returns the entry's stamp (random term id), or zero. Only the first entry of a term has one.
 raft::Stamp StampIn(const raft::Entry& entry) {
   if (const auto* start = std::get_if<raft::NoOp>(&entry.body)) return start->stamp;
   const auto* body = ConfigurationIn(entry);
@@ -79,8 +79,8 @@ ClusterId RecordReplay::cluster() const {
   return base_cluster_;
 }
 
-// If no entry up to `index` names a cluster, the first one after it may, since it names its
-// predecessor.
+// Returns the cluster id at `index`, preferably from the next configuration entry. If that entry
+// began a new cluster, returns the id of the cluster that it replaced.
 ClusterId RecordReplay::ClusterAt(Index index) const {
   ClusterId cluster = base_cluster_;
   for (const raft::EntryRef& entry : marks_) {
@@ -170,8 +170,8 @@ absl::Status RecordReplay::AddRecord(const raft::EntryRef& entry) {
   return absl::OkStatus();
 }
 
-// A forced configuration must directly follow the entry that it names as the last of its
-// predecessor.
+// Checks that the first entry of a forced new cluster, at `at`, directly follows the old cluster's
+// last entry as recorded in `predecessor`.
 absl::Status RecordReplay::CheckPredecessor(const raft::LogPosition& at,
                                             const raft::Predecessor& predecessor) const {
   const ClusterId before = ClusterAt(at.index.Prev());
@@ -221,14 +221,16 @@ absl::Status RecordReplay::AddRecord(const server::Removal& removal) {
   return absl::OkStatus();
 }
 
-// Each segment repeats the last record of this kind. Only a new one resets term and vote.
+// Resets term and vote if the node's identity (incarnation) has changed. Each segment repeats this
+// record, so a repetition must not reset them.
 absl::Status RecordReplay::AddRecord(const raft::NewIncarnation& new_incarnation) {
   if (new_incarnation != recovered_.new_incarnation) recovered_.hard_state = {};
   recovered_.new_incarnation = new_incarnation;
   return absl::OkStatus();
 }
 
-// The entries that a hint covers were on disk before it was written.
+// The commit index is written after the entries that it covers, so a commit index beyond the log's
+// end means lost data.
 absl::Status RecordReplay::AddRecord(const server::CommitHint& hint) {
   if (hint.index > last().index) {
     return Loss(Concat("the log ends with entry ", last().index.value(),

@@ -13,66 +13,66 @@
 
 namespace tidemark::storage {
 
-// Whether the entry has forced a new cluster on this node, which is `self` since then. The operator
-// has chosen the node's data, so what was recorded against it before counts no more. The entry
-// alone decides this: a crash may leave it without the records that were written with it.
+// Whether --force-new-cluster created `entry` on this node, whose identity is `self`. Replaying
+// such an entry clears any earlier quarantine, rollback or removal of the node. No separate record
+// does that, because a crash could lose it.
 bool IsForcedHere(const raft::ConfigurationEntry& entry, const raft::NewIncarnation& self);
 
-// The last entry, or the log's base if there is none after it.
+// Returns the position of the last entry, or the position before the log's start if the log is
+// empty.
 raft::LogPosition LastOf(const server::Recovered& recovered);
 
-// Errors are DataLoss: no node writes this record after the ones before it, so something is missing
-// or has been changed. The message says what contradicts what. The only other error is
-// FailedPrecondition, if the cluster has reached a level that this program does not know.
+// Returns DataLoss if a record contradicts the earlier ones, which means that data is missing or
+// was changed. The message describes the contradiction. The only other error is FailedPrecondition,
+// if the cluster's feature level is too new for this release.
 class RecordReplay {
  public:
-  // An entry, and the stamp of its term as far as the log says. Together they identify the whole
-  // log up to the entry, as a session does (protocol/session.h).
+  // An entry's position and its term's stamp (a random id; zero if unknown). Together they identify
+  // the whole log up to that entry, as a session token does (protocol/session.h).
   struct Stamped {
     raft::LogPosition at;
     raft::Stamp stamp;
   };
 
-  // Begins a segment. `before` is the position of the last entry, or the log's base, when the
-  // segment was created, and `cluster` is the cluster that the log belonged to (zero: none yet).
-  // The first segment defines where the log begins.
+  // Begins a segment, given the log's last position (`before`) and its `cluster` (zero: none yet)
+  // when the segment was created. The first segment defines where the log begins.
   absl::Status BeginSegment(const raft::LogPosition& before, ClusterId cluster);
   // Adds the next record. Records must come in the order in which they were written.
   absl::Status Add(const server::Record& record);
 
-  // Takes committed entries up to `last` out of the log, and returns them. More than `kept_bytes`
-  // of entries stay. Does nothing until half as many bytes were added since the last time. The
-  // caller must apply those after the snapshot.
+  // Removes and returns the oldest committed entries up to index `last`, as long as more than
+  // `kept_bytes` of entries remain. Does nothing unless `kept_bytes / 2` bytes were added since the
+  // last attempt. The caller must apply the returned entries that are newer than the snapshot.
   std::vector<raft::EntryRef> Release(Index last, uint64_t kept_bytes);
   bool MayRelease(uint64_t kept_bytes) const { return added_bytes_ >= kept_bytes / 2; }
-  // Returns the last entry of `snapshot` as the log has it, if the log so far continues the
-  // snapshot and is committed up to there.
+  // If the log's entry at the snapshot's last index is committed and matches the snapshot, returns
+  // its position and stamp (random term id). Otherwise returns nullopt.
   std::optional<Stamped> Continues(const std::optional<raft::Snapshot>& snapshot) const;
 
   struct Result {
     server::Recovered recovered;  // without the snapshot's state
-    // The log does not continue the snapshot, so it has been emptied. A LogBase must be recorded
-    // before anything is appended to it.
+    // Whether the log was emptied because it does not continue the snapshot. If so, a LogBase
+    // record must be written before anything else is appended.
     bool reset = false;
-    // The cluster that everything belongs to; zero: none yet. And the clusters that it has
-    // replaced, as far as the log still names them.
+    // The cluster of the log and snapshot (zero if none yet), and the earlier clusters that the log
+    // names as replaced.
     ClusterId cluster;
     std::vector<ClusterId> predecessors;
-    // The last committed entry that the snapshot covers too, as the log has it. Zeros if the log
-    // does not have it.
+    // The log's last committed entry that the snapshot also covers. Zero if the log does not
+    // contain it.
     Stamped shared;
   };
-  // Returns the result, combined with the snapshot on disk. A snapshot that names no cluster may
-  // belong to any. To be called once.
+  // Combines the replayed log with `snapshot`, and returns the result. A snapshot without a cluster
+  // id matches any cluster. Call this only once.
   absl::StatusOr<Result> Finish(const std::optional<raft::Snapshot>& snapshot);
 
-  // The last entry on disk, or the log's base.
+  // The position of the last entry so far, or the position before the log's start if it is empty.
   raft::LogPosition last() const;
   const raft::HardState& hard_state() const { return recovered_.hard_state; }
   const server::WriterNumber& writer_number() const { return recovered_.writer_number; }
-  // From the last commit hint.
+  // The commit index that the log has recorded.
   Index noted_commit() const { return recovered_.committed; }
-  // The cluster that the log belongs to at its end; zero: none yet.
+  // Returns the cluster id at the end of the log, or zero if there is none yet.
   ClusterId cluster() const;
 
  private:
@@ -83,29 +83,31 @@ class RecordReplay {
   absl::Status AddRecord(const server::Quarantine& quarantine);
   absl::Status AddRecord(const raft::NewIncarnation& new_incarnation);
   absl::Status AddRecord(const server::CommitHint& hint);
-  // The cluster that the log belongs to at `index`, as far as the log says; zero: it does not say.
+  // Returns the cluster that the log belongs to at `index`, or zero if that is unknown.
   ClusterId ClusterAt(Index index) const;
   absl::Status CheckPredecessor(const raft::LogPosition& at,
                                 const raft::Predecessor& predecessor) const;
   absl::Status CheckCluster(const raft::Snapshot& snapshot) const;
   absl::Status AddRecord(const server::RolledBack& rolled_back);
   absl::Status AddRecord(const server::Removal& removal);
-  // The term of the entry at `index`, or nullopt if the log does not say.
+  // Returns the term of the entry at `index`, or nullopt if it is unknown.
   std::optional<Term> TermAt(Index index) const;
   void BeginLogAt(const raft::LogPosition& base);
   Stamped StampedAt(Index index) const;
 
   server::Recovered recovered_;
-  // Where the log begins on disk: its base, unless entries were released.
+  // The index and term just before the first entry on disk. Release advances recovered_.log_base,
+  // but not this.
   raft::LogPosition first_base_;
-  // The entries after that which begin a term or are no commands, released or not.
+  // The log's entries that begin a term or are not commands, including those that Release has
+  // removed. They give the term and cluster at any index.
   std::vector<raft::EntryRef> marks_;
-  uint64_t added_bytes_ = 0;  // since the last Release
+  uint64_t added_bytes_ = 0;  // bytes of entries added since the last release
   bool begun_ = false;
-  // False after entries from before the base on have been replaced: the term at the base is unknown
-  // then.
+  // Whether the term of first_base_ is known. It becomes unknown when a record overwrites an entry
+  // that precedes the first entry on disk.
   bool base_term_known_ = true;
-  ClusterId base_cluster_;  // the cluster that the log belongs to at its base
+  ClusterId base_cluster_;  // the log's cluster at first_base_
 };
 
 }  // namespace tidemark::storage

@@ -23,28 +23,29 @@ inline constexpr uint64_t kBlockBytes = 4096;
 struct SegmentHeader {
   uint64_t number = 0;
   uint64_t start = 0;         // position of the header: the total size of all earlier segments
-  uint64_t size = 0;          // of the file
-  uint64_t previous_end = 0;  // the position where the records of the previous segment end
-  // Everything before this position was on disk before the file got its final name.
+  uint64_t size = 0;          // the file's size in bytes
+  uint64_t previous_end = 0;  // the log byte position where the previous segment's records end
+  // The log was on disk up to this byte position before the file got its final name.
   uint64_t named_end = 0;
-  raft::LogPosition before;  // the last entry, or the log's base, when this segment began
+  raft::LogPosition before;  // the log's last position when this segment began
   Incarnation incarnation;
-  ClusterId cluster;  // that the log belonged to when this segment began; zero: none yet
+  ClusterId cluster;  // the log's cluster when this segment began, or zero
   // The offset of the trailer in the file. Records end before it.
   uint64_t TrailerAt() const { return size - kSegmentTrailerBytes; }
   bool operator==(const SegmentHeader&) const = default;
 };
 
 std::string EncodeSegmentHeader(const SegmentHeader& header);
-// Errors: FailedPrecondition (the header is intact, but of another format), DataLoss. They do not
-// name the file.
+// Decodes a segment's header. Returns DataLoss if it is damaged, or FailedPrecondition if it is
+// intact but of another format. The messages do not name the file.
 absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes);
-// The fields of a damaged header, which may be wrong. REQUIRES: it has kSegmentHeaderBytes.
+// Decodes a header without checking it, so its fields may be wrong. REQUIRES: `bytes` has at least
+// kSegmentHeaderBytes.
 SegmentHeader ReadDamagedHeader(std::string_view bytes);
 
-// The trailer of a segment that another segment follows. It is written when the next segment has
-// its name, and before anything in that one is acknowledged. So a start notices if the newest
-// segments are missing.
+// Encodes the trailer, which records that another segment follows, so that startup notices if the
+// newest segments are missing. It is written after the next segment gets its final name, and before
+// anything in that segment is acknowledged.
 std::string EncodeTrailer(const SegmentHeader& header);
 // Whether the trailer says that another segment follows. DataLoss if the trailer is damaged; the
 // error does not name the file.
@@ -54,11 +55,11 @@ absl::StatusOr<bool> DecodeTrailer(const SegmentHeader& header, std::string_view
 std::string SegmentName(uint64_t number);
 std::optional<uint64_t> SegmentNumber(std::string_view name);
 
-// The error for a file that has changed since it was written.
+// Returns a DataLoss error that names the damaged file and the offset.
 absl::Status DamageAt(const std::string& path, uint64_t offset, std::string_view what);
-// Adds to such an error that the node does not start, and what to do.
+// Extends a DataLoss message with the fact that the node does not start, and with recovery advice.
 absl::Status PreventsStart(const absl::Status& damage);
-// Both, for a file that the node reads when it starts.
+// Returns the DataLoss error for damage found at startup, with recovery advice.
 absl::Status Damaged(const std::string& path, uint64_t offset, std::string_view what);
 
 }  // namespace tidemark::storage

@@ -90,9 +90,8 @@ void SegmentReader::FindRemains() {
   }
 }
 
-// Whether [from, to) touches a sector that is all zeros and so may never have been written. The
-// last sector is checked up to its end, because what follows the record there is part of the
-// sector.
+// Whether part of [from, to) may never have been written, because it lies in a sector that is all
+// zeros. Bytes before `from` are ignored, but the last sector is checked to its end.
 bool SegmentReader::MayBeUnwritten(uint64_t from, uint64_t to) const {
   while (from < to) {
     const uint64_t part_end = SectorEnd(from);
@@ -102,7 +101,8 @@ bool SegmentReader::MayBeUnwritten(uint64_t from, uint64_t to) const {
   return false;
 }
 
-// The lengths of damaged records cannot be trusted, so a record may begin at any byte.
+// Searches for an intact later record which proves that the damaged bytes had been synced. Tries
+// every byte offset, because a damaged record's length cannot be trusted.
 bool SegmentReader::LaterRecordProves() const {
   for (uint64_t at = end_ + 1; at < remains_end_;) {
     const uint64_t sector_end = SectorEnd(at);

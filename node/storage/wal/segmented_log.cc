@@ -19,12 +19,14 @@
 namespace tidemark::storage {
 namespace {
 
-// A larger buffer is freed after use, because such batches are rare. One that has doubled to take a
-// whole segment of the usual size stays.
+// A write buffer above this capacity is freed after use, because such large batches are rare. This
+// is twice the default segment size, to allow for the buffer's doubling.
 constexpr size_t kKeptBufferBytes = size_t{8} << 20;
-// The next batch waits while segments are removed, and a snapshot may replace hundreds.
+// Limits how many bytes of segments one call of DropBelow removes. Writes wait meanwhile, and a
+// snapshot may make hundreds of segments obsolete.
 constexpr uint64_t kDroppedAtOnceBytes = uint64_t{8} << 20;
-// If no more than this many syncs fill a segment, writing its zeros costs more than it saves.
+// If a segment fills up within this many syncs, the next one is prepared with fallocate instead of
+// by writing zeros. Written zeros make each sync cheaper, which does not pay off for so few syncs.
 constexpr uint64_t kFewSyncs = 16;
 constexpr uint64_t kMinSegmentBytes = uint64_t{16} << 10;
 constexpr uint64_t kMinReserveBytes = uint64_t{16} << 10;
@@ -41,7 +43,7 @@ uint64_t ReserveBytes(const LogPlace& place) {
   return std::clamp(blocks, kMinReserveBytes, kMaxReserveBytes);
 }
 
-// The part of the room for entries that is kept for terms and votes.
+// Returns the free log space that entries may not use, because it is reserved for terms and votes.
 uint64_t MarginBytes(const LogPlace& place) {
   return std::min(SegmentBytes(place) / 16, kMaxMarginBytes);
 }
@@ -58,22 +60,22 @@ bool IsHint(const server::Record& record) {
   return std::holds_alternative<server::CommitHint>(record);
 }
 
-// A lower bound for the record that costs no copy of it.
+// Returns a lower bound on the record's encoded size, without encoding it.
 uint64_t CommandBytes(const server::Record& record) {
   const raft::EntryRef* const entry = EntryIn(record);
   const auto* command = entry == nullptr ? nullptr : std::get_if<raft::Payload>(&(*entry)->body);
   return command == nullptr ? 0 : command->size();
 }
 
-// An upper bound for the record, its frame and the gap before that.
+// Returns an upper bound on the record's size in the log, including its header and padding.
 uint64_t RoomFor(const server::Record& record) {
   std::string bytes;
   wire::AppendRecord(record, &bytes);
   return 2 * kFrameBytes + bytes.size();
 }
 
-// The current values that each segment repeats at its beginning, so that earlier segments can be
-// removed.
+// The current values, such as term and vote, that each segment repeats at its beginning, so that
+// earlier segments can be removed.
 class SegmentPreamble {
  public:
   void Note(const server::Record& record) {
@@ -91,7 +93,7 @@ class SegmentPreamble {
     if (removal_ != server::Removal()) records.emplace_back(removal_);
     return records;
   }
-  // How much room these records take at most.
+  // Returns an upper bound on the size of the records that Restated() returns.
   uint64_t RestatedBytes() const {
     if (!rare_bytes_) {
       rare_bytes_ = 0;
@@ -142,7 +144,7 @@ class SegmentPreamble {
   raft::LogPosition last_;
   ClusterId cluster_;
   server::CommitHint hint_;
-  // RestatedBytes without the hint, which alone changes all the time.
+  // Caches RestatedBytes() without the commit hint, the only record that changes often.
   mutable std::optional<uint64_t> rare_bytes_;
 };
 
@@ -157,7 +159,8 @@ class SegmentedLog final : public LogStore {
   SegmentedLog(FileSystem* file_system, const LogPlace& place)
       : file_system_(file_system), place_(place) {}
 
-  // Continues after a start. REQUIRES: everything in `found` is on disk, and zeros follow it.
+  // Resumes appending to the log that startup has `found`. REQUIRES: all of it is on disk, and only
+  // zeros follow it.
   absl::Status Continue(std::unique_ptr<File> active, const FoundLog& found) {
     for (const FoundSegment& segment : found.segments) {
       segments_.push_back({segment.header.number, segment.highest});
@@ -168,7 +171,7 @@ class SegmentedLog final : public LogStore {
     named_ = true;
     written_ = found.end;
     synced_ = header_.start + written_;
-    syncs_ = kFewSyncs + 1;  // how many have filled it so far is not known
+    syncs_ = kFewSyncs + 1;  // the active segment's sync count is unknown, so assume many
     const server::Recovered& recovered = found.result.recovered;
     preamble_.Note(recovered.new_incarnation);
     preamble_.Note(recovered.hard_state);
@@ -183,7 +186,7 @@ class SegmentedLog final : public LogStore {
     return Sync();
   }
 
-  // Uses the prepared files that an earlier process has left.
+  // Reopens the preallocated `reserve` and `spare` files that an earlier process has left.
   absl::Status FindPrepared() {
     if (absl::Status found = FindPrepared(ReservePath(place_), ReserveBytes(place_), &reserve_);
         !found.ok()) {
@@ -206,7 +209,7 @@ class SegmentedLog final : public LogStore {
       status_ = Put(record);
       if (!status_.ok()) return status_;
     }
-    // The hint must come after the entries that it covers.
+    // Write the commit index after the entries that it covers.
     PlaceHint();
     status_ = Flush();
     pending_.clear();
@@ -221,8 +224,9 @@ class SegmentedLog final : public LogStore {
     return status_;
   }
 
-  // Everything that comes fits into the active segment, or else into the spare. If the reserve is
-  // not complete, the remaining space is kept for terms and votes.
+  // Returns the free space in the active segment or the preallocated next one, whichever is larger,
+  // less a margin. Returns 0 until the reserve file for terms and votes is fully allocated, so that
+  // entries cannot take its disk space.
   uint64_t room() const override {
     if (!status_.ok() || !reserve_ || !reserve_->complete()) return 0;
     const uint64_t active = header_.TrailerAt() - written_;
@@ -249,9 +253,10 @@ class SegmentedLog final : public LogStore {
     return MayDrop() || !reserve_ || !reserve_->complete() || !spare_ || !spare_->complete();
   }
 
-  // The spare must be complete when the active segment is half full. There is no pause unless the
-  // spare has its disk space, or while old segments wait to be removed. Some file systems only
-  // pretend to preallocate, so there is no pause on a nearly full disk either.
+  // Whether zero-filling the next segment may pause. True if it has at least twice as many bytes
+  // written as the active segment. False if its disk space is not reserved, or if old segments
+  // await removal. Also false on a nearly full disk, where some file systems do not honour
+  // reservations.
   bool may_pause() const override {
     const bool has_space = spare_ && spare_->preallocated() && !scarce_;
     return has_space && spare_->written() >= 2 * written_ && !MayDrop();
@@ -274,7 +279,8 @@ class SegmentedLog final : public LogStore {
     }
     if (!MayDrop()) needed_ = Index();
     if (dropped > 0 && status_.ok()) status_ = file_system_->SyncDirectory(place_.node_dir);
-    // The file's new name must be durable before its contents are overwritten.
+    // Reuse the old segment as the spare only after the directory sync, because its new name must
+    // be durable before its contents are overwritten.
     if (recycled && status_.ok()) {
       status_ = FindPrepared(SparePath(place_), SegmentBytes(place_), &spare_);
     }
@@ -315,15 +321,16 @@ class SegmentedLog final : public LogStore {
       if (!made.ok()) return made;
     }
     if (!reserve_->complete()) return reserve_->Prepare();
-    // Even if the disk is too full for the identity, the spare may have its space already.
+    // Write the cluster id to the identity file. If that fails on a full disk, still prepare the
+    // next segment, whose space may already be reserved.
     absl::Status named = NameCluster();
     if (!named.ok() && !absl::IsResourceExhausted(named)) return named;
     if (absl::Status made = FindSpare(); !made.ok()) return made;
     return spare_->complete() ? named : spare_->Prepare(fill_);
   }
 
-  // Writes the log's cluster into the identity. The entry that names the cluster is on disk by now.
-  // Until this is done the identity names no cluster, or a predecessor, which a start accepts.
+  // Writes the log's cluster id into the identity file, after the entry that names the cluster is
+  // on disk. Until then the file names no cluster or the previous one, which startup accepts.
   absl::Status NameCluster() {
     Identity& identity = place_.identity;
     if (identity.cluster == preamble_.cluster()) return absl::OkStatus();
@@ -351,7 +358,7 @@ class SegmentedLog final : public LogStore {
                                              header_.size - HeadBytes(), " bytes)"));
   }
 
-  // Returns false if there is no room in this segment.
+  // Appends `record` to the write buffer. Returns false if it does not fit into the active segment.
   bool Place(const server::Record& record) {
     const size_t before = out_.size();
     if (written_ + before + CommandBytes(record) > header_.TrailerAt()) return false;
@@ -370,8 +377,8 @@ class SegmentedLog final : public LogStore {
     return true;
   }
 
-  // Returns false if there is nothing new to write, or no room in this segment. A hint alone does
-  // not begin a new segment.
+  // Appends the commit index to the write buffer. Returns false if the index is unchanged, or if it
+  // does not fit: it does not justify a new segment.
   bool PlaceHint() {
     TM_ASSERT(committed_ <= preamble_.last().index);
     return committed_ > preamble_.hint().index && Place(server::CommitHint{committed_});
@@ -382,7 +389,6 @@ class SegmentedLog final : public LogStore {
     NoteHighest(record, &segments_);
   }
 
-  // Everything that was placed is on disk when this returns.
   absl::Status Flush() {
     if (!named_) {
       header_.named_end = header_.start + out_.size();
@@ -400,7 +406,7 @@ class SegmentedLog final : public LogStore {
     return absl::OkStatus();
   }
 
-  // Writes everything that was placed to the file, without syncing it.
+  // Writes the buffered records to the file, without syncing.
   absl::Status Write() {
     if (out_.empty()) return absl::OkStatus();
     if (absl::Status put = active_->WriteAt(written_, out_); !put.ok()) return put;
@@ -409,8 +415,8 @@ class SegmentedLog final : public LogStore {
     return absl::OkStatus();
   }
 
-  // Gives the active segment its final name. After that is durable, the previous segment's trailer
-  // says that this one follows.
+  // Gives the active segment its final name. Once that is durable, writes the previous segment's
+  // trailer, which records that this segment follows.
   absl::Status NameSegment() {
     const std::string name = PathOf(place_, SegmentName(header_.number));
     if (absl::Status named = file_system_->Rename(active_->path(), name); !named.ok()) return named;
@@ -419,14 +425,14 @@ class SegmentedLog final : public LogStore {
     active_->set_path(name);
     named_ = true;
     absl::Status announced = Announce(former_.get(), former_header_);
-    // The log is rarely read. The next segment gets these pages, which costs less than new
-    // ones.
+    // Drop the finished segment from the page cache, since it is rarely read. Reusing its pages for
+    // the next segment is cheaper than getting new ones.
     if (former_ != nullptr) former_->Uncache();
     former_.reset();
     return announced;
   }
 
-  // The new segment gets its final name with the first batch that is written to it.
+  // Switches to a new segment. The first Flush renames its file to the final name.
   absl::Status BeginSegment(const server::Record& record) {
     absl::StatusOr<PreparedFile> next = TakePrepared(record);
     if (!next.ok()) return next.status();
@@ -450,8 +456,9 @@ class SegmentedLog final : public LogStore {
     return absl::OkStatus();
   }
 
-  // Returns the spare, as far as it could be prepared. On a full disk this may be the reserve,
-  // which only terms and votes may use.
+  // Returns the file for the next segment. That is normally the preallocated spare file, even if a
+  // full disk left it short. If the spare cannot hold `record`, uses the emergency reserve file,
+  // but never for a Raft entry.
   absl::StatusOr<PreparedFile> TakePrepared(const server::Record& record) {
     absl::Status prepared = FindSpare();
     if (prepared.ok()) prepared = spare_->PrepareAll(fill_);
@@ -467,7 +474,8 @@ class SegmentedLog final : public LogStore {
     return prepared;
   }
 
-  // An upper bound for the header, the records repeated after it, and the trailer.
+  // Returns an upper bound on a segment's overhead: the header, the records repeated after it, and
+  // the trailer.
   uint64_t HeadBytes() const {
     return kSegmentHeaderBytes + preamble_.RestatedBytes() + kSegmentTrailerBytes;
   }
@@ -476,25 +484,26 @@ class SegmentedLog final : public LogStore {
   LogPlace place_;
   std::deque<Segment> segments_;  // the last one is the active one
   std::unique_ptr<File> active_;
-  SegmentHeader header_;          // of the active segment
+  SegmentHeader header_;
   std::unique_ptr<File> former_;  // the previous segment, until the active one has its final name
   SegmentHeader former_header_;
   bool named_ = false;        // the active segment has its final name
   uint64_t written_ = 0;      // bytes in the active segment; out_ goes after them
-  uint64_t synced_ = 0;       // the position of the log's end on disk
-  SegmentPreamble preamble_;  // includes the records in out_
-  Index committed_;           // from NoteCommitted
-  Index needed_;              // from DropBelow, until all segments before it are gone
+  uint64_t synced_ = 0;       // the byte position up to which the log is synced
+  SegmentPreamble preamble_;  // the values that the next segment will repeat
+  // The highest index passed to NoteCommitted.
+  Index committed_;
+  Index needed_;  // the argument of DropBelow, while segments await removal
   std::vector<server::Record> pending_;
   std::string out_;
   std::optional<PreparedFile> spare_;
   std::optional<PreparedFile> reserve_;
-  uint64_t syncs_ = 0;                                    // of the active segment
-  PreparedFile::Fill fill_ = PreparedFile::Fill::kWrite;  // for the next spare
+  uint64_t syncs_ = 0;  // how many times the active segment was synced
+  PreparedFile::Fill fill_ = PreparedFile::Fill::kWrite;  // how to zero the next spare segment
   bool full_ = false;
   bool scarce_ = false;
-  size_t judged_segments_ = 0;  // their number when scarce_ was set
-  absl::Status status_;         // after an error nothing is written any more
+  size_t judged_segments_ = 0;  // the segment count at the last check of scarce_
+  absl::Status status_;         // the first error; it stops all further writes
 };
 
 absl::Status MakePrepared(FileSystem* file_system, const std::string& path, uint64_t size) {
@@ -511,9 +520,9 @@ absl::Status WriteZeros(File* file, uint64_t from, uint64_t to) {
   return absl::OkStatus();
 }
 
-// Writes the whole newest segment again: its records, and zeros in place of a torn tail or of the
-// holes that a copy may have. A sync alone would not do, because Linux takes the pages of a failed
-// sync for clean. It may also drop them at any time, so the file is not read a second time.
+// Makes the newest segment durable by rewriting it from memory: its verified records, then zeros
+// over the rest. A sync alone is not enough. After an earlier failed sync, Linux treats the
+// unwritten pages as clean, and may even drop them.
 absl::Status Rewrite(File* file, const FoundLog& found, std::vector<std::string>* notices) {
   if (found.remains_end > found.end) {
     notices->push_back(Concat("cut ", found.remains_end - found.end, " bytes from the records in ",
@@ -527,7 +536,7 @@ absl::Status Rewrite(File* file, const FoundLog& found, std::vector<std::string>
   return file->SyncAll();
 }
 
-// Sets bytes back to zero that were not in use and have changed.
+// Zeroes the bytes in the segment's unused space that have a flipped bit.
 absl::Status SetBack(FileSystem* file_system, const LogPlace& place, const FoundSegment& segment) {
   if (segment.flipped.empty()) return absl::OkStatus();
   absl::StatusOr<std::unique_ptr<File>> file = file_system->Open(
@@ -539,8 +548,7 @@ absl::Status SetBack(FileSystem* file_system, const LogPlace& place, const Found
   return (*file)->SyncData();
 }
 
-// Writes the trailer of the last segment but one. A crash may have come before it was written, or
-// its sync may have failed.
+// Rewrites the trailer of the second-to-last segment, in case a crash or a failed sync has lost it.
 absl::Status AnnounceLast(FileSystem* file_system, const LogPlace& place, const FoundLog& found) {
   if (found.segments.size() < 2) return absl::OkStatus();
   const SegmentHeader& header = found.segments[found.segments.size() - 2].header;

@@ -23,18 +23,19 @@ struct LogPlace {
   std::string node_dir;
   Identity identity;
   uint64_t segment_bytes = 0;
-  // The size of the snapshot beside the log, whose successor needs room too. May be null.
+  // The installed snapshot's size, used to estimate the disk space that the next one needs. May be
+  // null.
   std::shared_ptr<const std::atomic<uint64_t>> snapshot_bytes = nullptr;
 };
 
-// Creates an empty first segment and the reserve. Both are on disk, with their names, when this
-// returns.
+// Durably creates an empty first segment, and the reserve file that holds terms and votes when the
+// disk is full.
 absl::Status MakeLog(FileSystem* file_system, const LogPlace& place);
 
-// Reopens the log that ReadLog has found. Clears what follows the last whole record, and writes
-// again what an earlier process may have left in the system's memory only. Adds messages for the
-// operator to `notices`. The store later rewrites the identity when an entry that names a new
-// cluster is on disk.
+// Reopens the log that ReadLog has found. Zeroes everything after the last whole record, and
+// rewrites data that an earlier process may have left only in the page cache. Adds messages for the
+// operator to `notices`. The store later updates the identity file once an entry of a new cluster
+// is on disk.
 absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const LogPlace& place,
                                                   const FoundLog& found,
                                                   std::vector<std::string>* notices);

@@ -1,4 +1,4 @@
-// What an unwritten part of a file contains: zeros, unless the disk has changed one of them.
+// Checks for the contents of unwritten file space: zeros, perhaps with a flipped bit.
 #ifndef TIDEMARK_NODE_STORAGE_WAL_ZEROS_H_
 #define TIDEMARK_NODE_STORAGE_WAL_ZEROS_H_
 
@@ -15,8 +15,8 @@ inline bool IsZero(std::string_view bytes) {
          (bytes[0] == 0 && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
 }
 
-// If a single bit is set in `bytes`, returns the offset of the byte with this bit. No write leaves
-// that behind: a record and a trailer have more of them.
+// If exactly one bit is set in `bytes`, returns the offset of its byte. That indicates a bit flip
+// in unused space, because any record or trailer has more bits set.
 inline std::optional<size_t> FlippedIn(std::string_view bytes) {
   const size_t at = bytes.find_first_not_of('\0');
   if (at == std::string_view::npos) return std::nullopt;
