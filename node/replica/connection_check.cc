@@ -9,7 +9,8 @@ constexpr Duration kRequestIsOverdue = Duration::Millis(500);
 constexpr Duration kPassedCheckHoldsFor = Duration::Millis(1'000);
 constexpr uint32_t kMaxRoundsOfCheck = 6;
 
-// These prove nothing: a client can provoke the errors, and a replica that lags names no leader.
+// Whether `reply` suggests that the connection reaches no leader. This is only a hint: a bad client
+// request or a lagging upstream replica can cause the same replies.
 bool RaisesDoubt(const protocol::ReplyBody& reply) {
   using protocol::Reason;
   if (const auto* const ok = std::get_if<protocol::StatusOk>(&reply)) return ok->leader.empty();
@@ -34,10 +35,11 @@ bool ConnectionCheck::Take(const protocol::Reply& reply, Time now) {
     in_doubt_ = in_doubt_ || RaisesDoubt(reply.body);
     return false;
   }
-  // A busy upstream has not tried to reach its leader. New connections would only add to its load.
+  // Do not count a test read that was refused as overloaded. That refusal says nothing about the
+  // leader, and reconnecting would add load.
   const auto* const error = std::get_if<protocol::Error>(&reply.body);
   if (error != nullptr && error->reason == protocol::Reason::kOverloaded && rounds_ > 0) --rounds_;
-  // A refusal has no session token.
+  // The read succeeded if the reply has a session token, which refusals lack.
   if (reply.session && (!cluster_ || reply.session->cluster == cluster_.value())) {
     in_doubt_ = is_unproven_replacement_ = false;
     rounds_ = 0;

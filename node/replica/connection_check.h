@@ -1,5 +1,5 @@
-// Finds out whether one connection to an upstream reaches a leader. Behind a load balancer, the
-// other connections to the same address show nothing about that.
+// Finds out whether one connection to an upstream reaches a leader. Each connection is tested
+// separately, because a load balancer may send each to a different server.
 #ifndef TIDEMARK_NODE_REPLICA_CONNECTION_CHECK_H_
 #define TIDEMARK_NODE_REPLICA_CONNECTION_CHECK_H_
 
@@ -10,34 +10,38 @@
 
 namespace tidemark::replica {
 
-// A connection that is in doubt gets rounds of a linearizable read and a ping, until one of the
-// reads succeeds. A round ends only when its ping is answered, so that neither a slow link nor a
-// pause of this process counts against the connection.
+// Tests a connection that may not reach a leader. Each round sends a linearizable read and a ping,
+// until a read succeeds. A round ends only when its ping is answered, so that a slow link or a
+// pause of this process does not count as a failure.
 class ConnectionCheck {
  public:
-  // A client's request was sent, which does not wait for a change.
+  // Starts timing a forwarded request, unless one is being timed already. If the reply is late, the
+  // connection will be tested. Do not call this for long polls.
   void Forwarded(int64_t request, Time now);
-  // Sees each reply on the connection. Returns whether it is that to the read of a round.
+  // Call this for each reply on the connection. Returns true if it answers one of the check's own
+  // reads.
   bool Take(const protocol::Reply& reply, Time now);
-  // The connection takes the place of one that has failed the check.
+  // Marks this connection as the replacement of a failed one, so it stays suspect until a test read
+  // succeeds.
   void MarkAsReplacement() { in_doubt_ = is_unproven_replacement_ = true; }
   bool is_unproven_replacement() const { return is_unproven_replacement_; }
 
-  // REQUIRES: no ping is open.
+  // Whether the connection is suspect and its next test is due. REQUIRES: no ping is outstanding.
   bool IsRoundDue(OutputPort* port);
-  // Whether the round that is due would be one too many.
+  // Whether the connection has used up its test rounds without reaching a leader.
   bool HasFailed() const;
-  // `read` must be answered from `cluster`, if that is known. The next round is due at `next`.
+  // Records a new test of this connection, whose read has the request id `read`. The reply must
+  // come from `cluster`, unless that is zero. The next test is due at `next`.
   void BeginRound(int64_t read, ClusterId cluster, Time next);
 
  private:
-  int64_t timed_request_ = 0;  // one forwarded request at a time, while it is open
+  int64_t timed_request_ = 0;  // the one forwarded request being timed, or 0
   Time overdue_at_;
   bool in_doubt_ = false;
   bool is_unproven_replacement_ = false;
   std::set<int64_t> open_reads_;
   ClusterId cluster_;
-  uint32_t rounds_ = 0;  // since the last success
+  uint32_t rounds_ = 0;  // test rounds since the last success
   Time next_round_;
 };
 

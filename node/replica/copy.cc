@@ -44,7 +44,7 @@ bool IsWellFormed(const FeedChange& change) {
          (change.ttl_ms == 0 || change.deadline_ms == 0);
 }
 
-// Whether the entries are in the order of the log, and within the page.
+// Whether `entries` are sorted by log index, and lie within the index range of `page`.
 template <typename Entry>
 bool AreInOrder(const std::vector<Entry>& entries, const FeedOk& page) {
   return entries.empty() ||
@@ -58,7 +58,8 @@ absl::Status Copy::Check(const FeedOk& page, const kv::History& history) const {
   const auto holds = [&](const protocol::Session& session) {
     return history.Judge(session, page.position.index) == protocol::Verdict::kHolds;
   };
-  // A table that does not contain the copy's position would let tokens pass that the copy lacks.
+  // Reject the page if the upstream's list of terms contradicts the page's last entry or this
+  // replica's. With such a list, the replica would accept session tokens for writes that it lacks.
   if (!holds(page.position) || (position_ && !holds(*position_))) {
     return absl::InvalidArgumentError("it is of another history");
   }
@@ -87,7 +88,7 @@ absl::Status Copy::CheckDeltas(const FeedOk& page) const {
     LogIndex index = 0;  // zero: the key is missing
     bool is_list = false;
     size_t bytes = 0;
-    LogIndex changed_at = 0;  // in this page
+    LogIndex changed_at = 0;  // the log index of the key's last change in this page
   };
   std::map<std::string_view, Version> versions;
   for (const FeedChange& change : page.changes) {
@@ -173,7 +174,7 @@ void Copy::Apply(const FeedChange& change) {
 }
 
 void Copy::ApplyDelta(const FeedChange& change) {
-  if (data_.ItemOf(change.key) == nullptr) return;  // the load will bring it
+  if (data_.ItemOf(change.key) == nullptr) return;  // not loaded yet; a later page brings the key
   if (const std::string_view list = change.value; !list.empty()) {
     data_.Append(change.key, list.substr(1, list.size() - 2), change.index);
   }
@@ -181,7 +182,8 @@ void Copy::ApplyDelta(const FeedChange& change) {
   if (version.expires()) data_.SetExpiring(*data_.ItemOf(change.key), version);
 }
 
-// No key is deleted here. The feed says when the cluster has done that.
+// Advances the replicated clock, and gives deadlines to new keys with a TTL. Does not delete
+// expired keys: the upstream sends those deletions as changes.
 void Copy::Apply(const FeedTick& tick) {
   versions_->clock_ms = tick.clock_ms;
   while (const kv::Item* const item = data_.FirstIn(kv::ExpiryQueue::kNew)) {

@@ -1,5 +1,5 @@
-// A read replica's copy of the keys. At any time it is the upstream's state at position(), as far
-// as the keys are loaded.
+// A read replica's copy of the data. The keys loaded so far have the values that the upstream had
+// at the log entry position().
 #ifndef TIDEMARK_NODE_REPLICA_COPY_H_
 #define TIDEMARK_NODE_REPLICA_COPY_H_
 
@@ -17,20 +17,20 @@ namespace tidemark::replica {
 
 class Copy : public kv::Keyspace {
  public:
-  // Applies the next page of a feed, and records its changes in `changes` unless that is null.
-  // Returns an error, and changes nothing, if no correct upstream sends such a page. DataLoss: a
-  // delta does not fit this copy, which must be loaded again.
+  // Applies the upstream's next page of changes, and records them in `changes` unless that is null.
+  // An invalid page changes nothing and returns an error. The error is DataLoss if an append or TTL
+  // change does not fit the key's stored version or value. The data must then be reloaded.
   absl::Status Apply(const protocol::FeedOk& page, server::ChangeHistory* changes);
 
-  // REQUIRES: loaded().
+  // Returns a deep copy. REQUIRES: loaded().
   std::unique_ptr<Copy> Clone() const;
 
-  // nullopt before the first page.
+  // The session token of the last log entry in this copy; nullopt before the first page.
   const std::optional<protocol::Session>& position() const { return position_; }
   bool loaded() const { return loaded_; }
-  // The last key that was loaded; empty if none was.
+  // The last key that the initial load has delivered so far; empty if none.
   const std::string& loaded_to() const { return loaded_to_; }
-  // Whether `session` lies in the history of this copy, at or before its position.
+  // Whether this copy includes the log entry that the token `session` names.
   bool Covers(const protocol::Session& session) const {
     return position_ && history_.Judge(session, position_->index) == protocol::Verdict::kHolds;
   }

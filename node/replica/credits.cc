@@ -6,13 +6,16 @@
 namespace tidemark::replica {
 namespace {
 
-// Beside those that are under way for a round trip.
+// Extra flow-control credits, beyond those needed to cover one round trip. Each allows one page of
+// changes.
 constexpr uint64_t kSpareCredits = 16;
-// To wake up for a packet costs an upstream far more than the credits in it.
+// Flow-control credits are normally sent in batches of this size. The upstream's cost is mostly per
+// packet, not per credit.
 constexpr uint64_t kCreditsPerBatch = 32;
-// While the window is what limits a feed, it grows by this factor in each round trip.
+// While the flow-control window limits throughput, it grows by this factor per round trip.
 constexpr uint64_t kWindowGain = 4;
-// To send a page costs an upstream about the same, however many small changes it has.
+// How long the upstream may batch changes while no client waits for one. Batching saves work,
+// because the upstream's cost is mostly per page, not per change.
 constexpr Duration kRelaxedDelay = Duration::Millis(10);
 
 }  // namespace
@@ -27,13 +30,14 @@ void Credits::Received(Time now, size_t bytes, Duration round_trip) {
   ++received_;
 }
 
-// With a credit for each page that can be pushed in a round trip, no change waits for one.
+// Keeps enough flow-control credits outstanding for all pages of one round trip, so that the
+// upstream never has to delay a change for lack of a credit.
 uint64_t Credits::TakeDue(Duration round_trip, bool urgent) {
   const auto under_way = static_cast<uint64_t>(round_trip.us / protocol::kFeedInterval.us);
   const uint64_t wanted =
       received_ + std::min(under_way + kSpareCredits + kCreditsPerBatch, protocol::kMaxFeedCredits);
-  // Only a credit acknowledges pages. So one is also sent while there are enough: otherwise the
-  // upstream could wait for ever, however many it has left.
+  // Send a flow-control credit early if many received bytes are unacknowledged, because a credit
+  // also acknowledges them. The upstream stops sending while too many bytes are unacknowledged.
   const bool acknowledges = unacknowledged_bytes_ >= protocol::kMinFeedWindow / 2;
   const bool hurries = urgent && !urgent_ && sent_ < received_ + protocol::kMaxFeedCredits;
   if (sent_ + kCreditsPerBatch > wanted && !acknowledges && !hurries) return 0;

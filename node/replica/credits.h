@@ -1,4 +1,5 @@
-// The flow control of one feed, at its subscriber.
+// The replica's side of flow control for its stream of changes. Each credit allows the upstream to
+// send one page.
 #ifndef TIDEMARK_NODE_REPLICA_CREDITS_H_
 #define TIDEMARK_NODE_REPLICA_CREDITS_H_
 
@@ -13,26 +14,26 @@ namespace tidemark::replica {
 
 class Credits {
  public:
-  // A page has arrived. `round_trip` is that of the link while it is idle.
+  // Records the arrival of a page of changes. `round_trip` is the link's round-trip time when idle.
   void Received(Time now, size_t bytes, Duration round_trip);
-  // Returns how many credits are to be sent now, and counts them as sent. `urgent`: somebody may be
-  // waiting for the next change.
+  // Returns how many flow-control credits to send now, and counts them as sent. `urgent` means that
+  // a client may be waiting for the next change.
   uint64_t TakeDue(Duration round_trip, bool urgent);
-  // One of those credits.
   protocol::FeedRequest Request(const std::string& prefix) const;
 
   uint64_t received() const { return received_; }
-  // For FeedRequest::window.
+  // Returns the flow-control window: how many unacknowledged bytes the upstream may send, or 0 for
+  // the default.
   uint64_t window() const;
-  // For FeedRequest::max_age: how long the upstream may collect changes for a page.
+  // Returns how long the upstream may batch changes before it sends a page.
   Duration delay() const;
 
  private:
-  uint64_t sent_ = 1;  // the subscription is the first credit
+  uint64_t sent_ = 1;  // credits sent; the subscribe request counts as one
   uint64_t received_ = 0;
-  bool urgent_ = false;  // as the last credit has said
+  bool urgent_ = false;  // whether the last credit asked for changes without delay
   size_t unacknowledged_bytes_ = 0;
-  // What has arrived in this round trip and in the one before.
+  // The bytes received in the current round-trip period and in the previous one.
   Time period_ends_;
   size_t bytes_now_ = 0;
   size_t bytes_before_ = 0;

@@ -1,5 +1,5 @@
-// Learns the cluster's limit for its data, which the feed does not carry, from the upstream's
-// status.
+// Polls the upstream's status for the cluster's data size limit, which the stream of changes does
+// not carry.
 #ifndef TIDEMARK_NODE_REPLICA_DATA_LIMIT_H_
 #define TIDEMARK_NODE_REPLICA_DATA_LIMIT_H_
 
@@ -15,15 +15,16 @@ class DataLimit {
  public:
   explicit DataLimit(OutputPort* port) : port_(*port) {}
 
-  // Zero if there is none.
+  // The cluster's data size limit, or zero if there is none.
   uint64_t max_bytes() const { return max_bytes_; }
-  // `feeder` is null if no upstream feeds this replica.
+  // Call this when the upstream has changed. `feeder` is the new one, or null if there is none.
   void UpstreamChanged(const Upstream* feeder) {
     request_ = 0;
     next_ = port_.now() + kInterval;
     if (feeder != nullptr && feeder->status()) max_bytes_ = feeder->status()->max_data_bytes;
   }
-  // An entry has changed no key, so it may have set the limit.
+  // Fetches the data size limit sooner. Call this after a log entry that changed no key, since that
+  // entry may have set the limit.
   void AskSoon() { next_ = std::min(next_, asked_at_ + kShortestInterval); }
   void Advance(Upstream* feeder) {
     if (feeder == nullptr || request_ != 0 || !port_.IsDue(next_)) return;
@@ -31,7 +32,7 @@ class DataLimit {
     asked_at_ = port_.now();
     next_ = asked_at_ + kInterval;
   }
-  // Returns false if the reply is not for this object.
+  // Handles the reply to this object's status request. Returns false for any other reply.
   bool Handle(const protocol::Reply& reply) {
     if (request_ == 0 || reply.to.request != request_) return false;
     request_ = 0;
@@ -46,7 +47,8 @@ class DataLimit {
 
   OutputPort& port_;
   uint64_t max_bytes_ = 0;
-  int64_t request_ = 0;  // while it is open
+  // The id of the outstanding status request, or 0.
+  int64_t request_ = 0;
   Time asked_at_;
   Time next_;
 };

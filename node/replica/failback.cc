@@ -13,7 +13,8 @@ namespace {
 constexpr Duration kProbation = Duration::Millis(9'000);
 constexpr Duration kProbationJitter = Duration::Millis(3'000);
 constexpr Duration kLongestProbation = Duration::Millis(36'000);
-// An upstream flaps if it needs another probation this soon after the last one.
+// Detects flapping upstreams. If an upstream becomes a candidate again within this time after its
+// last test, it must stay healthy twice as long before the next test.
 constexpr Duration kFlapsWithin = Duration::Millis(30'000);
 constexpr Duration kBetweenQuestions = Duration::Millis(1'000);
 constexpr Duration kAnswerHoldsFor = Duration::Millis(3'000);
@@ -21,9 +22,9 @@ constexpr Duration kTrialTimeout = Duration::Millis(10'000);
 constexpr Duration kBetweenGains = Duration::Millis(30'000);
 constexpr uint32_t kBadAnswersOfOneConnection = 10;
 
-// Returns the key prefix for a test subscription to another upstream (see BeginTrial). No key is
-// expected to match the prefix. The prefix begins with `own`, the prefix that this replica copies,
-// so the replica is allowed to read it. Both prefixes are canonical JSON strings.
+// Returns a key prefix that should match no key, for a test subscription (see BeginTrial). The
+// result begins with `own`, the replica's configured prefix, so the replica has permission to read
+// it. Both are canonical JSON strings.
 std::string PrefixOfTrial(const std::string& own) {
   return Concat(own.empty() ? "\"" : own.substr(0, own.size() - 1), "~trial of a feed~\"");
 }
@@ -43,7 +44,8 @@ void Failback::Advance() {
   const Lag& lag = subscription_.lag();
   Candidate* const preferred = FindPreferred();
   bool is_better = subscription_.follows();
-  // With each second of a lasting lag one more is asked, so that the order of preference counts.
+  // The number of alternative upstreams that this loop has passed, excluding slow ones. The nth
+  // alternative is considered once the replica has lagged for n seconds.
   size_t others = 0;
   bool has_trial = false;
   for (Candidate& candidate : upstreams_.all()) {
@@ -51,12 +53,16 @@ void Failback::Advance() {
       is_better = false;
       continue;
     }
-    // The age of a hub that catches up falls in steps, between which it seems to lose ground.
+    // While this replica is catching up, keep postponing the retry of slow upstreams. The delay is
+    // long, because catching up happens in bursts, and a short stall must not trigger a retry.
     if (candidate.slow && lag.is_catching_up())
       candidate.backoff_ends = std::max(candidate.backoff_ends, port_.now() + kBetweenGains);
-    // One that was slow has its turn after all others, and after the return to a preferred one.
+    // The seconds of lag after which to consider switching to this upstream. An upstream marked as
+    // slow comes after all others.
     const size_t turn = candidate.slow ? upstreams_.size() + 3 : ++others;
-    // Only a copy that is fresh can show at once whether a link is still slow.
+    // Consider this upstream if the replica has lagged for `turn` seconds, or if it is preferred
+    // over the current one. A preferred upstream that was slow must wait until the replica is up to
+    // date, so that any new lag can be attributed to its link.
     const bool is_wanted =
         !upstreams_.Avoids(candidate) &&
         (turn <= lag.lasting_seconds() || (is_better && (!candidate.slow || lag.is_fresh())));
@@ -89,7 +95,8 @@ Candidate* Failback::FindPreferred() {
   return nullptr;
 }
 
-// It may be a hub that is stale only because this feed and those of its siblings fill its link.
+// Switches to `preferred`, and marks all less preferred upstreams as slow so that they are avoided.
+// Their traffic may share a link with that of `preferred`, and keep it from catching up.
 void Failback::ReturnTo(Candidate* preferred) {
   BlameFeeder();
   const Candidate& feeder = *upstreams_.feeder();
@@ -106,9 +113,8 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
   const Time now = port_.now();
-  // `is_ahead` says that `better` was advancing, and was not behind this replica at its last
-  // answer. The flag is used once and then cleared, because this replica may overtake `better` with
-  // the next page of changes.
+  // Decide whether to switch back to the upstream `better`. The `is_ahead` flag behind this
+  // decision is then cleared, because the next page of changes may make it outdated.
   const bool outruns = is_preferred && Outruns(*better);
   probation.is_ahead = false;
   if (probation.bad_answers >= kBadAnswersOfOneConnection) {
@@ -128,10 +134,9 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   }
 }
 
-// Returns whether this replica should go back to `hub`, a preferred upstream that is itself a
-// replica. This replica now follows a fallback upstream, but its network link is too slow. If `hub`
-// is still not behind this replica, the fallback does not help. The two probably receive their
-// changes over the same link.
+// Whether to switch back to `hub`, a preferred upstream that is itself a replica. Bypassing `hub`
+// gains nothing if this replica still lags as much as `hub` does. Both then probably get their
+// changes over the same slow link.
 bool Failback::Outruns(const Candidate& hub) const {
   return !hub.is_node && !hub.slow && hub.probation.is_ahead && subscription_.lag().IsDueToLink();
 }
@@ -143,7 +148,8 @@ void Failback::BeginTrial(Candidate* better) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
   probation = {.doublings = probation.doublings, .tried_at = port_.now()};
-  // No probation stands between two such trials.
+  // If the replica lags, delay the next freshness query to this upstream. Each good reply would
+  // start another test subscription at once, so the tests would run back to back.
   if (lags()) probation.next_question = port_.now() + kBetweenQuestions;
   probation.trial =
       better->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
@@ -155,14 +161,14 @@ void Failback::BeginTrial(Candidate* better) {
 
 void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   const auto* const error = std::get_if<protocol::Error>(&answer);
-  // If `better` no longer has the changes that this replica needs, a switch to `better` means
-  // reloading all data. That is worthwhile in two cases. First, this replica keeps falling behind,
-  // and will need a reload anyway. Second, `better` is a replica that is not behind this one (see
-  // Outruns). The switch then takes traffic off the slow link, and `better` serves the reads during
-  // the reload.
+  // If `better` has compacted the changes that this replica needs, switching to it means a full
+  // reload. Accept that in two cases:
+  // - This replica keeps falling behind, and will need a reload anyway.
+  // - `better` is a replica that is not behind this one. The switch relieves the slow link, and
+  //   `better` serves the reads during the reload.
   const bool loads = (lags() || better->probation.outruns) && error != nullptr &&
                      error->reason == protocol::Reason::kCompacted;
-  // The lag may have ended meanwhile.
+  // Switch only if the replica still lags, or if `better` is preferred over the current upstream.
   const auto is_either = [&](const Candidate& one) {
     return &one == better || &one == upstreams_.feeder();
   };
@@ -186,7 +192,8 @@ void Failback::BlameFeeder() {
                               : " lags, and does not catch up"));
 }
 
-// Subscription has taken the replies of the present feed.
+// Handles a reply to a freshness query or test subscription. Subscription::Handle has already
+// consumed the replies of the real subscription.
 bool Failback::Handle(const UpstreamReply& input) {
   const protocol::Reply& reply = input.reply;
   for (Candidate& candidate : upstreams_.all()) {
@@ -210,9 +217,9 @@ void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probatio
   const protocol::LogIndex index =
       ok != nullptr && !probation->is_downstream ? ok->position.index : 0;
   if (probation->first_index == 0) probation->first_index = index;
-  // Compare the other upstream's index with this replica's index only just after this replica has
-  // received a page of changes. While this replica is waiting for a large page, even a much slower
-  // upstream would appear to be ahead.
+  // Record whether the candidate upstream keeps pace with this replica. The comparison is fair only
+  // just after this replica has received changes. While it waits for a large page, even a much
+  // slower upstream would appear to be ahead.
   probation->is_ahead = index > probation->first_index && subscription_.HasJustAdvanced() &&
                         index >= subscription_.position().index;
   if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() ||

@@ -1,5 +1,6 @@
-// Decides when a read replica leaves a feed that works: for a better upstream that has been fresh
-// for some seconds, or because the feed does not keep up (docs/internals/replicas.md).
+// Decides when a read replica switches away from an upstream that still works. It switches if a
+// preferred upstream has been up to date for some seconds, or if the current one is too slow
+// (docs/internals/replicas.md).
 #ifndef TIDEMARK_NODE_REPLICA_FAILBACK_H_
 #define TIDEMARK_NODE_REPLICA_FAILBACK_H_
 
@@ -14,25 +15,28 @@ namespace tidemark::replica {
 
 class Failback {
  public:
-  // All must outlive this object.
+  // The arguments must outlive this object.
   Failback(const Options* options, Upstreams* upstreams, Subscription* subscription,
            const Freshness* freshness, Random* random, OutputPort* port);
 
-  // Returns false if the reply is not for this object.
+  // Handles a reply to one of this object's freshness queries or test subscriptions. Returns false
+  // for any other reply.
   bool Handle(const UpstreamReply& input);
   void Advance();
 
  private:
   bool lags() const { return subscription_.lag().lasting_seconds() > 0; }
-  // The first upstream before the feeder that reaches a leader, if the feeder's link is too slow.
+  // Returns an upstream to switch back to: the first usable one that is configured before the
+  // current one and reaches a leader. Returns null if there is none, or if the current link is not
+  // causing lag.
   Candidate* FindPreferred();
   void ReturnTo(Candidate* preferred);
-  // `is_preferred` means that `better` is listed before the current upstream in the configured list
-  // of upstreams.
+  // Monitors `better`, a possible new upstream, and opens a test subscription once it qualifies.
+  // `is_preferred` means that it is configured before the current upstream.
   void Observe(Candidate* better, bool is_preferred);
-  // `hub` is a preferred upstream that this replica has left for a fallback. Returns true if the
-  // link to the fallback is too slow, while `hub` makes progress and is at least as up to date as
-  // this replica. Returns false if `hub` is not a replica, or is marked as slow.
+  // Whether to switch back to `hub`, a preferred upstream that is itself a replica. True if the
+  // current link is too slow and `hub` keeps pace with this replica, unless `hub` is marked as
+  // slow.
   bool Outruns(const Candidate& hub) const;
   void BeginTrial(Candidate* better);
   void EndTrial(const protocol::ReplyBody& answer, Candidate* better);

@@ -17,15 +17,17 @@ using protocol::ReplyBody;
 
 namespace {
 
-// Replicas that feed each other would otherwise pass a request around until its time ends.
+// The hop limit for forwarded requests. Without it, a cycle of replicas would pass a request around
+// until it times out.
 constexpr uint64_t kMaxHops = 16;
 constexpr uint32_t kMaxRepeats = 4;
 constexpr Duration kFirstRepeatAfter = Duration::Millis(50);
 constexpr Duration kLongestRepeatAfter = Duration::Millis(400);
 constexpr size_t kLargeWriteBytes = size_t{16} << 10;
-// Beside two round trips, for the upstream's refusal of a write to arrive.
+// The upstream gets a shorter timeout for a forwarded write, so that its error arrives before this
+// replica times out. The difference is at most this margin plus two round trips.
 constexpr Duration kReplyMargin = Duration::Millis(200);
-// What a line has beside keys and values, at most.
+// An upper bound on the size of a write request besides its keys and values.
 constexpr size_t kBytesAroundWrite = 1'024;
 
 bool IsWrite(const protocol::ClientRequest& request) {
@@ -39,13 +41,14 @@ bool IsLarge(const protocol::WriteRequest& write) {
           std::ranges::count(txn->ops, protocol::TxnOp::Kind::kRead, &protocol::TxnOp::kind) > 0);
 }
 
-// Whether the answer to `open` may be large. A poll that waits for changes at the upstream has no
-// size estimate (`cost`), and LinkShare does not limit its answer. So such a poll counts as large.
+// Whether the answer to `open` may be large. A poll that waits for changes at the upstream counts
+// as large, because its answer's size is neither estimated nor limited.
 bool MayBeLarge(const OpenRequest& open) {
   return open.cost ? open.cost->guess.may_be_large : open.poll && !open.LacksPosition();
 }
 
-// Whether the read was refused only because something above is failing over or shutting down.
+// Whether to retry a forwarded read. The error in `reply` must look temporary, as during a failover
+// or shutdown, and the read must have retries left.
 bool IsWorthRepeating(const OpenRequest& open, const ReplyBody& reply) {
   using protocol::Reason;
   const auto* const error = std::get_if<protocol::Error>(&reply);
@@ -84,7 +87,8 @@ bool AnswersWrite(const ReplyBody& reply, const protocol::Operation& operation) 
       operation);
 }
 
-// The front ends rely on this, and the reply comes from outside.
+// Whether `reply` is a valid kind of answer to `request`. The upstream is not trusted, and the code
+// that encodes the reply for the client assumes a valid kind.
 bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
   using std::holds_alternative;
   if (const auto* const error = std::get_if<protocol::Error>(&reply)) {
@@ -149,12 +153,13 @@ void Forwards::Send(Forward* forward) {
   protocol::ClientRequest onward = forward->request;
   ++onward.hops;
   onward.time_left = Duration();
-  // A poll may have to begin just before this write, which takes the write's token.
+  // Ask for this write's session token, to learn its log index. An earlier watch request that has
+  // no start index yet must start before this write.
   if (forward->later_write != 0) onward.from.in_session = true;
-  // A forwarded poll normally waits at the upstream until there are changes, with two exceptions. A
-  // poll without a start position must get a position at once. Otherwise a retry at another
-  // upstream would start later and miss changes. A poll that LinkShare tracks (one with a `cost`)
-  // must not wait either, because it would use up the limit on bytes in flight.
+  // Set how long a forwarded long poll may wait for changes at the upstream. It may not wait if:
+  // - It has no log index to start from. It needs one at once, or a retry at another upstream could
+  //   miss changes.
+  // - The bandwidth limiter counts it (it has a `cost`). While waiting, it would block other reads.
   if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
     const bool waits = !forward->LacksPosition() && !forward->cost;
     poll->max_wait = waits ? std::min(poll->max_wait, kLongestForwardedWait) : Duration();
@@ -164,7 +169,8 @@ void Forwards::Send(Forward* forward) {
   Lane lane = upstream.Usable(MayBeLarge(*forward) ? Lane::kLargeReads : Lane::kReads);
   if (read && IsProbe(read->query)) lane = Lane::kControl;
   if (const auto* const write = std::get_if<protocol::WriteRequest>(&onward.body)) {
-    // At one upstream, the writes of a client keep their order.
+    // A client's outstanding writes share one connection, so that they keep their order at an
+    // upstream.
     OpenWrites& writes = writes_by_client_[onward.from.client];
     if (writes.count++ == 0)
       writes.lane = IsLarge(*write) ? upstream.Usable(Lane::kLargeWrites) : Lane::kControl;
@@ -186,9 +192,9 @@ void Forwards::Send(Forward* forward) {
   share_.Sent(static_cast<uint64_t>(forward->number), *forward->cost);
 }
 
-// If the replica has no upstream at the moment, LinkShare keeps waiting for the outstanding
-// answers. The replica often returns to the same upstream, and the answers then arrive on the old
-// connection.
+// Tells the bandwidth limiter that the outstanding reads are lost, if one of their connections is
+// no longer used. Does nothing while there is no upstream, because the replica often returns to the
+// same upstream and still gets the replies.
 void Forwards::CheckConnection() {
   const Upstream* const route = upstreams_.route();
   const auto is_of_route = [route](ConnectionId id) { return route->LaneOf(id).has_value(); };
@@ -200,10 +206,10 @@ void Forwards::LoseAllReads() {
   share_.LoseAll();
 }
 
-// The read `surprise` got a large answer on the connection for small reads. Similar reads that are
-// outstanding on that connection may be just as large, and would delay the small reads. So the
-// connections for small and for large reads swap roles, and the small reads are sent again. The
-// swap happens only if these similar reads outnumber the reads on the connection for large reads.
+// Keeps large answers from delaying small reads, which normally have their own connection. The read
+// `surprise` got a large answer there, so similar outstanding reads probably will too. If those
+// outnumber the reads on the connection for large answers, the two connections swap roles, and the
+// small reads are resent.
 void Forwards::AvoidSimilarReads(const Forward& surprise) {
   Upstream& upstream = *surprise.upstream;
   if (upstream.Usable(Lane::kLargeReads) != Lane::kLargeReads) return;
@@ -252,7 +258,8 @@ Forwards::Forward Forwards::Remove(const Forward* open) {
   return forward;
 }
 
-// What was sent stays where it is, unless it is a read and only the new route reaches a leader.
+// Dispatches unsent requests again after the upstream has changed. Also retries the reads sent to
+// an old upstream that may have lost its leader, provided that the new upstream reaches a leader.
 void Forwards::RouteChanged() {
   for (const Forward* const open : open_.All()) {
     if (open->connection == 0) {
@@ -265,10 +272,11 @@ void Forwards::RouteChanged() {
 }
 
 void Forwards::RepeatOrFail(Forward&& forward, const std::string& why) {
-  // A write is never sent twice, not even with `once`. A refusal of the second copy would look like
-  // a refusal of the only one.
+  // Never resend a write, not even a deduplicated (`once`) one. If the second attempt were refused,
+  // the client would wrongly conclude that the first had no effect.
   if (IsWrite(forward.request)) return Fail(std::move(forward), why);
-  // Only the first replica repeats a read. In a cycle, each copy would be repeated in turn.
+  // Only the replica that the client contacted retries a read. Otherwise retries would multiply in
+  // a cycle of replicas.
   if (forward.request.hops > 0) return Fail(std::move(forward), why);
   ++forward.repeats;
   returned_.push_back(std::move(forward));
@@ -287,7 +295,8 @@ void Forwards::EndWatchesOf(const std::string& client) {
     Fail(Remove(open), "the client has left while it waited");
 }
 
-// The reply never changes the copy or its history, because a proof by token may be forged.
+// Handles the reply to a forwarded request. Never stores its data in the local copy, because a
+// forged session token can make a follower return uncommitted data.
 void Forwards::Handle(UpstreamReply&& input) {
   protocol::Reply& reply = input.reply;
   const server::AnswerSize size = server::SizeOnLink(reply.body);
@@ -310,7 +319,8 @@ void Forwards::Handle(UpstreamReply&& input) {
     OpenRequest& open = forward;
     if (at < open.expires) return Enter({std::move(open)}, at);
   }
-  // A verdict that is given at once has no explanation.
+  // Omit the `explain` details if the upstream gave none, as when it rejects a session token at
+  // once.
   if (!reply.explanation) forward.explanation.reset();
   Reply(&forward, std::move(reply));
 }
@@ -347,7 +357,8 @@ std::string Forwards::WhyExpired(const Forward& forward) const {
   if (forward.connection == 0)
     return problem.empty() ? "no connection to an upstream was ready in time" : problem;
   if (upstreams_.ProblemIsAbout(*forward.upstream)) return problem;
-  // A healthy upstream cannot answer a request that was held back until its time was nearly over.
+  // If the request spent most of its time waiting here, report that instead of blaming the
+  // upstream.
   const Duration here = forward.sent_at - forward.arrived;
   const Duration upstream = std::max(forward.expires - forward.sent_at, Duration());
   if (here <= upstream) return "the upstream did not answer in time";

@@ -17,31 +17,36 @@ namespace tidemark::replica {
 
 class Forwards {
  public:
-  // All must outlive this object.
+  // The arguments must outlive this object.
   Forwards(const Options* options, const server::StoreView* store, const server::ReplyPort& clients,
            const Upstreams* upstreams, Polls* polls, server::LinkShare* share);
 
-  // While there is no route, the request waits for one.
+  // Forwards the request, or queues it until an upstream is available.
   void Add(OpenRequest&& open);
-  // Upstreams::route() or can_forward() has changed.
+  // Call this when the upstream for forwarded requests has changed, or has gained or lost contact
+  // with a leader.
   void RouteChanged();
-  // Returns the requests that are to be decided again. Call it after each of the other functions.
+  // Removes and returns the requests that the caller must dispatch again: unsent requests, retries,
+  // and long polls that continue. Call this after calling any other member function.
   std::vector<OpenRequest> TakeReturned() { return std::exchange(returned_, {}); }
-  // Returns the selected reads, whose replies are ignored from now on.
+  // Removes and returns the requests that `selects` accepts. Their upstream replies will be
+  // ignored.
   std::vector<OpenRequest> TakeIf(const std::function<bool(const OpenRequest&)>& selects);
-  // Refuses the requests for changes of this client.
+  // Fails this client's forwarded polls for changes.
   void EndWatchesOf(const std::string& client);
   void Handle(UpstreamReply&& input);
   void Handle(const BytesArrived& bytes);
   void Handle(const ConnectionLost& lost);
-  // Call this before forwarding reads. If the replica no longer uses a connection on which it sent
-  // reads, this tells LinkShare to stop waiting for all outstanding answers.
+  // Call this before forwarding reads. If a connection that carried reads is no longer used, tells
+  // the bandwidth limiter (LinkShare) to count all outstanding reads as lost.
   void CheckConnection();
-  // Answers the requests whose time ends up to `until`.
+  // Fails the requests that time out by `until`. Also queues for TakeReturned the requests whose
+  // retry is due by then.
   void Expire(Time until);
-  // Answers the requests that wait for a connection.
+  // Fails the requests that are still waiting for a connection, with `problem` as the reason.
   void RefuseWaiting(const std::string& problem);
-  // Every reply that does not come from the copy leaves here: errors, and those of the upstream.
+  // Sends the client an error or an upstream's reply. Replies served from the local copy do not
+  // pass through here.
   void Reply(OpenRequest* open, protocol::Reply&& reply);
 
   Time deadline() const { return by_time_.deadline(); }
@@ -49,15 +54,15 @@ class Forwards {
   size_t bytes() const { return open_.bytes(); }
   size_t watches() const { return open_.polls().count; }
   void CheckInvariants() const;
-  // How many were sent.
   uint64_t reads() const { return reads_; }
   uint64_t writes() const { return writes_; }
 
  private:
-  // Its number is that of the request upstream, or negative if it was not sent.
+  // A forwarded request. Its `number` is its request id at the upstream, or negative while it is
+  // unsent.
   struct Forward : OpenRequest {
     Upstream* upstream = nullptr;
-    ConnectionId connection = 0;  // zero: it was not sent
+    ConnectionId connection = 0;  // zero while unsent
     Time sent_at;
   };
   struct OpenWrites {
@@ -66,11 +71,11 @@ class Forwards {
   };
 
   void Send(Forward* forward);
-  // Call this when the read `surprise` got a large answer on the connection for small reads. Keeps
-  // similar reads on that connection from delaying the small reads.
+  // Keeps large answers from delaying small reads. Call this when the read `surprise` got an
+  // unexpectedly large answer on the connection reserved for small reads.
   void AvoidSimilarReads(const Forward& surprise);
   void LoseAllReads();
-  // `wake_at` is before its expiry if it is to be repeated then.
+  // Stores `forward` until `wake_at`, which is its expiry or, if earlier, the time of its retry.
   void Enter(Forward&& forward, Time wake_at);
   Forward Remove(const Forward* open);
   std::string WhyExpired(const Forward& forward) const;
@@ -89,7 +94,7 @@ class Forwards {
   server::WaitingReads<Forward>::Queue<std::string> polls_by_client_{&open_};
   std::map<std::string, OpenWrites> writes_by_client_;
   std::vector<OpenRequest> returned_;
-  // The connections on which this replica has sent reads that LinkShare tracks.
+  // The connections that have carried reads counted by LinkShare, the bandwidth limiter.
   std::set<ConnectionId> reads_connections_;
   int64_t next_unsent_ = INT64_MIN;
   uint64_t reads_ = 0;

@@ -12,14 +12,17 @@ constexpr Duration kLongestInterval = Duration::Millis(1'000);
 constexpr size_t kMaxOpenQuestions = 8;
 constexpr size_t kMaxClaims = 64;
 constexpr size_t kLongestChain = 64;
-// An election at the upstream takes longer than this.
+// A freshness reply counts as late after this margin plus 1.5 times the usual reply time. The
+// margin is shorter than an election at the upstream.
 constexpr Duration kAnswerIsLate = Duration::Millis(100);
-// Slower answers, as during an election, do not make the replica more patient.
+// Caps the measured reply times, so that slow replies during an election do not raise the threshold
+// for lateness.
 constexpr Duration kLongestUsualAnswer = Duration::Millis(400);
 constexpr Duration kShortestGap{250};
 
-// A quarter of a bound passes between two questions, and the upstream may be another quarter old.
-// Its age includes the whole chain, so the rest is left at any depth.
+// Returns the interval between freshness queries: a quarter of the staleness `bound`, within
+// limits. A reply may show data one interval old, however long the chain of replicas is. The next
+// reply comes one interval later, which leaves half of the bound as a margin.
 Duration IntervalFor(Duration bound) {
   return std::clamp(Duration{bound.us / server::kRenewalsPerBound}, server::kShortestRenewal,
                     kLongestInterval);
@@ -92,14 +95,15 @@ Time Freshness::NextQuestionAt() const {
   return *last_asked_ + std::clamp(round_trip() / 2, Duration::Millis(1), interval);
 }
 
-// All that wait share one question, which has none of their tokens. Otherwise one made-up token
-// would hold up or fail them all.
+// Sends one freshness query for all waiting reads. It carries none of their session tokens, because
+// one forged token would delay or fail them all.
 void Freshness::Ask() {
   const Time now = store_.now();
   const Duration interval = Interval();
   const Duration max_age =
       std::min(interval, now - std::exchange(wanted_, {}).value_or(now - interval));
-  // After a failure, the usual questions find out when the upstream confirms again.
+  // Ask for a read index if a linearizable read needs one. Also keep asking after such a request
+  // has failed, to notice when the upstream recovers.
   const bool confirm = confirmation_wanted_ > confirmation_asked_ || !confirms_;
   const protocol::FeedRequest question{.kind = protocol::FeedRequest::Kind::kFreshness,
                                        .prefix = options_.prefix,
@@ -122,16 +126,15 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
   const Duration took = store_.now() - asked_at;
   const Duration sample{took.us - std::clamp(answer.waited, Duration(), took).us};
   upstream_->idle_round_trip.Measure(store_.now(), sample);
-  // LinkShare derives the write rate from the upstream's log index. Pass no index if the upstream's
-  // data is old. The index of an upstream that is cut off from the leader stops advancing, which
-  // would look like a write rate of zero.
+  // The bandwidth limiter estimates the cluster's write rate from the upstream's log index. Pass it
+  // the index only if the upstream's data is recent, because a stale upstream would suggest a rate
+  // of zero.
   const bool is_recent = answer.age && *answer.age <= kLongestInterval;
   share_.Probed(asked_at + (took - sample), sample, upstream_->idle_round_trip,
                 is_recent ? answer.position.index : 0);
   last_waited_ = took - sample;
-  // The first reply after subscribing may have been queued behind pages of data, so `sample` may be
-  // too high as an initial value. Use `idle_round_trip` instead if an earlier status request has
-  // already measured the link.
+  // Initialize the round-trip time from an earlier status request, if there was one. `sample` may
+  // be too high, because the first reply after subscribing can queue behind pages of data.
   if (!round_trip_)
     shortest_round_trip_ = upstream_->status() ? upstream_->idle_round_trip.value() : sample;
   shortest_round_trip_ = std::min(shortest_round_trip_, sample);
@@ -153,7 +156,8 @@ Freshness::Finding Freshness::Answered(int64_t request, protocol::FreshnessOk&& 
   upstream_index_ = answer.position.index;
   constexpr Duration kOldest = Duration::Millis(protocol::kMaxTtlMs);
   if (!answer.age || *answer.age < Duration() || *answer.age > kOldest) return Finding::kTooOld;
-  // From the question, not from the answer: nobody knows how long that was under way.
+  // Count the age from when the query was sent, because the reply may have been delayed
+  // arbitrarily.
   claims_.push_back(
       {answer.position, question.asked_at - *answer.age, answer.confirmed ? question.confirms : 0});
   if (claims_.size() > kMaxClaims) claims_.erase(claims_.begin() + kMaxClaims / 2);
@@ -183,7 +187,7 @@ void Freshness::TakeCovered(const Copy& copy) {
 
 void Freshness::Forget() {
   fresh_as_of_.reset();
-  // Also reset `confirmation_asked_`, so that the discarded confirmation is requested again.
+  // Also reset `confirmation_asked_`, so that the discarded read index is requested again.
   confirmed_ = confirmation_asked_ = 0;
   index_ = 0;
   claims_.clear();

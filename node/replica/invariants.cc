@@ -41,11 +41,12 @@ void Upstreams::CheckInvariants(size_t forwarded) const {
   for (const Candidate& candidate : all_) {
     TM_ASSERT(candidate.forwarded <= forwarded);
     forwarded -= candidate.forwarded;
-    // Any other feed is the trial of Failback.
+    // Only the current upstream has a connection for streaming changes, unless Failback is testing
+    // another one.
     TM_ASSERT(candidate.connection(Lane::kFeed) == 0 || &candidate == feeder() ||
               candidate.probation.trial != 0);
   }
-  // The other parts have been told everything.
+  // The other components have consumed all notifications from this class.
   TM_ASSERT(!feeder_changed_);
   TM_ASSERT(!control_changed_);
   TM_ASSERT(!route_changed_);
@@ -54,7 +55,7 @@ void Upstreams::CheckInvariants(size_t forwarded) const {
 }
 
 void Subscription::CheckInvariants() const {
-  // Reads see a complete copy, or nothing.
+  // Reads see either a fully loaded copy of the data, or an empty keyspace.
   TM_ASSERT(&store_.keyspace() == (copy_ != nullptr ? copy_.get() : &nothing_));
   TM_ASSERT(store_.applied().value() == (copy_ != nullptr ? copy_->position()->index : 0));
   TM_ASSERT(copy_ == nullptr || copy_->loaded());
@@ -64,7 +65,8 @@ void Subscription::CheckInvariants() const {
   TM_ASSERT(loading_ == nullptr || loading_->position() || feed_ != 0);
   TM_ASSERT(changes_.horizon() <= store_.applied().value());
 
-  // A feeder is either being probed or has the subscription.
+  // With an upstream, the replica is either checking its last log entry against that upstream
+  // (`probe_`) or subscribed to it (`feed_`).
   const Upstream* const feeder = upstreams_.feeder();
   TM_ASSERT((feeder != nullptr) == (probe_ != 0 || feed_ != 0));
   TM_ASSERT(probe_ == 0 || feed_ == 0);
@@ -73,7 +75,7 @@ void Subscription::CheckInvariants() const {
 }
 
 void Freshness::CheckInvariants() const {
-  // Nothing is claimed beyond what the copy has and what was asked.
+  // The replica never claims to be fresher than its copy and its freshness queries justify.
   TM_ASSERT(fresh_as_of_ <= store_.now());
   TM_ASSERT(index_ <= store_.applied().value());
   TM_ASSERT(store_.applied() || !fresh_as_of_);
@@ -88,7 +90,8 @@ void Freshness::CheckInvariants() const {
 
   TM_ASSERT(upstream_ != nullptr || asked_.empty());
   TM_ASSERT(upstream_ != nullptr || !has_renewed_);
-  // Without an upstream, the time until an outage runs. With one, the questions never stop.
+  // Without an upstream, the replica counts as awaiting a freshness reply, so that it will detect
+  // an outage. With an upstream, a freshness query is outstanding or scheduled.
   TM_ASSERT(upstream_ != nullptr || awaits_answer());
   TM_ASSERT(upstream_ == nullptr || !asked_.empty() || deadline_ != Time::Never());
 }

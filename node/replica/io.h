@@ -19,40 +19,42 @@ namespace tidemark::replica {
 
 class Copy;
 
-// Names a connection to an upstream. The replica counts them from 1, and uses no number twice.
+// Identifies a connection to an upstream. Ids start at 1 and are never reused.
 using ConnectionId = uint64_t;
 
-// `reply.to.request` is its `in_reply_to`. The replies of a connection must come in their order.
+// A reply from an upstream. `reply.to.request` is the id of the request that it answers. Pass each
+// connection's replies to the replica in order.
 struct UpstreamReply {
   ConnectionId connection = 0;
   protocol::Reply reply;
-  size_t compressed_bytes = 0;  // the size on the link; zero if not compressed
+  size_t compressed_bytes = 0;  // the size on the wire; zero if not compressed
 };
 
-// The connection could not be opened, has ended, or has brought something that is no reply.
+// A connection to an upstream could not be opened, was closed, or delivered something other than a
+// reply.
 struct ConnectionLost {
   ConnectionId connection = 0;
   std::string why;
   bool access_denied = false;  // the upstream has refused the replica's access token
-  bool overloaded = false;     // the upstream has closed the connection for lack of room
+  bool overloaded = false;     // the upstream closed the connection due to overload
 };
 
-// Bytes of a reply have arrived, and its end has not.
+// Part of a reply has arrived on a connection.
 struct BytesArrived {
   ConnectionId connection = 0;
 };
 
-// An entry of Options::upstreams is a name with these addresses now. There is at least one.
+// The DNS result for an entry of Options::upstreams, with at least one address.
 struct Resolved {
   size_t upstream = 0;
   std::vector<std::string> addresses;
 };
 
-// The replica has been told to stop, and sends its last report.
+// Tells a stopping replica to send its last status report upstream.
 struct SigningOff {};
-// The replica will stop when its clients are answered, so no request waits for a change any more.
+// Tells the replica to end all long polls, because it will stop once its clients are answered.
 struct Draining {};
-// It is about to stop. Each open request is answered as if its time had passed.
+// Tells the replica that it is about to stop. Each open request is answered as if it had timed out.
 struct Stopping {};
 
 using Input = std::variant<protocol::ClientRequest, UpstreamReply, ConnectionLost, BytesArrived,
@@ -60,44 +62,46 @@ using Input = std::variant<protocol::ClientRequest, UpstreamReply, ConnectionLos
 
 struct Connect {
   ConnectionId connection = 0;
-  size_t upstream = 0;  // its place in Options::upstreams
-  std::string address;  // of Resolved; empty if there was none
+  size_t upstream = 0;  // an index into Options::upstreams
+  std::string address;  // a resolved address, or empty if there is none
 };
 
-// `request.from.request` is its `msg_id`. It must be sent at most once, after the connection is
-// open and has authenticated.
+// A request to send to an upstream, with its id in `request.from.request`. Send it at most once,
+// after the connection is open and authenticated.
 struct UpstreamRequest {
   ConnectionId connection = 0;
   protocol::ClientRequest request;
 };
 
-// For the operator.
 struct Event {
   enum class Kind {
-    kFollows,        // an upstream feeds this replica
-    kLoaded,         // a copy is complete
-    kUpstreamLost,   // it or a connection to it was left, for a reason that may pass
+    kFollows,        // the replica receives changes from an upstream
+    kLoaded,         // a full copy has been loaded
+    kUpstreamLost,   // an upstream or connection was dropped, perhaps temporarily
     kCopyDropped,    // for example, because of lost history or a shortage of memory
-    kMisconfigured,  // an upstream is of no use until the operator acts
+    kMisconfigured,  // an upstream is unusable until the operator acts
   };
   Kind kind = Kind::kFollows;
   std::string text;  // may contain texts from the upstream
 };
 
-// The caller carries out the fields in their order.
+// The actions that result from one Replica::Step. The caller must perform them in the order of the
+// fields.
 struct Output {
   std::vector<Connect> connects;
   std::vector<UpstreamRequest> requests;
-  std::vector<ConnectionId> closes;  // they may be closed already
+  std::vector<ConnectionId> closes;  // connections to close; some may be closed already
   std::vector<protocol::Reply> replies;
   std::vector<Event> events;
-  // To free a large copy takes too long for the thread that makes the steps.
+  // Old copies of the data. The caller frees them on another thread, so as not to block the event
+  // loop.
   std::vector<std::shared_ptr<Copy>> discarded;
-  // The time of the next step, unless an input comes first.
+  // When Step must be called next, unless an input arrives first.
   Time deadline = Time::Never();
 };
 
-// How the parts of a replica reach upstreams, the operator and the timer.
+// The interface through which a replica's components send upstream requests, report events and set
+// timers.
 class OutputPort {
  public:
   explicit OutputPort(Output* out) : out_(*out) {}
@@ -114,11 +118,12 @@ class OutputPort {
     deadline = Time::Never();
   }
   Time now() const { return now_; }
-  // Asks for a step at `time`, if that is still to come. Each step has to ask again.
+  // Schedules a call of Step at `time`, if that is in the future. The timer is cleared at the start
+  // of each step, so callers must set it again in every step.
   void WakeAt(Time time) {
     if (time > now_) out_.deadline = std::min(out_.deadline, time);
   }
-  // Returns whether `time` has come, and otherwise asks for a step then.
+  // Returns whether `time` has come. If not, schedules a step for that time.
   bool IsDue(Time time) {
     WakeAt(time);
     return now_ >= time;
@@ -127,13 +132,13 @@ class OutputPort {
   ConnectionId Open(size_t upstream, const std::string& address) {
     return out_.connects.emplace_back(Connect{++connections_, upstream, address}).connection;
   }
-  // Returns the number that the reply will have. No two requests have the same one.
+  // Queues `request`, and returns its unique id, which the reply will carry.
   int64_t Send(ConnectionId connection, protocol::ClientRequest request) {
     request.from = {"", ++requests_, request.from.in_session};
     out_.requests.push_back({connection, std::move(request)});
     return requests_;
   }
-  // Sets `*connection` to zero. Does nothing if it is.
+  // Closes `*connection` and sets it to zero. Does nothing if it is zero already.
   void Close(ConnectionId* connection) {
     if (*connection != 0) out_.closes.push_back(std::exchange(*connection, 0));
   }

@@ -1,4 +1,4 @@
-// Judges by one sample a second whether a feed keeps up with the writes.
+// Decides, from one sample per second, whether a replica keeps up with the cluster's writes.
 #ifndef TIDEMARK_NODE_REPLICA_LAG_H_
 #define TIDEMARK_NODE_REPLICA_LAG_H_
 
@@ -18,13 +18,13 @@ class Lag {
     std::optional<Duration> age;      // how stale the replica's copy is, if known
     std::optional<uint64_t> entries;  // how many entries the copy is behind the upstream, if known
     bool upstream_lags = false;       // the upstream's own data is too old
-    bool is_fallback = false;         // the upstream is not the first choice
-    bool outpaces_writes = false;     // the feed's byte rate is well above the usual write rate
+    bool is_fallback = false;         // the upstream is not the first in the configured list
+    bool outpaces_writes = false;     // changes arrive much faster than the usual write rate
   };
 
-  // Returns the Lag that will judge the replica's next subscription. The replica gets less time to
-  // catch up if the new upstream was slow before, or is a fallback (not the first choice). Traffic
-  // from a fallback may take bandwidth that the preferred upstream needs.
+  // Returns the lag tracker to use after switching upstreams. The replica gets less time to catch
+  // up if the new upstream was slow before, or is a fallback (not the first choice). A fallback's
+  // traffic may take bandwidth from the preferred upstream.
   Lag ForNextFeed(bool was_slow, bool is_fallback) const {
     Lag next;
     if (was_slow || is_fallback) next.state_ = State::kOnProbation;
@@ -32,7 +32,6 @@ class Lag {
     next.behind_seconds_ = behind_seconds_;
     return next;
   }
-  // The copy is fresh.
   void AddFresh() {
     behind_.clear();
     gains_ = false;
@@ -41,7 +40,7 @@ class Lag {
     if (KeepsUp()) behind_seconds_ = 0;
     if (!is_test() || KeepsUp()) state_ = State::kTrusted;
   }
-  // The copy is too old, or a load has gained no key.
+  // Records a sample in which the replica's copy is too old, or a full load has received no keys.
   void AddBehind(const Sample& now) {
     fresh_seconds_ = 0;
     behind_.push_back(now);
@@ -55,13 +54,16 @@ class Lag {
     if (behind_.size() > kSeconds) behind_.pop_front();
   }
 
-  // For how many samples in a row the copy has gained nothing on what it was ten seconds before.
+  // For how many consecutive seconds, after a grace period, the replica's copy has lagged without
+  // catching up.
   size_t lasting_seconds() const { return lasting_seconds_; }
-  // Whether the copy has been behind for some seconds, although the upstream is not.
+  // Whether the link is the likely cause of the lag: the replica's copy keeps lagging, although the
+  // upstream does not.
   bool IsDueToLink() const {
     return (behind_.size() >= 3 || lasting_seconds_ > 0) && !behind_.back().upstream_lags;
   }
-  // Whether one sample that is behind is enough for a verdict.
+  // Whether the replica is retrying an upstream that was slow before. Lag then gets no grace
+  // period.
   bool is_test() const { return state_ == State::kTest; }
   bool is_catching_up() const { return gains_; }
   bool is_fresh() const { return fresh_seconds_ > 0; }
@@ -69,16 +71,17 @@ class Lag {
 
  private:
   enum class State {
-    kTest,            // a replica with a fresh copy tries an upstream that was slow
-    kOnProbation,     // the upstream was slow or is a fallback, and has not reduced the lag yet
-    kProvenFallback,  // a fallback that has kept up or reduced the lag
+    kTest,  // the replica was up to date, and is retrying an upstream that was slow
+    // The upstream was slow or is not the first choice, and has not reduced the lag yet.
+    kOnProbation,
+    kProvenFallback,  // the upstream is not the first choice, but has kept up or reduced the lag
     kTrusted,
   };
 
   static constexpr size_t kSeconds = 10;
   static constexpr size_t kSecondsForImport = 30;
 
-  // How long the copy may be behind without progress.
+  // Returns for how many seconds the replica's copy may lag without progress.
   size_t GraceSeconds() const {
     switch (state_) {
       case State::kTest:
@@ -104,17 +107,17 @@ class Lag {
     return std::clamp<int64_t>(15'000 / (now.age->ToMillis() + 1), 1, 3);
   }
 
-  // Whether a bulk import may explain the lag. During an import, an upstream replica falls behind
-  // for a while, but sends data faster than the usual write rate. Such lag is tolerated only for a
-  // limited time, because the write rate may have risen permanently.
+  // Whether to tolerate the lag because a bulk import may be causing it. The sign is an upstream
+  // that lags itself, but sends data faster than the usual write rate. The tolerance is limited in
+  // time, because the write rate may have risen permanently.
   bool MayBeImport(const Sample& now) const {
     return now.upstream_lags && now.outpaces_writes && behind_seconds_ <= kSecondsForImport;
   }
 
-  // Whether the replica is catching up fast enough. Progress is a drop in either the age of the
-  // data or the number of missing entries. The age alone is not enough, because it falls only after
-  // a whole backlog has arrived. A single missing entry is tolerated, because a large entry may
-  // take arbitrarily long to arrive. If the upstream itself lags, only the age counts.
+  // Whether the replica is catching up fast enough. Either the age of its data or the number of
+  // missing entries must be dropping. Age alone is not enough to tell, because it drops only after
+  // a whole backlog has arrived. A single missing entry also counts as progress, because it may be
+  // very large. If the upstream itself lags, only the age counts.
   bool Gains(const Sample& now) const {
     const int64_t percent = 100 - PercentToGain(now) * (std::ssize(behind_) - 1);
     const std::optional<Duration>& age = behind_.front().age;
@@ -127,12 +130,11 @@ class Lag {
 
   State state_ = State::kTrusted;
   std::deque<Sample> behind_;
-  bool gains_ = false;  // by the last sample
+  bool gains_ = false;  // whether the last sample showed the lag shrinking
   size_t lasting_seconds_ = 0;
   size_t fresh_seconds_ = 0;
-  // For how many seconds the replica has lagged since KeepsUp() was last true. The count continues
-  // when the replica switches directly to another upstream. The count restarts when the replica is
-  // left without an upstream, or receives keys during a full load.
+  // The seconds of lag since KeepsUp() was last true. A direct switch to another upstream does not
+  // reset this count. Having no upstream, or receiving keys during a full load, does.
   size_t behind_seconds_ = 0;
 };
 

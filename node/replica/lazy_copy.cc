@@ -34,7 +34,6 @@ bool IsSelected(const protocol::Selection& selection, const std::string& key) {
                     selection);
 }
 
-// Removes the entries up to `index` and returns them.
 template <typename Entry>
 std::vector<Entry> TakeUpTo(protocol::LogIndex index, std::vector<Entry>* entries) {
   const auto end = std::ranges::upper_bound(*entries, index, {}, &Entry::index);
@@ -71,7 +70,8 @@ void LazyCopy::Follow(const Copy* current) {
   fresh_as_of_.reset();
 }
 
-// A state of unknown age could serve no read with a bound, so it is not kept.
+// Queues `page`, so that reads keep seeing the older state. If the age of that state is unknown,
+// applies `page` at once, because the state could not meet any staleness bound.
 void LazyCopy::Queue(const protocol::FeedOk& page) {
   const size_t bytes = sizeof(Queued) + server::AnswerBytes(protocol::ReplyBody(page));
   queue_.push_back({page, fresh_as_of_.value_or(Time()), bytes});
@@ -80,7 +80,8 @@ void LazyCopy::Queue(const protocol::FeedOk& page) {
   while (queued_bytes_ > max_queued_bytes_) ApplyUpTo(queue_.front().page.position.index);
 }
 
-// The current copy has accepted the same pages.
+// Applies the queued changes up to `index`. A whole page cannot fail to apply, because the
+// replica's current copy has already accepted it.
 void LazyCopy::ApplyUpTo(protocol::LogIndex index) {
   for (; !queue_.empty() && queue_.front().page.position.index <= index; queue_.pop_front()) {
     TM_ASSERT(copy_->Apply(queue_.front().page, nullptr).ok());
@@ -93,7 +94,8 @@ void LazyCopy::ApplyUpTo(protocol::LogIndex index) {
                           .changes = TakeUpTo(index, &rest.changes),
                           .ticks = TakeUpTo(index, &rest.ticks),
                           .header = rest.header};
-    // An upstream may have sent tables of terms that contradict each other.
+    // Apply the first part of the page. That can fail if the upstream sent contradictory lists of
+    // terms. In that case, reset to the replica's up-to-date data.
     if (!copy_->Apply(part, nullptr).ok()) return Follow(current_);
   }
   view_.set_applied(Index(copy_->position()->index));

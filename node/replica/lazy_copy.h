@@ -1,6 +1,7 @@
-// What a lazy replica shows to reads in a session: the oldest state that their tokens allow. It
-// follows the replica's own copy through a queue of pages, so locks, watches and linearizable reads
-// work as at any replica, and never advance it.
+// A lazy replica returns outdated data on purpose, for testing applications. It answers each read
+// from the oldest state that the session token allows. That state is a second copy of the data,
+// whose changes stay queued until a read needs them. Locks, watches and linearizable reads use the
+// up-to-date copy instead.
 #ifndef TIDEMARK_NODE_REPLICA_LAZY_COPY_H_
 #define TIDEMARK_NODE_REPLICA_LAZY_COPY_H_
 
@@ -17,36 +18,37 @@
 
 namespace tidemark::replica {
 
-// For the output of a test that has failed.
+// A summary of the outdated reads that were served, for the output of a failed application test.
 struct LazyReport {
   struct OutdatedRead {
     std::string key;
-    Index need;  // zero for a new session
+    Index need;  // the index of the read's token; zero for a new session
     protocol::LogIndex missed = 0;
   };
   std::deque<OutdatedRead> latest;
   uint64_t outdated = 0;
   uint64_t without_token = 0;
-  uint64_t expired = 0;  // reads that missed only an expiry, which is in nobody's token
+  uint64_t expired = 0;  // reads that were outdated only in that they returned an expired key
 
   std::string ToText(const NodeId& replica) const;
 };
 
 class LazyCopy {
  public:
-  // Beyond `max_queued_bytes`, the oldest pages are applied.
+  // `max_queued_bytes` limits the queue of unapplied changes. Beyond it, the oldest are applied.
   explicit LazyCopy(size_t max_queued_bytes) : max_queued_bytes_(max_queued_bytes) {}
 
-  // The replica has another copy, which must stay valid until the next call, or none.
+  // Resets the deliberately outdated state to a clone of `current`, the replica's up-to-date data.
+  // `current` may be null, and must stay valid until the next call.
   void Follow(const Copy* current);
-  // That copy includes all writes that were acknowledged before this time.
+  // Notes that the replica's current copy includes all writes acknowledged before `time`.
   void NoteFreshAsOf(std::optional<Time> time) { fresh_as_of_ = time; }
-  // `page` was applied to that copy.
+  // Queues `page`, which was just applied to the replica's current copy.
   void Queue(const protocol::FeedOk& page);
 
-  // Returns the state for a read that the current copy may answer, and applies the entries up to
-  // `need` for it. Returns null, and applies nothing, if the result would not be fresh as of
-  // `oldest`.
+  // Advances the deliberately outdated state to log index `need`, and returns that state for
+  // serving `read`. Returns null, and applies nothing, if the state would not be fresh as of
+  // `oldest`. REQUIRES: the replica's current copy could answer the read.
   const server::StoreView* StateFor(const protocol::RequestBody& read, Index need,
                                     std::optional<Time> oldest);
   Index applied() const { return view_.applied(); }
@@ -55,7 +57,7 @@ class LazyCopy {
  private:
   struct Queued {
     protocol::FeedOk page;
-    Time fresh_as_of;  // is any state from the beginning of this page on
+    Time fresh_as_of;  // the state just before this page is fresh as of this time
     size_t bytes = 0;
   };
 

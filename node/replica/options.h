@@ -1,4 +1,3 @@
-// The settings of a read replica.
 #ifndef TIDEMARK_NODE_REPLICA_OPTIONS_H_
 #define TIDEMARK_NODE_REPLICA_OPTIONS_H_
 
@@ -15,14 +14,16 @@ namespace tidemark::replica {
 
 struct Options {
   NodeId name;
-  // How messages call the upstreams, in the order of preference. There is at least one.
+  // The upstreams' names as shown in messages, in order of preference. There is at least one.
   std::vector<std::string> upstreams;
-  std::string prefix;  // a string as canonical JSON, or empty for all keys
-  // The replica renews its freshness so often that reads with this bound need not wait.
+  std::string prefix;  // key prefix to copy, as a canonical JSON string; empty for all keys
+  // The replica checks its freshness often enough that reads with this staleness bound need not
+  // wait.
   Duration max_staleness = Duration::Millis(1'000);
-  // There is an outage after this time without a renewal: two election timeouts of the cluster.
+  // The replica assumes an outage after failing to confirm its freshness for this long. It should
+  // be two election timeouts of the cluster.
   Duration outage_after = Duration::Millis(1'000);
-  // These mean what they do in server::Options.
+  // The following settings have the same meaning as in server::Options.
   Duration follower_wait = Duration::Millis(100);
   bool wait_from_reply = true;
   Duration request_timeout = Duration::Millis(10'000);
@@ -32,7 +33,7 @@ struct Options {
   size_t answer_bytes_per_step = size_t{1} << 20;
   size_t change_history_bytes = size_t{16} << 20;
   std::optional<uint64_t> max_feed_bytes;
-  bool lazy = false;  // see lazy_copy.h
+  bool lazy = false;  // serve the oldest state that a token allows; see lazy_copy.h
 };
 
 }  // namespace tidemark::replica

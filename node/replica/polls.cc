@@ -25,7 +25,9 @@ void Polls::Arrived(OpenRequest* open) {
   poll.position_at_arrival = is_ahead ? session : store_.session();
   if (open->changes().max_wait <= Duration()) return;
   poll.position_due = store_.now() + std::min(freshness_.late_after(), kLongestWaitForPosition);
-  // The changes that an older copy has lost may well be from before the poll.
+  // If the long poll has no start point by this deadline, it starts at `position_at_arrival`. Allow
+  // that only if the replica's data is very recent, or the poll would report changes made long
+  // before it arrived.
   if (freshness_.IsFreshAsOf(store_.now() - kLongestWaitForPosition))
     poll.begins_by = store_.now() + kLongestWaitForPosition;
 }
@@ -33,7 +35,8 @@ void Polls::Arrived(OpenRequest* open) {
 bool Polls::BeginsWith(const protocol::ChangePage& page, OpenRequest* open) const {
   Poll& poll = *open->poll;
   poll.position_due = poll.begins_by = Time::Never();
-  // With no other position to begin at, it is better to wait for the writes than to fail.
+  // Before it starts, a long poll may have to wait for the log indexes of writes that arrived after
+  // it. Cap that wait only if the poll has a fallback start point (`position_at_arrival`).
   const bool has_other = poll.position_at_arrival && !poll.compacted;
   const Time until = has_other ? store_.now() + kLongestWaitForPosition : Time::Never();
   if (!poll.start->Accepts(page, std::min(until, open->expires))) return false;
@@ -42,7 +45,9 @@ bool Polls::BeginsWith(const protocol::ChangePage& page, OpenRequest* open) cons
   return true;
 }
 
-// A change from just before the poll does less harm than to miss one from after it.
+// Starts the long poll at `position_at_arrival` if finding the cluster's latest log entry takes too
+// long. The poll may then report a change from just before it arrived, which is better than missing
+// a later one.
 bool Polls::TakePositionIfOverdue(OpenRequest* open) const {
   const Poll& poll = *open->poll;
   const bool is_useful = poll.position_due != Time::Never() && !subscription_.may_reload();
@@ -56,7 +61,8 @@ bool Polls::GoesOn(OpenRequest* open, protocol::Reply* reply) const {
   Poll& poll = *open->poll;
   if (const auto* const error = std::get_if<protocol::Error>(&reply->body)) {
     if (error->reason == protocol::Reason::kCompacted) return GoesOnAfterCompacted(open, reply);
-    // The verdict is on a position of the copy, not on the client's.
+    // After a `compacted` error, the replica retried with a token of its own choice. If that token
+    // is rejected too, give the client the original error.
     if (poll.compacted && error->code == protocol::ErrorCode::kPreconditionFailed)
       reply->body = *poll.compacted;
     return false;
@@ -79,7 +85,8 @@ bool Polls::GoesOn(OpenRequest* open, protocol::Reply* reply) const {
   return true;
 }
 
-// The copy may know what the upstream has forgotten.
+// Handles a `compacted` error from the upstream by trying the replica's own history, which may
+// still have the changes.
 bool Polls::GoesOnAfterCompacted(OpenRequest* open, protocol::Reply* reply) const {
   Poll& poll = *open->poll;
   protocol::Watch& watch = open->changes().watch;
@@ -101,14 +108,16 @@ bool Polls::GoesOnAfterCompacted(OpenRequest* open, protocol::Reply* reply) cons
   }
   if (watch.since->index > refused) return true;
   if (!poll.start || store_.now() >= poll.begins_by) return false;
-  // It was the position on arrival, so the poll has to find the present after all.
+  // The changes after `position_at_arrival` were compacted, so start the poll at the current log
+  // position instead.
   watch.since = std::nullopt;
   poll.position_due = Time::Never();
   return true;
 }
 
-// After an error, a watcher would ask again from its old position. If the copy cannot serve that,
-// the watcher is first told how far nothing has changed.
+// Adjusts `reply` before it is sent. If a long poll fails as `unavailable` after making progress,
+// the client may get an empty page with the newer `since` instead. Otherwise it would retry with
+// its old `since`, which the replica may be unable to serve.
 void Polls::Finish(OpenRequest* open, protocol::Reply* reply) {
   if (open->later_write != 0) writes_.Answered(open->later_write, reply->body, reply->session);
   const auto* const error = std::get_if<protocol::Error>(&reply->body);

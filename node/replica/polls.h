@@ -1,4 +1,5 @@
-// Keeps the positions of a read replica's polls, whether the copy or the upstream answers them.
+// Tracks from which log entry each long poll for changes continues, both for polls that a read
+// replica answers itself and for those that it forwards.
 #ifndef TIDEMARK_NODE_REPLICA_POLLS_H_
 #define TIDEMARK_NODE_REPLICA_POLLS_H_
 
@@ -7,12 +8,13 @@
 
 namespace tidemark::replica {
 
-// The upstream does not learn that a client has left, so its places must become free by themselves.
+// How long a forwarded poll may wait at the upstream. The upstream is not told when a client
+// disconnects, so such polls must end by themselves.
 inline constexpr Duration kLongestForwardedWait = Duration::Millis(5'000);
 
 class Polls {
  public:
-  // All must outlive this object.
+  // The arguments must outlive this object.
   Polls(const Options* options, const server::StoreView* store,
         const server::ChangeHistory* changes, const Freshness* freshness,
         const Subscription* subscription)
@@ -22,19 +24,23 @@ class Polls {
         freshness_(*freshness),
         subscription_(*subscription) {}
 
-  // Call this once for each request, in the order of their arrival.
+  // Call this once for each client request, in the order of arrival.
   void Arrived(OpenRequest* open);
-  // For a poll that lacks a position: `page` begins at the present. Returns whether the poll can
-  // too.
+  // Sets the start point of a long poll that names none (no `since`) to `page.since`. Returns
+  // false, and sets none, if the poll could then miss a write that arrived after it.
   bool BeginsWith(const protocol::ChangePage& page, OpenRequest* open) const;
-  // Gives such a poll its position on arrival if the present is overdue, and returns whether it is.
+  // A long poll without `since` should start at the cluster's latest log entry. If finding that
+  // entry takes too long, this starts the poll at the entry recorded on its arrival, and returns
+  // true.
   bool TakePositionIfOverdue(OpenRequest* open) const;
-  // Returns whether a poll is to be decided again instead of getting the upstream's `reply`.
+  // Handles the upstream's `reply` to a poll. Returns true if the poll continues, instead of being
+  // answered.
   bool GoesOn(OpenRequest* open, protocol::Reply* reply) const;
-  // Call this before any request gets an error or an upstream's reply. It may change the reply.
+  // Records a write's result for waiting long polls, and may turn a long poll's error into an empty
+  // page. Call this before sending a client an error or an upstream's reply.
   void Finish(OpenRequest* open, protocol::Reply* reply);
 
-  // No poll waits for a change from now on. Returns false if that was so already.
+  // Stops polls from waiting for changes, for shutdown. Returns false if already draining.
   bool Drain() { return !std::exchange(draining_, true); }
   Time WaitEnds(const Poll& poll) const {
     return draining_ ? store_.now() : poll.wait_for_change_ends;

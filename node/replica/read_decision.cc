@@ -11,12 +11,14 @@ using Action = ReadDecision::Action;
 
 ReadDecision ForwardFor(ForwardReason reason) { return {Action::kForward, reason}; }
 
-// Read-your-writes at a replica. It serves the read only if its copy has the client's last write.
-// Otherwise it waits briefly for that, and then asks its upstream, unless `if_behind` says
-// otherwise.
+// Decides how to handle a read-your-writes read. Serves it if the replica has the client's last
+// write. Otherwise waits briefly for that write, and then forwards the read. The client's
+// `if_behind` option can override the waiting and forwarding.
 ReadDecision ServeWaitOrForward(const ReadSituation& s) {
   if (!s.behind) return {Action::kServe};
-  // Such a copy has all that a client can have seen, so the read is to get a verdict.
+  // Forward the read without waiting if the client asked for that, or if the replica already has
+  // all writes from before the read. In the second case the session token is probably invalid, and
+  // the leader must check it.
   if (s.has_all_before_arrival || s.if_behind == IfBehind::kRedirect)
     return ForwardFor(ForwardReason::kBehind);
   if (!s.if_behind && s.ended.before_redirect) return ForwardFor(ForwardReason::kBehind);
@@ -24,7 +26,8 @@ ReadDecision ServeWaitOrForward(const ReadSituation& s) {
   return {fails ? Action::kRefuseBehind : Action::kWaitForEntries};
 }
 
-// A session that is ahead of a confirmed copy is to get its verdict.
+// Decides how to handle a linearizable read. If its session token is ahead of the read index, the
+// token may be invalid, so the read is forwarded for the leader to check.
 ReadDecision DecideLinearizable(const ReadSituation& s) {
   if (s.confirmation == Confirmation::kConfirmed)
     return s.behind ? ForwardFor(ForwardReason::kBehind) : ReadDecision{Action::kServe};
@@ -33,7 +36,8 @@ ReadDecision DecideLinearizable(const ReadSituation& s) {
   return waits ? ReadDecision{Action::kWaitForConfirmation} : ForwardFor(ForwardReason::kNoToken);
 }
 
-// An upstream that reaches no leader would only let the read wait.
+// Decides a read for which the replica's copy is too stale. Forwards the read only if an upstream
+// reaches a leader, since the read would otherwise just wait at the upstream.
 ReadDecision DecideNotFresh(const ReadSituation& s) {
   const bool forwards =
       s.if_behind ? s.if_behind == IfBehind::kRedirect : s.ended.before_redirect || s.in_outage;
@@ -47,7 +51,8 @@ ReadDecision DecideNotFresh(const ReadSituation& s) {
 }  // namespace
 
 ReadDecision DecideRead(const ReadSituation& situation) {
-  // In an outage no leader would serve a read that prefers one.
+  // Forward a read that prefers the leader, unless no leader is reachable and the read accepts
+  // stale data.
   if (!situation.prefer_follower && (situation.can_forward || !situation.accepts_stale))
     return ForwardFor(ForwardReason::kLeaderPreferred);
   if (situation.confirmation) return DecideLinearizable(situation);

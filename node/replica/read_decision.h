@@ -13,32 +13,33 @@
 namespace tidemark::replica {
 
 struct ReadSituation {
-  // Of the read:
+  // Properties of the read:
   bool prefer_follower = true;
   std::optional<protocol::IfBehind> if_behind;
-  bool accepts_stale = false;  // it has a bound above zero, and stale_if_error
-  // Of the copy:
-  bool behind = false;         // it lacks an index that the client has seen
-  bool fresh = true;           // it is as fresh as the read's bound demands
-  bool stale_will_do = false;  // its age is within stale_if_error
+  bool accepts_stale = false;  // has a nonzero staleness bound and allows stale_if_error
+  // The state of the replica's copy:
+  bool behind = false;         // the copy lacks an index that the client has seen
+  bool fresh = true;           // the copy meets the read's staleness bound
+  bool stale_will_do = false;  // the copy's age is within stale_if_error
   bool has_all_before_arrival = false;
-  std::optional<server::Confirmation> confirmation;  // if the read is linearizable
-  // Of the upstreams:
-  bool can_forward = true;  // one is known to reach a leader
-  bool in_outage = false;   // the freshness has not been renewed for long
+  // Set only for a linearizable read: the state of its read index.
+  std::optional<server::Confirmation> confirmation;
+  // The state of the upstreams:
+  bool can_forward = true;  // some upstream is known to reach a leader
+  bool in_outage = false;   // no upstream has confirmed freshness for too long
   server::Waits<bool> ended;
 };
 
 // Why a read is passed on to the upstream, for metrics.
 enum class ForwardReason {
-  kNoToken,  // it is linearizable, and no upstream has confirmed the copy in time
-  kBehind,   // its session is ahead of the copy
+  kNoToken,  // a linearizable read for which no read index came in time
+  kBehind,   // the read's session token is ahead of the copy
   kOtherPrefix,
-  kStale,         // the copy is not known to be within its staleness bound
-  kNoCopy,        // there is none yet, or the cluster's level is too low for the read
-  kOtherHistory,  // the copy cannot place its session
+  kStale,         // the copy is not known to meet the read's staleness bound
+  kNoCopy,        // no copy is loaded, or the cluster's feature level is too low
+  kOtherHistory,  // the read's session token does not match the copy's log history
   kLeaderPreferred,
-  kCompacted,  // it asks for changes that the replica does not have
+  kCompacted,  // the poll asks for changes that the replica does not have
 };
 // Indexed by ForwardReason.
 using ForwardCounts = std::array<uint64_t, static_cast<size_t>(ForwardReason::kCompacted) + 1>;
@@ -77,10 +78,11 @@ struct ReadDecision {
     kRefuseStale,
   };
   Action action = Action::kServe;
-  ForwardReason reason = ForwardReason::kBehind;  // of kForward
+  ForwardReason reason = ForwardReason::kBehind;  // only for Action::kForward
 };
 
-// REQUIRES: there is a copy, it has the read's keys, and the read's session may lie in its history.
+// Decides whether to serve, delay, forward or refuse a read. REQUIRES: a copy is loaded, it covers
+// the read's key range, and the read's session token does not contradict its history.
 ReadDecision DecideRead(const ReadSituation& situation);
 
 }  // namespace tidemark::replica

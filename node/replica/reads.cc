@@ -17,14 +17,17 @@ namespace {
 
 using Decision = protocol::Explanation::Decision;
 
-// The feed usually brings a write within this time of its reply. After it, the upstream is asked to
-// catch up, which costs the leader a round of messages.
+// How long a read waits for a missing write before the replica sends a freshness query to speed it
+// up. The write usually arrives sooner, and the query costs the leader a round of messages.
 constexpr Duration kAskAfter = Duration::Millis(2);
-// A read waits for four round trips and this, since each replica of a chain adds its own delay.
+// A non-linearizable read waits at most four round trips plus this margin before it may be
+// forwarded. The margin allows for delays in a chain of replicas.
 constexpr Duration kWaitMargin = Duration::Millis(20);
-// How long a read waits for freshness beyond its max_wait.
+// Extra time that a read may wait for fresh data, on top of its max_wait and two round trips. Some
+// reads wait longer; see EndsOfWaits.
 constexpr Duration kFreshnessMargin = Duration::Millis(500);
-// Forwarded watchers fetch each value once each, so they wait longer for a confirmation.
+// How long a linearizable long poll waits for a read index before it is forwarded. Forwarding is
+// avoided, because the upstream would send the same changes once for each poll.
 constexpr Duration kWatchAwaitsConfirmation = Duration::Millis(2'000);
 constexpr Duration kRecallAfter = Duration::Millis(100);
 
@@ -71,7 +74,9 @@ void Reads::Decide(OpenRequest* open) {
   if (!HasCopyFor(*open, read)) return Forward(open, read, ForwardReason::kNoCopy);
   const std::optional<Index> need = NeedIn(store_, open->request, read);
   if (!need) return Forward(open, read, ForwardReason::kOtherHistory);
-  // Otherwise the speed of the feed would decide whether the read is forwarded, or found outdated.
+  // At a lazy replica (which serves outdated data on purpose), wait for a read index first, so that
+  // the replica has caught up. Otherwise timing would decide whether the read gets outdated data or
+  // is forwarded.
   if (const server::Moment arrival = open->to_confirm; IsLazy(read)) {
     const Time until =
         std::min({open->arrived + options_.outage_after, freshness_.outage_at(), open->expires});
@@ -108,12 +113,14 @@ void Reads::Decide(OpenRequest* open) {
 }
 
 bool Reads::HasCopyFor(const OpenRequest& open, const Read& read) const {
-  // A copy that is being replaced gets no further changes.
+  // While the replica reloads its data, the old copy gets no more changes. So that copy cannot
+  // serve a long poll that starts at the latest log entry, or after the copy's last entry.
   if (open.poll && subscription_.may_reload() && store_.now() < freshness_.outage_at()) {
     const server::Token& since = WatchIn(read.query)->since;
     if (open.LacksPosition() || (since && since->index > store_.applied().value())) return false;
   }
-  // A copy with versions proves kQueryLevel, even before an upstream has told the level.
+  // Check that the cluster has enabled the features that this query needs. If keys have versions,
+  // the feature level is at least kQueryLevel, even if the upstream has not reported it yet.
   const raft::Level level = LevelFor(read.query);
   return store_.has_versions() &&
          (level == server::kQueryLevel || freshness_.level() >= level.value());
@@ -122,20 +129,22 @@ bool Reads::HasCopyFor(const OpenRequest& open, const Read& read) const {
 server::Waits<Time> Reads::EndsOfWaits(const OpenRequest& open,
                                        const server::Demand& demand) const {
   const ReadBounds& bounds = *demand.bounds;
-  // The feed may take as long as the reply to a question, and a forwarded read would take no less.
+  // The default time to wait for missing changes. A round trip may be added, since the changes can
+  // take that long and forwarding would be no faster.
   Duration usual = options_.follower_wait;
   if (options_.wait_from_reply) usual.us += freshness_.shortest_round_trip().us;
   Duration wait = std::min(demand.max_wait.value_or(usual),
                            Duration{freshness_.round_trip().us * 4 + kWaitMargin.us});
   if (bounds.max_staleness == Duration()) {
-    // A replica below sends a probe to learn quickly whether this one can forward.
+    // Forward a probe (a test read) without waiting: a downstream replica sends it to learn quickly
+    // whether this replica can forward.
     const bool is_probe = IsProbe(server::ReadIn(open.request.body)->query);
     wait = freshness_.renews() && !is_probe ? freshness_.late_after() : Duration();
     const bool misses_nothing =
         open.poll && (!open.LacksPosition() || open.poll->position_due != Time::Never());
     if (misses_nothing && store_.now() < freshness_.unrenewed_since() + kFailoverTime)
       wait = kWatchAwaitsConfirmation;
-    // The upstream needs time too.
+    // Wait for at most half of the request timeout, to leave time for forwarding.
     wait = std::min({wait, demand.max_wait.value_or(wait), options_.request_timeout / 2});
   }
   Time stale_at = open.arrived + demand.max_wait.value_or(Duration()) + kFreshnessMargin +
@@ -144,7 +153,8 @@ server::Waits<Time> Reads::EndsOfWaits(const OpenRequest& open,
     stale_at =
         std::max(stale_at, std::min(freshness_.unrenewed_since(), open.arrived) + kFailoverTime);
   }
-  // An outage counts from a question, which may have left after the read has arrived.
+  // A read with stale_if_error may get stale data once an outage is detected, so let it wait that
+  // long. Detection starts with the next freshness query, which may be sent after the read arrived.
   if (bounds.stale_if_error) {
     stale_at = std::max(stale_at,
                         std::min(freshness_.outage_at(), open.arrived + options_.outage_after * 2));
@@ -201,7 +211,8 @@ void Reads::Await(ReadDecision::Action what, OpenRequest* open, const Read& read
   }
 }
 
-// A replica has no log, so its copy stands for that.
+// Fills in the reply's `explain` details. A replica has no log, so it reports its applied index in
+// place of the log's index.
 void Reads::Explain(Decision decision, Index need, OpenRequest* open) const {
   const Index applied = store_.applied();
   open->explanation = {decision, applied, need, applied, applied >= need, freshness_.round_trip()};
@@ -230,7 +241,7 @@ void Reads::Serve(OpenRequest* open, const Read& read, Index need, const ReadBou
     counters_.served_stale += bounds.stale ? 1 : 0;
     counters_.AddWait(store_.now() - open->arrived);
   }
-  // If the read has waited, the reason for that is the explanation.
+  // Record "served" in the reply's `explain` details, unless they already say that the read waited.
   if (read.demand.explain && (!open->explanation || open->explanation->decision != Decision::kWait))
     Explain(Decision::kServe, need, open);
   size_t work = 0;
@@ -274,12 +285,13 @@ void Reads::ServePoll(OpenRequest* open, Index need) {
   protocol::ChangePage& page = *found.changes;
   Time until = polls_.WaitEnds(poll);
   if (!page.changes.empty() || !page.complete || store_.now() >= until) {
-    // The bound of a complete reply counts back from when it is sent, unless it is zero.
+    // Mark the page as incomplete if the replica's data no longer meets the staleness bound.
     if (bound > Duration() && !freshness_.IsFreshAsOf(store_.now() - server::OnOwnClock(*bound)))
       page.complete = false;
     return Reply(open, read.query, &found, *read.demand.bounds);
   }
-  // Each check of a linearizable watcher costs the leader a round of messages.
+  // How often to check the replica's freshness while this long poll waits. Check rarely for a
+  // linearizable poll, because each check costs the leader a round of messages.
   const Duration interval =
       server::WatcherCheckInterval(bound > Duration() ? *bound : kFailoverTime);
   if (bound) until = std::min(until, store_.now() + interval);
@@ -303,7 +315,7 @@ void Reads::Forward(OpenRequest* open, const Read& read, ForwardReason reason) {
   if (!Admit(open, read, reason)) return Hold(open, read, reason);
   if (open->poll) {
     const Duration left = std::max(polls_.WaitEnds(*open->poll) - store_.now(), Duration());
-    // Whole milliseconds are sent. Less would end the wait early.
+    // Round up to whole milliseconds, so that the upstream does not end the wait early.
     open->changes().max_wait = Duration::Millis((left.us + 999) / 1000);
   }
   open->copy_may_catch_up = reason != ForwardReason::kOtherPrefix &&
@@ -322,7 +334,8 @@ void Reads::Forward(OpenRequest* open, const Read& read, ForwardReason reason) {
   forwards_.Add(std::move(*open));
 }
 
-// On a full link, the feed can bring a value long before all the replies that contain it.
+// Takes back forwarded reads that the replica's copy can now serve. On a saturated link, the copy
+// may catch up long before their replies arrive.
 void Reads::RecallForwarded() {
   if (forwards_.size() == 0 || store_.now() < next_recall_) return;
   next_recall_ = store_.now() + kRecallAfter;
@@ -362,7 +375,8 @@ OpenRequest* Reads::Enter(OpenRequest* open, Time until) {
   return open;
 }
 
-// A poll that has waited for a change counts as a request that arrives now.
+// Removes `open` from `waiting_`. If it is a poll that was waiting for a change, resets its arrival
+// time to now.
 std::unique_ptr<OpenRequest> Reads::Remove(OpenRequest* open) {
   if (open->poll && waiting_.AwaitsChange(open)) {
     open->poll->quiet_to = watched_to_;
@@ -384,7 +398,9 @@ void Reads::CopyAdvanced(const protocol::FeedOk& page) {
   for (const auto& open : woken) Decide(open.get());
 }
 
-// All are removed first, because one that waits again moves watched_to_.
+// Re-evaluates all waiting reads. Removes them all from the queue first, because requeuing one long
+// poll advances `watched_to_`. Polls still in the queue would then skip changes that they have not
+// seen.
 void Reads::DecideAll() {
   std::vector<std::unique_ptr<OpenRequest>> all;
   while (size() > 0) all.push_back(Remove(waiting_.first()));
@@ -401,7 +417,8 @@ void Reads::Advance() {
   for (const uint64_t write : polls_.TakeAnsweredWrites()) {
     while (OpenRequest* const open = by_write_.Find(write)) DecideAgain(open);
   }
-  // A copy that is being replaced will never reach the present.
+  // When a full reload becomes likely, re-evaluate the long polls that have no start point yet.
+  // They are waiting for the replica's old data to catch up, which it will not do.
   if (!std::exchange(expects_reload_, subscription_.may_reload()) && expects_reload_) {
     for (OpenRequest* const open : waiting_.All()) {
       if (open->LacksPosition()) DecideAgain(open);

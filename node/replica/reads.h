@@ -1,5 +1,5 @@
-// The requests of a read replica's clients that its copy may be able to answer. One rule decides:
-// answer what you can prove, and forward everything else.
+// Handles the client requests that a read replica may be able to answer from its copy. It answers
+// those for which the copy is provably good enough, and forwards the rest.
 #ifndef TIDEMARK_NODE_REPLICA_READS_H_
 #define TIDEMARK_NODE_REPLICA_READS_H_
 
@@ -17,27 +17,25 @@ namespace tidemark::replica {
 
 class Reads {
  public:
-  // All must outlive this object. `lazy` may be null.
+  // The arguments must outlive this object. `lazy` may be null.
   Reads(const Options* options, const server::StoreView* store,
         const server::ChangeHistory* changes, const server::ReplyPort& clients,
         const Upstreams* upstreams, Freshness* freshness, Subscription* subscription, Polls* polls,
         Forwards* forwards, server::LinkShare* share, LazyCopy* lazy);
 
-  // Answers the request, lets it wait, or forwards it.
+  // Answers, queues or forwards the request.
   void Add(OpenRequest&& open);
-  // `page` was applied to the copy.
+  // Wakes the watchers of the keys in `page`, which was just applied to the replica's copy.
   void CopyAdvanced(const protocol::FeedOk& page);
-  // Decides about all reads again.
   void DecideAll();
-  // The same for those that wait for the upstream.
+  // Re-evaluates the reads that wait for freshness, after the upstream for forwarding has changed.
   void RouteChanged();
-  // Decides about those for which something has changed.
+  // Re-evaluates the waiting reads whose condition is met or whose timer has expired.
   void Advance();
-  // Ends the waits for changes of this client.
   void EndWatchesOf(const std::string& client);
-  // Lets no request wait for a change from now on.
+  // Ends all long polls, and keeps new ones from waiting for changes.
   void Drain();
-  // Answers those that wait with an error.
+  // Ends all long polls, and fails the reads that are still waiting.
   void Stop();
 
   // The earliest time at which Advance has work, if nothing else happens.
@@ -46,9 +44,11 @@ class Reads {
   size_t bytes() const { return waiting_.bytes(); }
   size_t watches() const { return waiting_.polls().count; }
   void CheckInvariants() const;
-  // `redirected` counts the reads that were forwarded, of the kinds that a copy can answer.
+  // Read counters for metrics. They exclude health checks and other test reads, and `read` and
+  // `changes` requests. `redirected` counts forwarded reads.
   const server::ReadCounters& counters() const { return counters_; }
-  // These also count `read` and `changes`.
+  // total() counts all reads except test reads, and forward_reasons() counts the forwarded ones by
+  // reason. Unlike counters(), both include `read` and `changes` requests.
   uint64_t total() const { return total_; }
   const ForwardCounts& forward_reasons() const { return forward_reasons_; }
 
@@ -57,28 +57,31 @@ class Reads {
   template <typename Key>
   using Queue = server::WaitingReads<OpenRequest>::Queue<Key>;
 
-  // These take a request that is not in the table, and answer it, forward it or let it wait. `read`
-  // points into it.
+  // These answer, forward or queue `open`, which must not be in `waiting_`. `read` points into
+  // `open`.
   void Decide(OpenRequest* open);
   void Serve(OpenRequest* open, const Read& read, Index need, const protocol::ReadBounds& bounds);
   void ServePoll(OpenRequest* open, Index need);
   void AwaitLaterWrites(OpenRequest* open);
   void Await(ReadDecision::Action what, OpenRequest* open, const Read& read, Index need);
   void Forward(OpenRequest* open, const Read& read, ForwardReason reason);
-  // Returns false if LinkShare does not allow forwarding the read yet. The caller then calls Hold.
+  // Returns whether the bandwidth limiter (LinkShare) allows forwarding the read now. If not, the
+  // caller must call Hold.
   bool Admit(OpenRequest* open, const Read& read, ForwardReason reason);
   void Hold(OpenRequest* open, const Read& read, ForwardReason reason);
   bool UpstreamLimitsReads() const;
   void Refuse(OpenRequest* open, protocol::Reason reason, const std::string& why,
               std::optional<Index> need = {});
-  // Moves it into the table. It is decided again at `until`, if not before.
+  // Moves `open` into `waiting_`, to be re-evaluated at `until` at the latest. Returns its new
+  // address.
   OpenRequest* Enter(OpenRequest* open, Time until);
 
   bool HasCopyFor(const OpenRequest& open, const Read& read) const;
   server::Waits<Time> EndsOfWaits(const OpenRequest& open, const server::Demand& demand) const;
   ReadSituation SituationOf(const OpenRequest& open, const server::Demand& demand, Index need);
   bool IsLazy(const Read& read) const;
-  // The state from which the read is served.
+  // Returns the state from which the read is served: the current one, or an older one at a lazy
+  // replica.
   const server::StoreView& StateFor(const OpenRequest& open, const Read& read, Index need);
   void Reply(OpenRequest* open, const server::Query& query, server::ReadServed* found,
              const protocol::ReadBounds& bounds);
@@ -106,10 +109,11 @@ class Reads {
   Queue<Index> by_index_{&waiting_};
   Queue<Time> by_freshness_{&waiting_};
   Queue<server::Moment> by_confirmation_{&waiting_};
-  Queue<uint64_t> by_write_{&waiting_};               // PollStart::AwaitedWrite
-  Queue<server::RequestClass> postponed_{&waiting_};  // until a step has room for their answer
+  Queue<uint64_t> by_write_{&waiting_};  // polls that wait for a write's result
+  // Reads that wait because this step has used up its budget of reply bytes.
+  Queue<server::RequestClass> postponed_{&waiting_};
   Queue<std::string> polls_by_client_{&waiting_};
-  // The position up to which all that wait for a change have been told of the changes.
+  // The log entry up to which all waiting long polls have been checked for changes.
   server::Token watched_to_;
   Time next_recall_;
   bool expects_reload_ = false;

@@ -1,4 +1,4 @@
-// What Reads does with the reads that it would forward, but for which the link has no room.
+// Delays the forwarding of reads while the link to the upstream is saturated.
 #include <algorithm>
 #include <utility>
 
@@ -9,7 +9,8 @@ namespace {
 
 using Cause = server::LinkShare::Cause;
 
-// A replica below repeats the read. It would give up a connection that stays silent for longer.
+// The longest delay before a read from a downstream replica is forwarded or refused. That replica
+// retries a refused read, but would close the connection after a longer silence.
 constexpr Duration kLongestHoldForReplica = Duration::Millis(2'000);
 
 Cause CauseOf(const server::Demand& demand, ForwardReason reason) {
@@ -30,22 +31,21 @@ Cause CauseOf(const server::Demand& demand, ForwardReason reason) {
 
 }  // namespace
 
-// Whether this replica leaves the throttling of forwarded reads to its upstream. This is the case
-// if the upstream is another replica, and this replica is receiving no data yet (for example,
-// because the upstream is still loading). The answers then compete with no replication traffic
-// here, and the upstream throttles the reads on its own link. This replica still applies its limit
-// on bytes in flight.
+// Whether to leave the throttling of forwarded reads to the upstream. True if the upstream is a
+// replica that is not streaming changes yet, for example because it is still loading. There is then
+// no replication traffic on this link to protect. The local limit on bytes in flight still applies.
 bool Reads::UpstreamLimitsReads() const {
   const Upstream* const route = upstreams_.route();
   return !subscription_.receives() && route != nullptr && route->status() &&
          route->status()->role == protocol::Role::kReplica;
 }
 
-// Three kinds of read are not throttled by LinkShare:
-// - Probes, such as health checks.
-// - Polls without a start position. The client needs a position promptly, and the answer is short.
-// - Polls that may wait at the upstream, where they would use up the limit on bytes in flight. A
-//   poll whose cause is kLag may wait there only after the upstream has reported no changes.
+// Returns whether the bandwidth limiter allows forwarding the read now. These reads are always
+// allowed:
+// - Test reads, such as health checks.
+// - Long polls that have no start point yet. Their answer is short and urgent.
+// - Long polls that may wait at the upstream, where they would block other reads if counted. A poll
+//   forwarded because of lag may wait only after the upstream has reported no changes.
 bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
   open->cost.reset();
   Cause cause = CauseOf(read.demand, reason);
@@ -81,7 +81,7 @@ void Reads::Hold(OpenRequest* open, const Read& read, ForwardReason reason) {
   }
   if (read.demand.explain) Explain(protocol::Explanation::Decision::kWait, need, open);
   open = Enter(open, until);
-  // It is served from the copy as soon as that can.
+  // Wake the held read as soon as the local copy can serve it.
   if (reason == ForwardReason::kBehind && need > store_.applied()) by_index_.Set(open, need);
   if (reason == ForwardReason::kStale)
     by_freshness_.Set(open, open->arrived - server::OnOwnClock(*bounds.max_staleness));

@@ -24,10 +24,10 @@ using protocol::ErrorCode;
 
 namespace {
 
-// An upstream below level 3 is not used, and level 4 adds no request. So no field that a client may
-// send is lost on the way.
+// The highest cluster feature level that this replica reports as supported. It can report 4 even if
+// its upstream supports only 3, because level 4 adds no request that the upstream would reject.
 constexpr uint32_t kKnownLevel = 4;
-// A step that is this late shows that this process was paused.
+// If a timer fires this much too late, the replica assumes that its process was paused.
 constexpr Duration kPausedAfter = Duration::Millis(200);
 
 server::StoreView EmptyStore(const kv::Keyspace* nothing, Time now) {
@@ -59,7 +59,8 @@ Output& Replica::Step(Time now, std::span<Input> inputs) {
     subscription_.ForgiveSilence();
   }
   budget_.BeginStep(now);
-  // New requests must not use up the budget of those that have waited.
+  // Serve waiting reads first, so that new requests cannot use up this step's budget of reply
+  // bytes.
   reads_.Advance();
   budget_.Refill(server::RequestClass::kRead);
   for (Input& input : inputs) std::visit([this](auto& one) { Handle(one); }, input);
@@ -89,7 +90,7 @@ void Replica::Advance() {
   if (reporter_.IsDue()) Report();
   data_limit_.Advance(subscription_.receives() ? upstreams_.feeder() : nullptr);
   reads_.Advance();
-  // A read may have been forwarded at the very end of its time.
+  // Expire forwarded requests again, because a read may just have been forwarded at its deadline.
   forwards_.Expire(store_.now());
   if (upstreams_.misconfigured()) forwards_.RefuseWaiting(upstreams_.problem());
   feeds_.Advance();
@@ -233,7 +234,8 @@ void Replica::EndWatchesOf(const std::string& client) {
 bool Replica::HasRoomFor(const ClientRequest& request) const {
   const size_t watches = reads_.watches() + forwards_.watches();
   const size_t held = reads_.bytes() + forwards_.bytes();
-  // Writes that wait for the upstream must not shut out the reads that the copy can serve.
+  // Reads get extra capacity, so that writes waiting for the upstream cannot block the reads that
+  // the replica's copy can serve.
   const auto limit = [&request](size_t for_writes) {
     const bool writes = std::holds_alternative<protocol::WriteRequest>(request.body);
     return for_writes + (writes ? 0 : for_writes / server::kOpenPerReserved);
@@ -327,7 +329,8 @@ std::optional<std::string> Replica::WhyNotReady(const protocol::ReadBounds& boun
     return Concat(options_.name, subscription_.receives() ? " is loading its copy" : " has no copy",
                   because);
   }
-  // With stale_if_error, the operator wants reads to be served while no leader can be reached.
+  // The replica is not ready if it cannot forward requests, unless stale_if_error allows serving
+  // reads without a leader.
   if (upstreams_.IsRouteBroken() && !bounds.stale_if_error) {
     return Concat(options_.name,
                   " cannot forward requests: a connection to its upstream reaches no leader");
@@ -336,10 +339,11 @@ std::optional<std::string> Replica::WhyNotReady(const protocol::ReadBounds& boun
   const bool in_outage = now >= freshness_.outage_at();
   const bool is_fresh =
       bound == Duration() ? !in_outage : freshness_.IsFreshAsOf(now - server::OnOwnClock(bound));
-  // Between the end of the bound and the outage, a read with stale_if_error waits and is answered.
+  // The replica is ready if its data is fresh, or no older than stale_if_error allows. It need not
+  // have detected an outage yet: a read would wait until it does, and then get the stale data.
   if (is_fresh || server::StaleBounds(bounds, freshness_.FreshAsOf(), now)) return std::nullopt;
-  // Otherwise a load balancer would lose all replicas of an upstream that hangs, although they
-  // serve.
+  // Stay ready during a failover if reads can be forwarded. Otherwise, when an upstream hangs, a
+  // load balancer would drop all of its replicas, although they can still answer reads.
   const Time unrenewed_since = freshness_.unrenewed_since();
   if (upstreams_.can_forward() && !freshness_.renews() && now < unrenewed_since + kFailoverTime &&
       freshness_.IsFreshAsOf(unrenewed_since - bound)) {

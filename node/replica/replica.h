@@ -1,6 +1,6 @@
 // A read replica (docs/internals/replicas.md): a client of the cluster that keeps a copy of the
-// keys, and answers its own clients from that. Like server::Server, it turns inputs into an Output,
-// does no I/O, and has no clock and no random numbers of its own.
+// keys, and answers its own clients from that copy. Like server::Server, it turns inputs into an
+// Output, does no I/O, and gets time and randomness from its caller.
 #ifndef TIDEMARK_NODE_REPLICA_REPLICA_H_
 #define TIDEMARK_NODE_REPLICA_REPLICA_H_
 
@@ -33,25 +33,25 @@
 
 namespace tidemark::replica {
 
-// For metrics.
 struct Statistics {
   server::ReadCounters reads;
-  uint64_t forwarded_reads = 0;  // all requests that are no writes
+  uint64_t forwarded_reads = 0;  // all forwarded requests except writes
   uint64_t forwarded_writes = 0;
-  uint64_t loads = 0;  // of a whole copy; all but the first are reloads
+  uint64_t loads = 0;  // completed loads of a whole copy, including the first
   uint64_t upstream_changes = 0;
   bool loading = false;
-  std::string upstream;         // that feeds this replica; empty if none does
-  std::optional<Duration> age;  // of the copy, at most; nullopt if it is not known
-  uint64_t lag = 0;             // the entries that the upstream last had beyond the copy
+  std::string upstream;         // the name of the upstream that sends changes, or empty
+  std::optional<Duration> age;  // an upper bound on the copy's age; nullopt if unknown
+  uint64_t lag = 0;             // how many entries the copy is behind the upstream
   size_t subscribers = 0;
-  size_t open_requests = 0;  // of clients, without those of subscribers
+  size_t open_requests = 0;  // client requests, excluding those of downstream replicas
   ForwardCounts forward_reasons{};
 };
 
 class Replica final : private Subscription::Listener {
  public:
-  // `seed` must differ from that of any other replica, and of this one's earlier starts.
+  // `seed` must differ from the seeds of all other replicas, and from those of this replica's
+  // earlier runs.
   Replica(Options options, uint64_t seed, Time now);
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
@@ -74,26 +74,27 @@ class Replica final : private Subscription::Listener {
   // is no limit.
   void set_memory_for_copies(uint64_t bytes) { subscription_.set_memory_for_copies(bytes); }
 
-  // The copy that it serves, or null.
+  // The copy of the data that serves reads, or null.
   const Copy* copy() const { return subscription_.copy(); }
-  // The copy that is being loaded, or null.
+  // The new copy of the data that is being loaded, or null.
   const Copy* loading() const { return subscription_.loading(); }
-  // Returns why a read with these bounds could not be answered from the copy at `now`, or nullopt
-  // if it could. A max_staleness of zero asks whether an upstream renews the freshness. Without
-  // stale_if_error, a connection for requests that is known to reach no leader is a reason too.
+  // Returns why the replica is not ready for reads with the staleness `bounds`, or nullopt if it is
+  // ready. A max_staleness of zero only requires that there is no outage. Unless stale_if_error is
+  // set, a forwarding connection that reaches no leader also makes the replica unready.
   std::optional<std::string> WhyNotReady(const protocol::ReadBounds& bounds, Time now) const;
   Statistics statistics(Time now) const;
   server::LinkStatus link_status() const { return share_.status(); }
-  NodeId leader() const { return freshness_.leader(); }  // empty during an outage
-  // This replica and those that it feeds, directly or through others.
+  // The cluster's leader as the upstream last reported it, or empty during an outage.
+  NodeId leader() const { return freshness_.leader(); }
+  // Returns the status reports of this replica and of all replicas downstream of it.
   std::vector<protocol::ReplicaReport> replicas(Time now) const {
     return feeds_.reports().List(now);
   }
-  // After SigningOff: whether there is no answer to wait for any more.
+  // Whether the final status report before shutdown has been answered, or can no longer be.
   bool has_signed_off() const { return reporter_.has_signed_off(); }
-  // Null unless the replica is lazy.
+  // Returns the summary of outdated reads, or null unless Options::lazy is set.
   LazyReport* lazy_report() { return lazy_ == nullptr ? nullptr : &lazy_->report(); }
-  // Those of subscribers included.
+  // The number of unanswered requests, including those of downstream replicas.
   size_t open_requests() const { return reads_.size() + forwards_.size() + feeds_.open_requests(); }
 
  private:
@@ -113,13 +114,13 @@ class Replica final : private Subscription::Listener {
   void Subscribe(protocol::ClientRef&& from, protocol::FeedRequest&& feed);
   void RefuseAdministration(protocol::ClientRef&& from);
   protocol::StatusOk Status(bool meta) const;
-  // Tells the parts what has become of the upstreams.
+  // Notifies the other components of changes in the upstreams and their connections.
   void UpdateUpstream();
   void Advance();
   void Report();
   protocol::LogIndex UpstreamIndex() const;
 
-  // Subscription::Listener
+  // Subscription::Listener overrides:
   void CopyAdvanced(const protocol::FeedOk& page) override;
   void CopyReplaced() override;
 
@@ -152,9 +153,10 @@ class Replica final : private Subscription::Listener {
   Reporter reporter_{&feeds_.reports(), &port_};
   DataLimit data_limit_{&port_};
 
-  // These clients send no more. Their waits for changes go on until the room is needed.
+  // Clients that have half-closed their connections. Their long polls continue until other requests
+  // need the capacity.
   std::set<std::string> half_closed_;
-  uint64_t taken_ = 0;  // requests of clients
+  uint64_t taken_ = 0;  // the number of client requests received
   uint64_t answered_ = 0;
 };
 

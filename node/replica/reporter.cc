@@ -14,10 +14,12 @@ using protocol::ReplicaReport;
 namespace {
 
 constexpr Duration kBetweenReports = Duration::Millis(1'000);
-// The question that carries the reports is not to make the upstream renew its freshness.
+// Status reports travel in a freshness query. That query accepts data up to this age, which is so
+// high that the upstream need not check its freshness.
 constexpr Duration kAnyFreshness = Duration::Millis(3'600'000);
 
-// At most, as JSON. An escaped character takes up to six bytes.
+// Returns an upper bound on the report's size as JSON, where an escaped character takes up to six
+// bytes.
 size_t BytesOf(const ReplicaReport& report) {
   return 512 + 6 * (report.name.size() + report.upstream.size()) + report.prefix.size();
 }
@@ -39,9 +41,10 @@ void Reporter::Record(ReplicaReport own, uint64_t reads, uint64_t forwarded) {
   port_.WakeAt(next_);
 }
 
-// The reports travel with a question, because release 0.4 ignores a field, but refuses a new kind.
+// Status reports are sent as a field of a freshness query, because release 0.4 ignores unknown
+// fields but rejects unknown request kinds.
 void Reporter::Send(Upstream* upstream, uint64_t max_line_bytes) {
-  size_t bytes = 2 * BytesOf(own_);  // the rest of the request takes less than a report
+  size_t bytes = 2 * BytesOf(own_);  // doubled to allow for the rest of the request
   if (request_ != 0 || bytes > max_line_bytes) return;
   protocol::FeedRequest request{.kind = protocol::FeedRequest::Kind::kFreshness,
                                 .prefix = own_.prefix,
@@ -50,7 +53,8 @@ void Reporter::Send(Upstream* upstream, uint64_t max_line_bytes) {
   std::vector<ReplicaReport> below = reports_.List(port_.now());
   std::erase_if(below,
                 [this](const ReplicaReport& one) { return one.incarnation == own_.incarnation; });
-  // A new replica must not take the place of one that is listed, which would then look silent.
+  // Put the longest-running replicas first, in case not all reports fit. Otherwise a new replica
+  // could displace an older one, which would then look unresponsive to the upstream.
   std::ranges::stable_sort(below, std::greater(), [](const ReplicaReport& one) {
     return one.uptime_ms + one.reported_ms_ago;
   });

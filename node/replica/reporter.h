@@ -1,4 +1,4 @@
-// Tells the upstream about a read replica and those below it, once a second.
+// Once a second, reports the status of a read replica and its downstream replicas to the upstream.
 #ifndef TIDEMARK_NODE_REPLICA_REPORTER_H_
 #define TIDEMARK_NODE_REPLICA_REPORTER_H_
 
@@ -14,24 +14,26 @@ namespace tidemark::replica {
 
 class Reporter {
  public:
-  // Both must outlive this object.
+  // The arguments must outlive this object.
   Reporter(server::Reports* reports, OutputPort* port) : reports_(*reports), port_(*port) {}
 
   bool IsDue();
-  // Completes `own` by the rates that follow from these totals, and adds it to the reports.
+  // Stores this replica's report `own`, with per-second rates computed from the running totals
+  // `reads` and `forwarded`.
   void Record(protocol::ReplicaReport own, uint64_t reads, uint64_t forwarded);
-  // Sends the reports that fit into a line of `max_line_bytes`.
+  // Sends `upstream` as many status reports as fit into a request of `max_line_bytes`.
   void Send(Upstream* upstream, uint64_t max_line_bytes);
-  // Keeps the sign-offs among the reports of a subscriber, to pass each on once.
+  // Saves the shutdown notices among a downstream replica's `reports`, to forward each once.
   void TakeSignOffs(const std::vector<protocol::ReplicaReport>& reports);
-  // The next report is due at once, and is the last one.
+  // Makes the next status report due at once, and marks it as the last before shutdown.
   void SignOff();
-  // Whether that has been answered, or cannot be.
+  // Whether the final status report has been answered, or can no longer be.
   bool has_signed_off() const { return next_ == Time::Never() && request_ == 0; }
-  // Returns false if the reply is not for this object.
+  // Handles the reply to a report. Returns false for any other reply.
   bool Handle(const UpstreamReply& input);
 
-  // From the last answer, which does not wait for the pages of the feed.
+  // The upstream's log index, from its last reply to a status report. It stays current on a busy
+  // link, because those replies do not queue behind pages of data.
   protocol::LogIndex upstream_index() const { return upstream_index_; }
   void UpstreamChanged();
 
@@ -42,9 +44,9 @@ class Reporter {
   std::deque<protocol::ReplicaReport> sign_offs_;
   bool signs_off_ = false;
   Time next_;
-  uint64_t reads_ = 0;  // the totals at the last report
+  uint64_t reads_ = 0;  // the running totals of reads at the last status report
   uint64_t forwarded_ = 0;
-  int64_t request_ = 0;  // while it is open
+  int64_t request_ = 0;  // id of the outstanding report request, or 0
   protocol::LogIndex upstream_index_ = 0;
 };
 

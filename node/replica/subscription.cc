@@ -16,15 +16,16 @@ using protocol::Reason;
 namespace {
 
 constexpr Duration kProbeTimeout = Duration::Millis(3'000);
-// An upstream that cannot renew its freshness is left, but only after it has had time to say so.
+// How long to wait for a reply that shows fresh data before switching away from an upstream. This
+// exceeds the upstream's own timeout, so that the upstream can first report how stale it is.
 constexpr Duration kRenewalTimeout{protocol::kFreshnessTimeout.us * 3 / 2};
-// One that lags but reaches a leader serves by forwarding. To leave it for a node would put one
-// more feed on the link that may be the cause.
+// The timeout for an upstream that lags but still reaches a leader. It is long, because switching
+// to a cluster node would add traffic to a link that may already be saturated.
 constexpr Duration kLagTimeout = Duration::Millis(10'000);
 constexpr Duration kShortestLag = Duration::Millis(1'000);
-// The feed's rate is averaged over about this many seconds.
+// The rate at which changes arrive is averaged over about this many seconds.
 constexpr int64_t kSecondsOfFeedRate = 4;
-// The usual size of a feed page while the replica is catching up.
+// The usual size of a page of changes while the replica is catching up.
 constexpr int64_t kUsualPageBytes = 256 << 10;
 
 bool IsVerdict(const protocol::Error& error) {
@@ -57,7 +58,8 @@ void Subscription::UpstreamChanged() {
   if (loading_ != nullptr && !loading_->position()) loading_.reset();
   const Candidate* const feeder = upstreams_.feeder();
   lag_ = feeder != nullptr ? lag_.ForNextFeed(feeder->slow, feeder->entry() > 0) : Lag();
-  // The trial of Failback has shown that it has the position.
+  // Subscribe at once if Failback has just tested this upstream. That test has already checked the
+  // replica's last log entry against it.
   if (feeder != nullptr && feeder->HasAnswered(Lane::kFeed)) {
     compacted_at_.reset();
     return Subscribe(Target()->position());
@@ -66,8 +68,9 @@ void Subscription::UpstreamChanged() {
   if (feeder != nullptr) Probe();
 }
 
-// The position goes to any upstream, however far behind that seems. A replica forwards it, and a
-// node asks the leader, so that a lost history gets its verdict.
+// Checks that the replica's last log entry is still in the cluster's log, by sending a read with
+// that entry as its session token. An upstream that lacks the entry forwards the read to the
+// leader.
 void Subscription::Probe() {
   progress_at_ = store_.now();
   protocol::ClientRequest probe{.from = {.in_session = true}};
@@ -75,8 +78,9 @@ void Subscription::Probe() {
     probe.body = protocol::RywReadRequest{.key = kProbedKey, .prefer_follower = true};
     probe.session = Target()->position();
   } else if (after_verdict_) {
-    // The next copy must have what this read sees. Otherwise it could come from a replica that
-    // still has the lost history.
+    // The replica has dropped its data as invalid. Get the cluster's current log index with a
+    // linearizable read. The reload must reach that index, so it cannot come from another replica
+    // that still has the invalid data.
     probe.body = protocol::ReadRequest{kProbedKey};
   } else {
     return Subscribe(std::nullopt);
@@ -99,7 +103,7 @@ void Subscription::Probed(const protocol::Reply& reply) {
 }
 
 void Subscription::Subscribe(const std::optional<protocol::Session>& at_least) {
-  // Another upstream may still have the changes.
+  // Reload only after trying all upstreams, because another one may still have the missing changes.
   const bool reloads = compacted_at_ && upstreams_.attempts() - *compacted_at_ >= upstreams_.size();
   if (std::exchange(must_load_, false) || Target() == nullptr || reloads)
     port_.Discard(std::exchange(loading_, std::make_shared<Copy>()));
@@ -172,11 +176,14 @@ void Subscription::Take(const protocol::FeedOk& page) {
   upstreams_.Admitted();
   if (credits_.received() == 1)
     port_.Report(Event::Kind::kFollows, Concat("follows ", upstreams_.name()));
-  // An upstream that is no further than the copy does not show that anybody has the changes.
+  // An earlier `compacted` error may have made a full reload pending. Cancel it if this page
+  // advances the replica's log index, which shows that the upstream has the missing changes, or if
+  // a load is already running.
   if (page.position.index > page.after || loads()) compacted_at_.reset();
   if (page.position.index > page.after) advanced_at_ = store_.now();
   gains_keys_ = gains_keys_ || !page.keys.empty();
-  // On a slow link, the answers about freshness wait for the pages before them.
+  // Restart the upstream's timeout, because on a slow link its freshness replies may be queued
+  // behind this page. Do not restart it if the upstream is stale and has nothing more to send.
   if (!page.complete || !too_old_) progress_at_ = store_.now();
   if (loads()) return loading_->loaded() ? FinishLoad() : MakeRoomForLoad();
   Publish();
@@ -195,10 +202,9 @@ void Subscription::FinishLoad() {
   listener_.CopyReplaced();
 }
 
-// During a reload, the replica holds both its old copy of the data and the new copy. This drops the
-// old copy once the two no longer fit in memory. Until then the old copy is kept, because it can
-// serve reads during an outage. The estimate adds the memory gaps that defragmentation may leave in
-// the old copy, and assumes no gaps in the new copy.
+// During a reload, drops the old copy of the data once it no longer fits in memory beside the new
+// one. Until then it can serve reads during an outage. The estimate allows for fragmentation in the
+// old copy only.
 void Subscription::MakeRoomForLoad() {
   if (copy_ == nullptr || loading_->data().size() == 0) return;
   const uint64_t old = copy_->data().memory().present;
@@ -214,7 +220,8 @@ void Subscription::Publish() {
 }
 
 void Subscription::Take(int64_t request, protocol::FreshnessOk&& answer) {
-  // The feed of such an upstream waits until it has reached the position, which it may never do.
+  // Leave the upstream if its last log entry conflicts with this replica's log history. The
+  // upstream might otherwise wait forever for an entry that only this replica has.
   const std::optional<protocol::Session>& position = Target()->position();
   if (position && answer.position.index <= position->index && !Target()->Covers(answer.position)) {
     return upstreams_.Leave(Event::Kind::kUpstreamLost, "has another history");
@@ -242,14 +249,16 @@ void Subscription::Take(const protocol::Error& error) {
   const bool needs_operator = error.code == protocol::ErrorCode::kNotSupported ||
                               error.code == protocol::ErrorCode::kMalformed;
   if (compacted) upstreams_.Admitted();
-  // The writes have outrun this feed, and would outrun a load on the same link too.
+  // Mark the upstream as slow if it had to compact changes before it could send them. Reloading all
+  // data over the same link would fall behind too.
   if (compacted && receives() && (loads() || lag_.IsDueToLink())) upstreams_.MarkFeederAsSlow();
-  // The upstream ends the subscription of a replica that was paused.
+  // A timeout or cancellation may only mean that this process was paused, so retry the same
+  // upstream after those.
   const bool has_ended = error.reason == Reason::kTimedOut || error.reason == Reason::kCancelled;
   Upstreams::Then then = has_ended ? Upstreams::Then::kRetry : Upstreams::Then::kNext;
   if (compacted) then = Upstreams::Then::kNextAfterPause;
-  // The current upstream may have compacted the changes that this replica needs. If all other
-  // upstreams have slow links, a full reload from the current upstream is better than switching.
+  // If this upstream has compacted changes that the replica needs, and all others are slow, reload
+  // all data from this one instead of switching.
   if (compacted && upstreams_.OnlyOthersAreSlow()) {
     must_load_ = true;
     then = Upstreams::Then::kSameAfterPause;
@@ -280,9 +289,9 @@ void Subscription::Advance() {
   if (feed_ != 0 && upstreams_.ReachesLeader(*upstreams_.feeder()))
     reached_leader_at_ = store_.now();
   if (store_.now() >= GiveUpAt()) {
-    // If some upstream is marked as slow, also mark an upstream that has sent no page, so that it
-    // is not preferred over the slow one. Do not mark an upstream whose own data is stale: such an
-    // upstream sends its first page only after it has caught up with this replica.
+    // If the upstream timed out without sending data, it may be marked as slow, so that it does not
+    // rank above other slow ones. A stale upstream is exempt, because it cannot send until it has
+    // caught up with this replica.
     const bool sends_nothing = feed_ != 0 && !receives() && !too_old_;
     if (sends_nothing && std::ranges::any_of(upstreams_.all(), &Candidate::slow))
       upstreams_.MarkFeederAsSlow();
@@ -311,13 +320,13 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
   }
   Lag::Sample sample{.upstream_lags = too_old_, .is_fallback = upstreams_.feeder()->entry() > 0};
   sample.outpaces_writes = share_.write_rate() > 0 && feed_rate * 4 > share_.write_rate() * 5;
-  // A new upstream sends pages before it first reports its index. Until then `upstream_index` may
-  // be below the copy's position, and the number of missing entries is unknown.
+  // Count the missing entries, unless `upstream_index` is outdated. That happens with a new
+  // upstream, which sends changes before it first reports its index.
   if (upstream_index >= position().index) sample.entries = upstream_index - position().index;
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
     sample.age = store_.now() - *fresh_as_of;
   Duration bound = std::max(kShortestLag, freshness_.UsualMaxAge() * server::kRenewalsPerBound);
-  // The move itself has held up the feed.
+  // When retrying an upstream that was slow, allow two more round trips for the switch itself.
   if (lag_.is_test()) bound.us += freshness_.shortest_round_trip().us * 2;
   if (sample.age && *sample.age <= bound) {
     lag_.AddFresh();
@@ -325,15 +334,16 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     lag_.AddBehind(sample);
   }
   if (lag_.KeepsUp()) upstreams_.feeder()->slow = false;
-  // The only address may be that of a load balancer, with better servers behind it.
+  // Disconnect from a lagging upstream and retry even if it is the only one, because it may be a
+  // load balancer with better servers behind it.
   if (lag_.lasting_seconds() > 0 && too_old_ && upstreams_.size() == 1)
     upstreams_.Leave(Event::Kind::kUpstreamLost, "lags, and does not catch up");
 }
 
-// Whether a fallback upstream has taken too long to send its first page. This is the case once the
-// cluster has written more than a page of data since the replica subscribed, because the upstream
-// is then slower than the writes. It happens when many replicas lose a shared upstream and all fall
-// back over the same link. Returns false during a full load. REQUIRES: no page has arrived yet.
+// Whether the first page of changes from a fallback upstream (not the first choice) is overdue. It
+// is overdue once the cluster has written more than a page's worth since the replica subscribed.
+// This happens when many replicas fail over to one link. Returns false during a full load.
+// REQUIRES: no page has arrived yet.
 bool Subscription::IsFirstPageOverdue() const {
   const int64_t written = share_.write_rate() * (store_.now() - subscribed_at_).ToMillis() / 1'000;
   return follows() && upstreams_.feeder()->entry() > 0 && written > kUsualPageBytes;
@@ -355,13 +365,16 @@ Time Subscription::GiveUpAt() const {
   const Duration timeout = kRenewalTimeout * upstreams_.patience();
   if (probe_ != 0) return progress_at_ + std::max(kProbeTimeout, timeout);
   if (feed_ == 0) return Time::Never();
-  // An upstream that is fresh and sends no first page waits for a position that was lost.
+  // When the upstream's timeout starts. Until the first page of changes arrives, freshness replies
+  // do not restart it. If the cluster has lost this replica's last entries, an upstream can be
+  // fresh and yet never send a page.
   const Time since =
       receives() ? std::max(freshness_.unrenewed_since(), progress_at_) : progress_at_;
   const Time usual =
       since + timeout + std::max(freshness_.round_trip(), upstreams_.feeder()->round_trip()) * 4;
   const bool lags = receives() && reached_leader_at_ > freshness_.unrenewed_since();
-  // While the position advances, only a better upstream is a reason to leave (Failback).
+  // Stay with a lagging upstream as long as the replica's copy keeps advancing. Failback may still
+  // switch to a better upstream.
   return lags ? std::max(usual, std::max(since, advanced_at_) + kLagTimeout) : usual;
 }
 

@@ -1,5 +1,6 @@
-// Keeps a read replica's copy up to date. At each new upstream it has its position judged, and then
-// resumes the feed or loads another copy (docs/internals/replicas.md).
+// Keeps a read replica's copy up to date. It asks each new upstream to validate the copy's log
+// position, and then resumes the stream of changes or loads a new copy
+// (docs/internals/replicas.md).
 #ifndef TIDEMARK_NODE_REPLICA_SUBSCRIPTION_H_
 #define TIDEMARK_NODE_REPLICA_SUBSCRIPTION_H_
 
@@ -25,61 +26,68 @@ class Subscription {
   class Listener {
    public:
     virtual ~Listener() = default;
-    // `page` was applied to the copy.
+    // Called after `page` was applied to the replica's copy.
     virtual void CopyAdvanced(const protocol::FeedOk& page) = 0;
-    // There is another copy now, or none.
+    // Called after the replica's data was replaced or dropped.
     virtual void CopyReplaced() = 0;
   };
 
-  // All must outlive this object. It keeps `store` and `changes` those of the copy.
+  // The arguments must outlive this object, which keeps `store` and `changes` in sync with the
+  // replica's copy.
   Subscription(const Options* options, server::StoreView* store, server::ChangeHistory* changes,
                Upstreams* upstreams, Freshness* freshness, server::LinkShare* share,
                OutputPort* port, Listener* listener);
 
-  // Upstreams::feeder() is another one.
+  // Call this when Upstreams::feeder() has changed.
   void UpstreamChanged();
-  // Returns false if the input is not for this object.
+  // Handles `input` if it answers the check of the replica's last log entry, or arrived on the
+  // connection that streams changes. Returns false otherwise.
   bool Handle(UpstreamReply& input);
   void Handle(const BytesArrived& bytes);
-  // This process was paused, so the silence until now does not count.
+  // Restarts the upstream's timeout after this process was paused, so that the pause does not count
+  // as an upstream failure.
   void ForgiveSilence() { progress_at_ = store_.now(); }
   void Advance();
-  // Somebody waits for a change, or soon will. For some seconds each one is pushed at once.
+  // For the next few seconds, asks the upstream to push each change without batching, because a
+  // client is or may soon be waiting.
   void Hurry() { urgent_until_ = store_.now() + server::kRenewsFor; }
   void Drop(const std::string& why);
   // The copy being served is dropped if it and the copy being loaded together exceed `bytes`.
   void set_memory_for_copies(uint64_t bytes) { memory_for_copies_ = bytes; }
-  // Call it once a second, with the highest index that the upstream is known to have.
+  // Samples how far the replica lags. Call this once a second, with the highest index that the
+  // upstream is known to have.
   void SampleLag(protocol::LogIndex upstream_index);
   const Lag& lag() const { return lag_; }
-  // The next feeder lacks the changes since the position, and is to send a new copy.
+  // Makes the next subscription reload all data. Call this if the next upstream has compacted
+  // changes that this replica needs.
   void LoadAtNextUpstream() { must_load_ = true; }
 
-  // The copy that may be served, or null.
+  // The copy of the data that serves reads, or null.
   const Copy* copy() const { return copy_.get(); }
-  // The copy that is being loaded, or null.
+  // The new copy of the data that is being loaded, or null.
   const Copy* loading() const { return loading_.get(); }
   bool loads() const { return loading_ != nullptr; }
-  // The same, or an upstream lacks the changes since the copy's position.
+  // Whether the replica is loading all data, or probably will soon because an upstream has
+  // compacted changes that it needs.
   bool may_reload() const { return loads() || compacted_at_; }
-  // Whether pages come from the present upstream.
+  // Whether the current upstream has sent at least one page of data.
   bool receives() const { return credits_.received() > 0; }
   // Whether the replica is subscribed to changes for the copy that it serves, and is not loading.
   bool follows() const { return feed_ != 0 && !loads(); }
-  // Whether the local copy has advanced recently, meaning in the last quarter of the subscription's
-  // lifetime so far. If not, a large page may be on its way, and the copy's position makes the
-  // upstream look slower than it is.
+  // Whether the replica has applied changes recently: within the last quarter of the time since it
+  // subscribed. If not, a large page may be in transit, so the upstream may look slower than it is.
   bool HasJustAdvanced() const;
-  // Those of the cluster. REQUIRES: receives().
+  // The cluster's size limits. REQUIRES: receives().
   const Limits& limits() const { return Target()->limits(); }
-  // The position of the copy that the feed updates. REQUIRES: receives() or follows().
+  // The log position of the copy to which incoming changes are applied. REQUIRES: receives() or
+  // follows().
   const protocol::Session& position() const { return *Target()->position(); }
   uint64_t loads_completed() const { return loads_completed_; }
   Time deadline() const;
   void CheckInvariants() const;
 
  private:
-  // The copy that the feed is for, or null.
+  // The copy to which incoming pages are applied, or null.
   Copy* Target() const { return loading_ != nullptr ? loading_.get() : copy_.get(); }
   void Probe();
   void Probed(const protocol::Reply& reply);
@@ -105,24 +113,26 @@ class Subscription {
   server::LinkShare& share_;
   OutputPort& port_;
   Listener& listener_;
-  const kv::Keyspace& nothing_;  // what `store` shows without a copy
+  const kv::Keyspace& nothing_;  // the empty keyspace that reads see while no data is loaded
 
   std::shared_ptr<Copy> copy_;
-  std::shared_ptr<Copy> loading_;  // has a position, unless its subscription is open
-  // A history was lost, and no copy has been loaded since.
+  std::shared_ptr<Copy> loading_;
+  // Whether Drop has discarded the replica's data, for example after the cluster was restored from
+  // a backup, and no reload has completed since.
   bool after_verdict_ = false;
-  // Upstreams::attempts() when an upstream first lacked the changes since the position.
+  // Set when an upstream first reports that it has compacted changes that this replica needs. Holds
+  // Upstreams::attempts() at that time, to tell when all upstreams have been tried.
   std::optional<uint64_t> compacted_at_;
   bool must_load_ = false;
   uint64_t memory_for_copies_ = UINT64_MAX;
   uint64_t loads_completed_ = 0;
   Time urgent_until_;
 
-  // Of the present upstream.
-  int64_t probe_ = 0;  // the request, while it is open
+  // The state of the subscription at the current upstream:
+  int64_t probe_ = 0;  // id of the outstanding position check, or 0
   ConnectionId feed_ = 0;
   Credits credits_;
-  bool too_old_ = false;  // its last answer about freshness was
+  bool too_old_ = false;  // the upstream's last freshness reply was too old
   Time reached_leader_at_;
   Time subscribed_at_;
   // How many seconds of waiting for the upstream's first page have not been reported to `lag_` yet.

@@ -9,19 +9,25 @@
 namespace tidemark::replica {
 namespace {
 
-// A lock with a lifetime of three seconds can still be renewed after the longer of these.
+// The range of timeouts for a silent upstream. The maximum is short enough that a client can still
+// renew a three-second lock after the replica switches upstreams.
 constexpr raft::TimeoutRange kSilence{Duration::Millis(400), Duration::Millis(800)};
-// On a congested link, one connection can stall for a while although the others do not.
+// The timeout for one silent connection, as a multiple of the timeout for a completely silent
+// upstream. It is longer, because on a congested link one connection can stall while the others
+// work.
 constexpr int64_t kSilencesOfOneConnection = 4;
-// No reply can come while a request is still on its way. This is about 500 kbit/s.
+// Extra timeout per request byte, in microseconds, since no reply can come during the upload. This
+// assumes about 500 kbit/s.
 constexpr Duration kTimePerByte{16};
-// Beside a round trip. Half of it passes before the ping is sent.
+// IsQuiet() becomes true when a ping is unanswered and the upstream has been silent for this long
+// plus a round trip. If a reply is awaited, the ping is sent after half of this time.
 constexpr Duration kQuietAfter = Duration::Millis(200);
 constexpr Duration kIdlePingAfter = Duration::Millis(2'000);
 constexpr Duration kBetweenChecks = Duration::Millis(250);
 constexpr Duration kLongestAllowance = Duration::Millis(2'000);
 
-// A request may have to wait at a healthy upstream, and a ping does not.
+// Returns how long to await a reply before pinging. A healthy upstream may delay a request, but
+// answers a ping at once.
 Duration PingAfter(Lane lane) { return Duration::Millis(lane == Lane::kControl ? 100 : 1'000); }
 
 }  // namespace
@@ -131,7 +137,8 @@ bool Upstream::IsDead(Lane lane, int64_t patience) {
     const Time ping_at = connection.waits_since ? *connection.waits_since + PingAfter(lane)
                                                 : *connection.heard_at + kIdlePingAfter;
     if (!port_.IsDue(ping_at)) return false;
-    // Nothing else tells an idle connection of these lanes that its server has lost the leader.
+    // Use a status request as the ping on a forwarding connection. While the connection is idle,
+    // nothing else would reveal that its server has lost the leader.
     IsOptional(lane) ? Ping(lane, protocol::StatusRequest{.meta = true})
                      : Ping(lane, protocol::EchoRequest{"0"});
   }
@@ -169,7 +176,7 @@ void Upstream::TakeCheck(const protocol::Reply& reply) {
   check_ = 0;
   check_took_ = now - checked_at_;
   next_check_ = now + kBetweenChecks;
-  // A refusal has no session token.
+  // The check succeeded if the reply has a session token, which refusals lack.
   reached_ = ClusterId(reply.session ? reply.session->cluster : 0);
   reached_until_ = next_check_ + allowance_ + std::min(check_took_ * 2, kLongestAllowance);
   suspect_at_ = reached_ ? Time::Never() : std::min(suspect_at_, now);
@@ -194,7 +201,8 @@ bool Upstream::FailsCheck(Lane lane, ClusterId cluster) {
   return false;
 }
 
-// In a slow cluster, a round is as long as the control connection's own check has taken.
+// Sends a test read on the lane's connection, and schedules the next test. To allow for a slow
+// cluster, the interval is at least the duration of the last leader check, if that succeeded.
 void Upstream::BeginRound(Lane lane, ClusterId cluster) {
   const int64_t read = Send(lane, {{.in_session = true}, protocol::ReadRequest{kProbedKey}});
   const Duration usual = ReachesLeaderOf(cluster) ? check_took_ : Duration();
@@ -210,7 +218,8 @@ void Upstream::Retire(Lane lane, Time until) {
 }
 
 void Upstream::Replace(Lane lane, Time until, ClusterId cluster) {
-  // A feeder must have a status, so the former one stands in until the next one has come.
+  // Keep the upstream's old status until the new one arrives, because the current upstream must
+  // always have a status.
   std::optional<protocol::StatusOk> status = status_;
   Retire(lane, until);
   status_ = std::move(status);

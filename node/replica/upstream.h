@@ -1,5 +1,5 @@
-// One node or replica that can feed a read replica or take its forwarded requests: the connections
-// to it, whether these are alive, and whether it reaches a leader.
+// One node or replica from which a read replica can get data, and to which it can forward requests.
+// Tracks the connections to it, whether they are alive, and whether it reaches a leader.
 #ifndef TIDEMARK_NODE_REPLICA_UPSTREAM_H_
 #define TIDEMARK_NODE_REPLICA_UPSTREAM_H_
 
@@ -20,33 +20,35 @@
 
 namespace tidemark::replica {
 
-// Each has a connection of its own, so that nothing small waits for something large.
+// The kinds of traffic to an upstream. Each has its own connection, so that small messages do not
+// wait behind large ones.
 enum class Lane {
-  kControl,  // the replica's own requests, probes, and small writes
+  kControl,  // the replica's own requests, test reads, and small writes
   kFeed,
   kReads,
   kLargeReads,   // includes reads of unknown size
-  kLargeWrites,  // also those whose replies may be large
+  kLargeWrites,  // includes small writes whose replies may be large
 };
 inline constexpr std::array kLanes = {Lane::kControl, Lane::kFeed, Lane::kReads, Lane::kLargeReads,
                                       Lane::kLargeWrites};
-// Whether the lane carries only forwarded requests, which can use another lane if necessary.
+// Whether this kind of connection carries only forwarded requests, which can use another connection
+// if necessary.
 inline bool IsOptional(Lane lane) { return lane != Lane::kControl && lane != Lane::kFeed; }
 
-// Any access token may read this key.
+// The empty key, which test reads use because any access token may read it.
 inline constexpr char kProbedKey[] = R"("")";
 
 class Upstream {
  public:
-  // `entry` is its place in Options::upstreams. `port` must outlive this object.
+  // `entry` is this upstream's index in Options::upstreams. `port` must outlive this object.
   Upstream(size_t entry, std::string address, OutputPort* port);
 
   size_t entry() const { return entry_; }
   const std::string& address() const { return address_; }
 
-  // Opens the lane's connection if there is none. Returns the number that the reply will have.
+  // Sends `request` on the lane's connection, opening that if necessary. Returns the request id.
   int64_t Send(Lane lane, protocol::ClientRequest request);
-  // Zero if there is none.
+  // Returns the lane's connection, or zero if there is none.
   ConnectionId connection(Lane lane) const { return At(lane).id; }
   std::optional<Lane> LaneOf(ConnectionId connection) const;
   bool HasAnswered(Lane lane) const { return At(lane).heard_at.has_value(); }
@@ -59,64 +61,72 @@ class Upstream {
   void NoteRefused() { shares_until_ = port_.now() + Duration::Millis(60'000); }
   Lane Usable(Lane lane) const;
 
-  // Bytes have arrived.
+  // Records that bytes have arrived on the lane's connection.
   void Heard(Lane lane);
-  // Returns false unless it is the reply to a ping, to AskStatus or to a check.
+  // Records a reply. Returns true if it answers this class's own ping, status request or leader
+  // check.
   bool Take(Lane lane, const protocol::Reply& reply);
-  // This process was paused, so the silence until now does not count.
+  // Restarts the timeouts after this process was paused, so that the pause does not count as an
+  // upstream failure.
   void ForgiveSilence();
-  // Pings the connection if it is quiet. Returns whether it has been silent for too long.
+  // Pings the lane's connection if nothing has arrived lately. Returns whether the connection has
+  // been silent for too long.
   bool IsDead(Lane lane, int64_t patience);
-  // Whether a ping is late and no connection brings anything, and whether that has lasted so long
-  // that the upstream may be given up.
+  // IsQuiet returns whether a ping is overdue and the upstream has been silent on all connections.
+  // Hangs returns whether that has lasted long enough to give up on the upstream.
   bool IsQuiet() const { return port_.now() >= QuietAt(); }
   bool Hangs();
   Duration round_trip() const { return timeouts_.round_trip(port_.now()); }
 
-  // Does nothing while a status is awaited.
+  // Requests the upstream's status, unless such a request is outstanding.
   void AskStatus();
   bool awaits_status() const { return status_request_ != 0; }
   bool IsStatus(const protocol::Reply& reply) const { return reply.to.request == status_request_; }
-  // nullopt before the first answer on the connection.
+  // The upstream's last status, or nullopt if none has arrived since connecting.
   const std::optional<protocol::StatusOk>& status() const { return status_; }
 
-  // Sends a linearizable read, unless one is open or was answered just now. A replica forwards that
-  // even while it lags or loads, and no cycle can answer it. It gets at least `allowance`.
+  // Tests whether the upstream reaches a leader, by sending it a linearizable read. This works even
+  // if the upstream is a lagging or loading replica, which forwards the read. The reply's timeout
+  // is at least `allowance`. Does nothing if a test is outstanding or has just ended.
   void CheckLeader(Duration allowance);
   bool ReachesLeaderOf(ClusterId cluster) const;
-  // Whether the last check has failed or is overdue, or it is quiet.
+  // Whether the last leader check has failed or is overdue, or the upstream has gone quiet.
   bool suspect() const { return port_.now() >= suspect_at_ || IsQuiet(); }
-  // It has shown in another way that it reaches a leader.
+  // Call this when the upstream has shown in another way that it reaches a leader.
   void ClearSuspicion() { suspect_at_ = Time::Never(); }
   void ForgetChecks();
   bool IsSuspectFor(Duration time) const { return port_.now() - time >= suspect_at_; }
 
-  // Checks the lane's connection if it is in doubt, and returns whether it reaches no leader.
-  // REQUIRES: another connection shows that `cluster` has one.
+  // Tests the lane's connection if it is suspect, and returns true once it has failed to reach a
+  // leader. REQUIRES: another connection shows that `cluster` has a leader.
   bool FailsCheck(Lane lane, ClusterId cluster);
-  // Nothing more is sent on the lane's connection. It stays open for the replies to its writes, at
-  // most until `until`.
+  // Stops sending on the lane's connection. It stays open for replies to outstanding writes, but
+  // not beyond `until`.
   void Retire(Lane lane, Time until);
-  // The same, and opens another one, which has to pass the check.
+  // Retires the lane's connection and opens a new one, which must show that it reaches a leader.
   void Replace(Lane lane, Time until, ClusterId cluster);
   bool IsUnprovenReplacement(Lane lane) const { return At(lane).check.is_unproven_replacement(); }
-  // Returns whether the reply has come on a retired connection.
+  // Returns whether `input` arrived on a connection that has been replaced (see Retire). If it
+  // answers a write there, marks that write as answered.
   bool TakeAtRetired(const UpstreamReply& input);
-  // Closes and returns the retired connections that have served their purpose, or are `lost`.
+  // Closes and returns each retired (replaced) connection that has no outstanding writes, has timed
+  // out, or is the `lost` one.
   std::vector<ConnectionId> CloseRetired(ConnectionId lost = 0);
   bool HasRetiredWriteOf(const std::string& client) const;
 
-  // The forwarded requests that are open here. They keep the connections open.
+  // The number of unanswered requests forwarded to this upstream. While there are any, its
+  // connections are not closed as idle.
   size_t forwarded = 0;
   server::IdleRoundTrip idle_round_trip;
 
  private:
-  using Writes = std::map<int64_t, std::string>;  // the clients of open writes, by request
+  // The client of each outstanding write, by request id.
+  using Writes = std::map<int64_t, std::string>;
   struct Connection {
     ConnectionId id = 0;
     std::optional<Time> heard_at;
-    std::optional<Time> waits_since;  // for any byte
-    int64_t ping = 0;                 // the request, while it is open
+    std::optional<Time> waits_since;  // start of the current wait for reply bytes
+    int64_t ping = 0;                 // id of the outstanding ping, or 0
     Time pinged_at;
     size_t largest_request = 0;
     Writes writes;
@@ -126,7 +136,7 @@ class Upstream {
     ConnectionId id = 0;
     Time until;
     Writes writes;
-    std::multiset<std::string> clients;  // of those
+    std::multiset<std::string> clients;
   };
 
   Connection& At(Lane lane) { return connections_[static_cast<size_t>(lane)]; }
@@ -141,16 +151,17 @@ class Upstream {
   OutputPort& port_;
   std::array<Connection, kLanes.size()> connections_;
   std::vector<Retired> retired_;
-  Time heard_at_;  // on any of them
+  // When any connection to this upstream last received bytes.
+  Time heard_at_;
   Time shares_until_;
   raft::Timeouts timeouts_;
-  int64_t timed_request_ = 0;  // the last one for the status
+  int64_t timed_request_ = 0;  // id of the last status request, for timing
   Time timed_since_;
 
   int64_t status_request_ = 0;
   std::optional<protocol::StatusOk> status_;
 
-  int64_t check_ = 0;  // the request, while it is open
+  int64_t check_ = 0;  // id of the outstanding leader check, or 0
   Time checked_at_;
   Duration check_took_;
   Time next_check_;

@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint32_t kLevelOfFeeds = 3;
 constexpr Duration kStatusTimeout = Duration::Millis(2'000);
-// For the other upstreams, once the one whose turn it is has answered.
+// How long to wait for the other upstreams' status once the one being tried has answered.
 constexpr Duration kSurveyTimeout = Duration::Millis(300);
 constexpr Duration kShortestPause = Duration::Millis(20);
 constexpr Duration kSpreadPause = Duration::Millis(300);
@@ -23,9 +23,9 @@ constexpr uint64_t kMaxDoublingsOfPatience = 2;
 constexpr Duration kReconnectsIfSuspectFor = Duration::Millis(5'000);
 constexpr Duration kStopsAvoidingIfSuspectFor = Duration::Millis(1'000);
 constexpr Duration kFirstBackoff = Duration::Millis(30'000);
-// A slow upstream is avoided for this much longer if another upstream can reach a leader. The other
-// upstream may be a replica that is still loading its data. That replica can serve reads meanwhile,
-// and each attempt to use the slow upstream would take bandwidth from the load.
+// How much longer to avoid a slow upstream if another upstream reaches a leader. The other one may
+// be a replica that is still loading but can forward reads. Retrying the slow one would take
+// bandwidth from that load.
 constexpr Duration kBackoffBesideLoad = Duration::Millis(30'000);
 constexpr Duration kLongestBackoff = Duration::Millis(240'000);
 constexpr Duration kForgetsBackoffAfter = Duration::Millis(600'000);
@@ -64,7 +64,8 @@ void Upstreams::Advance(bool renews, Duration late_after) {
 }
 
 void Upstreams::Begin() {
-  // An upstream that reaches a leader but cannot feed yet may be waiting for the link to be free.
+  // Skip slow upstreams if another upstream reaches a leader. Use that other one even if it has
+  // failed before, since the cause may only have been congestion.
   const auto is_avoided = [this](const Candidate& one) {
     return one.slow && store_.now() < one.backoff_ends + kBackoffBesideLoad;
   };
@@ -80,7 +81,9 @@ void Upstreams::Begin() {
   phase_ = Phase::kAsking;
   phase_ends_ = store_.now() + kStatusTimeout * patience();
   for (Candidate& candidate : all_) {
-    // A conflict does not end because one of the two clusters is down.
+    // Forget the upstream's cluster id until it reports one again. But while upstreams disagree
+    // about the cluster, keep the ids that cluster nodes reported. Otherwise the conflict would
+    // seem resolved when one cluster goes down.
     if (!in_conflict_ || !candidate.is_node) candidate.cluster = ClusterId();
     candidate.AskStatus();
     candidate.needed_until = phase_ends_ + kSurveyTimeout;
@@ -91,11 +94,13 @@ void Upstreams::TakeStatus(Candidate* from) {
   const StatusOk& status = *from->status();
   from->is_node = status.role != protocol::Role::kReplica;
   from->suitable = Unsuitable(status).empty();
-  // What is left of a cluster that was restored or forced has no leader, and does not count.
+  // Record the upstream's cluster id only if the upstream knows a leader. This ignores leftover
+  // nodes of a cluster that has been replaced.
   if (!status.leader.empty()) from->cluster = status.cluster;
   if (from->cluster != status.cluster) from->cluster = ClusterId();
   if (from == at_) phase_ends_ = store_.now() + kSurveyTimeout;
-  // Its control connection was replaced.
+  // Leave the current upstream if its new status is unsuitable. That can happen when a reconnect
+  // reaches a different server.
   if (from == feeder() && !from->suitable) Leave(Event::Kind::kMisconfigured, Unsuitable(status));
 }
 
@@ -114,7 +119,9 @@ void Upstreams::Choose() {
   const std::string conflict = Conflict();
   in_conflict_ = !conflict.empty();
   if (in_conflict_) {
-    // After a restore, two replicas would otherwise show each other the old cluster for ever.
+    // The upstreams belong to different clusters, so drop the replica's data, which may be from the
+    // outdated one. Otherwise, after a restore from a backup, two replicas could keep reporting the
+    // old cluster to each other.
     DropCopy("its upstreams are of two clusters");
     return Leave(Event::Kind::kMisconfigured, Concat("is not used, because ", conflict));
   }
@@ -123,7 +130,8 @@ void Upstreams::Choose() {
   feeder_changed_ = true;
 }
 
-// The jitter keeps the replicas of a region from all trying the link at once.
+// Marks the current upstream as slow, and avoids it for a random backoff time, so that a region's
+// replicas do not all retry it at once.
 void Upstreams::MarkFeederAsSlow() {
   if (store_.now() >= at_->backoff_ends + kForgetsBackoffAfter) at_->backoff_doublings = 0;
   const Duration longest =
@@ -138,7 +146,8 @@ bool Upstreams::OnlyOthersAreSlow() const {
          });
 }
 
-// A slow link is better than a feeder without a leader.
+// Whether to avoid the upstream `one`, because it was slow and its backoff has not ended. No
+// upstream is avoided while the current one seems to reach no leader.
 bool Upstreams::Avoids(const Candidate& one) const {
   const bool feeder_fails = feeder() != nullptr && at_->IsSuspectFor(kStopsAvoidingIfSuspectFor);
   return one.slow && store_.now() < one.backoff_ends && !feeder_fails;
@@ -187,7 +196,8 @@ void Upstreams::DropCopy(std::string why) {
   cluster_ = ClusterId();
 }
 
-// A new connection shows the access token that the replica has by now.
+// Handles a refused access token. Closes all connections to the upstream, so that new ones
+// authenticate again with a token that may have been updated.
 void Upstreams::Denied(const std::string& why) {
   if (!denied_at_) denied_at_ = attempts_;
   CloseAll(at_, why);
@@ -197,7 +207,7 @@ void Upstreams::Denied(const std::string& why) {
 
 void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
   std::string text = Concat("the upstream ", name(), " ", why);
-  // What the operator has to mend is not hidden by an upstream that is merely down.
+  // Keep a configuration error as the reported problem, even if a later upstream is merely down.
   const bool needs_operator = kind == Event::Kind::kMisconfigured;
   if (needs_operator) failures_at_misconfigured_ = failures_;
   misconfigured_ =
@@ -210,7 +220,8 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
   if (denied_at_ && attempts_ - *denied_at_ >= all_.size())
     DropCopy("its access token was refused");
   for (Candidate& candidate : all_) candidate.Close(Lane::kFeed);
-  // Otherwise each new attempt at a load balancer would ask the same server.
+  // Replace the control connection if it has reached no leader for a long time. Behind a load
+  // balancer, only a new connection can reach a different server.
   if (at_->IsSuspectFor(kReconnectsIfSuspectFor) && MayRetire(*at_, Lane::kControl)) {
     at_->Retire(Lane::kControl, store_.now() + options_.request_timeout);
     at_->probation.question = 0;
@@ -242,7 +253,8 @@ int64_t Upstreams::patience() const {
 }
 
 void Upstreams::Succeeded(ClusterId cluster) {
-  // A feeder that is a replica may have followed a restore since it gave its status.
+  // Update the cluster id, because an upstream replica may have switched to a restored cluster
+  // since its status reply.
   cluster_ = cluster;
   for (Candidate& candidate : all_) candidate.tried = false;
   has_worked_ = true;

@@ -1,6 +1,7 @@
-// The upstreams of a read replica, in the order of preference. One of them feeds the replica: they
-// are tried in turn, until the `status` of one shows that it knows feeds and is of the same cluster
-// as the others. Requests are forwarded there too, unless only another one reaches a leader.
+// The upstreams of a read replica, in order of preference. One of them, the feeder, sends the
+// replica its data. The replica tries them in turn until it finds one that supports replicas and is
+// in the same cluster as the others. Requests are forwarded to the feeder too, or to another
+// upstream if the feeder reaches no leader.
 #ifndef TIDEMARK_NODE_REPLICA_UPSTREAMS_H_
 #define TIDEMARK_NODE_REPLICA_UPSTREAMS_H_
 
@@ -20,14 +21,16 @@
 
 namespace tidemark::replica {
 
-// What Failback knows of an upstream that may be better than the present one.
+// What the class Failback has observed about an upstream that may be better than the current one.
 struct Probation {
-  int64_t question = 0;  // these requests, while they are open
+  int64_t question = 0;  // id of the outstanding freshness query, or 0
   int64_t trial = 0;
   Time next_question;
-  Time renewed_until;  // without a further answer, the probation begins again then
+  // The candidate upstream counts as healthy until this time. Each reply with fresh data extends
+  // it. If it passes, the observation period starts over.
+  Time renewed_until;
   Time ends;
-  uint32_t doublings = 0;  // of its length
+  uint32_t doublings = 0;  // how many times the observation period was doubled
   std::optional<Time> tried_at;
   // How many freshness checks in a row the candidate upstream has failed.
   uint32_t bad_answers = 0;
@@ -37,26 +40,28 @@ struct Probation {
   bool is_ahead = false;
   // Whether the candidate's latest answer shows that it gets its data from this replica.
   bool is_downstream = false;
-  // Whether the test subscription to this upstream was started because Failback::Outruns was true.
+  // Whether the test of this upstream was started by Failback::Outruns: the current link is too
+  // slow, and this upstream keeps pace with the replica.
   bool outruns = false;
 };
 
 struct Candidate : Upstream {
   using Upstream::Upstream;
 
-  uint64_t rank = 0;   // among the addresses of its name
-  bool gone = false;   // its name no longer has this address
-  bool tried = false;  // in vain, in this round
-  // Its cluster, if that was alive when it last answered.
+  uint64_t rank = 0;   // orders the addresses of one host name
+  bool gone = false;   // the host name no longer resolves to this address
+  bool tried = false;  // has failed in the current pass over all upstreams
+  // The upstream's cluster id if it has reported a leader, otherwise zero.
   ClusterId cluster;
   bool is_node = false;
-  bool suitable = false;  // by its last status
-  Time needed_until;      // its connections stay open
+  bool suitable = false;  // whether its last status shows that it can serve replicas
+  Time needed_until;      // keep the connections open until then
   Time redial_at;
   Probation probation;
 
-  // Its link has not carried the writes, or may be the same as one that has not. It comes last
-  // until a feed from it has kept up, and is avoided until its backoff ends.
+  // Whether this upstream's link was too slow for the cluster's write rate, or may be shared with
+  // one that was. A slow upstream is avoided until `backoff_ends`. After that it is tried last,
+  // until it keeps up again.
   bool slow = false;
   Time backoff_ends;
   uint32_t backoff_doublings = 0;
@@ -64,50 +69,55 @@ struct Candidate : Upstream {
 
 class Upstreams {
  public:
-  // What follows when an upstream is left.
+  // Which upstream to try after leaving one, and when.
   enum class Then {
     kNext,
-    kNextAfterPause,  // many replicas may leave at once
+    kNextAfterPause,  // a random pause spreads out replicas that leave together
     kSameAfterPause,
     kRetry,  // try the same upstream once more, if it has worked until now
   };
 
-  // All must outlive this object.
+  // The arguments must outlive this object.
   Upstreams(const Options* options, const server::StoreView* store, Member self, Random* random,
             OutputPort* port);
 
-  // Returns false if the reply is for another part of the replica.
+  // Handles a reply to a ping, status request or leader check, and ignores replies on closed
+  // connections. Returns false if another component must handle the reply.
   bool Handle(const UpstreamReply& input);
   void Handle(const BytesArrived& bytes);
   void Handle(const ConnectionLost& lost);
   void Handle(const Resolved& resolved);
   void ForgiveSilence();
-  // `renews`: the feed renews the freshness in time, which is within `late_after`.
+  // Does the periodic work. `renews` says whether the current upstream answers freshness queries on
+  // time, that is, within `late_after`.
   void Advance(bool renews, Duration late_after);
 
-  // The upstream for the feed; null while there is none.
+  // The upstream that sends this replica its data, or null.
   Candidate* feeder() const { return phase_ == Phase::kChosen ? at_ : nullptr; }
-  // Its entry of Options::upstreams. REQUIRES: there is a feeder.
+  // The current upstream's name in Options::upstreams. REQUIRES: feeder() is not null.
   const std::string& entry() const { return options_.upstreams[at_->entry()]; }
-  // The same with its address, if the name has several.
+  // The current upstream's name, plus its address if the name resolves to several.
   std::string name() const { return NameOf(*at_); }
   // The upstream for forwarded requests; null while there is none.
   Upstream* route() const { return route_; }
-  // Whether that is known to reach a leader.
+  // Whether the upstream for forwarded requests is known to reach a leader.
   bool can_forward() const { return can_forward_; }
   bool ReachesLeader(const Candidate& one) const { return one.ReachesLeaderOf(cluster_); }
-  // Whether a connection of the route has failed, and its replacement has not reached a leader yet.
+  // Whether a forwarding connection has failed, and its replacement has not reached a leader yet.
   bool IsRouteBroken() const;
-  // Whether a write of this client could overtake one that is open on a replaced connection.
+  // Whether a new write of `client` could overtake one that is still outstanding on a replaced
+  // connection.
   bool CouldOvertake(const std::string& client) const;
 
-  // Ends the feed. `why` continues a sentence that begins with the name of the upstream.
+  // Unsubscribes from the current upstream, and reports "the upstream NAME " followed by `why`.
   void Leave(Event::Kind kind, const std::string& why, Then then = Then::kNext);
-  // The feeder does all that it should, as a server of `cluster`.
+  // Records that the current upstream sends data, is fresh, and belongs to `cluster`.
   void Succeeded(ClusterId cluster);
-  // It has answered that its data is too old, and that this replica does not feed it.
+  // Records that the current upstream's data is stale. Its reply also showed that it is not
+  // downstream of this replica, so requests may be forwarded to it.
   void AnsweredStale() { answered_stale_in_ = attempts_; }
-  // It has refused the access token, or has accepted it for the feed.
+  // Denied handles the current upstream's refusal of this replica's access token. Admitted records
+  // that the token was accepted.
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
   void MarkFeederAsSlow();
@@ -115,51 +125,58 @@ class Upstreams {
   // false if there are no other upstreams.
   bool OnlyOthersAreSlow() const;
 
-  // For Failback. The best one is first.
+  // All upstreams, the most preferred first.
   std::list<Candidate>& all() { return all_; }
-  // Connects to it from time to time. Returns whether it has shown a suitable status.
+  // Keeps a connection to `candidate`, redialing at most every `between_dials`. Returns whether its
+  // status shows it to be usable.
   bool Reach(Candidate* candidate, Duration between_dials);
   bool Avoids(const Candidate& one) const;
   void MoveTo(Candidate* better);
-  // Closes its connections unless they are in use. New ones may lead to another server.
+  // Closes the candidate's connections unless they are in use, so that new ones may reach another
+  // server behind a load balancer.
   void Disconnect(Candidate* candidate);
 
-  // These return once what has happened since the last call.
+  // Returns whether feeder() has changed since the last call. The other Take functions also report
+  // each event only once.
   bool TakeFeederChange() { return std::exchange(feeder_changed_, false); }
-  bool TakeControlChange() { return std::exchange(control_changed_, false); }  // of the feeder
+  // Returns whether the control connection to the current upstream was replaced since the last
+  // call.
+  bool TakeControlChange() { return std::exchange(control_changed_, false); }
   bool TakeRouteChange() { return std::exchange(route_changed_, false); }
   std::vector<ConnectionLost> TakeLost() { return std::exchange(lost_, {}); }
   std::optional<std::string> TakeReasonToDrop() { return std::exchange(reason_to_drop_, {}); }
 
   size_t size() const { return all_.size(); }
-  // A factor for timeouts. It grows while all upstreams fail, because they may only be slow.
+  // Returns a multiplier for timeouts. It grows while all upstreams keep failing, because they may
+  // only be slow.
   int64_t patience() const;
-  // How often an upstream was left.
+  // How many times the replica has left or switched its upstream.
   uint64_t attempts() const { return attempts_; }
-  // Why the last one was, or empty if one has succeeded since.
+  // Why an upstream was last left, or empty if one has worked since.
   const std::string& problem() const { return problem_; }
   bool ProblemIsAbout(const Upstream& upstream) const;
-  // Whether all were tried in vain, and one of them is of no use until the operator acts.
+  // Whether all upstreams have failed, and at least one is unusable until the operator acts.
   bool misconfigured() const { return misconfigured_ && failures_ >= all_.size(); }
 
-  // `forwarded`: how many forwarded requests are open.
+  // `forwarded` is the number of unanswered requests to forward, sent or not.
   void CheckInvariants(size_t forwarded) const;
 
  private:
   enum class Phase { kPausing, kAsking, kChosen };
 
-  // upstreams.cc: the choice of the feeder
+  // Defined in upstreams.cc: choosing the upstream that sends the data.
   void Begin();
   void TakeStatus(Candidate* from);
   void Choose();
-  // Returns why the upstream with this status is of no use, or an empty text.
+  // Returns why an upstream with this status is unusable, or an empty string.
   std::string Unsuitable(const protocol::StatusOk& status) const;
-  // Returns a sentence about two upstreams of different clusters, or an empty text.
+  // Returns an error message if two upstreams belong to different clusters, or else an empty
+  // string.
   std::string Conflict() const;
   void DropCopy(std::string why);
   std::string NameOf(const Candidate& candidate) const;
 
-  // upstreams_routing.cc: addresses, connections and the route
+  // Defined in upstreams_routing.cc: addresses, connections, and where to forward requests.
   std::pair<Candidate*, Lane> Find(ConnectionId connection);
   void Watch(Candidate* candidate);
   void Close(Candidate* candidate, Lane lane, const std::string& why);
@@ -180,24 +197,27 @@ class Upstreams {
 
   std::list<Candidate> all_;
   Phase phase_ = Phase::kPausing;
-  Candidate* at_ = nullptr;  // whose turn it is; null in a pause
+  Candidate* at_ = nullptr;  // the upstream being tried or used; null during a pause
   Time phase_ends_;
-  ClusterId cluster_;  // of the last feeder; no request goes to another one
+  ClusterId cluster_;  // the current or last upstream's cluster; requests are forwarded only to it
   bool renews_ = false;
   Candidate* route_ = nullptr;
   bool can_forward_ = false;
-  bool awaits_repair_ = false;  // the last event is about a replaced connection
+  // Whether a connection failure has been logged and its recovery is still to be logged.
+  bool awaits_repair_ = false;
 
   uint64_t attempts_ = 0;
-  uint64_t failures_ = 0;              // since the last success
-  bool has_worked_ = false;            // the present feeder
+  uint64_t failures_ = 0;              // the upstream failures since the last success
+  bool has_worked_ = false;            // whether the current upstream has sent fresh data
   std::optional<uint64_t> denied_at_;  // `attempts_` when the access token was first refused
-  std::optional<uint64_t> answered_stale_in_;  // `attempts_` when a feeder last did
+  // The value of `attempts_` when an upstream last reported stale data.
+  std::optional<uint64_t> answered_stale_in_;
   bool in_conflict_ = false;
-  bool misconfigured_ = false;  // one of the upstreams was, in the last round
+  bool misconfigured_ = false;  // a recently tried upstream is unusable until the operator acts
   uint64_t failures_at_misconfigured_ = 0;
   std::string problem_;
-  std::pair<size_t, std::string> problem_at_;  // that upstream's entry() and address()
+  // The list index and address of the upstream that `problem_` is about.
+  std::pair<size_t, std::string> problem_at_;
 
   bool feeder_changed_ = false;
   bool control_changed_ = false;

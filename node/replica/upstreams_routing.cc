@@ -13,7 +13,8 @@ namespace {
 constexpr Duration kKeepsConnectionsFor = Duration::Millis(3'000);
 constexpr Duration kBetweenUrgentDials = Duration::Millis(500);
 
-// Rendezvous hashing: siblings spread evenly, and a new address moves only its own share of them.
+// Ranks addresses by rendezvous hashing, so that replicas spread evenly and a new address attracts
+// only its share of them.
 uint64_t RankOf(const std::string& address, Incarnation self) {
   uint64_t hash = self.value();
   for (const char c : address) hash = HashStep(hash, static_cast<unsigned char>(c));
@@ -28,7 +29,7 @@ void Upstreams::Handle(const Resolved& resolved) {
     if (known.entry() != resolved.upstream) continue;
     known.gone = std::erase(added, known.address()) == 0;
     if (!known.address().empty()) continue;
-    // It has only stood for the name. The addresses are asked in its place.
+    // This entry was only a placeholder for the unresolved name. The resolved addresses replace it.
     CloseAll(&known, "its name was resolved");
     if (phase_ == Phase::kAsking || &known == at_) {
       for (Candidate& candidate : all_) candidate.Close(Lane::kFeed);
@@ -75,7 +76,8 @@ void Upstreams::Handle(const BytesArrived& bytes) {
   if (const auto [from, lane] = Find(bytes.connection); from != nullptr) from->Heard(lane);
 }
 
-// The other connections stay open, because an upstream that shuts down still answers their writes.
+// Handles a lost connection. The upstream's other connections stay open, because an upstream that
+// is shutting down still answers the writes on them.
 void Upstreams::Handle(const ConnectionLost& lost) {
   const auto [from, lane] = Find(lost.connection);
   if (from == nullptr) {
@@ -99,8 +101,9 @@ void Upstreams::ForgiveSilence() {
   for (Candidate& candidate : all_) candidate.ForgiveSilence();
 }
 
-// To give up a connection leaves the outcome of its writes open. So that is done early only if
-// another upstream can take their retries.
+// Closes the candidate's idle and dead connections. If the whole upstream hangs, closes them
+// sooner, but only if another upstream can take over. Closing is costly, because it leaves the
+// outcome of outstanding writes unknown.
 void Upstreams::Watch(Candidate* candidate) {
   if (IsUnused(*candidate) && (candidate->gone || port_.IsDue(candidate->needed_until))) {
     for (const Lane lane : kLanes) candidate->Close(lane);
@@ -134,7 +137,9 @@ void Upstreams::Disconnect(Candidate* candidate) {
   for (const Lane lane : kLanes) candidate->Close(lane);
 }
 
-// Writes that wait for a route have been accepted already, and would overtake the open ones.
+// Whether the lane's connection may be replaced. False if it has outstanding writes while there is
+// no upstream to forward to. New writes would then be queued, and could later overtake the
+// outstanding ones.
 bool Upstreams::MayRetire(const Candidate& candidate, Lane lane) const {
   return route_ != nullptr || !candidate.HasOpenWrites(lane);
 }
@@ -144,8 +149,8 @@ void Upstreams::CloseRetired(Candidate* candidate, const ConnectionLost& lost) {
     lost_.push_back({id, id == lost.connection ? lost.why : "it reaches no leader"});
 }
 
-// A connection is to blame only while another one to the same address reaches a leader. Otherwise
-// each election would make all replicas connect again.
+// Replaces each connection that reaches no leader, provided that another connection to the same
+// address reaches one. Without that condition, each election would make all replicas reconnect.
 void Upstreams::CheckConnections(Candidate* candidate) {
   const bool feeds = candidate == feeder();
   if (!feeds && candidate != route_) return;
@@ -198,23 +203,24 @@ bool Upstreams::Reach(Candidate* candidate, Duration between_dials) {
   return false;
 }
 
-// The others are asked only if the present one fails. Otherwise all sidecars of a region would call
-// the voters whenever the region lags.
+// While freshness replies are late, checks whether the upstreams in use reach a leader. Checks the
+// others too only if the one for forwarding is missing or suspect, so that a region's lagging
+// replicas do not all contact the voters at once.
 void Upstreams::CheckLeaders(Duration allowance) {
   if (renews_ || !cluster_) return;
   const bool searches = route_ == nullptr || route_->suspect();
   for (Candidate& candidate : all_) {
     const bool is_needed = searches || &candidate == route_ || &candidate == at_;
     if (!is_needed) continue;
-    // To send the check right after the request for the status saves a round trip.
+    // Send the leader check without waiting for the status reply, to save a round trip.
     const bool is_open = Reach(&candidate, kBetweenUrgentDials) || candidate.awaits_status();
     if (is_open && candidate.suitable) candidate.CheckLeader(allowance);
   }
 }
 
-// A new feeder gets the requests only when it has answered about its freshness, because it may
-// reach the leader through this very replica. A stale hub gets them too, because only the hub knows
-// whether its link has room for them.
+// Chooses the upstream for forwarded requests. Prefers the upstream that streams this replica's
+// data, even if it is stale, because only it can throttle reads on its own link. A stale one must
+// first have answered a freshness query, which proves that forwarding to it creates no cycle.
 void Upstreams::UpdateRoute() {
   const auto reaches = [this](const Candidate& one) {
     return one.status() && one.suitable && one.ReachesLeaderOf(cluster_);
