@@ -1,6 +1,6 @@
-// Enforces --bootstrap-until. The core has no wall clock. But a bootstrap needs the vote of every
-// node, so after the deadline a node without data neither sends nor receives its messages. To the
-// core and to a recording, they are simply lost.
+// Enforces --bootstrap-until outside the Raft code, which has no wall clock. After the deadline, a
+// node without data drops all bootstrap messages, as if the network had lost them. That stops the
+// bootstrap, which needs every node's vote.
 #ifndef TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_
 #define TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_
 
@@ -17,7 +17,7 @@ class BootstrapDeadline {
  public:
   explicit BootstrapDeadline(std::optional<absl::Time> until) : until_(until) {}
 
-  // Reads the clock. A deadline that has passed stays so, even if the clock is set back.
+  // Reads the clock. Once passed, the deadline stays passed, even if the clock is set back.
   void Update() { passed_ = passed_ || (until_ && absl::Now() >= *until_); }
   bool passed() const { return passed_; }
 

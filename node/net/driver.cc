@@ -19,16 +19,19 @@
 namespace tidemark::net {
 namespace {
 
-// A node must stop within five seconds.
+// The shutdown phases' timeouts. Together they must stay below the five seconds allowed for
+// stopping.
 constexpr Duration kHandOverTimeout = Duration::Millis(1'000);
 constexpr Duration kFinishTimeout = Duration::Millis(3'000);
 constexpr Duration kGiveUpTimeout = Duration::Millis(500);
 constexpr std::chrono::seconds kExitTimeout(5);
 constexpr int kShutdownPollMs = 10;
-// Without the memory guard, the clients' buffers get as much as 250 sockets can hold in the kernel.
+// The memory for client buffers when the memory guard is off: about the kernel buffers of 250
+// sockets.
 constexpr uint64_t kUnguardedClientBytes = uint64_t{1} << 30;
 
-// The port of --monitor-listen has no TLS, so it must not ask for an access token.
+// Returns the probe and metrics routes for --monitor-listen. They need no access token, because
+// that port has no TLS to protect one.
 http::Site MonitorSite(http::Site site) {
   std::erase_if(site.routes, [](const http::Route& route) {
     return route.path != "/livez" && route.path != "/readyz" && route.path != "/metrics";
@@ -60,11 +63,12 @@ void Driver::StopThreads() {
 
 host::ExitStatus Driver::Run() {
   absl::Status status = Start();
-  // Not later: a cluster's first node would wait for the others, which are started after it.
+  // Notify systemd without waiting for a leader. Otherwise the first node would wait for the
+  // others, which are started only after it is ready.
   if (status.ok() && phase_ == Phase::kRunning) NotifySystemd("READY=1");
   while (status.ok() && phase_ != Phase::kStopped) {
     const bool signalled = Wait();
-    status = CoreStatus();  // after a step of an I/O thread
+    status = CoreStatus();  // an I/O thread may have run a step
     if (!status.ok()) break;
     if (signalled) HandleSignals();
     longest_step_.Measure([this] { Step(); });
@@ -103,7 +107,7 @@ bool Driver::SetLimits(const Limits& limits) {
   return true;
 }
 
-// In whole MiB, so that most steps change nothing.
+// Rounds `bytes` down to whole MiB, so that the limit rarely changes between steps.
 void Driver::SetMemoryForClients(uint64_t bytes) {
   const uint64_t before = limits_.free_memory();
   const uint64_t now = bytes >> 20 << 20;
@@ -184,12 +188,14 @@ bool Driver::HasWork() const {
 bool Driver::Wait() {
   if (HasWork()) return true;
   const bool runs = phase_ == Phase::kRunning;
-  // Nothing wakes this thread when the last client has been answered.
+  // During shutdown, poll: nothing wakes this thread when the last client has been answered.
   const Time deadline = runs ? NextDeadline() : Now() + Duration::Millis(kShutdownPollMs);
   return scheduler_.Sleep(deadline, signals_->fd(), /*lends=*/runs);
 }
 
-// Only the core thread may wait until replies are encoded: this thread might wait for itself.
+// Runs a step in an I/O thread. Returns the next deadline, or nullopt if the core thread must take
+// over. That includes when reply encoding lags: I/O threads do the encoding, so they cannot wait
+// for it.
 std::optional<Time> Driver::StepInIoThread() {
   if (clients_->encoding_lags() || NeedsCoreThread()) return std::nullopt;
   longest_step_.Measure([this] { Step(); });
@@ -206,7 +212,7 @@ void Driver::HandleSignals() {
     if (phase_ != Phase::kRunning) continue;
     Log(logging::Level::kInfo, Concat(side_.id, " is told to stop"));
     NotifySystemd("STOPPING=1");
-    // A disk that hangs could keep a thread for longer.
+    // Force the exit after a timeout, because a hung disk could block a thread for longer.
     Signals::ExitAfter(kExitTimeout);
     clients_->StopListening();
     if (!MustHandOver()) {
@@ -258,13 +264,14 @@ void Driver::ReloadSecurity(bool always) {
   constexpr char kSubject[] = "certificates and tokens";
   const Security::Reloaded reloaded = security_->Reload(always);
   if (reloaded.for_clients) clients_->RecheckAccess();
-  // Before the messages, of which there is at least one then, and which cause a step.
+  // Report the new peer certificates before queuing the log messages below, because those messages
+  // trigger the step that handles the change.
   if (reloaded.for_peers) PeerCertificatesChanged();
   for (const std::string_view files : reloaded.succeeded) {
     mailbox_.Put(
         LogMessage{{logging::Level::kInfo, Concat(files, " were reloaded"), kSubject}, ""});
   }
-  if (!reloaded.problems.empty()) {  // in one line, which outdates all that were logged before
+  if (!reloaded.problems.empty()) {  // log one line, which supersedes earlier reload messages
     std::string text = Concat("a reload has failed: ", absl::StrJoin(reloaded.problems, ". "));
     mailbox_.Put(
         LogMessage{{logging::Level::kError, std::move(text), kSubject, /*recurs=*/true}, ""});

@@ -1,9 +1,9 @@
-// Runs a core that clients reach over a network: a node (network_driver.h) or a read replica
-// (replica/replica_driver.h).
+// Runs the core (the single-threaded logic) of a node (network_driver.h) or of a read replica
+// (replica/replica_driver.h), and connects it to the network.
 //
-// I/O threads read, decode, encode and write. The core takes all requests and messages that have
-// arrived, makes one step with them, and hands out the results. It never waits for a client, a peer
-// or a disk. One thread at a time runs it (step_scheduler.h).
+// I/O threads read, decode, encode and write. The core processes the requests and messages that
+// have arrived in one step, and hands out the results. It does not wait for a client, a peer or a
+// log write. One thread at a time runs it (step_scheduler.h).
 #ifndef TIDEMARK_NODE_NET_DRIVER_H_
 #define TIDEMARK_NODE_NET_DRIVER_H_
 
@@ -36,7 +36,7 @@
 
 namespace tidemark::net {
 
-// How a process serves its clients.
+// The options for serving clients, shared by nodes and read replicas.
 struct ClientSide {
   bool serves_http() const { return http_listen || monitor_listen; }
 
@@ -46,7 +46,8 @@ struct ClientSide {
   std::optional<Address> monitor_listen;
   http::Site http;
   size_t io_threads = 1;
-  // The core takes everything at once, so this limits the memory of what it has taken.
+  // The capacity of each input queue. The step loop drains a whole queue at once, so this also
+  // bounds the memory of the drained inputs.
   size_t mailbox_bytes = size_t{32} << 20;
   // Returns the memory that the process may use. Null with --memory-guard=off.
   std::function<uint64_t()> memory;
@@ -58,60 +59,67 @@ class Driver {
  public:
   Driver(const Driver&) = delete;
   Driver& operator=(const Driver&) = delete;
-  // A subclass must call StopThreads in its own, because the threads use its members.
+  // A subclass must call StopThreads() in its destructor, because the threads use its members.
   virtual ~Driver();
 
-  // Runs the core until it is told to stop or cannot continue. The log says why it has ended.
+  // Runs the step loop until a stop signal or a fatal error. Logs why it ended.
   host::ExitStatus Run();
 
  protected:
   enum class Phase {
     kRunning,
-    kHandingOver,  // this node led, and another one is to lead
-    kFinishing,    // the open requests are answered
-    kGivingUp,     // so are those that have no answer yet: with an error
+    kHandingOver,  // transferring the leadership before stopping
+    kFinishing,    // answering the open requests
+    kGivingUp,     // failing the requests that are still open
     kStopped,
   };
 
   // `signals` and `log` must outlive this object.
   Driver(ClientSide side, const Limits& limits, Signals* signals, logging::Log* log);
 
-  // Opens the ports and starts the core. Returns Cancelled if it is told to stop meanwhile.
+  // Opens the ports and starts the node or replica. Returns Cancelled if a stop signal arrives
+  // meanwhile.
   virtual absl::Status StartCore() = 0;
-  // Makes one step with what has arrived, and calls EndStep.
+  // Runs one step on the queued inputs, and calls EndStep().
   virtual void Step() = 0;
   virtual Time CoreDeadline() const = 0;
   virtual absl::Status CoreStatus() const { return absl::OkStatus(); }
   virtual bool CoreHasWork() const { return false; }
   virtual bool NeedsCoreThread() const { return false; }
-  // Whether the core has to hand its leadership over before it stops, and whether it has done so.
+  // Whether the node must transfer its leadership before it stops, and whether that transfer is
+  // complete.
   virtual bool MustHandOver() const { return false; }
   virtual bool HasHandedOver() const { return true; }
-  // A full mailbox has been emptied.
+  // Called after a full input queue was drained, so that the sockets are read again.
   virtual void ResumeReading() {}
-  // Is called in an I/O thread.
+  // Called from an I/O thread.
   virtual void PeerCertificatesChanged() {}
-  // The core has failed, and its last replies are about to be sent.
+  // Called after a fatal error, just before the last replies are sent.
   virtual void BeforeLastAnswers() {}
 
-  // The threads for connections. There is one more, for the subclass: threads_.back().
+  // Allows the I/O threads that serve connections to run steps of the core, and returns those
+  // threads. One extra thread, threads_.back(), is reserved for the subclass.
   std::vector<IoThread*> AdmitThreads();
-  // For OpenPorts.
+  // Returns a thread-safe callback that logs a warning, for OpenPorts().
   std::function<void(std::string)> Warner();
   void ServeClients(const Ports& ports);
   // REQUIRES: site_ has all its routes.
   void ServeHttp(const Ports& ports);
-  // Appends some of the clients' requests to `inputs`. RefillRequests must come first.
+  // RefillRequests() refills the request queue if it is empty. TakeRequests() then moves a batch of
+  // requests to `inputs`.
   void RefillRequests();
   void TakeRequests(std::vector<server::Input>* inputs) { requests_.TakeNext(inputs); }
-  // Logs what is to be logged, and returns the inputs.
+  // Writes the log messages in `contents` to the log, resumes reading if the mailbox was full, and
+  // returns the inputs.
   std::vector<server::Input> Unpack(MailboxContents contents);
   void SendToClient(protocol::Reply&& reply);
-  // The step has taken this long.
+  // Records the step's duration, and advances the shutdown if one is in progress.
   void EndStep(Duration took);
-  // Takes the cluster's size limits in place of those of the flags. Returns whether they are new.
+  // Replaces the size limits from the flags by the cluster's `limits`. Returns whether `limits` has
+  // changed since the previous call.
   bool SetLimits(const Limits& limits);
-  // See SharedLimits::free_memory. REQUIRES: ServeClients was called.
+  // Sets how much memory client connections may use (SharedLimits::free_memory). REQUIRES:
+  // ServeClients was called.
   void SetMemoryForClients(uint64_t bytes);
   void Log(logging::Level level, std::string text);
   void StopThreads();
@@ -121,7 +129,7 @@ class Driver {
   Signals* const signals_;
   logging::Log* const log_;
   StepScheduler scheduler_;
-  Mailbox mailbox_;  // for everything but the clients' requests
+  Mailbox mailbox_;  // for peer messages, tasks and log messages
   SharedLimits limits_;
   std::unique_ptr<Security> security_;
   http::Site site_;
@@ -130,7 +138,7 @@ class Driver {
  private:
   absl::Status Start();
   void WarnOfLittleMemory(uint64_t least);
-  // Waits until there is something to do. Returns whether a signal may have come.
+  // Blocks until there is work. Returns whether a signal may have arrived.
   bool Wait();
   bool HasWork() const;
   std::optional<Time> StepInIoThread();
@@ -139,15 +147,15 @@ class Driver {
   void BeginFinishing();
   void Enter(Phase phase, Duration timeout);
   void CheckShutdown(Time now);
-  // Lets the answers that a core has given before it failed reach their clients.
+  // After a fatal error, waits briefly for the replies produced so far to reach their clients.
   void DeliverLastAnswers();
   void NotifySystemd(std::string_view state);
-  // Runs in the first I/O thread, because it reads files.
+  // Runs in the first I/O thread rather than in the step loop, because it reads files.
   void ReloadSecurity(bool always);
 
-  Mailbox client_mailbox_;  // is emptied when `requests_` is empty
+  Mailbox client_mailbox_;  // drained when `requests_` is empty
   RequestQueue requests_;
-  std::string needs_https_;  // the response to HTTP without TLS, if there is a certificate
+  std::string needs_https_;  // the response to plain HTTP on a TLS port
   http::Site monitor_site_;
   std::optional<PagePurger> purger_;
   std::optional<Limits> cluster_limits_;
@@ -156,7 +164,7 @@ class Driver {
   Time phase_deadline_ = Time::Never();
 
  protected:
-  // Last, because they use the members above.
+  // Declared last, so that they are destroyed before the members that they use.
   std::vector<std::unique_ptr<IoThread>> threads_;
   std::unique_ptr<ClientPort> clients_;
 };

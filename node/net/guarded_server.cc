@@ -7,7 +7,7 @@
 namespace tidemark::net {
 namespace {
 
-// What a remembered client takes beside its outcomes, with its node in a map.
+// The memory per tracked client, including its map node but not its stored write outcomes.
 constexpr uint64_t kBytesOfClient = sizeof(kv::Writer) + 48;
 
 // The size of the entries in memory that are committed, and not applied yet.

@@ -1,4 +1,5 @@
-// What the memory guard learns from a node's core, and what it tells that core alone.
+// Connects the MemoryGuard to a server: reads the server's memory usage, and builds the guard's
+// inputs that affect only this node.
 #ifndef TIDEMARK_NODE_NET_GUARDED_SERVER_H_
 #define TIDEMARK_NODE_NET_GUARDED_SERVER_H_
 
@@ -11,12 +12,14 @@
 
 namespace tidemark::net {
 
-// Leaves `all_load_in_place` to the caller. Returns nullopt while the node has dropped its keys,
-// because the memory that looks free then belongs to the snapshot that is loading.
+// Returns the server's memory usage; the caller sets `all_load_in_place`. Returns nullopt if the
+// node has dropped its keys to load a snapshot, because the memory that looks free is needed for
+// that load.
 std::optional<MemoryGuard::Usage> UsageOf(const server::Server& server,
                                           uint64_t least_history_bytes);
 
-// Adds the inputs that turn backpressure on or off and, if `history_grows`, resize the history.
+// Adds the server inputs that turn backpressure on or off and, if `history_grows`, resize the
+// history of recent changes that is kept for watchers.
 void AddGuardInputs(const MemoryGuard& guard, const MemoryGuard::Usage& usage,
                     const server::Server& server, bool history_grows,
                     std::vector<server::Input>* inputs);

@@ -6,8 +6,9 @@
 namespace tidemark::net {
 namespace {
 
-// Clients can cause log messages, and each is kept until the core has finished its step. They
-// cannot cause those about states, which are never dropped.
+// The limit on queued log messages. Further ones are dropped, because clients can trigger any
+// number. Messages with a `subject` (state changes, which clients cannot trigger) are never
+// dropped.
 constexpr size_t kMaxLogMessages = 1'000;
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Carries requests and messages from the I/O threads to the core.
+// Carries requests and messages from the I/O threads to the step loop.
 #ifndef TIDEMARK_NODE_NET_MAILBOX_H_
 #define TIDEMARK_NODE_NET_MAILBOX_H_
 
@@ -14,41 +14,41 @@
 
 namespace tidemark::net {
 
-// An I/O thread's message for the log, which only the core may use. For `kind` see
+// A log message from an I/O thread. Only the step loop may use the log directly. For `kind` see
 // logging::Repetitions::Take.
 struct LogMessage {
   logging::Notice notice;
   std::string kind;
 };
 
-// Something that is to be done between two steps, because it concerns objects of the core.
+// A callback that runs in the step loop between two steps, because it accesses that loop's objects.
 using Task = std::function<void()>;
 
 struct MailboxContents {
-  std::vector<server::Input> inputs;  // those of one thread are in the order of its calls
+  std::vector<server::Input> inputs;  // each thread's inputs stay in order
   std::vector<Task> tasks;
   std::vector<LogMessage> log_messages;
-  size_t log_messages_dropped = 0;  // because there were too many
+  size_t log_messages_dropped = 0;  // dropped because too many were queued
   bool was_full = false;            // the I/O threads have stopped reading and must be resumed
 };
 
-// Any thread may put something in, and the core takes it out. No system call is made while the
-// mutex is held.
+// A queue with many producer threads and one consumer, the step loop. No system call is made while
+// the mutex is held.
 class Mailbox {
  public:
-  // The mailbox is full when its inputs hold `max_bytes` bytes. Whoever has put something in
-  // calls `announce`.
+  // The mailbox is full when its inputs use `max_bytes` bytes. Put() calls `announce` in the
+  // producer's thread after adding something.
   Mailbox(size_t max_bytes, std::function<void()> announce);
 
-  // Moves `inputs`, which hold `bytes` bytes of memory, into the mailbox, even if it is full: what
-  // was read must not be lost.
+  // Moves `inputs`, which use `bytes` bytes of memory, into the mailbox. Succeeds even if the
+  // mailbox is full, because data that was already read must not be lost.
   void Put(std::vector<server::Input>* inputs, size_t bytes);
   void Put(LogMessage message);
   void Put(Task task);
-  // Whether the core has so much to do that the I/O threads should read nothing more.
+  // Returns whether the I/O threads should stop reading until the mailbox is drained.
   bool full() const { return bytes_.load(std::memory_order_relaxed) >= max_bytes_; }
 
-  // Removes and returns everything.
+  // Removes and returns the mailbox's whole contents.
   MailboxContents TakeAll();
   bool empty() const { return empty_; }
 
@@ -56,7 +56,7 @@ class Mailbox {
   const size_t max_bytes_;
   const std::function<void()> announce_;
   Mutex mutex_;
-  std::atomic<size_t> bytes_ = 0;  // of the inputs
+  std::atomic<size_t> bytes_ = 0;  // memory used by the queued inputs
   std::atomic<bool> empty_ = true;
   MailboxContents contents_ TM_GUARDED_BY(mutex_);
 };

@@ -1,7 +1,7 @@
-// The memory guard keeps the nodes of a cluster from all running out of memory. It decides when to
-// limit the size of the data, or of the results stored to answer retries. The limits go through the
-// Raft log, so all nodes apply them alike. If each node decided alone, a node could refuse the
-// retry of a write whose first attempt still commits.
+// The memory guard keeps a cluster from running out of memory. It decides when to limit the size of
+// the data, or of the results stored to answer retries. The limits go through the Raft log, so all
+// nodes agree on them. Otherwise one node could refuse a retried write while the first attempt
+// still commits.
 #ifndef TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 #define TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 
@@ -22,13 +22,14 @@ uint64_t DataCapacity(uint64_t memory, uint64_t extra_message_bytes, bool snapsh
 // Like DataCapacity, but for a read replica. A replica needs memory for only one copy of the data,
 // because it can drop the old copy while it loads a new one.
 uint64_t DataCapacityOfReplica(uint64_t memory, uint64_t extra_message_bytes);
-// Returns what is left of that `best` capacity, given the `memory` that the present data takes.
+// Scales the ideal capacity `best` down by the memory overhead of the current data. `data_bytes` is
+// the data's nominal size, and `memory` is its actual memory use.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 // Like ActualCapacity, but for a node that can drop its data before it loads a received snapshot.
 uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 
-// Returns how many bytes of kept reads a cluster has however little memory is left, so that a
-// retried `take` does not lose its value.
+// Returns how many bytes of transactions' read results the cluster stores for retries even when
+// memory is short, so that a retried `take` (read and delete) does not lose its value.
 uint64_t KeptReadFloor(const Limits& limits);
 
 class MemoryGuard {
@@ -36,39 +37,43 @@ class MemoryGuard {
   struct Usage {
     uint64_t data_bytes = 0;
     kv::MemoryUse memory;
-    uint64_t max_data_bytes = 0;       // zero: there is no limit
-    bool is_current = false;           // the node has applied an entry of the present term
-    uint64_t outcome_bytes = 0;        // of the outcomes that are remembered for clients
-    uint64_t kept_read_bytes = 0;      // the part of that which transactions have read
+    uint64_t max_data_bytes = 0;  // zero: there is no limit
+    bool is_current = false;      // the node has applied an entry of the current term
+    uint64_t outcome_bytes = 0;   // write outcomes stored for clients' retries
+    // The part of outcome_bytes that holds values read by transactions.
+    uint64_t kept_read_bytes = 0;
     uint64_t max_kept_read_bytes = 0;  // zero: there is no limit
-    // The lowest limit that the kept reads may get. Nullopt if the cluster's level allows none.
+    // The lowest allowed limit on kept_read_bytes. Nullopt if the cluster's feature level does not
+    // support that limit.
     std::optional<uint64_t> kept_read_floor = {};
-    // The bytes of write outcomes that the guard may drop. They are included in outcome_bytes, and
-    // do not overlap with kept_read_bytes.
+    // The part of outcome_bytes that the guard may drop, not counting kept_read_bytes.
     uint64_t surplus_outcome_bytes = 0;
     // Whether all members can load a snapshot without a second copy of the data. Nullopt if
     // unknown.
     std::optional<bool> all_load_in_place = false;
-    // How far the change history's size limit has grown beyond its configured value.
+    // How many bytes the guard has added to the configured size limit of the change history (kept
+    // for watchers).
     uint64_t extra_history_bytes = 0;
     bool takes_snapshot = false;
-    uint64_t backlog_bytes = 0;  // of the entries that are committed, and not applied yet
+    uint64_t backlog_bytes = 0;  // size of the committed but unapplied entries
   };
 
-  // `capacity` returns a DataCapacity. It is called again every ten seconds, because a container
-  // can be resized.
+  // `capacity` must return the result of DataCapacity(). The guard calls it again every ten
+  // seconds, because a container can be resized.
   explicit MemoryGuard(std::function<uint64_t()> capacity)
       : find_capacity_(std::move(capacity)), best_(find_capacity_()), capacity_(best_) {}
 
-  // Calls that function again now.
+  // Recomputes the capacity at once.
   void UpdateCapacity() { best_ = find_capacity_(); }
-  // Returns whether the data is growing and has nearly reached capacity(), with no limit near that.
+  // Updates capacity(). Returns whether the data is growing and has nearly reached capacity(),
+  // while the data limit is unset or too high.
   bool NeedsLimit(Time now, const Usage& usage);
-  // The limit to set then, behind entries of `unapplied_bytes`. Nullopt if the present one is
-  // lower.
+  // Returns the data limit to set after NeedsLimit() returned true. `unapplied_bytes` is the size
+  // of the log entries that will be applied first. Returns nullopt if the current limit should
+  // stay.
   std::optional<uint64_t> Limit(const Usage& usage, uint64_t unapplied_bytes) const;
-  // The limit that the kept reads need now, if that is not their present one. Zero removes it. Call
-  // NeedsLimit first.
+  // Returns a new limit on the read results stored for retries, or nullopt to keep the current one.
+  // Zero removes the limit. Call NeedsLimit first.
   std::optional<uint64_t> LimitForKeptReads(const Usage& usage) const;
   // Returns how many bytes of stored write outcomes must be dropped now. Call NeedsLimit first.
   uint64_t OutcomeBytesToDrop(const Usage& usage) const;
@@ -78,13 +83,13 @@ class MemoryGuard {
   // Returns the memory available for loading a received snapshot while the current state is still
   // in memory. Call NeedsLimit first.
   uint64_t SpareMemory(const Usage& usage) const;
-  // Returns how much memory the clients' connections may use beyond the reserve, while the state
-  // of an arriving snapshot takes `loading_bytes`.
+  // Returns how much memory client connections may use beyond their fixed reserve. `loading_bytes`
+  // is the memory used so far by a snapshot being loaded.
   uint64_t MemoryForClients(const Usage& usage, uint64_t loading_bytes = 0) const;
-  // Whether writes must wait, because the backlog or the old values that are kept for a snapshot
-  // have used up the memory. Both shrink without new entries. Call NeedsLimit first.
+  // Returns whether writes must wait, because unapplied entries or the old values kept for a
+  // snapshot have used up the memory. Both shrink without new entries. Call NeedsLimit first.
   bool NeedsBackpressure(const Usage& usage) const;
-  // As of the last NeedsLimit.
+  // Returns how many bytes of data the node can safely hold, as of the last NeedsLimit() call.
   uint64_t capacity() const { return capacity_; }
   // The memory taken by those stored write outcomes that the guard must not drop. NeedsLimit
   // updates this value.
@@ -99,7 +104,9 @@ class MemoryGuard {
   uint64_t room_ = 0;  // half of the memory that the data leaves free
   Time find_again_at_;
   uint64_t limit_ = 0;
-  std::optional<uint64_t> lowest_;  // memory held since the node is current and has `limit_`
+  // The lowest memory use seen since `limit_` last changed, counting only times when the node was
+  // up to date. Growth is measured from this value.
+  std::optional<uint64_t> lowest_;
 };
 
 }  // namespace tidemark::net

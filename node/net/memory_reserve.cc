@@ -6,14 +6,17 @@ namespace tidemark::net {
 namespace {
 
 constexpr uint64_t kMiB = uint64_t{1} << 20;
-// With less memory, the reserve is too small for a busy process.
+// With less memory than this, the share reserved for buffers and queues is too small for a busy
+// process.
 constexpr uint64_t kLeastSafeMemory = 256 * kMiB;
-// Each buffer on a message's way admits one message of any size, however low its bound is.
+// How many copies of a large message to budget for. Each buffer that the message passes through may
+// hold one, even above that buffer's limit.
 constexpr uint64_t kCopiesOfMessage = 7;
 
 }  // namespace
 
-// The reserve grows ever more slowly: it is 112 of 256 MiB, 176 of 512, and 272 of 2,048.
+// Returns the memory reserved for everything but the data. It grows sublinearly: 112 of 256 MiB,
+// 176 of 512, and 272 of 2,048.
 uint64_t ReserveOf(uint64_t memory) {
   return std::min({memory / 16 * 7, 48 * kMiB + memory / 4, 144 * kMiB + memory / 16, 1024 * kMiB});
 }
@@ -30,16 +33,16 @@ uint64_t LeastSafeMemory(uint64_t extra_message_bytes) {
   return memory;
 }
 
-// The bounds in bytes add up to well below the reserve. Requests and entries take more memory than
-// is counted for them, and the history of changes and the disk's buffers need room too.
+// The byte bounds add up to well below the reserve, because requests and entries have uncounted
+// overhead, and the change history and disk buffers need memory too.
 ReserveBounds ReserveBoundsOf(uint64_t memory) {
-  constexpr uint64_t kFixedBytes = uint64_t{48} << 20;  // what a node takes without clients
+  constexpr uint64_t kFixedBytes = uint64_t{48} << 20;  // a node's memory without clients
   const uint64_t reserve = ReserveOf(std::max(memory, kLeastSafeMemory));
   return {.mailbox_bytes = reserve / 64,
           .open_bytes = reserve / 12,
           .open_requests = reserve / (8 << 10),
           .client_buffer_bytes = reserve / 4,
-          .feed_bytes = reserve / 8,  // the pages lie in those buffers
+          .feed_bytes = reserve / 8,  // part of client_buffer_bytes
           .tls_connections = (reserve - kFixedBytes) / 3 * 2 / kBusyTlsConnectionBytes,
           .peer_buffer_bytes = reserve / 8,
           .log_bytes = reserve / 24};

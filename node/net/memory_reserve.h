@@ -8,18 +8,22 @@
 
 namespace tidemark::net {
 
-// OpenSSL's state, and a record in each direction. An idle connection takes half of that.
+// The memory of a busy TLS connection: OpenSSL's state and one record in each direction. An idle
+// connection uses half.
 inline constexpr uint64_t kBusyTlsConnectionBytes = uint64_t{64} << 10;
 
 uint64_t ReserveOf(uint64_t memory);
 
-// Returns what the reserve leaves for the data, in a cluster whose longest request and answer
-// exceed the defaults by `extra_message_bytes`. Such messages get at most half of that memory.
+// Returns the memory left for the data after the reserve. `extra_message_bytes` is how far the
+// cluster's largest request and reply exceed the defaults; such messages reduce the result by at
+// most half.
 uint64_t MemoryForData(uint64_t memory, uint64_t extra_message_bytes);
-// Returns the least memory that has room for such messages.
+// Returns the least memory that is safe if messages may exceed the default sizes by
+// `extra_message_bytes`.
 uint64_t LeastSafeMemory(uint64_t extra_message_bytes);
 
-// What the reserve affords. Each bound lowers a default, and none raises one.
+// Upper bounds for buffers and queues, derived from the memory reserve. Each bound applies only if
+// it is below the default.
 struct ReserveBounds {
   size_t mailbox_bytes;
   size_t open_bytes;

@@ -24,7 +24,7 @@ namespace tidemark::net {
 namespace {
 
 constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
-// No connection has a name of these lengths.
+// Client names for the memory guard's own requests. No real connection has a name of these lengths.
 constexpr std::string_view kMemoryGuardClient = "memory guard";
 constexpr std::string_view kKeptReadsClient = "kept reads";
 constexpr std::string_view kOutcomesClient = "old outcomes";
@@ -33,7 +33,8 @@ constexpr std::string_view kOutcomesClient = "old outcomes";
 constexpr uint64_t kOutcomesPerDrop = 16'384;
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
 constexpr Duration kLimitRetryInterval = Duration::Millis(10);
-// A snapshot loads in another thread, which can fill the memory between two heartbeats.
+// How often to check the memory while a snapshot loads. The loading thread could fill the memory
+// between two heartbeats.
 constexpr Duration kLoadCheckInterval = Duration::Millis(10);
 
 std::string BootstrapAdvice(const NetworkOptions& options) {
@@ -79,7 +80,7 @@ LinkOptions LinkOptionsOf(const NetworkOptions& options, const host::LocalNode& 
   return {std::move(hello), options.cluster, options.start.join};
 }
 
-// Says for whom a node without data waits, and why.
+// Returns the log text that says which leader a node without data waits for, and why.
 std::string AwaitedLeader(const NetworkOptions& options) {
   if (!options.start.join) {
     return Concat("does not bootstrap a cluster: it waits for the leader of an existing one. ",
@@ -90,7 +91,7 @@ std::string AwaitedLeader(const NetworkOptions& options) {
   return Concat("was started with --join: it waits for the leader of cluster ", cluster);
 }
 
-// The first node that is to vote founds the cluster.
+// Returns whether this node is the first voter by name, which founds the cluster.
 bool IsFounder(const NetworkOptions& options) {
   for (const auto& [name, address] : options.cluster) {
     if (std::ranges::count(options.server.raft.learners, name) == 0) return name == options.id;
@@ -132,11 +133,11 @@ absl::Status NetworkDriver::StartCore() {
   absl::StatusOr<storage::NodeStorage> storage = start->Open();
   if (!storage.ok()) return storage.status();
   log_->set_node(options_.id);
-  Unpack(mailbox_.TakeAll());  // the warnings, so that they stand before the news of the start
+  Unpack(mailbox_.TakeAll());  // log the port warnings before the startup messages
   const bool is_empty = storage->recovered.log.empty() && !storage->recovered.snapshot;
   const bool had_data = start->had_data();
   server::Options server = options_.server;
-  bootstrap_deadline_.Update();  // not earlier, because a restored backup takes time to load
+  bootstrap_deadline_.Update();  // checked this late, because loading a restored backup takes time
   if (bootstrap_deadline_.passed()) {
     server.raft.may_bootstrap = false;
     server.bootstrap_after.reset();
@@ -211,15 +212,16 @@ bool NetworkDriver::MustHandOver() const {
   return raft.leads() && !raft.alone();
 }
 
-// A node that has handed over stays until the next leader is elected, because that may need its
-// vote.
+// After a leadership transfer, keep running until the next leader is elected, because the election
+// may need this node's vote.
 bool NetworkDriver::HasHandedOver() const {
   const raft::Raft& raft = node_->server().raft();
   return !raft.leads() && !raft.leader().empty();
 }
 
-// They lead to acknowledgements and replies, which an I/O thread has to send anyway. One that is
-// busy must not hold up the clients of the others, nor a vote that waits for its sync.
+// Schedules a step to handle finished disk work. Prefers the first I/O thread, which sends the
+// resulting replies anyway. Does not wait for that thread if it is one of several and is busy, or
+// if no leader is known: that would delay clients or a vote.
 void NetworkDriver::AnnounceDiskEvents(bool idle) {
   EventLoop* const loop = threads_[0]->loop();
   if (idle && knows_leader_ && scheduler_.StepInPlaceOf(loop)) return;
@@ -236,7 +238,8 @@ std::vector<server::Input> NetworkDriver::TakeInputs() {
     inputs.insert(inputs.begin(), server::Fenced{why});
   }
   RefillRequests();
-  // Last, so that the step sees every sign of life that has arrived before it looks at the clock.
+  // Drain the urgent mailbox last, so that the step sees every ping that has arrived before it
+  // checks its timeouts.
   for (server::Input& input : Unpack(urgent_mailbox_.TakeAll())) inputs.push_back(std::move(input));
   TakeRequests(&inputs);
   return inputs;
@@ -291,7 +294,8 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
         protocol::ClientRequest{{std::string(client)}, protocol::WriteRequest{std::move(limit)}});
   };
   if (!memory_guard_) {
-    // Operators have no command that removes this limit.
+    // The memory guard is off, so remove any limit that it set earlier on the read results stored
+    // for retries. Operators have no command to do so.
     if (state.max_kept_read_bytes() != 0) ask(kKeptReadsClient, protocol::LimitKeptReads{0});
     return;
   }
@@ -379,7 +383,7 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
     drop_again_at_ = Now() + kLimitRetryInterval;
     return;
   }
-  // Only this front end has the flag.
+  // Add advice about command-line flags to errors here, because the server does not know the flags.
   auto* const error = std::get_if<protocol::Error>(&reply.body);
   if (error != nullptr && error->code == protocol::ErrorCode::kUnavailable &&
       node_->server().raft().log().empty()) {
@@ -413,7 +417,8 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
 
 void NetworkDriver::Emit(const server::Event& event) {
   observer_.Emit(event);
-  // The core would blame the network for the missing votes.
+  // Do not log AwaitsBootstrap if the node has not been added to the cluster or the bootstrap
+  // deadline has passed: its message would wrongly blame the network.
   const bool awaits_votes =
       std::get_if<raft::AwaitsBootstrap>(std::get_if<raft::Event>(&event)) != nullptr;
   if (awaits_votes && (not_added_ || bootstrap_deadline_.passed())) return;
@@ -422,7 +427,7 @@ void NetworkDriver::Emit(const server::Event& event) {
 
 void NetworkDriver::UpdateLinks() {
   View view = ViewOf(node_->server());
-  view.had_data = node_->had_data() || bootstrap_deadline_.passed();  // both void --bootstrap
+  view.had_data = node_->had_data() || bootstrap_deadline_.passed();  // both disable --bootstrap
   peers_->Update(view);
 }
 

@@ -32,8 +32,8 @@
 namespace tidemark::net {
 
 struct NetworkOptions : ClientSide {
-  // The address for peers of nodes of the cluster: of all that bootstrap it, otherwise of some.
-  // This node is among them.
+  // The nodes' peer addresses by id, including this node's. For a bootstrap the map must list all
+  // nodes; otherwise a subset is enough.
   std::map<NodeId, Address> cluster;
   Address peer_listen;
   PeerOptions peers;
@@ -41,10 +41,10 @@ struct NetworkOptions : ClientSide {
   host::StartOptions start;
   std::optional<absl::Time> bootstrap_until;
   bool has_other_data = false;  // another node's data keeps this one from bootstrapping
-  // For the MemoryGuard; null turns that off.
+  // Returns the data capacity for the MemoryGuard. Null disables the guard.
   std::function<uint64_t(uint64_t extra_message_bytes)> data_capacity;
-  // Whether the change history may grow beyond change_history_bytes. The MemoryGuard decides how
-  // far.
+  // Whether the history of recent changes (kept for watchers) may grow beyond change_history_bytes.
+  // The MemoryGuard decides how far.
   bool history_grows = false;
 };
 
@@ -55,13 +55,14 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   ~NetworkDriver() override;
 
  private:
-  // Driver
+  // Overrides of Driver.
   absl::Status StartCore() override;
   void Step() override;
   Time CoreDeadline() const override;
   absl::Status CoreStatus() const override { return node_->status(); }
   bool CoreHasWork() const override { return node_->disk_ready(); }
-  // The log's thread makes steps too, and cannot wait for its own end.
+  // A step that may restart the node must run in the core thread. Otherwise it could run in the
+  // disk's log thread, which the restart joins, and a thread cannot join itself.
   bool NeedsCoreThread() const override { return node_->may_begin_again(); }
   bool MustHandOver() const override;
   bool HasHandedOver() const override;
@@ -75,22 +76,22 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   std::vector<server::Input> TakeInputs();
   void Flush();
   void UpdateLinks();
-  // Puts a request for a limit before the `inputs`, if the MemoryGuard wants one.
+  // Runs the MemoryGuard, and adds the requests and inputs that it needs to `inputs`.
   void GuardMemory(Time now, std::vector<server::Input>* inputs);
   // On a leader, prepends to `inputs` requests that drop about `bytes` of the clients' stored write
   // outcomes. The number of outcomes per call is limited, so fewer bytes may be freed.
   void DropOutcomes(Time now, uint64_t bytes, std::vector<server::Input>* inputs);
   void LimitAnswered(const protocol::Reply& reply);
-  // Tells the operator which nodes a bootstrap still lacks.
+  // Logs why a node without data is still waiting, such as which nodes its bootstrap lacks.
   void ReportMissingPeers(Time now);
-  // Whether this node is to found the cluster, but does not try any more, because a node of an
-  // existing cluster has sent it a message. That cluster may have no leader to bring it up to date.
+  // Returns whether this node has given up bootstrapping, because a node of an existing cluster
+  // contacted it. If that cluster has no leader, this node gets no data.
   bool HasGivenUpBootstrap() const;
-  // Before each step of a node without data: finds out whether it may still bootstrap, and whether
-  // it has to be added.
+  // Called before each step of a node without data. Checks whether it may still bootstrap, and
+  // whether an operator must add it as a member.
   void UpdateEmptyNode(std::vector<server::Input>* inputs);
 
-  // FrontEnd
+  // Overrides of FrontEnd.
   void Emit(const server::Event& event) override;
   void Log(logging::Level level, std::string text) override { Driver::Log(level, std::move(text)); }
   void Send(server::PeerMessage message) override {
@@ -102,24 +103,25 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   }
 
   const NetworkOptions options_;
-  Mailbox urgent_mailbox_;  // for the peers' urgent messages, which the last thread reads
+  Mailbox urgent_mailbox_;  // urgent peer messages, from their dedicated I/O thread
   std::unique_ptr<PeerPort> peers_;
   std::unique_ptr<host::LocalNode> node_;
   monitoring::Observer observer_;
   log_messages::LinkNotices link_notices_{"the leader"};
   std::unique_ptr<monitoring::Monitor> monitor_;
-  std::atomic<bool> peer_certificates_changed_ = false;  // and peers_ does not know it yet
-  std::atomic<bool> knows_leader_ = false;               // after the last step
+  std::atomic<bool> peer_certificates_changed_ = false;  // `peers_` must recheck its connections
+  std::atomic<bool> knows_leader_ = false;  // whether the node knew a leader after the last step
   Time started_at_;
-  Time missing_report_at_ = Time::Never();  // Never if this node does not wait for a bootstrap
+  Time missing_report_at_ = Time::Never();  // when to call ReportMissingPeers() next
   bool bootstraps_ = false;
   BootstrapDeadline bootstrap_deadline_{options_.bootstrap_until};
-  bool not_added_ = false;  // as long as it has no data: its peers have a cluster without it
-  NodeId heard_member_;     // as long as it has no data: the last sender that belongs to a cluster
+  bool not_added_ = false;  // no data yet, and the peers' cluster does not list this node
+  // The last cluster member that contacted this node while it had no data. Named in a warning.
+  NodeId heard_member_;
   std::optional<MemoryGuard> memory_guard_;
-  Time guard_again_at_;  // of a leader: it has asked for a limit
-  Time warn_again_at_;   // of a follower
-  Time drop_again_at_;   // when a leader may next ask to drop outcomes
+  Time guard_again_at_;  // when the memory guard may next propose a limit
+  Time warn_again_at_;   // when the next memory warning may be logged
+  Time drop_again_at_;   // when a leader may next drop stored write outcomes
   Time report_drops_at_;
 };
 

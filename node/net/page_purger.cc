@@ -11,7 +11,7 @@
 
 #include "node/net/memory_reserve.h"
 
-// Null in a build without jemalloc.
+// jemalloc's control function. Null in a build without jemalloc.
 // NOLINTNEXTLINE(readability-identifier-naming)
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_bytes, void* value,
                                      size_t bytes);
@@ -19,13 +19,14 @@ extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_by
 namespace tidemark::net {
 namespace {
 
-// The thread looks again before the process, growing at this rate, could reach its limit.
+// The assumed maximum memory growth, in bytes per ms. The purging thread checks again before the
+// process could reach its limit at this rate.
 constexpr uint64_t kGrowthPerMs = uint64_t{4} << 20;
 constexpr uint64_t kShortestPauseMs = 5;
 constexpr uint64_t kLongestPauseMs = 1'000;
 constexpr std::chrono::seconds kLimitInterval(10);
 
-// Leaves out the pages of files, which the system can drop.
+// Returns the resident memory without file-backed pages, which the kernel can drop.
 std::optional<uint64_t> AnonymousBytes() {
   uint64_t mapped = 0;
   uint64_t resident = 0;
@@ -34,7 +35,7 @@ std::optional<uint64_t> AnonymousBytes() {
   return (resident - of_files) * static_cast<uint64_t>(getpagesize());
 }
 
-// Under a resource limit, jemalloc is configured to keep none.
+// Returns whether the allocator caches freed pages. Under an rlimit, jemalloc is configured not to.
 bool KeepsFreedPages() {
   ssize_t decay_ms = -1;
   size_t bytes = sizeof decay_ms;
@@ -59,7 +60,8 @@ void PurgeUntil(const std::future<void>& stopped, const std::function<uint64_t()
       find_limit_at = now + kLimitInterval;
       limit = memory();
     }
-    // A process that cannot read its size, for lack of file descriptors, purges to be safe.
+    // Purge if the process is within `margin` of its limit, or cannot read its size (for lack of
+    // file descriptors).
     const uint64_t margin = ReserveOf(limit) / 2;
     const uint64_t left = limit - std::min(limit, AnonymousBytes().value_or(limit - margin));
     if (left <= margin) Purge();

@@ -1,6 +1,6 @@
-// The allocator keeps freed pages for ten seconds, which saves page faults. But a container counts
-// these pages, and a busy process frees gigabytes in that time. So a thread makes the allocator
-// return them whenever the resident memory nears its limit.
+// A thread that makes the allocator release freed pages when the resident memory nears its limit.
+// The allocator normally keeps them for ten seconds, to save page faults. A busy process frees
+// gigabytes in that time, and a container's limit counts them.
 #ifndef TIDEMARK_NODE_NET_PAGE_PURGER_H_
 #define TIDEMARK_NODE_NET_PAGE_PURGER_H_
 
@@ -13,7 +13,8 @@ namespace tidemark::net {
 
 class PagePurger {
  public:
-  // `memory` returns the limit. The thread calls it now and then: a container can be resized.
+  // `memory` returns the memory limit. It is called periodically, because a container can be
+  // resized.
   explicit PagePurger(std::function<uint64_t()> memory);
   ~PagePurger();
 

@@ -38,7 +38,8 @@ absl::StatusOr<Sockets> AwaitAndListen(const Address& address, std::future<Found
   return sockets;
 }
 
-// A name whose first address needs no TLS is no reason to refuse the start.
+// Closes the sockets that fail `check`, with a warning. A host name's extra addresses should not
+// prevent startup if its first address is acceptable.
 void CloseExposed(const std::function<absl::Status(const Endpoint&)>& check, const Warn& warn,
                   Sockets* sockets) {
   std::erase_if(*sockets, [&](const ListeningSocket& one) {
@@ -58,7 +59,8 @@ std::string PublicAddress(const Sockets& sockets) {
   return "";
 }
 
-// Debian's /etc/hosts gives the name of the machine the address 127.0.1.1.
+// Warns, and returns true, if a host name unexpectedly resolves only to loopback addresses.
+// Debian's /etc/hosts maps the machine's name to 127.0.1.1.
 bool WarnOfLoopbackName(std::string_view flag, const Address& address, const Sockets& sockets,
                         const Warn& warn) {
   const bool is_meant =

@@ -1,4 +1,4 @@
-// Opens the ports of a node, and finds what its operator should know about who can reach them.
+// Opens a node's listening ports, and warns if they are too exposed or unreachable.
 #ifndef TIDEMARK_NODE_NET_PORTS_H_
 #define TIDEMARK_NODE_NET_PORTS_H_
 
@@ -17,7 +17,7 @@ struct NetworkOptions;
 class Security;
 class Signals;
 
-// Each has at least one socket, if the node is to listen there.
+// The listening sockets by purpose. A list is empty only if that port is not configured.
 struct Ports {
   std::vector<ListeningSocket> clients;
   std::vector<ListeningSocket> peers;
@@ -25,9 +25,9 @@ struct Ports {
   std::vector<ListeningSocket> monitor;
 };
 
-// Returns Cancelled if the node is told to stop while a name is looked up. Other errors have an
-// exit status. `loop` runs in another thread. `warn` is called by both, also after this has
-// returned. `node` is null for a read replica, which has no peers.
+// Opens all ports. Returns Cancelled if a stop signal arrives during a DNS lookup; other errors
+// carry an exit status. `loop` runs in another thread. Both threads call `warn`, possibly after
+// this returns. `node` is null for a read replica, which has no peers.
 absl::StatusOr<Ports> OpenPorts(const ClientSide& options, const NetworkOptions* node,
                                 const Security& security, EventLoop* loop, Signals* signals,
                                 const std::function<void(std::string)>& warn);

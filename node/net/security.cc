@@ -21,7 +21,8 @@ absl::Status Unencrypted(const Endpoint& endpoint, std::string_view flags) {
                                            flags, ", or allow it with --insecure-network"));
 }
 
-// With another node's certificate all others would refuse this node.
+// Returns a check that a certificate's URIs identify `node`. With another node's certificate, all
+// peers would refuse this node.
 auto BelongsTo(const NodeId& node, const std::string& shared_uri, const std::string& file) {
   return [node, shared_uri, file](const std::vector<std::string>& uris) {
     if (MayBeOf(node, shared_uri, uris)) return absl::OkStatus();
@@ -33,7 +34,7 @@ auto BelongsTo(const NodeId& node, const std::string& shared_uri, const std::str
   };
 }
 
-// --peer-cert-name as Transport::CertificateUris has it.
+// Normalizes --peer-cert-name to the form that Transport::CertificateUris returns.
 std::string SharedUri(std::string name) {
   if (name.starts_with("URI:") || absl::StartsWithIgnoreCase(name, "dns:")) name.erase(0, 4);
   if (name.empty() || name.find(':') != std::string::npos) return name;
@@ -74,7 +75,7 @@ absl::StatusOr<std::unique_ptr<Security>> Security::Load(const NodeId& node,
     security->upstreams_ = *std::move(tls);
   }
   if (!options.tokens.empty()) {
-    (void)Sha256("");  // if OpenSSL is missing, the start fails, and not the first `auth`
+    (void)Sha256("");  // if OpenSSL is missing, fail at startup rather than at the first `auth`
     const auto read = [&] {
       absl::StatusOr<std::unique_ptr<Tokens>> tokens = Tokens::Load(options.tokens);
       if (!tokens.ok()) return tokens.status();
@@ -122,7 +123,8 @@ std::vector<protocol::CertificateStatus> Security::CertificatesAt(std::time_t no
   std::vector<protocol::CertificateStatus> all;
   const auto add = [&](const char* port, const Tls* tls) {
     if (tls == nullptr) return;
-    // The first to expire may be renewed daily, and must not hide the end of its CA.
+    // List the first certificate to expire, and any others that need renewal, so that a short-lived
+    // certificate does not hide an expiring CA.
     bool first = true;
     for (const auto& [end, begin] : tls->Validities(now)) {
       if (std::exchange(first, false) || NeedsRenewal(end - now, end - begin)) {
@@ -161,7 +163,7 @@ Security::Reloaded Security::Reload(bool always) {
          "certificate for other nodes stays", &all.for_peers);
   }
   if (upstreams_ != nullptr) {
-    bool taken = false;  // the next connection uses the new files
+    bool taken = false;  // unused: the next connection picks up the new files
     note(upstreams_->Reload(always), "the certificates for upstreams",
          "certificate for upstreams stays", &taken);
   }

@@ -22,60 +22,63 @@
 namespace tidemark::net {
 
 struct SecurityOptions {
-  // TLS is used where there is a certificate. `ca` is optional for clients: without it they cannot
-  // authenticate with certificates.
+  // Each port uses TLS if it has a certificate. `ca` is optional for `clients`: without it, clients
+  // cannot authenticate with certificates.
   TlsFiles clients;
   TlsFiles peers;
-  TlsFiles upstreams;     // of a read replica, which uses TLS if there is a CA
-  std::string peer_name;  // a certificate with this name may be that of any node; may be empty
+  TlsFiles upstreams;     // for a read replica; TLS is used if `ca` is set
+  std::string peer_name;  // a certificate name valid for every node; may be empty
   std::string tokens;     // the file with the clients' tokens; may be empty
   bool insecure_network = false;
 };
 
 class Security {
  public:
-  // Reads all files. Returns InvalidArgument if one is unusable, or if this is not the certificate
-  // of `node`. The message says what to do.
+  // Reads all files. Returns InvalidArgument, with advice, if a file is unusable or the peer
+  // certificate is not for `node`.
   static absl::StatusOr<std::unique_ptr<Security>> Load(const NodeId& node,
                                                         const SecurityOptions& options);
 
-  // Returns an error if data would go through a network unencrypted: TLS is missing, one of these
-  // can be reached from other machines, and the options do not allow that. `peers` may be no
-  // address.
+  // Returns an error if `clients` or `peers` is reachable from other machines without TLS, unless
+  // --insecure-network allows that. `peers` may be an empty endpoint.
   absl::Status CheckExposure(const Endpoint& clients, const Endpoint& peers) const;
-  // Sets what depends on the security.
+  // Fills in the TLS and authentication fields of the argument.
   void Configure(ClientOptions* options) const;
   void Configure(PeerContext* context) const;
-  // See Tls::Accept for `refusal`.
+  // Returns the factory for client transports, with TLS if configured. `refusal`, if set, is the
+  // response to a client that does not speak TLS (see Tls::Accept).
   TransportFactory client_transport(const std::string* refusal = nullptr) const;
 
-  // Null without TLS.
+  // Returns the TLS settings for a read replica's connections to its upstreams, or null without
+  // TLS.
   const Tls* tls_for_upstreams() const { return upstreams_.get(); }
-  // For any thread. Each port has its first certificate to expire, then those that need renewal.
+  // Thread-safe. Returns, for each port, the certificate that expires first, followed by any others
+  // that need renewal.
   std::vector<protocol::CertificateStatus> CertificatesAt(std::time_t now) const;
 
   struct Reloaded {
-    bool for_clients = false;  // their certificates or tokens were read, and are in use now
-    bool for_peers = false;    // likewise the certificates of nodes
+    bool for_clients = false;  // new client certificates or tokens are in use
+    bool for_peers = false;    // new peer certificates are in use
     // The groups of files that were read without any problem, such as "the access tokens".
     std::vector<std::string_view> succeeded;
-    // What is wrong with files that are unusable now, and what stays in use in their place.
+    // One message per unusable file: what is wrong, and what stays in use instead.
     std::vector<std::string> problems;
   };
-  // For one thread only. Reads the files again that have changed since they were last read without
-  // a problem, or all if `always`. What is usable is in use when this returns, even if there are
-  // problems: a new file may revoke something.
+  // Rereads the files that changed since their last successful read, or all files if `always`.
+  // Usable files take effect even if others have problems, because a new file may revoke access.
+  // Call it from one thread only.
   Reloaded Reload(bool always);
-  // For any thread. Whether the last Reload had problems.
+  // Thread-safe. Returns whether the last Reload() had problems.
   bool reload_failed() const { return reload_failed_; }
-  // For the thread of Reload. Returns each warning about the files once while it holds.
+  // Returns those warnings about certificates and tokens that are new since the last call. Call it
+  // from the thread that calls Reload().
   std::vector<std::string> NewWarnings(std::time_t now);
 
  private:
   explicit Security(const SecurityOptions& options);
 
   const SecurityOptions options_;
-  std::unique_ptr<Tls> clients_;  // these four may be null
+  std::unique_ptr<Tls> clients_;  // this and the next three pointers may be null
   std::unique_ptr<Tls> peers_;
   std::unique_ptr<Tls> upstreams_;
   std::unique_ptr<Tokens> tokens_;

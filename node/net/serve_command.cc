@@ -33,7 +33,8 @@ int RunNode(const ServeFlags& flags) {
   if (std::string warning = Advertise(flags, &options); !warning.empty()) {
     log.Emit(Now(), {logging::Level::kWarning, std::move(warning)});
   }
-  // The nodes of --dev share their directory and start together, so no volume can be missing.
+  // Skip the bootstrap checks with --dev. They would take another node's data as a sign of a
+  // missing volume, but these nodes share a directory.
   const absl::Status checked = flags.dev ? absl::OkStatus() : CheckBootstrap(&options, &log);
   if (!checked.ok()) return FailToStart(std::string(checked.message()), host::kExitStorage);
   options.peers.max_incoming =
@@ -41,7 +42,8 @@ int RunNode(const ServeFlags& flags) {
   return NetworkDriver(std::move(options), &signals, &log).Run();
 }
 
-// Options that name no node can be printed too, so that users can look at the defaults.
+// Prints the configuration. If the flags name no node, fills in placeholders, so that users can
+// view the defaults.
 int PrintNodeConfig(ServeFlags flags, const flags::Settings& settings) {
   if (!flags.id.empty() || !flags.cluster.empty() ||
       !flags.clients.security.peers.certificate.empty()) {

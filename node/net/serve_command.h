@@ -1,4 +1,4 @@
-// `node serve`: a node on two ports. Its flags, and what becomes of them.
+// The entry points of the node's network commands: serve, replica and probe.
 #ifndef TIDEMARK_NODE_NET_SERVE_COMMAND_H_
 #define TIDEMARK_NODE_NET_SERVE_COMMAND_H_
 
@@ -7,11 +7,11 @@
 
 namespace tidemark::net {
 
-// `arguments`: those after `serve`. Returns the process's exit status.
+// Runs `node serve` with the `arguments` after `serve`. Returns the process's exit status.
 int RunServe(std::vector<std::string> arguments);
-// The same for `node replica` (replica/replica_command.cc).
+// Like RunServe(), for `node replica` (replica/replica_command.cc).
 int RunReplica(std::vector<std::string> arguments);
-// The same for `node probe` (command/probe_command.cc).
+// Like RunServe(), for `node probe` (command/probe_command.cc).
 int RunProbe(std::vector<std::string> arguments);
 
 }  // namespace tidemark::net

@@ -1,4 +1,4 @@
-// Receives the signals that tell a node what to do through a descriptor.
+// Receives a node's stop and reload signals through a signalfd.
 #ifndef TIDEMARK_NODE_NET_SIGNALS_H_
 #define TIDEMARK_NODE_NET_SIGNALS_H_
 
@@ -21,7 +21,7 @@ class Signals {
   Signals(const Signals&) = delete;
   Signals& operator=(const Signals&) = delete;
 
-  // This descriptor is readable while there is a command.
+  // Returns a descriptor that is readable while a signal is pending.
   int fd() const { return fd_; }
   // Returns the next command, or nullopt if there is none.
   std::optional<Command> Next();

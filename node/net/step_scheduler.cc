@@ -9,7 +9,7 @@
 namespace tidemark::net {
 namespace {
 
-thread_local EventLoop* admitted_loop = nullptr;  // that of this thread
+thread_local EventLoop* admitted_loop = nullptr;  // this thread's loop, if it may run steps
 thread_local bool step_is_posted = false;
 
 int MillisUntil(Time deadline) {
@@ -30,7 +30,8 @@ void StepScheduler::Announce() {
   if (!std::exchange(step_is_posted, true)) admitted_loop->Post([this] { TryStep(); });
 }
 
-// An I/O thread never waits for the core: if another thread has it, the core thread takes over.
+// Runs a step in this I/O thread without blocking. If another thread is running one, wakes the core
+// thread instead.
 void StepScheduler::TryStep() {
   step_is_posted = false;
   if (mutex_.try_lock()) {

@@ -1,7 +1,7 @@
-// Decides which thread makes the next step. That is the core thread, but while it sleeps it lends
-// the core to the I/O threads: one that has read something then makes the step itself, and neither
-// a request nor its reply changes threads. The core thread still wakes up for each deadline, so an
-// I/O thread that is busy with its connections delays no heartbeat.
+// Decides which thread runs the server's next step. By default that is the core thread. While the
+// core thread sleeps, an I/O thread that has read a request may run the step itself, which avoids
+// thread switches. The core thread still wakes up for each deadline, so a busy I/O thread cannot
+// delay a heartbeat.
 #ifndef TIDEMARK_NODE_NET_STEP_SCHEDULER_H_
 #define TIDEMARK_NODE_NET_STEP_SCHEDULER_H_
 
@@ -18,24 +18,26 @@ namespace tidemark::net {
 
 class StepScheduler {
  public:
-  // Makes one step in an I/O thread. Returns the next deadline, or nullopt if the core thread must
-  // go on at once.
+  // Runs one step in an I/O thread. Returns the next deadline, or nullopt if the core thread must
+  // take over at once.
   using Step = std::function<std::optional<Time>()>;
   explicit StepScheduler(Step step);
 
-  // The thread of `loop` may make steps. It must be stopped before this object is destroyed.
+  // Allows the thread of `loop` to run steps. That thread must be stopped before this object is
+  // destroyed.
   void Admit(EventLoop* loop);
-  // For any thread: there is something for a step. An admitted thread first serves its other
-  // connections that are ready, so that their requests share the step.
+  // Signals that there is input for a step. Thread-safe. If the calling thread may run steps, it
+  // first reads its other ready connections, to batch their requests.
   void Announce();
-  // The same, but if `loop` sleeps, the calling thread makes the step in its place and sends what
-  // that loop would send. Returns false if it does not sleep.
+  // If the thread of `loop` is asleep, the calling thread stands in for it: it runs a step and
+  // sends the output. Returns false if that thread is awake.
   bool StepInPlaceOf(EventLoop* loop) {
     return loop->TryRun([this] { TryStep(); });
   }
 
-  // For the core thread: sleeps until `deadline`, until `fd` is readable, or until it has to make a
-  // step. No other thread makes one after this has returned. Returns whether `fd` is readable.
+  // Called by the core thread. Sleeps until `deadline`, until `fd` is readable, or until the thread
+  // must run a step. If `lends`, I/O threads may run steps until this call returns. Returns whether
+  // `fd` is readable.
   bool Sleep(Time deadline, int fd, bool lends);
 
  private:
@@ -43,9 +45,9 @@ class StepScheduler {
 
   const Step step_;
   Doorbell bell_;
-  Mutex mutex_;  // is held during a step of an I/O thread
+  Mutex mutex_;  // held while an I/O thread runs a step
   std::atomic<bool> lent_ = false;
-  Time wakes_at_ TM_GUARDED_BY(mutex_);  // the core thread
+  Time wakes_at_ TM_GUARDED_BY(mutex_);  // the core thread's next deadline
 };
 
 }  // namespace tidemark::net

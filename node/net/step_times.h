@@ -1,5 +1,4 @@
-// Measures how long the steps of the core take. Nothing else happens during a step, and no
-// heartbeat is sent.
+// A histogram of the durations of the server's steps. No heartbeat can be sent during a step.
 #ifndef TIDEMARK_NODE_NET_STEP_TIMES_H_
 #define TIDEMARK_NODE_NET_STEP_TIMES_H_
 
@@ -24,7 +23,8 @@ class StepTimes {
     longest_ = std::max(longest_, step);
   }
 
-  // Returns an upper bound for all steps but one in `n`. It is a power of two microseconds.
+  // Returns the (1 - 1/`n`) quantile of the step durations, in microseconds rounded up to a power
+  // of two.
   Duration AllButOneIn(uint64_t n) const {
     uint64_t longer = 0;
     for (size_t bits = histogram_.size(); bits > 0; --bits) {
@@ -40,7 +40,7 @@ class StepTimes {
   }
 
  private:
-  std::array<uint64_t, 32> histogram_ = {};  // by the number of bits of the microseconds
+  std::array<uint64_t, 32> histogram_ = {};  // indexed by bit_width(microseconds)
   uint64_t count_ = 0;
   Duration longest_;
 };

@@ -1,4 +1,4 @@
-// What a client may do.
+// The access levels of clients.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_ACCESS_H_
 #define TIDEMARK_NODE_NET_CLIENTS_ACCESS_H_
 
@@ -11,7 +11,7 @@
 
 namespace tidemark::net {
 
-// Each includes those before it.
+// Each access level includes the lower ones.
 enum class Access {
   kNone,
   kRead,
@@ -19,16 +19,16 @@ enum class Access {
   kAdmin,
 };
 
-// "none", "read", "write", "admin"
+// Returns "none", "read", "write" or "admin".
 std::string_view NameOf(Access access);
-// Returns nullopt if `name` is not one of those names.
+// The inverse of NameOf(). Returns nullopt for an unknown name.
 std::optional<Access> AccessNamed(std::string_view name);
 
-// Returns what a request needs.
+// Returns the access level that a request needs.
 Access RequiredFor(const protocol::RequestBody& request);
 
-// Returns what the holder of a certificate with these URIs may do. Only one of the form
-// tidemark:access/NAME gives access.
+// Returns the highest access level that a certificate's URIs grant. Only URIs of the form
+// tidemark:access/NAME count.
 Access AccessOfCertificate(const std::vector<std::string>& uris);
 
 }  // namespace tidemark::net

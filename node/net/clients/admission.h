@@ -1,13 +1,13 @@
-// The kinds of request that a node tells apart at its limit on connections.
+// The classes of requests that a node treats differently when it is at its connection limit.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_ADMISSION_H_
 #define TIDEMARK_NODE_NET_CLIENTS_ADMISSION_H_
 
 namespace tidemark::net {
 
-// See ClientConnections::Admit.
+// ClientConnections::Admit decides by this class whether to serve a connection beyond the limit.
 enum class AdmissionClass {
   kOrdinary,
-  kWatch,  // or a subscription to the feed
+  kWatch,  // a watch, or a read replica's subscription
   kReadiness,
   kMonitoring,  // /livez and /metrics
 };

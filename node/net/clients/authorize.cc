@@ -37,7 +37,8 @@ Access AccessFor(protocol::TxnOp::Kind kind) {
   return Access::kWrite;
 }
 
-// For rights that are restricted, and whose access is high enough for the type of the request.
+// Checks a request's keys against rights that are limited to prefixes. The access level has already
+// been checked.
 class KeyCheck {
  public:
   explicit KeyCheck(const Rights* rights) : rights_(*rights) {}
@@ -53,7 +54,8 @@ class KeyCheck {
     const protocol::Watch& watch = request.watch;
     return watch.key.empty() ? Prefix(watch.prefix) : Key(Access::kRead, watch.key);
   }
-  // The core compares the prefix of a credit with that of its subscription.
+  // Checks that a read replica may read the key prefix of its change feed. This covers flow-control
+  // requests too: the server requires their prefix to match the subscription's.
   Permission operator()(const protocol::FeedRequest& feed) const {
     Permission permission = Prefix(feed.prefix);
     if (!permission.allowed()) permission.refusal += ". A replica needs a --prefix within these";
@@ -62,14 +64,15 @@ class KeyCheck {
   Permission operator()(const protocol::WriteRequest& write) const {
     return std::visit(*this, write.operation);
   }
-  // These show indexes and totals, but no key.
+  // These requests reveal indexes and totals, but no keys.
   Permission operator()(const protocol::StatusRequest&) const { return {}; }
   Permission operator()(const protocol::EchoRequest&) const { return {}; }
   Permission operator()(const protocol::MembersRequest&) const { return {}; }
   Permission operator()(const protocol::TransferRequest&) const { return AllKeys(); }
   Permission operator()(const protocol::BackupRequest&) const { return AllKeys(); }
 
-  // A repeated `once` gets a stored result only for the same operation, so its keys decide.
+  // A retried write needs no extra check, because its stored result is returned only for the same
+  // operation on the same keys.
   Permission operator()(const protocol::Write& one) const { return Key(Access::kWrite, one.key); }
   Permission operator()(const protocol::Cas& one) const { return Key(Access::kWrite, one.key); }
   Permission operator()(const protocol::Delete& one) const { return Key(Access::kWrite, one.key); }
@@ -82,7 +85,8 @@ class KeyCheck {
     return {};
   }
   Permission operator()(const protocol::OpenClient&) const { return {}; }
-  // It needs a secret that only the sender of the write has, and shows neither a key nor a value.
+  // A fate request (did a write take effect?) needs a secret that only the write's sender has, and
+  // reveals no key or value.
   Permission operator()(const protocol::Fate&) const { return {}; }
   Permission operator()(const protocol::ChangeMember&) const { return AllKeys(); }
   Permission operator()(const protocol::SetLimit&) const { return AllKeys(); }
@@ -100,7 +104,7 @@ class KeyCheck {
     if (IsProbe(scan, bounds) && !rights_.Allows(Access::kRead, scan.prefix)) {
       scan.start = scan.end = std::exchange(scan.prefix, "");
     }
-    // `after` only narrows the range.
+    // `scan.after` needs no check, because it only narrows the range.
     if (scan.start.empty() && scan.end.empty()) return Prefix(scan.prefix);
     if (rights_.AllowsRange(scan.start, scan.end)) return {};
     return Outside(Access::kRead, rights_.Allows(Access::kRead, scan.start)

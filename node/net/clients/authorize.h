@@ -1,5 +1,5 @@
-// Decides whether a client may make a request. Nodes and read replicas ask this for each request,
-// of the line protocol and of HTTP, before their core sees it.
+// Decides whether a client may make a request. Nodes and read replicas check each request, from the
+// line protocol or HTTP, before processing it.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_AUTHORIZE_H_
 #define TIDEMARK_NODE_NET_CLIENTS_AUTHORIZE_H_
 
@@ -12,20 +12,21 @@ namespace tidemark::net {
 
 struct Permission {
   bool allowed() const { return refusal.empty(); }
-  // REQUIRES: it is not allowed.
+  // REQUIRES: !allowed().
   protocol::Error error() const;
 
   std::string refusal;
-  std::string key;           // that is to blame, if the request names single keys
-  bool hides_value = false;  // the reply has to go through HideValue
+  std::string key;           // the key that was denied, if any
+  bool hides_value = false;  // if true, the caller must apply HideValue() to the reply
 };
 
-// Clients have session tokens judged with a read of the key "", and older ones with a certain scan
-// of all keys. Outside the rights these two are allowed, but find nothing. To that end the scan
-// gets an empty range.
+// Checks `request` against `rights`. Two requests are allowed even outside the permitted prefixes,
+// because clients use them to validate a session token: a read of the key "", and older clients'
+// special scan of all keys. Neither reveals data: the value is hidden, and the scan gets an empty
+// range.
 Permission Authorize(const Rights& rights, protocol::RequestBody* request);
 
-// Turns the reply to a read of the key "" into the one that it gets if that key is missing.
+// Rewrites a successful reply to a read of the key "" into a "key does not exist" error.
 void HideValue(protocol::ReplyBody* reply);
 
 }  // namespace tidemark::net

@@ -21,7 +21,8 @@
 namespace tidemark::net {
 namespace {
 
-// Clients may have as many requests open as these bytes of answers, and always one.
+// A client may have as many open requests as would produce this many bytes of replies, and at least
+// one.
 constexpr size_t kOpenAnswerBytes = size_t{1} << 20;
 constexpr int kMaxFailedAuthentications = 3;
 
@@ -47,7 +48,8 @@ ClientConnection::ClientConnection(NewConnection accepted)
 
 void ClientConnection::OnOpen() { rights_ = Rights(AccessWithoutToken()); }
 
-// The node limits the requests that wait for changes. Here they would hold up all others.
+// Long polls do not count towards MaxRequests(), or they would block all other requests. The server
+// limits them separately.
 bool ClientConnection::MustWait() const {
   return waits_after_failure_ || requests_.count() - requests_.waiting() >= MaxRequests() ||
          requests_.bytes() >= owner()->options().max_request_bytes || HasTooMuchToRead() ||
@@ -92,7 +94,7 @@ void ClientConnection::HandleLines(std::string_view bytes) {
     --left;
   }
   if (!disconnects()) waiting_lines_.assign(bytes);
-  // Frees the last line, which an idle connection would keep otherwise.
+  // Free the last line's buffer, which an idle connection would otherwise keep.
   std::string_view nothing;
   lines_.Next(&nothing);
   owner()->SubmitRequests();
@@ -140,8 +142,8 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
   const bool watches = changes != nullptr && changes->max_wait > Duration();
   const bool subscribes = feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kSubscribe;
   const auto admission = watches || subscribes ? AdmissionClass::kWatch : AdmissionClass::kOrdinary;
-  // The request gets no reply of its own. A released replica gives up its feed if it loses another
-  // connection that has replied.
+  // At the connection limit, disconnect instead of replying to the request. If a connection replies
+  // and then closes, a read replica of an earlier release also drops its subscription.
   if (!owner()->Admit(this, admission)) return Disconnect(owner()->TooManyConnections());
   watches_ = watches || (watches_ && feed == nullptr && requests_.waiting() > 0);
   if (subscribes) compresses_keys_ = feed->zstd;
@@ -208,7 +210,8 @@ void ClientConnection::Refuse(const wire::Refused& refused) {
   out()->push_back('\n');
 }
 
-// Only the connection knows them, so they are no part of protocol::Error.
+// Inserts the allowed key prefixes into the error that was just encoded. Only the connection knows
+// them, so they are not a field of protocol::Error.
 void ClientConnection::AddPrefixes() {
   using std::string_view_literals::operator""sv;
   const size_t end_of_body = out()->size() - (bare_ ? "}\n"sv : "}}\n"sv).size();
@@ -254,7 +257,8 @@ void ClientConnection::Continue() {
   ResumeReading();
 }
 
-// Refused lines are answered at once. If these answers have been sent, nothing else continues.
+// Schedules the handling of the buffered lines. Nothing else may trigger it: if all earlier lines
+// were refused, no reply from the server will arrive.
 void ClientConnection::ContinueLater() {
   if (!open() || waiting_lines_.empty() || MustWait()) return;
   PostContinue();
@@ -282,7 +286,8 @@ void ClientConnection::CloseIfDone() {
 void ClientConnection::CheckTimeouts(Time now) {
   const ClientOptions& options = owner()->options();
   if (AwaitsHandshake(now)) return;
-  // The time does not count in which nothing was read: the rest of the line may have come long ago.
+  // Restart the line timeout while reading is paused: the rest of the line may already be in the
+  // socket.
   if (line_begun_at_ != Time::Never() && !MayRead()) line_begun_at_ = now;
   const int64_t extra_seconds = static_cast<int64_t>(lines_.buffered_bytes() >> 16);
   const Duration for_line{options.line_timeout.us + extra_seconds * 1'000'000};
@@ -292,7 +297,8 @@ void ClientConnection::CheckTimeouts(Time now) {
                                      ": it was ignored. A message must end with a newline")));
   }
   if (CloseIfItStaysSlow()) return;
-  // HasTooMuchToRead may have changed with the free memory.
+  // Also call Continue() if replies are unsent: whether they block further requests depends on the
+  // free memory, which may have changed.
   if (std::exchange(waits_after_failure_, false) || unsent_bytes() > 0) return Continue();
   owner()->UpdateBufferedBytes(this);
 }

@@ -1,5 +1,5 @@
-// The connection of one client: it sends lines of JSON and gets an answer to each when it is ready
-// (docs/protocol.md).
+// One client's line-protocol connection (docs/protocol.md). The client sends lines of JSON, and
+// each reply is sent as soon as it is ready.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_CLIENT_CONNECTION_H_
 #define TIDEMARK_NODE_NET_CLIENTS_CLIENT_CONNECTION_H_
 
@@ -55,41 +55,45 @@ class ClientConnection final : public ServedConnection {
   void HandleRequest(std::string_view line, const std::string& dest,
                      protocol::ClientRequest* request);
   void Authenticate(const protocol::AuthRequest& auth);
-  // Ends the requests that wait for changes if the client may read less than before.
+  // Replaces the rights. If the client may now read less, fails its requests that are waiting for
+  // changes.
   void SetRights(Rights rights);
   void Refuse(const wire::Refused& refused);
   // Adds the field `prefixes` to the error that was appended last.
   void AddPrefixes();
-  // Returns the msg_id of the next reply; nullopt for a bare one.
+  // Returns the msg_id for the next reply, or nullopt if the reply is `bare` (has no envelope).
   std::optional<int64_t> TakeMsgId(bool bare);
-  // Whether the next lines have to wait.
+  // Returns whether the connection must pause handling request lines, for example because of
+  // backpressure.
   bool MustWait() const;
-  // How many requests may be open. Somebody who asks for a large value a thousand times and reads
-  // nothing must not get a thousand answers prepared.
+  // Returns how many requests may be open, based on recent reply sizes. A client that requests a
+  // large value 1,000 times without reading must not get 1,000 replies buffered.
   size_t MaxRequests() const;
   void CloseIfDone();
   void AppendFatalMessage(const protocol::Error& error);
-  // Handles the next lines after the thread has served others, unless they have to wait.
+  // Schedules the buffered lines to be handled after the thread has served other connections. Does
+  // nothing if MustWait() is true.
   void ContinueLater();
 
   LineSplitter lines_;
-  Time lines_read_at_;                  // the clock is read once for a batch of lines
-  Time line_begun_at_ = Time::Never();  // of the unfinished line
+  Time lines_read_at_;                  // when the current batch of lines was read
+  Time line_begun_at_ = Time::Never();  // when the unfinished line began
   std::string waiting_lines_;
   RequestTable requests_;
-  size_t answer_bytes_ = 0;  // how long an answer probably is; 0 before the first one
-  int64_t next_msg_id_ = 0;  // of the next reply
+  size_t answer_bytes_ = 0;  // estimated reply size; 0 before the first reply
+  int64_t next_msg_id_ = 0;  // the msg_id of the next reply
   bool has_sent_ = false;    // the client has sent something
-  bool bare_ = false;        // the last line that showed its form was a bare body
+  bool bare_ = false;        // the last parsable line had no envelope
   bool input_ended_ = false;
-  bool watches_ = false;  // the latest request was a watch, or came during one
+  bool watches_ = false;  // the last request was a watch, or came while one was open
   // Whether the client's last subscribe request asked for compressed pages of keys.
   bool compresses_keys_ = false;
   Rights rights_;
-  std::optional<Tokens::Holder> holder_;  // absent if the client has not used a token
+  std::optional<Tokens::Holder> holder_;  // empty unless the client authenticated with a token
   int failed_authentications_ = 0;
-  bool waits_after_failure_ = false;              // until the next CheckTimeouts
-  std::optional<protocol::Error> fatal_message_;  // to be sent
+  // True if requests are paused after a failed authentication, until the next CheckTimeouts().
+  bool waits_after_failure_ = false;
+  std::optional<protocol::Error> fatal_message_;  // sent just before closing
 };
 
 Protocol LineProtocol();

@@ -14,11 +14,12 @@
 namespace tidemark::net {
 namespace {
 
-// Requests and answers of this size pass however full the buffers are, so that probes work.
+// Requests and replies up to this size are served however full the buffers are, so that health
+// probes work.
 constexpr size_t kShortBytes = 1'024;
 constexpr int kMaxSecondsOfRefusals = 5;
 
-// The node knows a client by the number of its connection.
+// Builds the ClientRef for the server, which identifies a client by its connection number.
 protocol::ClientRef RefOf(uint64_t connection, size_t request, bool in_session) {
   std::string client(sizeof connection, '\0');
   std::memcpy(client.data(), &connection, sizeof connection);
@@ -67,7 +68,7 @@ void ClientConnections::Start(NewConnection accepted, const Protocol& protocol) 
   if (connection->is_spare()) spare_.push_back(connection);
   if (connection->is_spare()) ++counts_->spare;
   queues ? connection->AwaitFirstInput() : connection->Start();
-  if (finishing_) connection->Continue();  // another thread has accepted it a moment ago
+  if (finishing_) connection->Continue();  // accepted just before the shutdown began
 }
 
 void ClientConnections::SendReplies(std::vector<protocol::Reply> replies) {
@@ -86,7 +87,8 @@ void ClientConnections::SendReplies(std::vector<protocol::Reply> replies) {
   for (const auto& connection : answered) connection->Continue();
 }
 
-// A read has changed nothing, so an error may still take the place of its answer.
+// Replaces a large read reply by an "overloaded" error. That is safe because a read changes
+// nothing.
 void ClientConnections::RefuseIfLongRead(protocol::Reply* reply) {
   const protocol::ReplyBody& body = reply->body;
   const bool is_read = std::holds_alternative<protocol::ReadOk>(body) ||
@@ -112,7 +114,7 @@ std::vector<std::shared_ptr<ServedConnection>> ClientConnections::AllConnections
   return all;
 }
 
-// The first few connections may fill the mailbox again, so they must not always be the same.
+// Starts at a random connection for fairness, because the first few may fill the mailbox again.
 void ClientConnections::ResumeReading() {
   const std::vector<std::shared_ptr<ServedConnection>> all = AllConnections();
   const size_t first = random_.Next() / 2;
@@ -135,9 +137,11 @@ void ClientConnections::CheckTimeouts() {
     pollers += connection->is_watcher() ? 1 : 0;
   }
   idle_ = idle;
-  counts_->idle_pollers += pollers - std::exchange(idle_pollers_, pollers);  // may wrap around
+  // Unsigned wraparound is intended.
+  counts_->idle_pollers += pollers - std::exchange(idle_pollers_, pollers);
   FitBuffersIntoMemory();
-  // Otherwise clients that have stopped reading would block the long reads of all others for good.
+  // If large reads have been refused for several seconds, disconnect the clients with the largest
+  // buffers. Otherwise clients that stopped reading would block everyone's large reads forever.
   if (!BuffersExceed(options_.buffered_bytes_for_refusals)) seconds_of_refusals_ = 0;
   if (seconds_of_refusals_ > 0 && ++seconds_of_refusals_ > kMaxSecondsOfRefusals) {
     while (BuffersExceed(options_.buffered_bytes_for_refusals)) DisconnectTheLargest();
@@ -175,8 +179,9 @@ const wire::GatewayOptions& ClientConnections::gateway_options() {
   return gateway_options_;
 }
 
-// Beyond the limit, half as much again is divided among all connections, and another half among
-// those that have a turn. These read in small pieces too, so that they stop soon after a request.
+// Rations input once the buffers exceed buffered_bytes_for_turns. Half of that budget is divided
+// among all connections. The other half is for large requests, which take turns, a few at a time. A
+// turn reads small chunks, so that it stops soon after its request ends.
 size_t ClientConnections::BytesToRead(ServedConnection* connection) {
   *connection->active_at() = second_;
   if (!buffers_fill_up()) return io_.buffer.size();
@@ -195,14 +200,14 @@ void ClientConnections::AddRequest(ServedConnection* connection, size_t number, 
   const auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
   if (changes != nullptr && changes->max_wait > Duration() && connection->open())
     watching_.insert(connection->number());
-  // A short request takes several times the memory of its line.
+  // Count the decoded size if it is larger: a short request takes several times the memory of its
+  // line.
   request_bytes_ += std::max(bytes, sizeof(server::Input) + server::HeldBytes(request));
   requests_.emplace_back(std::move(request));
 }
 
 void ClientConnections::SubmitRequests() {
-  // Put may take over the buffer of `requests_`. So reserve a new buffer afterwards, to avoid
-  // repeated reallocation while the next batch of requests is collected.
+  // Put() may take the buffer of `requests_`, so reserve a new one for the next batch.
   const size_t usual = std::min<size_t>(requests_.size(), 64);
   core_->Put(&requests_, std::exchange(request_bytes_, 0));
   requests_.reserve(usual);
@@ -224,20 +229,22 @@ void ClientConnections::UpdateBufferedBytes(ServedConnection* connection) {
   const bool has_doubled = connection->buffered_bytes() / 2 > *connection->counted_bytes();
   CountBufferedBytes(connection, connection->buffered_bytes());
   if (has_doubled) ShrinkIfNeeded(connection);
-  // The request may have ended with a refusal.
+  // If no input is buffered, end the connection's turn to read. AddRequest() normally does that,
+  // but is not called for a refused request.
   if (*connection->counted_bytes() == connection->unsent_bytes()) turns_.End(connection);
-  // If another thread has more than its share, that thread sees it within a second.
+  // Check only this thread's share of the buffer limit. Other threads check theirs within a second.
   if (BuffersExceed(options_.max_buffered_bytes)) DisconnectTheLargest();
 }
 
-// Shrinking copies the output, so it is done only when the reserve begins to fill up, and not after
-// each short reply.
+// Shrinking copies the output buffer, so do it only when this thread's buffers are filling up, and
+// not after each short reply.
 void ClientConnections::ShrinkIfNeeded(ServedConnection* connection) const {
   if (buffered_bytes_ > options_.buffered_bytes_for_turns / thread_.count)
     connection->ShrinkOutput();
 }
 
-// Each limit leaves room for the longest request and answer that the cluster allows.
+// The total limit grows by twice extra_bytes(), so that the largest allowed request and reply still
+// fit.
 bool ClientConnections::BuffersExceed(size_t bytes, size_t percent_of_free) const {
   if (buffered_bytes_ <= bytes / thread_.count) return false;
   const size_t unreserved = std::max<size_t>(counts_->connections, options_.reserved_connections) -
@@ -252,7 +259,7 @@ void ClientConnections::CountBufferedBytes(ServedConnection* connection, size_t 
   const size_t before = std::exchange(*connection->counted_bytes(), now);
   if (now == before) return;
   buffered_bytes_ = buffered_bytes_ - before + now;
-  counts_->buffered_bytes += now - before;  // which may wrap around
+  counts_->buffered_bytes += now - before;  // unsigned wraparound is intended
   if (!BuffersExceed(options_.buffered_bytes_for_refusals)) seconds_of_refusals_ = 0;
 }
 
@@ -277,7 +284,8 @@ void ClientConnections::DisconnectTheLargest() {
   connection->Drop(error);
 }
 
-// A spare socket must not take a regular client's place, so its descriptor needs another bound.
+// Closing sockets that are beyond the connection limit have their own cap, so that they do not use
+// up the file descriptors of regular clients.
 bool ClientConnections::Linger(int fd, bool is_spare, bool still_writes) {
   if (is_spare && counts_->spare - spare_.size() >= options_.max_replaced_sockets() / 4)
     return false;

@@ -1,4 +1,4 @@
-// The clients' connections of one I/O thread, and the limits on what they cost together.
+// The client connections of one I/O thread, and the limits on their total resource use.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_CLIENT_CONNECTIONS_H_
 #define TIDEMARK_NODE_NET_CLIENTS_CLIENT_CONNECTIONS_H_
 
@@ -26,34 +26,36 @@
 
 namespace tidemark::net {
 
-// Counts for all I/O threads.
+// Counters shared by all I/O threads.
 struct ClientCounts {
-  // In this order, because a connection lingers before it stops being open.
+  // Returns the number of open and lingering sockets. Reads `connections` first: a closing socket
+  // is added to `lingering` before it leaves `connections`, so it is not missed.
   size_t sockets() const {
     const size_t open = connections;
     return open + lingering;
   }
-  // What a process that ends waits for.
+  // Returns whether all client sockets are closed. Shutdown waits for this.
   bool all_closed() const { return spare == 0 && sockets() == 0; }
 
-  std::atomic<size_t> connections = 0;      // open now
-  std::atomic<size_t> spare = 0;            // beyond the limit, open or lingering
-  std::atomic<size_t> lingering = 0;        // closed, but their last answers are on their way
-  std::atomic<size_t> idle_pollers = 0;     // of HTTP, as of the last CheckTimeouts
-  std::atomic<size_t> buffered_bytes = 0;   // see ServedConnection::buffered_bytes
-  std::atomic<uint64_t> refused_lines = 0;  // malformed, misdirected
-  std::atomic<uint64_t> disconnected = 0;   // clients that were too slow
+  std::atomic<size_t> connections = 0;      // open connections within the limit
+  std::atomic<size_t> spare = 0;            // connections beyond the limit, open or lingering
+  std::atomic<size_t> lingering = 0;        // closed, but still delivering their last replies
+  std::atomic<size_t> idle_pollers = 0;     // HTTP clients between two long polls
+  std::atomic<size_t> buffered_bytes = 0;   // total size of all connections' buffers
+  std::atomic<uint64_t> refused_lines = 0;  // requests refused as malformed, unauthorized, etc.
+  std::atomic<uint64_t> disconnected = 0;   // clients dropped, e.g. for being too slow
 };
 
-// The order in which a falling limit closes connections.
+// The order in which connections are closed when the connection limit drops.
 enum class EvictionRank { kIdleHttp, kWatcher, kIdle, kBetweenRequests, kOpenRequest };
 
 struct ThreadNumber {
   size_t index = 0;
-  size_t count = 1;  // of I/O threads
+  size_t count = 1;  // the number of I/O threads
 };
 
-// For its thread only.
+// One I/O thread's client connections. Use it only from that thread, unless a method says
+// otherwise.
 class ClientConnections {
  public:
   // All pointers must outlive this object.
@@ -62,23 +64,23 @@ class ClientConnections {
 
   // Takes ownership of `fd`, a new connection.
   void Add(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol = LineProtocol());
-  // The same for a connection beyond the limit. If its port is full, a pending spare gives way. All
-  // spares must belong to the thread that accepts connections.
+  // Like Add(), for a connection beyond the connection limit. If there are too many of those, first
+  // closes one that is not being served yet. Call it only in the thread that accepts connections.
   void AddSpare(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol);
-  // Any thread may call this. Returns whether CloseIdlest will probably succeed once more.
+  // Thread-safe. Reserves one idle connection for CloseIdlest(). Returns false if there is probably
+  // none left.
   bool ClaimIdle() { return idle_.fetch_sub(1, std::memory_order_relaxed) > 0; }
-  // Closes the HTTP connection that has been idle longest, and is no watcher. Returns false if
-  // there is none.
+  // Closes the longest-idle HTTP connection that is not a watcher. Returns false if there is none.
   bool CloseIdlest();
-  // Closes connections up to the rank `last`, while the node has more than the `limit` that its
-  // memory sets.
+  // Closes connections whose EvictionRank is at most `last`, until the node has no more than
+  // `limit` connections, the number that fits into its memory.
   void CloseSurplus(size_t limit, EvictionRank last);
   // Disconnects the clients whose buffers no longer fit into the memory.
   void FitBuffersIntoMemory();
   // Sends each reply to the connection that the request came from. If that is closed, the reply is
   // dropped.
   void SendReplies(std::vector<protocol::Reply> replies);
-  // To be called when the mailbox was full and has been emptied.
+  // Call after the full request mailbox has been drained.
   void ResumeReading();
   // To be called once a second.
   void CheckTimeouts();
@@ -86,13 +88,13 @@ class ClientConnections {
   void RecheckAccess();
   // From now on refuses new requests and closes each connection whose requests have been answered.
   void Finish();
-  // The same, without waiting for requests that have no answer yet.
+  // Like Finish(), but does not wait for unanswered requests.
   void Abandon();
 
-  // Returns the index of the thread, of `threads`, that has the connection of `client`.
+  // Returns the index of the I/O thread that owns `client`'s connection, given `threads` threads.
   static size_t ThreadOf(const protocol::ClientRef& client, size_t threads);
 
-  // The rest is for the connections.
+  // The remaining methods are called by the connections.
 
   const IoContext& io() const { return io_; }
   const ClientOptions& options() const { return options_; }
@@ -101,49 +103,54 @@ class ClientConnections {
   protocol::Error TooManyConnections() const;
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
-  // Most of the free memory stays for the answers that clients have asked for already.
+  // Returns whether more data may be buffered for a slow client. Such data may use only 30 % of the
+  // free memory, leaving the rest for replies that were already requested.
   bool MayBufferAhead(bool uses_reserve) const {
     return !BuffersExceed(uses_reserve ? options_.buffered_bytes_for_turns : 0, 30);
   }
-  // Decides whether a request that has arrived is served, or gets TooManyConnections.
+  // Returns whether to serve a request on `connection`. If not, the caller sends
+  // TooManyConnections().
   bool Admit(ServedConnection* connection, AdmissionClass request);
   void QueueHandshake(ServedConnection* connection) { handshakes_.Add(connection); }
-  // How much `connection` may read at once. Zero means that it now waits for its turn.
+  // Returns how many bytes `connection` may read now. Zero means that the buffers are too full, and
+  // the connection must wait for its turn (see ReadTurns).
   size_t BytesToRead(ServedConnection* connection);
-  // AddRequest collects requests, and SubmitRequests gives them to the core. `number` is the
-  // request's in the connection's RequestTable, and `bytes` the length of its line.
+  // AddRequest() batches requests, and SubmitRequests() passes the batch to the server. `number` is
+  // the request's number in the connection's RequestTable, and `bytes` is the length of its line.
   void AddRequest(ServedConnection* connection, size_t number, size_t bytes,
                   protocol::ClientRequest&& request);
   void SubmitRequests();
-  // Tells the core, if the connection has ever waited for changes. See server::ClientLeft.
+  // Sends server::ClientLeft to the server, if the connection has ever made a long poll.
   void ClientLeft(uint64_t connection, bool may_read);
-  // To be called by AddReply, for a request that was read at `read_at`.
+  // Updates the metrics for a reply to a request that was read at `read_at`. Called by AddReply().
   void CountReply(RequestType type, const protocol::ReplyBody& reply, Time read_at) {
     answered_.Add(type, reply);
     times_.Add(type, replied_at_ - read_at);
   }
-  // Any thread may read these two.
+  // answered() and times() may be read from any thread.
   const RequestCounts& answered() const { return answered_; }
   const RequestTimes& times() const { return times_; }
   void CountRefusedLine() { ++counts_->refused_lines; }
   void CountDisconnected() { ++counts_->disconnected; }
   void Log(logging::Level level, std::string text, std::string kind);
-  // To be called when connection->buffered_bytes() may have changed. If the connections of all
-  // threads buffer too much together, and those of this thread more than its share, closes one of
-  // the latter, maybe this one.
+  // Call when connection->buffered_bytes() may have changed. If the buffers exceed both the total
+  // limit and this thread's share, closes this thread's connection with the largest buffers, which
+  // may be `connection`.
   void UpdateBufferedBytes(ServedConnection* connection);
-  // Takes ownership of `fd`, and closes it when the client has got what was written to it.
-  // Returns false, and does not take `fd`, if too many spare sockets linger already.
+  // Takes ownership of `fd`, and closes it once the client has received all written data. Returns
+  // false, without taking `fd`, if `is_spare` (beyond the connection limit) and too many such
+  // sockets are waiting to close.
   [[nodiscard]] bool Linger(int fd, bool is_spare, bool still_writes);
   void Remove(ServedConnection* connection);
 
  private:
   void Start(NewConnection accepted, const Protocol& protocol);
-  // Returns a copy, because a call to a connection may remove it.
+  // Returns a copy of the list of connections, because a connection may remove itself while the
+  // caller iterates.
   std::vector<std::shared_ptr<ServedConnection>> AllConnections() const;
   void CountBufferedBytes(ServedConnection* connection, size_t now);
-  // Whether the connections of all threads buffer more than `bytes` and a part of the free memory,
-  // and those of this thread more than its share.
+  // Returns whether the client buffers exceed a limit, both in total and for this thread's share.
+  // The limit is `bytes` plus `percent_of_free` percent of the free memory.
   bool BuffersExceed(size_t bytes, size_t percent_of_free = 100) const;
   bool buffers_fill_up() const { return BuffersExceed(options_.buffered_bytes_for_turns); }
   void ShrinkIfNeeded(ServedConnection* connection) const;
@@ -153,7 +160,8 @@ class ClientConnections {
   EvictionRank RankOf(ServedConnection* connection) const;
   void CloseIdle(ServedConnection* connection);
   std::vector<std::shared_ptr<ServedConnection>> Spares(ClientPortKind port, Slot slot) const;
-  // Each of these returns false if no such slot is to be had.
+  // These two functions find a slot for a connection that was accepted beyond the limit: one within
+  // the limit, or one of a few extra slots. They return false if none is available.
   bool TakeRegularSlot(ServedConnection* connection);
   bool TakeSpareSlot(ServedConnection* connection);
   void RefuseIfLongRead(protocol::Reply* reply);
@@ -166,26 +174,29 @@ class ClientConnections {
   Mailbox* const core_;
   ClientCounts* const counts_;
   wire::GatewayOptions gateway_options_;
-  absl::flat_hash_map<uint64_t, std::shared_ptr<ServedConnection>> connections_;  // by number
-  std::vector<std::shared_ptr<ServedConnection>> spare_;  // those of them, the oldest first
-  absl::flat_hash_set<uint64_t> watching_;                // those that have waited for changes
+  // Keyed by connection number.
+  absl::flat_hash_map<uint64_t, std::shared_ptr<ServedConnection>> connections_;
+  // Connections beyond the limit, oldest first.
+  std::vector<std::shared_ptr<ServedConnection>> spare_;
+  absl::flat_hash_set<uint64_t> watching_;  // numbers of the connections that have made a long poll
   uint64_t next_number_;
-  size_t buffered_bytes_ = 0;  // of this thread's connections
+  size_t buffered_bytes_ = 0;  // total for this thread's connections
   ReadTurns turns_;
   HandshakeQueue handshakes_{io_.loop};
-  int64_t second_ = 0;  // counts the calls of CheckTimeouts
+  int64_t second_ = 0;  // a clock in seconds: counts the calls of CheckTimeouts()
   std::atomic<int64_t> idle_ =
-      0;                     // how many connections gave way at the last call, less the claims
+      0;  // idle HTTP connections at the last CheckTimeouts(), minus ClaimIdle() calls
   size_t idle_pollers_ = 0;  // this thread's part of ClientCounts::idle_pollers
-  // For how many seconds long reads have been refused without a break. Zero if they are served.
+  // For how many consecutive seconds reads with large replies have been refused. Zero while they
+  // are served.
   int seconds_of_refusals_ = 0;
   Random random_{1};
   bool finishing_ = false;
-  std::vector<server::Input> requests_;  // not submitted yet
+  std::vector<server::Input> requests_;  // requests not yet passed to the server
   size_t request_bytes_ = 0;
   RequestCounts answered_;
   RequestTimes times_;
-  Time replied_at_;  // the clock is read once for a batch of replies
+  Time replied_at_;  // when the current batch of replies arrived
 };
 
 }  // namespace tidemark::net

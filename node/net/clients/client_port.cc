@@ -73,13 +73,15 @@ void ClientPort::Accept(int fd, const std::shared_ptr<const Acceptor>& acceptor)
   });
 }
 
-// The closed sockets linger, so their number needs a bound too.
+// A replaced connection's socket stays open briefly, so this fails if too many sockets are open.
 bool ClientPort::ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acceptor) {
   if (counts_.sockets() >= options_.max_connections + options_.max_replaced_sockets()) return false;
   for (size_t i = 0; i < threads_.size(); ++i) {
     const size_t index = next_thread_++ % threads_.size();
     if (!connections_[index]->ClaimIdle()) continue;
-    ++counts_.lingering;  // not as a connection yet, which CloseSurplus would make room for
+    // Count the new socket as `lingering` until the idle connection is closed. As a connection it
+    // would exceed the limit, and CloseSurplus() would close a second one.
+    ++counts_.lingering;
     threads_[index]->loop()->Post([this, index, fd, acceptor] {
       const bool has_room = connections_[index]->CloseIdlest();
       counts_.connections += has_room ? 1 : 0;
@@ -170,8 +172,9 @@ void ClientPort::FitIntoMemory() {
   RunInEachThread([](ClientConnections* connections) { connections->FitBuffersIntoMemory(); });
 }
 
-// All threads finish one rank, with the same limit, before the next rank begins. Otherwise a thread
-// would cut off requests while another thread still has watchers.
+// Closes connections in the order of EvictionRank, until at most `limit` remain. All threads finish
+// one rank before the next begins. Otherwise one thread could close busy connections while another
+// still has cheaper ones to close.
 void ClientPort::CloseSurplus(size_t limit, EvictionRank rank) {
   if (counts_.connections <= std::max(limit, connection_limit())) return;
   const auto unfinished = std::make_shared<std::atomic<size_t>>(threads_.size());

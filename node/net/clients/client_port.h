@@ -1,5 +1,5 @@
-// The port for clients, for the core: requests arrive through the mailbox, and replies are
-// sent here.
+// The server's interface to its clients. Requests reach the server through a Mailbox, and the
+// server sends replies through this class.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_CLIENT_PORT_H_
 #define TIDEMARK_NODE_NET_CLIENTS_CLIENT_PORT_H_
 
@@ -20,7 +20,7 @@
 
 namespace tidemark::net {
 
-// Creates the transport for a connection. Is called by several threads.
+// Creates the transport for a connection. Called from several threads.
 using TransportFactory = std::function<std::unique_ptr<Transport>(int fd)>;
 
 class ClientPort {
@@ -30,16 +30,17 @@ class ClientPort {
   ClientPort(std::vector<IoThread*> threads, int listening_fd, const ClientOptions& options,
              const SharedLimits* limits, TransportFactory new_transport, Mailbox* core);
 
-  // The same for a further address.
+  // Accepts line-protocol connections on an additional socket.
   void ListenOn(int listening_fd);
-  // The same for another protocol. Its connections share all limits with the others.
+  // Accepts connections of another protocol on `listening_fd`. They share all limits with the other
+  // connections.
   void ListenOn(int listening_fd, TransportFactory new_transport, Protocol protocol);
 
   // Send collects replies, and HandOver gives them to the I/O threads.
   void Send(protocol::Reply&& reply);
   void HandOver();
-  // Whether these have too many replies to encode. AwaitEncoding waits while that is so, but never
-  // for clients.
+  // Returns whether the I/O threads have too many replies left to encode. AwaitEncoding() blocks
+  // until they catch up; it does not wait for clients to read.
   bool encoding_lags() const;
   void AwaitEncoding() const;
   void Flush() {
@@ -47,16 +48,17 @@ class ClientPort {
     AwaitEncoding();
   }
 
-  // To be called when the mailbox was full and has been emptied.
+  // Call after the full request mailbox has been drained.
   void ResumeReading();
-  // To be called when SharedLimits::free_memory has shrunk.
+  // Closes connections that no longer fit into memory. Call it when SharedLimits::free_memory has
+  // shrunk.
   void FitIntoMemory();
   // To be called when tokens or certificates were reloaded.
   void RecheckAccess();
   // Runs `task` in an I/O thread after `delay`, for a request that must not wait for ever.
   void RunAfter(Duration delay, std::function<void()> task) const;
   void StopListening();
-  // See ClientConnections.
+  // These two functions shut the connections down; see ClientConnections::Finish() and Abandon().
   void Finish();
   void Abandon();
   const ClientCounts& counts() const { return counts_; }
@@ -77,11 +79,11 @@ class ClientPort {
   };
 
   void Accept(int fd, const std::shared_ptr<const Acceptor>& acceptor);
-  // Returns false if no thread has an idle connection to close for `fd`.
+  // Closes an idle connection to make space for `fd`. Returns false if no thread has one.
   bool ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acceptor);
   void AcceptBeyondLimit(int fd, const Acceptor& acceptor);
   void CloseSurplus(size_t limit, EvictionRank rank = EvictionRank::kIdleHttp);
-  // Runs `task` in each thread with its connections.
+  // Runs `task` in each I/O thread, passing that thread's connections.
   void RunInEachThread(const std::function<void(ClientConnections*)>& task);
 
   const std::vector<IoThread*> threads_;
@@ -90,11 +92,11 @@ class ClientPort {
   const TransportFactory new_transport_;
   Mailbox* const core_;
   ClientCounts counts_;
-  std::vector<std::unique_ptr<ClientConnections>> connections_;  // by thread
-  std::vector<Outbox> outboxes_;                                 // by thread
-  std::atomic<size_t> unencoded_bytes_ = 0;                      // of replies that were handed over
-  std::vector<std::shared_ptr<Listener>> listeners_;             // they run in the first thread
-  size_t next_thread_ = 0;  // for the next connection; belongs to that thread
+  std::vector<std::unique_ptr<ClientConnections>> connections_;  // one per I/O thread
+  std::vector<Outbox> outboxes_;                                 // one per I/O thread
+  std::atomic<size_t> unencoded_bytes_ = 0;           // replies handed over but not yet encoded
+  std::vector<std::shared_ptr<Listener>> listeners_;  // run in the first I/O thread
+  size_t next_thread_ = 0;  // round-robin counter; used by the first thread only
 };
 
 }  // namespace tidemark::net

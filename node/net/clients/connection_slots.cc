@@ -1,4 +1,5 @@
-// Who is served and who gives way when there are too many connections (docs/limits.md).
+// Decides which connections are served and which are closed when there are too many
+// (docs/limits.md).
 #include <algorithm>
 #include <memory>
 #include <tuple>
@@ -20,14 +21,15 @@ protocol::Error ClientConnections::TooManyConnections() const {
           .retry_after_ms = 1'000};
 }
 
-// Nothing has happened for a whole second, so this is no pause between the requests of a busy
-// client.
+// A connection is idle only after a whole second without activity, so that a pause between a busy
+// client's requests does not count.
 bool ClientConnections::IsIdle(ServedConnection* connection) const {
   return *connection->active_at() + 2 <= second_ && !connection->has_open_request() &&
          connection->buffered_bytes() == 0;
 }
 
-// Clients of HTTP expect that a server closes idle connections. Those of the line protocol do not.
+// Only HTTP connections qualify, because HTTP clients expect servers to close idle connections,
+// whereas line-protocol clients do not.
 bool ClientConnections::IsIdleHttp(ServedConnection* connection) const {
   return connection->port() != ClientPortKind::kLines && !connection->is_spare() &&
          connection->handshake_done() && IsIdle(connection);
@@ -41,7 +43,8 @@ EvictionRank ClientConnections::RankOf(ServedConnection* connection) const {
   return is_busy ? EvictionRank::kOpenRequest : EvictionRank::kBetweenRequests;
 }
 
-// The socket waits for a late request only while there are descriptors for that.
+// Closes an idle connection. If there are enough file descriptors, the socket stays open briefly,
+// in case the client is just sending a request.
 void ClientConnections::CloseIdle(ServedConnection* connection) {
   const bool lingers =
       counts_->sockets() <= options_.max_connections + options_.max_replaced_sockets() / 4;
@@ -67,8 +70,9 @@ std::vector<std::shared_ptr<ServedConnection>> ClientConnections::Spares(ClientP
   return found;
 }
 
-// An idle spare gives way first, so that clients which send nothing keep nobody out. Next comes the
-// spare on which the least work is lost, and the oldest among equals.
+// Adds a connection beyond the limit. If there are too many of those, first closes one that is not
+// being served yet. Prefers an idle one, so that silent clients block nobody, and then the one that
+// has made the least progress.
 void ClientConnections::AddSpare(int fd, std::unique_ptr<Transport> transport,
                                  const Protocol& protocol) {
   const auto pending = Spares(protocol.port, Slot::kPendingSpare);
@@ -87,12 +91,14 @@ void ClientConnections::AddSpare(int fd, std::unique_ptr<Transport> transport,
 bool ClientConnections::Admit(ServedConnection* connection, AdmissionClass request) {
   if (!connection->is_spare() || TakeRegularSlot(connection)) return true;
   switch (request) {
-    case AdmissionClass::kWatch:  // watchers would take all spares for good
+    case AdmissionClass::kWatch:  // watchers would occupy all spare slots forever
       return false;
-    case AdmissionClass::kMonitoring:  // a busy node must not be taken for dead
+    case AdmissionClass::kMonitoring:  // a busy node must not look dead
       return true;
     case AdmissionClass::kReadiness:
-      // A balancer should prefer another node. But memory runs short at all nodes together.
+      // Fail the readiness probe, so that a load balancer prefers another node. There are two
+      // exceptions: the limit is due to low memory, which hits all nodes at once, or some
+      // connections are only held by HTTP watchers between polls.
       if (connection_limit() == options_.max_connections && counts_->idle_pollers == 0)
         return false;
       break;
@@ -112,8 +118,9 @@ bool ClientConnections::TakeRegularSlot(ServedConnection* connection) {
   return true;
 }
 
-// An active client of the line protocol stays, or it would come back and displace the next one. Of
-// the idle clients, those stay that were there first.
+// Gives a connection beyond the limit one of the extra slots. If all are taken, closes the newest
+// idle connection in them. An active one is kept, because its client would reconnect and displace
+// another.
 bool ClientConnections::TakeSpareSlot(ServedConnection* connection) {
   auto admitted = Spares(connection->port(), Slot::kAdmittedSpare);
   if (admitted.size() >= options_.max_admitted_spares()) {
@@ -125,8 +132,8 @@ bool ClientConnections::TakeSpareSlot(ServedConnection* connection) {
   return true;
 }
 
-// Among equals the newest goes first: connections that came together share pages, which the
-// allocator can then return.
+// Among connections of equal EvictionRank, closes the newest first: connections opened together
+// share memory pages, which the allocator can then release.
 void ClientConnections::CloseSurplus(size_t limit, EvictionRank last) {
   std::vector<std::pair<EvictionRank, std::shared_ptr<ServedConnection>>> order;
   for (const auto& [number, connection] : connections_) {

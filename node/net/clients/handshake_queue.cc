@@ -6,8 +6,8 @@
 namespace tidemark::net {
 namespace {
 
-// In a longer queue the newest client comes first. The oldest ones are about to give up, so their
-// handshakes would be wasted, and their retries would keep the queue long.
+// A handshake queue longer than this is served newest first. Its oldest clients are about to time
+// out, so their handshakes would be wasted, and their retries would keep the queue long.
 constexpr size_t kMaxInOrder = 16;
 
 }  // namespace

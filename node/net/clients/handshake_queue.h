@@ -1,6 +1,6 @@
-// The TLS handshakes that clients have asked an I/O thread for. A handshake takes milliseconds, so
-// the thread serves its other connections between two of them. Otherwise a crowd of clients that
-// reconnect would keep the node from its peers.
+// Queues the clients' TLS handshakes of one I/O thread. A handshake takes milliseconds, so the
+// thread serves its other connections between handshakes. Otherwise a burst of reconnecting clients
+// would starve the peer connections.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_HANDSHAKE_QUEUE_H_
 #define TIDEMARK_NODE_NET_CLIENTS_HANDSHAKE_QUEUE_H_
 
@@ -27,7 +27,8 @@ class HandshakeQueue {
   void StartNext();
 
   EventLoop* const loop_;
-  std::array<std::deque<ServedConnection*>, kClientPortKinds> waiting_;  // the oldest first
+  // One queue per kind of port, oldest first.
+  std::array<std::deque<ServedConnection*>, kClientPortKinds> waiting_;
   size_t last_port_ = 0;
   bool is_posted_ = false;
 };

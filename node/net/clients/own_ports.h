@@ -1,4 +1,4 @@
-// The ports of a node, for those who have connected to the wrong one.
+// A node's ports, used to advise clients that connect to the wrong one.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_OWN_PORTS_H_
 #define TIDEMARK_NODE_NET_CLIENTS_OWN_PORTS_H_
 
@@ -7,7 +7,7 @@
 
 namespace tidemark::net {
 
-// As the flags have them: zero is a port that the system has chosen.
+// The port numbers from the flags. Zero means that the system chose the port.
 struct OwnPorts {
   uint16_t clients = 0;
   std::optional<uint16_t> http;   // absent without HTTP

@@ -1,10 +1,9 @@
-// When the clients' buffers fill up, the connections of an I/O thread take turns to finish their
-// long requests. If all read on, the buffers would grow with the number of clients. If none did, no
-// request would ever end and free its memory.
+// When the clients' buffers fill up, the connections of an I/O thread take turns reading their
+// large requests. If all kept reading, the buffers would grow with the number of clients. If none
+// did, no request would finish and free its memory.
 //
-// Turns are given in the order of arrival. But each client that hangs wastes a whole turn, and such
-// clients come in crowds, as when their machine loses its network. So while turns expire, one extra
-// turn is kept for new requests, the newest first.
+// Turns are given in arrival order. Many clients can hang at once, and each wastes a whole turn. So
+// while turns are timing out, one extra turn goes to the newest request.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_READ_TURNS_H_
 #define TIDEMARK_NODE_NET_CLIENTS_READ_TURNS_H_
 
@@ -20,17 +19,18 @@ class ServedConnection;
 
 class ReadTurns {
  public:
-  // Returns whether `connection` has a turn. If `max_turns` others have one, the connection waits,
-  // and is resumed when it gets its own.
+  // Returns whether `connection` may read now. If `max_turns` other connections have a turn, queues
+  // it, and resumes it when its turn comes.
   bool Take(ServedConnection* connection, size_t max_turns);
-  // To be called when a request of `connection` ends. Passes on the connection's turn, if any.
+  // Call when a request of `connection` ends. If the connection has a read turn, passes it to the
+  // next one.
   void End(ServedConnection* connection);
   void Remove(ServedConnection* connection);
-  // To be called once a second. Passes on the turns that were already held at the last call, so
-  // that a slow or hanging client does not block the others. Returns whether such a client has made
-  // others wait.
+  // To be called once a second. Ends the read turns that began before the previous call, so that a
+  // slow or hanging client does not block the others. Returns whether such a client has made others
+  // wait.
   bool EndOldTurns();
-  // Resumes all that wait, because there is room again.
+  // Resumes all queued connections. Call it when the buffers have space again.
   void ResumeAll();
 
  private:
@@ -49,9 +49,9 @@ class ReadTurns {
   void GiveTurn(const std::deque<Waiter>::iterator& waiter);
 
   std::vector<Turn> turns_;
-  ServedConnection* extra_ = nullptr;  // the one among `turns_` that has the extra turn
+  ServedConnection* extra_ = nullptr;  // the holder of the turn reserved for new requests
   std::deque<Waiter> waiting_;
-  std::set<const ServedConnection*> slow_;  // their present requests have outlasted a turn
+  std::set<const ServedConnection*> slow_;  // connections whose current request outlasted a turn
   int64_t second_ = 1;
   int64_t has_extra_until_ = 0;
 };

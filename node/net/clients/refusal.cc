@@ -14,8 +14,8 @@ namespace tidemark::net {
 
 namespace {
 
-// Whether a method of HTTP may begin with it (RFC 9110, section 5.6.2). A web page may choose any
-// method, not only those that have a meaning.
+// Returns whether an HTTP method can begin with `c` (RFC 9110, section 5.6.2). A web page can send
+// any method, not only the standard ones.
 bool BeginsMethod(char c) {
   constexpr std::string_view kOthers = "!#$%&'*+-.^_`|~";
   return absl::ascii_isalnum(static_cast<unsigned char>(c)) || kOthers.find(c) != kOthers.npos;
@@ -57,7 +57,7 @@ std::string RefusalLine(std::string text) {
   return line + "\n";
 }
 
-// No JSON object begins with any of these bytes.
+// Detects TLS, a peer's hello and HTTP by their first bytes, none of which can begin a JSON object.
 std::optional<WrongProtocol> WrongAtClientPort(std::string_view bytes, std::string_view node,
                                                const OwnPorts& ports) {
   TM_ASSERT(!bytes.empty());
@@ -86,7 +86,7 @@ std::optional<WrongProtocol> WrongAtPeerPort(std::string_view bytes, const OwnPo
   constexpr std::string_view kHere = "this is the port for nodes: ";
   if (bytes.starts_with('{')) return AsLine(Concat(kHere, AdviceForLines(ports)));
   if (bytes.find(" HTTP/1.") == std::string_view::npos) return std::nullopt;
-  // After this error, clients go on to their next endpoint, as they do if no HTTP comes back.
+  // Reply "unavailable", so that HTTP clients try their next endpoint.
   protocol::Error error;
   error.code = protocol::ErrorCode::kUnavailable;
   error.text = Concat(kHere, AdviceForHttp(ports));

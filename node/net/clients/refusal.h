@@ -1,4 +1,4 @@
-// What somebody is told whose connection is refused before any request could be read.
+// Error responses for connections that are refused before any request is read.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_REFUSAL_H_
 #define TIDEMARK_NODE_NET_CLIENTS_REFUSAL_H_
 
@@ -10,22 +10,21 @@
 
 namespace tidemark::net {
 
-// Returns an error message of the clients' protocol, with its newline. A person can read it
-// whatever program has connected, and a TLS client reports that the other side does not speak TLS.
+// Returns a newline-terminated error in the line protocol. It is plain text, so it also helps users
+// of other protocols: a TLS client reports that the server does not speak TLS.
 std::string RefusalLine(std::string text);
 
-// Somebody who has connected to one port, and speaks the protocol of another.
+// The error for a caller that speaks another port's protocol.
 struct WrongProtocol {
   std::string text;      // what is wrong, and which port is the right one
   std::string response;  // `text` in the caller's protocol, so that its program shows it
 };
 
-// One function for each port. `bytes` are the first ones of a connection, without those of TLS.
-// Returns nullopt if they are for the port's own parser to judge.
+// These functions check a connection's first bytes (after TLS decryption) for a protocol that
+// belongs to another port. They return nullopt if they detect none.
 //
-// HTTP must end the connection, and not only its lines that are no JSON. Otherwise: somebody on
-// this machine opens a malicious web page. It lets the browser send a POST request to a node on the
-// loopback interface, and the lines of its body are writes.
+// A connection that sends HTTP to the client port must be closed. Otherwise a malicious web page
+// could POST to a node on loopback, and the lines of the body would run as writes.
 std::optional<WrongProtocol> WrongAtClientPort(std::string_view bytes, std::string_view node,
                                                const OwnPorts& ports);
 std::optional<WrongProtocol> WrongAtHttpPort(std::string_view bytes, const OwnPorts& ports);

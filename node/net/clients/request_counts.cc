@@ -42,7 +42,7 @@ struct TypeOfPart {
   RequestType operator()(const protocol::Fate&) const { return kFate; }
   RequestType operator()(const protocol::ChangeMember&) const { return kChangeMember; }
   RequestType operator()(const protocol::SetLimit&) const { return kSetLimit; }
-  // No client can ask for these.
+  // Clients cannot send these three internal operations.
   RequestType operator()(const protocol::OpenWriter&) const { return kOpen; }
   RequestType operator()(const protocol::Tick&) const { return kWrite; }
   RequestType operator()(const protocol::LimitKeptReads&) const { return kSetLimit; }

@@ -51,16 +51,16 @@ enum class RequestOutcome : uint8_t {
 inline constexpr auto kRequestOutcomeNames = std::to_array<std::string_view>(
     {"ok", "key_missing", "conflict", "invalid", "unavailable", "indefinite"});
 
-// What /readyz reads.
+// The key that /readyz reads.
 inline constexpr std::string_view kProbedKey = R"("")";
 
 RequestType CountedTypeOf(const protocol::RequestBody& request);
 
 class RequestCounts {
  public:
-  // For one thread only, so it needs no locked instruction.
+  // Call from one thread only: the increment is not atomic.
   void Add(RequestType type, const protocol::ReplyBody& reply);
-  // For any thread.
+  // Returns how many requests of `type` have had `outcome`. Thread-safe.
   uint64_t Get(RequestType type, RequestOutcome outcome) const {
     return counts_[static_cast<size_t>(type)][static_cast<size_t>(outcome)].load(
         std::memory_order_relaxed);

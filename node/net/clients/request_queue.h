@@ -1,9 +1,8 @@
-// Clients' requests that wait for their step.
+// Client requests that wait to be passed to a server step.
 //
-// While the node makes a step, it sends no heartbeats. Otherwise: some clients ask for large values
-// a thousand times each. One step answers them all and takes seconds, and the others elect a new
-// leader. So the number of requests that share a step depends on how long the last steps have
-// taken.
+// The node sends no heartbeats during a step. One step that answered thousands of reads of large
+// values could take seconds and trigger an election. So the number of requests per step adapts to
+// the duration of recent steps.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_REQUEST_QUEUE_H_
 #define TIDEMARK_NODE_NET_CLIENTS_REQUEST_QUEUE_H_
 
@@ -44,7 +43,7 @@ class RequestQueue {
     if (empty()) Fill({});
   }
 
-  // To be called after the step with these requests.
+  // Adapts the batch size. Call it after each step with that step's duration.
   void StepTook(Duration time) {
     constexpr Duration kLong = Duration::Millis(10);
     if (time > kLong) {
@@ -57,14 +56,14 @@ class RequestQueue {
  private:
   static constexpr size_t kFewest = 16;
   static constexpr size_t kMax = 1'024;
-  // A step takes no further request once it has this many bytes, each of which it copies and
-  // hashes.
+  // No more requests are added to a step once it has this many bytes, because the step copies and
+  // hashes them.
   static constexpr size_t kMaxBytes = size_t{512} << 10;
 
   std::vector<server::Input> requests_;
   size_t next_ = 0;  // the number of requests that were taken from `requests_`
   size_t limit_ = kFewest;
-  size_t taken_ = 0;  // by the last TakeNext
+  size_t taken_ = 0;  // requests taken by the last TakeNext()
 };
 
 }  // namespace tidemark::net

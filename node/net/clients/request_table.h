@@ -15,23 +15,23 @@
 
 namespace tidemark::net {
 
-// Gives each request a number, by which the node knows it. Clients' own numbers would not do: a
-// client may use a msg_id twice, and both requests must be answered.
+// Assigns each request a number that identifies it to the server. The client's msg_id is
+// unsuitable, because a client may use one twice, and both requests must be answered.
 class RequestTable {
  public:
   struct Request {
-    std::string src;  // as the client's line names it; may be empty
+    std::string src;  // the `src` of the client's line; may be empty
     int64_t msg_id = 0;
-    size_t bytes = 0;  // of the line
+    size_t bytes = 0;  // length of the request line
     bool bare = false;
-    bool waits = false;  // for a change, which may take a minute
+    bool waits = false;  // a long poll or subscription, which may take a minute
     RequestType type = RequestType::kEcho;
-    bool hides_value = false;  // see Permission
+    bool hides_value = false;  // see Permission::hides_value
     Time read_at = {};
-    bool ended = false;  // the client has got an error, and the node's reply is to be dropped
+    bool ended = false;  // already failed; drop the server's reply
   };
 
-  // Returns the request's number. It may be used again after Remove.
+  // Adds a request and returns its number. Numbers are reused after Remove().
   size_t Add(Request request) {
     bytes_ += request.bytes;
     const size_t kind = request.waits ? kWaiting : kPrompt;
@@ -56,12 +56,12 @@ class RequestTable {
     ended_ -= request.ended ? 1 : 0;
     bytes_ -= request.bytes;
     slots.free.push_back(slot);
-    if (slots.used() == 0) slots = Slots();  // there may be many idle connections
+    if (slots.used() == 0) slots = Slots();  // free the memory: there may be many idle connections
     return request;
   }
 
-  // Ends the requests that wait for changes, and returns them. They keep their numbers until
-  // Remove, because the node still has them.
+  // Marks the requests that wait for changes as ended, and returns them. They keep their numbers
+  // until Remove(), because the server will still reply to them.
   std::vector<Request> EndWaiting() {
     std::vector<Request> ended;
     for (Request& request : slots_[kWaiting].requests) {
@@ -74,7 +74,7 @@ class RequestTable {
   size_t count() const { return slots_[kPrompt].used() + waiting(); }
   size_t unanswered() const { return count() - ended_; }
   size_t waiting() const { return slots_[kWaiting].used(); }
-  size_t bytes() const { return bytes_; }  // of all lines
+  size_t bytes() const { return bytes_; }  // total length of the request lines
 
  private:
   struct Slots {
@@ -84,7 +84,8 @@ class RequestTable {
     std::vector<size_t> free;
   };
 
-  // Waiting requests have slots of their own, or one watcher would keep the memory of a past burst.
+  // Ordinary requests (kPrompt) and long polls (kWaiting) have separate pools of slots. A pool is
+  // freed only when empty, and one long poll would prevent that.
   static constexpr size_t kPrompt = 0;
   static constexpr size_t kWaiting = 1;
   static constexpr size_t kKinds = 2;

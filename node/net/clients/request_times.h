@@ -22,7 +22,7 @@ class RequestTimes {
     Duration sum;
   };
 
-  // For one thread only, so it needs no locked instruction.
+  // Call from one thread only: the increments are not atomic.
   void Add(RequestType type, Duration took) {
     size_t bucket = 0;
     while (bucket < kBoundsUs.size() && took.us > kBoundsUs[bucket]) ++bucket;
@@ -31,7 +31,7 @@ class RequestTimes {
     times.sum_us.store(times.sum_us.load(kRelaxed) + took.us, kRelaxed);
   }
 
-  // For any thread.
+  // Adds the times of `type` to `all`. Thread-safe.
   void MergeInto(RequestType type, Histogram* all) const {
     const OfType& times = types_[static_cast<size_t>(type)];
     for (size_t i = 0; i < times.counts.size(); ++i)

@@ -28,7 +28,7 @@ std::string KeyText(std::string_view text) {
   return quoted;
 }
 
-// Who types one of these hardly means it as a part of the keys.
+// Rejects characters that are probably typos rather than part of a key prefix.
 absl::Status CheckSpelling(std::string_view right, std::string_view prefix) {
   if (prefix.empty()) return WrongRight(right, "has no prefix; write * for all keys");
   if (OneLine(prefix) != prefix) {
@@ -67,12 +67,13 @@ absl::StatusOr<std::string> DecodePrefix(std::string_view right, std::string_vie
 
 }  // namespace
 
-// A list has no bare access. Otherwise "read,write:shop/" would let its holder read all keys.
+// Every item of a list needs a prefix. Otherwise "read,write:shop/" would unexpectedly allow
+// reading all keys.
 absl::StatusOr<Rights> Rights::Parse(std::string_view text) {
   if (const std::optional<Access> access = AccessNamed(text)) return Rights(*access);
   struct Named {
     std::string right;
-    Grant grant;  // without a prefix for all keys
+    Grant grant;  // an empty prefix means all keys
   };
   std::vector<Named> all;
   for (std::string right : std::vector<std::string>(absl::StrSplit(std::string(text), ','))) {
@@ -96,7 +97,8 @@ absl::StatusOr<Rights> Rights::Parse(std::string_view text) {
   Rights rights;
   std::vector<Grant> grants;
   for (const auto& [right, grant] : all) {
-    // In other systems the longest prefix decides, so its author may take this for an exception.
+    // Reject a weaker right within a stronger one's prefix, as in "write:a/,read:a/b/". It would
+    // not restrict access, although it does in other systems.
     for (const Named& wider : all) {
       const std::string& prefix = wider.grant.prefix;
       if (wider.grant.access <= grant.access) continue;
@@ -127,7 +129,7 @@ bool Rights::GrantsAllow(Access access, std::string_view key) const {
   });
 }
 
-// The keys with a prefix are adjacent, so the two ends decide.
+// Keys with a common prefix are contiguous, so checking the range's two ends suffices.
 bool Rights::AllowsRange(std::string_view start, std::string_view end) const {
   if (of_all_keys_ >= Access::kRead || (!start.empty() && start == end)) return true;
   return std::ranges::any_of(grants(), [&](const Grant& grant) {

@@ -12,37 +12,41 @@
 
 namespace tidemark::net {
 
-// Keys and prefixes are canonical JSON texts. A copy is cheap, and any thread may use it.
+// The access that a client has to keys. Keys and prefixes are passed as canonical JSON. Rights
+// objects are cheap to copy, and can be read from any thread.
 class Rights {
  public:
-  // For all keys.
+  // Grants `access` to all keys.
   explicit Rights(Access access = Access::kNone) : access_(access), of_all_keys_(access) {}
 
-  // Parses the access column of a tokens file: the name of an access, or a list such as
-  // "write:shop/,read:flags/". Returns InvalidArgument for whatever could be meant in two ways.
+  // Parses the access column of a tokens file: an access name, or a list such as
+  // "write:shop/,read:flags/". Returns InvalidArgument if `text` is malformed or ambiguous.
   static absl::StatusOr<Rights> Parse(std::string_view text);
 
-  // The highest that it has for any key.
+  // Returns the highest access level granted for any key.
   Access access() const { return access_; }
   bool is_restricted() const { return of_all_keys_ < access_; }
 
-  // Whether it has `access` to `key`. If that is a string, it then has it to all keys that begin
-  // with it. An empty text stands for all keys.
+  // Returns whether `access` to `key` is granted. Access to a string key implies access to all keys
+  // that start with it. An empty `key` means all keys.
   bool Allows(Access access, std::string_view key) const {
     return access <= of_all_keys_ || GrantsAllow(access, key);
   }
-  // Whether it may read from `start` to before `end`. An empty text is no bound.
+  // Returns whether the range [start, end) may be read. An empty bound is unlimited.
   bool AllowsRange(std::string_view start, std::string_view end) const;
-  // Whether it may read each key that `other` may read.
+  // Returns whether these rights allow reading every key that `other` may read.
   bool ReadsAllOf(const Rights& other) const;
-  // Returns the prefixes to which it has `access`, sorted, without those that lie within another.
+  // Returns the sorted prefixes for which `access` is granted, omitting those nested within
+  // another.
   std::vector<std::string> Prefixes(Access access) const;
 
  private:
   struct Grant {
     Access access = Access::kNone;
     std::string prefix;
-    std::string end;  // the prefix with its last byte raised by one, as in "shop0" for "shop/"
+    // Where the prefix's key range ends: the prefix with its last byte raised by one, as in "shop0"
+    // for "shop/".
+    std::string end;
   };
 
   bool GrantsAllow(Access access, std::string_view key) const;

@@ -51,8 +51,8 @@ bool ServedConnection::AwaitsHandshake(Time now) {
   return true;
 }
 
-// A client that has asked for a lot needs some time to read it, above all on a slow link. It has to
-// be as fast as a long line must be.
+// A client needs time to read large replies, especially on a slow link. So a client with too much
+// unread output is kept as long as it reads at least 64 KiB per second.
 bool ServedConnection::CloseIfItStaysSlow() {
   constexpr size_t kMinBytesPerSecond = size_t{64} << 10;
   const bool too_much = unsent_bytes() > owner_->limits().max_unread_bytes();
@@ -64,9 +64,9 @@ bool ServedConnection::CloseIfItStaysSlow() {
   return true;
 }
 
-// A client may send all its requests before it reads an answer, and a watcher may pause. That works
-// as far as with the kernel's own buffers, unless memory is short. Streams fetch ahead only with
-// free memory, or a few stalled watchers would fill the reserve that the other clients need.
+// Buffers as much output as the kernel normally would, unless memory is short: a client may send
+// all its requests before reading, and a watcher may pause. Event streams may use only free memory,
+// so that stalled watchers cannot use up the reserved buffers.
 bool ServedConnection::HasTooMuchToRead(bool is_stream) const {
   constexpr size_t kUnsentAnswers = size_t{256} << 10;
   constexpr size_t kUnsentEvents = size_t{16} << 10;

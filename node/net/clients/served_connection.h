@@ -1,4 +1,4 @@
-// What the connections of clients have in common, whether they speak lines of JSON or HTTP.
+// The base class for client connections, both line-protocol and HTTP.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_SERVED_CONNECTION_H_
 #define TIDEMARK_NODE_NET_CLIENTS_SERVED_CONNECTION_H_
 
@@ -18,20 +18,21 @@ namespace tidemark::net {
 class ClientConnections;
 struct WrongProtocol;
 
-// A crowd at one kind of port does not keep out the clients of another.
+// The kinds of client port. Overload at one kind does not block the others.
 enum class ClientPortKind { kLines, kHttp, kMonitor };
 inline constexpr size_t kClientPortKinds = 3;
 
-// Only regular connections count towards the limit. Those beyond the limit are spare ones.
+// Whether a connection is within the connection limit (kRegular), or was accepted beyond it as a
+// "spare". Spares do not count towards the limit.
 enum class Slot {
   kRegular,
-  kPendingSpare,  // until a request is admitted
+  kPendingSpare,  // beyond the limit, and not being served yet
   kAdmittedSpare,
 };
 
 struct NewConnection {
   ClientConnections* owner = nullptr;  // must outlive the open connection
-  uint64_t number = 0;                 // no other connection has it during the life of the process
+  uint64_t number = 0;                 // unique within the process's lifetime
   int fd = -1;
   std::unique_ptr<Transport> transport;
   Slot slot = Slot::kRegular;
@@ -48,41 +49,44 @@ class ServedConnection : public Connection {
   void set_slot(Slot slot) { slot_ = slot; }
   ClientPortKind port() const { return port_; }
 
-  // Adds the reply to what is to be sent. After one or more calls the caller must call Continue.
+  // Appends the reply to the output buffer. Call Continue() after a batch of these calls.
   virtual void AddReply(protocol::Reply&& reply) = 0;
-  // Sends the replies, and handles the requests that had to wait for them.
+  // Flushes the buffered replies, and resumes handling requests if that was paused.
   virtual void Continue() = 0;
   // Closes the connection if the client is too slow. To be called once a second.
   virtual void CheckTimeouts(Time now) = 0;
   // Closes the connection if the client's token or certificate is not accepted any more.
   virtual void RecheckAccess() = 0;
-  // Closes the connection at once, to free its memory. Sends `error` if the client reads.
+  // Closes the connection at once, to free its memory. Sends `error` first if possible.
   virtual void Drop(const protocol::Error& error) = 0;
-  // The same for an idle connection, whose client may be about to send a request. Such a client
-  // reads `error`, instead of failing to write.
+  // Like Drop(), for an idle connection whose client may be about to send a request. The socket
+  // lingers, so the client reads `error` instead of getting a write error.
   void DropIdle(const protocol::Error& error);
-  // Closes the connection when the replies that it has got are sent. No more will come.
+  // Closes the connection once the buffered replies are sent, without waiting for further ones.
   void Abandon() { CloseWhenSent(); }
-  // For a process that ends: the kernel goes on delivering what it has accepted.
+  // Enlarges the socket's send buffer at shutdown. The kernel keeps delivering buffered data after
+  // the process exits.
   void LetKernelBuffer();
 
-  // The memory that this client's slowness costs: an unfinished request, those that wait until
-  // fewer are open, and replies that were not read.
+  // Returns the bytes buffered for this client: a partial request, requests not yet handled, and
+  // unsent replies.
   virtual size_t buffered_bytes() const = 0;
   virtual bool has_open_request() const = 0;
   // Whether the client only waits for changes, or is between two polls for changes.
   virtual bool is_watcher() const = 0;
-  // Where the owner keeps the second of the last input or reply, by its own count.
+  // The time of the last input or reply, on the clock of ClientConnections, which counts seconds.
+  // That class updates the value.
   int64_t* active_at() { return &active_at_; }
-  // Where the owner keeps how much of buffered_bytes() it has counted.
+  // The value of buffered_bytes() that ClientConnections last added to its total. That class
+  // updates the value.
   size_t* counted_bytes() { return &counted_bytes_; }
-  // For ReadTurns. Nothing is read between these calls.
+  // Called by ReadTurns to pause and resume reading.
   void AwaitTurn() { awaits_turn_ = true; }
   void StopAwaitingTurn();
   bool awaits_turn() const { return awaits_turn_; }
 
  protected:
-  // Whether the client has so much to read that nothing more is prepared for it.
+  // Returns whether so much output is unsent that no more should be produced for this client.
   bool HasTooMuchToRead(bool is_stream = false) const;
 
   ClientConnections* owner() const { return owner_; }
@@ -92,21 +96,24 @@ class ServedConnection : public Connection {
   static protocol::Error Denied(std::string text);
   static protocol::Error Revoked();
 
-  // Returns whether the handshake is not done. Closes the connection if it takes too long.
+  // Returns whether the handshake is still pending. Closes the connection if the handshake has
+  // timed out.
   bool AwaitsHandshake(Time now);
-  // Closes the connection, and returns true, if the client has had too much to read since the last
-  // call and has read little of it.
+  // Closes the connection, and returns true, if the client has too much unread output and has read
+  // almost none since the last call.
   bool CloseIfItStaysSlow();
-  // Calls Continue after the thread has served others.
+  // Schedules Continue() to run after the thread has served other connections.
   void PostContinue();
-  // Counts and logs a request that no client should send.
+  // Counts and logs a refused request.
   void LogRefused(const std::string& problem);
-  // Counts and logs that the node ends the connection, although that may take some time yet.
+  // Counts and logs that the node is closing this connection. The close itself may come later.
   void NoteDisconnecting(const std::string& reason);
-  // Sends the response, and ends the connection. REQUIRES: it has had no request.
+  // Sends the wrong-protocol response, and closes the connection. REQUIRES: no request has been
+  // handled on it.
   void TurnAway(const WrongProtocol& wrong);
   bool disconnects() const { return disconnects_; }
-  // Whether the client may be in the middle of a write, before whose end it reads nothing.
+  // Returns whether the client may be in the middle of sending, and so will not read until it has
+  // finished.
   virtual bool StillWrites() const { return false; }
 
  private:
@@ -125,13 +132,13 @@ class ServedConnection : public Connection {
   bool continues_later_ = false;
   bool disconnects_ = false;
   bool awaits_turn_ = false;
-  // What the client had to read at the last CloseIfItStaysSlow; zero if that was not too much.
+  // The unread bytes at the last CloseIfItStaysSlow(), or zero if they were within the limit.
   size_t too_much_unread_ = 0;
   size_t counted_bytes_ = 0;
   int64_t active_at_ = 0;
 };
 
-// What a port speaks. `serve` is called by several threads.
+// The protocol of a port. `serve` creates a connection, and is called from several threads.
 struct Protocol {
   std::function<std::shared_ptr<ServedConnection>(NewConnection)> serve;
   ClientPortKind port = ClientPortKind::kLines;

@@ -19,14 +19,15 @@ bool IsHash(std::string_view text) {
   return text.size() == 64 && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-// Returns the first of the words after a hash that was probably meant to restrict the token.
+// Returns the first of `words` that looks like a misplaced key prefix. `words` follow the hash on a
+// line of the tokens file, where a prefix restricts nothing.
 std::optional<std::string> FindStrayPrefix(const std::vector<std::string>& words) {
   const auto comment = std::ranges::find_if(words, [](const std::string& word) {
     return word.starts_with('#') || word.starts_with("//");
   });
   for (auto word = words.begin(); word != comment; ++word) {
     if (word->find("://") != std::string::npos) continue;
-    // "users:" and "app." are prefixes too, but not in a sentence.
+    // A word such as "users:" or "app." looks like a key prefix only if it is the only word.
     const bool is_alone = comment == words.begin() + 1;
     if (word->find_first_of(is_alone ? "/*:" : "/*") != std::string::npos ||
         (is_alone && word->find_last_of("._-") == word->size() - 1) || word->starts_with("read:") ||
@@ -67,7 +68,8 @@ absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::
                                             std::vector<std::string>* warnings) {
   Table table;
   for (const TextLine& line : TextLines(text)) {
-    // Pasted from a page, a no-break space would become a part of the id.
+    // Treat no-break spaces, as pasted from a web page, as spaces. Otherwise they would become part
+    // of the id.
     std::istringstream words(absl::StrReplaceAll(std::string(line.text), {{"\u00A0", " "}}));
     std::string id;
     std::string access;
@@ -86,7 +88,8 @@ absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::
     absl::StatusOr<Rights> rights = Rights::Parse(access);
     if (!rights.ok()) return malformed(MessageOf(rights.status()));
     const std::vector<std::string> rest(std::istream_iterator<std::string>(words), {});
-    // Other words after the hash are ignored. With these, the token would get more than was meant.
+    // Words after the hash are normally ignored. Reject a rights list there, because ignoring it
+    // would grant more than intended.
     if (!rest.empty() && rest[0].find(':') != std::string::npos && Rights::Parse(rest[0]).ok()) {
       return malformed("prefixes belong before the hash, in place of the access");
     }

@@ -24,13 +24,13 @@ namespace tidemark::net {
 
 class Tokens {
  public:
-  // The requests of an id. It outlasts reloads for as long as the id is in the file.
+  // Counts the requests of one token id. It survives reloads as long as the id stays in the file.
   using Counter = std::shared_ptr<std::atomic<uint64_t>>;
 
-  // Whoever has shown a valid token.
+  // A client that has presented a valid token.
   struct Holder {
-    std::string id;    // the token's
-    std::string hash;  // of its secret
+    std::string id;    // the token's id
+    std::string hash;  // SHA-256 of the token's secret
     Rights rights;
     Counter requests;
 
@@ -39,11 +39,11 @@ class Tokens {
 
   struct Token {
     Rights rights;
-    std::string hash;  // hexadecimal
+    std::string hash;  // SHA-256 of the secret, in hexadecimal
     size_t line = 0;
     Counter requests = std::make_shared<std::atomic<uint64_t>>(0);
   };
-  using Table = std::map<std::string, Token, std::less<>>;  // by id
+  using Table = std::map<std::string, Token, std::less<>>;  // keyed by token id
 
   // Parses the contents of the file at `path`. Returns the same errors as Load.
   static absl::StatusOr<Table> Parse(const std::string& text, const std::string& path,
@@ -59,10 +59,9 @@ class Tokens {
   absl::Status Reload();
   // Returns nullopt if `token` is not valid.
   std::optional<Holder> Check(std::string_view token) const;
-  // Returns what the holder may do now: nothing if the token was removed, or if another one has its
-  // id.
+  // Returns the holder's current rights, which are empty if its token was removed or replaced.
   Rights RightsOf(const Holder& holder) const;
-  // Describes the lines that are valid, but probably allow more than their author thinks.
+  // Returns warnings about lines that are valid, but probably grant more than intended.
   std::vector<std::string> Warnings() const;
   std::shared_ptr<const Table> table() const;
 

@@ -20,7 +20,8 @@ void DisableBootstrap(NetworkOptions* options) {
   options->server.bootstrap_after.reset();
 }
 
-// With a distant time, the flag would be as dangerous as a --bootstrap that is left on.
+// Disables the bootstrap if --bootstrap-until is over a day ahead, which is as dangerous as leaving
+// --bootstrap on.
 void CheckBootstrapTime(NetworkOptions* options, logging::Log* log) {
   if (!options->bootstrap_until || *options->bootstrap_until <= absl::Now() + absl::Hours(24))
     return;
@@ -45,7 +46,8 @@ void WarnOfEvenVoters(const NetworkOptions& options, logging::Log* log) {
                     voters - 1, ": use an odd number")});
 }
 
-// Otherwise a new and empty cluster would take the clients' writes.
+// Disables the bootstrap if the data directory suggests that the cluster exists. Otherwise a new,
+// empty cluster could accept the clients' writes.
 absl::Status ForbidSecondBootstrap(NetworkOptions* options, logging::Log* log) {
   if (!options->server.raft.may_bootstrap) return absl::OkStatus();
   storage::Owner owner{options->id, {}, /*may_differ=*/true};
@@ -63,17 +65,19 @@ absl::Status ForbidSecondBootstrap(NetworkOptions* options, logging::Log* log) {
   return absl::OkStatus();
 }
 
-// Nodes may share a data directory. So other data there is suspect only if its node is not running,
-// and is not in --cluster.
+// Disables the bootstrap if the data directory has data under another id, which suggests a changed
+// --id. Nodes may share a directory, so this ignores nodes that are running or listed in --cluster.
 absl::Status CheckForChangedId(NetworkOptions* options, logging::Log* log) {
   storage::FileSystem* const files = storage::PosixFileSystem();
   const std::string& directory = options->start.directory;
   if (directory.empty()) return absl::OkStatus();
   const std::string own = Concat(directory, "/", storage::DirectoryName(options->id));
-  // A node that has its data must start even if the other directories cannot be read.
+  // Return early if this node has its own data: it must start even if the other directories cannot
+  // be read.
   const auto identity = storage::ReadIdentity(files, own);
   if (identity.ok() && identity->has_value() && (*identity)->cluster) return absl::OkStatus();
-  // A restored cluster may have new names, and is not empty.
+  // Skip the check if there is a restored backup: a restored cluster may use new names, and is not
+  // empty.
   if (files->Lookup(Concat(own, "/", storage::kRestoredName)).value_or(false))
     return absl::OkStatus();
   const absl::StatusOr<std::vector<NodeId>> nodes = storage::NodesWithData(files, directory);

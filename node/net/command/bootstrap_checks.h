@@ -1,4 +1,5 @@
-// What `node serve` checks at its start, so that no mistake creates a second, empty cluster.
+// Startup checks of `node serve` that keep an operator's mistake from creating a second, empty
+// cluster.
 #ifndef TIDEMARK_NODE_NET_COMMAND_BOOTSTRAP_CHECKS_H_
 #define TIDEMARK_NODE_NET_COMMAND_BOOTSTRAP_CHECKS_H_
 
@@ -9,7 +10,7 @@
 namespace tidemark::net {
 
 // Turns the bootstrap off in `options` if necessary, and logs why. Fails if the data directory
-// cannot be read.
+// cannot be read, or if --data-dir seems to be mistyped.
 absl::Status CheckBootstrap(NetworkOptions* options, logging::Log* log);
 
 }  // namespace tidemark::net

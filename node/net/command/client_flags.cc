@@ -20,7 +20,8 @@ Problem ProblemWithClientSecurity(const SecurityOptions& security) {
     return "--client-cert and --client-key belong together: give both or none";
   }
   const bool uses_tls = !security.clients.certificate.empty();
-  // Without TLS nobody shows a certificate, and every client would be allowed everything.
+  // --client-ca needs TLS. Without TLS, no certificates would be checked, and every client would
+  // get full access.
   if (!security.clients.ca.empty() && !uses_tls) {
     return "--client-ca needs --client-cert and --client-key: clients show certificates with TLS "
            "only";
@@ -186,7 +187,7 @@ Problem CheckSecurity(const ClientSide& side, const Address* peer_listen) {
   const auto security = Security::Load(side.id, side.security);
   if (!security.ok()) return MessageOf(security.status());
   Problem problem;
-  std::vector<std::pair<Endpoint, bool>> taken;  // and whether it is a wildcard
+  std::vector<std::pair<Endpoint, bool>> taken;  // endpoint, and whether it is a wildcard
   const auto look_up = [&](const Address& address) {
     const absl::StatusOr<std::vector<Endpoint>> found = LookUp(address);
     if (!found.ok()) {

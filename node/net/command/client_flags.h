@@ -30,24 +30,25 @@ struct ClientFlags {
   int64_t http_max_staleness_ms = 1'000;
   int64_t http_max_connection_age_ms = 0;
   std::string stale_if_error_ms;  // a duration, "any", or empty
-  // The core and the disk need processors too, and within one thread a request costs least.
+  // By default, use half of the processors for I/O threads. The server's main loop and the disk
+  // need processors too, and a request is cheapest when it stays in one thread.
   size_t io_threads = std::min<size_t>((UsableProcessors() + 1) / 2, 16);
   size_t max_connections = 0;  // zero if the flag is not given
-  SecurityOptions security;    // the flags here leave its part for peers empty
+  SecurityOptions security;    // the client flags do not set its peer fields
 };
 
-// Each adds some flags to `app`, in its current group. `flags` must outlive it.
+// Each function adds flags to `app`'s current group. `flags` must outlive `app`.
 void DescribeClientPorts(CLI::App* app, ClientFlags* flags);
 void DescribeClientConnections(CLI::App* app, ClientFlags* flags);
 void DescribeClientSecurity(CLI::App* app, ClientFlags* flags);
 
-// `name` is this process's name in replies. `own_hosts` are further names by which clients may call
-// it over HTTP.
+// Converts `flags` into `side`. `name` is this process's name in replies. `own_hosts` are
+// additional host names that HTTP clients may use.
 Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
                      const std::vector<std::string>& own_hosts, ClientSide* side);
 
-// Finds what a start would refuse in the certificates, the access tokens and the addresses, without
-// opening a port. `peer_listen` is null for a read replica.
+// Checks the certificates, access tokens and addresses as a start would, without opening a port.
+// `peer_listen` is null for a read replica.
 Problem CheckSecurity(const ClientSide& side, const Address* peer_listen);
 
 // Parses the value of --memory-guard. Unless that is "off", sets `side->memory`, and fits the
@@ -55,7 +56,7 @@ Problem CheckSecurity(const ClientSide& side, const Address* peer_listen);
 Problem SetMemory(const std::string& text, const ClientFlags& flags, uint64_t threads_beside_io,
                   size_t processes, ClientSide* side);
 
-// Parses the value of `flag`, in which `port` is the default.
+// Parses `text`, the HOST:PORT value of `flag`. `port` is the default port.
 Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address);
 
 }  // namespace tidemark::net

@@ -30,8 +30,8 @@
 namespace tidemark::net {
 namespace {
 
-// These describe one node's place in a real cluster. They may come from a real node's variables or
-// configuration file.
+// Flags that --dev refuses, because they configure a node of a real cluster. They may also come
+// from a real node's environment variables or configuration file.
 constexpr const char* kFlagsOfRealNodes[] = {"--id",
                                              "--cluster",
                                              "--join",
@@ -66,7 +66,8 @@ Problem ParseLoopback(const char* flag, const std::string& text, uint16_t port, 
                 " is no loopback address, and --dev serves only this machine: ", "use 127.0.0.1");
 }
 
-// A container's published ports do not arrive on its loopback interface.
+// Parses a client address for --dev. It must be loopback unless --insecure-network is given, which
+// containers need: published ports do not arrive on loopback.
 Problem ParseForClients(const ClientFlags& flags, const char* flag, const std::string& text,
                         uint16_t port, Address* address) {
   Problem problem = ParseListen(flag, text, port, address);
@@ -87,14 +88,15 @@ Problem ParseFirstAddresses(const ServeFlags& flags, DevAddresses* first) {
   return ParseForClients(clients, "--http-listen", http, kHttpPort, &first->http);
 }
 
-// Each size has its own default, so that a user can go from one node to three without another flag.
+// Returns the absolute path of the --dev data directory. Each cluster size has its own default, so
+// that going from one node to three needs no other flag.
 std::string DevDataDirectory(const ServeFlags& flags) {
   std::string path = flags.node.data_dir;
   if (path.empty()) path = flags.nodes > 1 ? Concat("tidemark-dev-", flags.nodes) : "tidemark-dev";
   std::error_code error;
   const std::filesystem::path absolute = std::filesystem::absolute(path, error);
   if (error) return "";
-  // The checks must see the directory that "missing/../real" becomes.
+  // Resolve the path, so that the safety checks see the real directory behind "missing/../real".
   const std::filesystem::path resolved = std::filesystem::weakly_canonical(absolute, error);
   return error ? absolute.lexically_normal() : resolved;
 }
@@ -121,7 +123,7 @@ Problem CheckDevWithoutStarting(ServeFlags flags, const DevAddresses& first) {
   return CheckWithoutStarting(FlagsOfNodes(flags, addresses).front());
 }
 
-// Returns where this machine reaches a listener, which may have a wildcard.
+// Returns an address at which this machine can reach `listen`, which may be a wildcard.
 std::string LocalAddress(const Address& listen) {
   return ToString(ReachableAddress(listen, "127.0.0.1"));
 }
@@ -131,8 +133,8 @@ std::string LocalAddress(const std::string& listen) {
 
 std::string ReplicaName(size_t place) { return Concat("r", place + 1); }
 
-// A replica would warn of each node that has no data yet. If the cluster takes long, the replica
-// starts anyway and says why. Returns false if the process is told to stop.
+// Waits up to 10 s for `node` to be ready, so that a replica does not warn about nodes that have no
+// data yet. After that the replica starts anyway. Returns false on a stop signal.
 bool AwaitUpstream(const ServeFlags& node) {
   constexpr timespec kPause = {.tv_nsec = 10'000'000};
   const Time deadline = Now() + Duration::Millis(10'000);
@@ -148,7 +150,8 @@ bool AwaitUpstream(const ServeFlags& node) {
 
 int RunDevReplica(const std::vector<ServeFlags>& nodes, size_t place, const DevAddresses& own) {
   if (!AwaitUpstream(nodes.front())) return host::kExitOk;
-  // The variables and their configuration file are those of the nodes.
+  // Clear the TIDEMARK_ variables: they, and any configuration file that they name, are meant for
+  // the nodes.
   std::vector<std::string> variables;
   for (char** at = environ; *at != nullptr; ++at) variables.emplace_back(*at);
   for (const std::string& variable : variables) {
@@ -237,7 +240,7 @@ int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
   const std::vector<DevAddresses> replicas(addresses->begin() + voters, addresses->end());
   addresses->resize(voters);
   const std::vector<ServeFlags> nodes = FlagsOfNodes(flags, *addresses);
-  // Wrong flags are reported once, and leave no directory.
+  // Validate the flags before forking, so that an error is reported once and creates no directory.
   NetworkOptions checked;
   if (problem = ToOptions(nodes.front(), &checked); !problem.empty()) return FailToStart(problem);
   if (directory) {

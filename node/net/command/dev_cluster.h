@@ -9,7 +9,8 @@
 
 namespace tidemark::net {
 
-// `run_node` is called in each node's process with the flags of that node. Returns the exit status.
+// Runs the cluster, calling `run_node` in each node's process with that node's flags. Returns the
+// exit status.
 int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
                   const std::function<int(const ServeFlags&)>& run_node);
 

@@ -23,18 +23,19 @@ size_t RaiseDescriptorLimit() {
   return limit.rlim_cur;
 }
 
-// How many connections others may make, so that the node can always open its own files: without a
-// descriptor for them it would have to stop.
+// Limits on incoming connections. They leave descriptors for the node's own files, without which it
+// would have to stop.
 struct ConnectionLimits {
   size_t clients = 0;
   size_t peers = 0;
 };
 ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads, bool serves_http) {
-  constexpr size_t kPerThread = 4;  // what an event loop needs
-  // The node connects to each of the others three times. Of a low limit this gets half,
-  // which suffices unless the cluster is huge. It also covers further spare connections.
+  constexpr size_t kPerThread = 4;  // descriptors of one event loop
+  // The file descriptors for outgoing connections: three per peer. The reservation is capped at
+  // half of all descriptors, which suffices unless the cluster is huge. Client connections beyond
+  // the connection limit use it too.
   constexpr size_t kToOthers = 3 * (kMaxMembers + Links::kMaxStrangers);
-  constexpr size_t kForTheRest = 64;  // files, the standard streams
+  constexpr size_t kForTheRest = 64;  // for files and the standard streams
   constexpr size_t kMinPeers = 16;
   const size_t reserved = std::min(kToOthers, descriptors / 2) + kForTheRest +
                           kPerThread * (io_threads + 1) + (serves_http ? 2 * kPendingSpares : 0);

@@ -9,9 +9,9 @@
 
 namespace tidemark::net {
 
-// Raises the limit of open files as far as this process may. If that is too low for
-// `clients->max_connections`, lowers this number and logs a warning. Returns how many connections
-// peers may make.
+// Raises the limit of open files as far as allowed. If that is too low for
+// `clients->max_connections`, lowers that option and logs a warning. Returns how many incoming peer
+// connections to allow.
 size_t FitConnectionsToOpenFiles(size_t io_threads, bool serves_http, ClientOptions* clients,
                                  logging::Log* log);
 

@@ -1,4 +1,4 @@
-// `node probe`: a health check for an image that has neither a shell nor curl.
+// `node probe`: a health check for a container image that has neither a shell nor curl.
 #include "node/net/command/probe_command.h"
 
 #include <poll.h>
@@ -40,10 +40,11 @@ struct ProbeTarget {
   std::string path;
   std::string ca;
   bool uses_tls = false;
-  bool may_upgrade = false;  // to TLS, if the port asks for it
+  bool may_upgrade = false;  // retry with TLS if the port requires it
 };
 
-// A health check in a container has the same variables as the node.
+// Finds the node's HTTP port in the environment, which a container's health check shares with the
+// node.
 Problem FindOwnPort(ProbeTarget* target) {
   target->address = {"127.0.0.1", kHttpPort};
   for (const auto& [variable, port] : {std::pair("TIDEMARK_MONITOR_LISTEN", kMonitorPort),
@@ -70,12 +71,14 @@ Problem ParseProbeUrl(std::string url, ProbeTarget* target) {
   if (has_scheme) url.erase(0, url.find("//") + 2);
   const size_t path = url.find('/');
   target->path = path == std::string::npos ? "/" : url.substr(path);
-  if (target->path == "/") target->path = "/readyz";  // the live page would always pass
+  // "/" is the live page, which always returns 200
+  if (target->path == "/") target->path = "/readyz";
   if (path == 0 && !has_scheme) return FindOwnPort(target);
   return ParseListen("URL", url.substr(0, path), kHttpPort, &target->address);
 }
 
-// Repeats `call` until it has moved some bytes, or the input has ended.
+// Retries `call`, polling `fd` in between, until it transfers bytes, reaches the end of the input,
+// or fails.
 absl::StatusOr<size_t> AwaitIo(int fd, const Transport& transport, const auto& call) {
   while (true) {
     const IoResult result = call();
@@ -192,7 +195,7 @@ int RunProbe(std::vector<std::string> arguments) {
       ->check(CLI::Range(int64_t{1}, int64_t{86'400'000}))
       ->capture_default_str();
   GuardValues(&app, WarnOnStderr);
-  std::ranges::reverse(arguments);  // the order that CLI11 expects
+  std::ranges::reverse(arguments);  // CLI11 expects the arguments in reverse order
   try {
     app.parse(std::move(arguments));
   } catch (const CLI::ParseError& error) {
@@ -200,7 +203,7 @@ int RunProbe(std::vector<std::string> arguments) {
   }
   if (const Problem problem = ParseProbeUrl(url, &target); !problem.empty())
     return FailToStart(problem);
-  // In a thread, because the look-up of a name has no timeout and cannot be cancelled.
+  // Fetch in a separate thread, because a DNS lookup has no timeout and cannot be cancelled.
   auto pending = std::async(std::launch::async, FetchWithUpgrade, target);
   if (pending.wait_for(std::chrono::milliseconds(timeout_ms)) != std::future_status::ready) {
     _exit(FailProbe(target, Concat("no answer within ", timeout_ms, " ms")));

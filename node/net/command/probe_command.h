@@ -1,4 +1,4 @@
-// What other commands use of `node probe`.
+// The part of `node probe` that other commands use.
 #ifndef TIDEMARK_NODE_NET_COMMAND_PROBE_COMMAND_H_
 #define TIDEMARK_NODE_NET_COMMAND_PROBE_COMMAND_H_
 
@@ -6,7 +6,7 @@
 
 namespace tidemark::net {
 
-// Asks /readyz once, without TLS. Blocks until the server answers or ends.
+// Requests /readyz once, without TLS, and returns whether the status is 200. Has no timeout.
 bool PassesReadinessProbe(const Address& http);
 
 }  // namespace tidemark::net

@@ -23,7 +23,8 @@
 namespace tidemark::net {
 namespace {
 
-// A leader gives up a peer that has written no further piece of a snapshot for some seconds.
+// The lowest allowed snapshot send rate, in bytes per second. At a lower rate, a chunk could take
+// so long that the leader gives up on the peer.
 constexpr uint64_t kSlowestSnapshot = uint64_t{128} << 10;
 constexpr uint64_t kThreadsBesideIo = 6;
 
@@ -112,7 +113,7 @@ Problem ParseCluster(const ServeFlags& flags, std::map<NodeId, Address>* cluster
     if (equals == 0 || equals == std::string::npos) {
       return Concat("--cluster: \"", OneLine(node, 100), "\" is no NAME=HOST:PORT");
     }
-    // People write a space after a comma.
+    // Trim spaces, which people often write after a comma.
     const std::string_view at = std::string_view(node).substr(equals + 1);
     absl::StatusOr<Address> address = ParseAddress(Trimmed(at), kPeerPort);
     if (!address.ok()) return Concat("--cluster: ", std::string(address.status().message()));
@@ -133,7 +134,7 @@ Problem ParseCluster(const ServeFlags& flags, std::map<NodeId, Address>* cluster
                 "=HOST:PORT, where the others reach it");
 }
 
-// Only a new cluster has these learners.
+// Checks --learners, which matters only if the node may bootstrap a new cluster.
 Problem ProblemWithLearners(const NetworkOptions& options) {
   if (!options.server.raft.may_bootstrap) return "";
   if (options.bootstrap_until && *options.bootstrap_until <= absl::Now()) return "";
@@ -216,7 +217,7 @@ Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
 }
 
 Problem SetMemoryGuard(const ServeFlags& flags, NetworkOptions* options) {
-  // The nodes of --dev share one machine.
+  // The nodes of --dev share one machine, so each gets a fraction of its memory.
   Problem problem = SetMemory(flags.memory_guard, flags.clients, kThreadsBesideIo,
                               std::max<size_t>(flags.nodes, 1), options);
   if (!options->memory) return problem;
@@ -226,7 +227,7 @@ Problem SetMemoryGuard(const ServeFlags& flags, NetworkOptions* options) {
   return "";
 }
 
-// Sets the options of the core and of its storage, with defaults that the node's memory affords.
+// Sets the server and storage options, lowering the defaults to fit the node's memory.
 void SetCore(const ServeFlags& flags, NetworkOptions* options) {
   const ReserveBounds bounds = ReserveBoundsOf(options->memory ? options->memory() : UINT64_MAX);
   flags::NodeFlags node = flags.node;
@@ -239,7 +240,7 @@ void SetCore(const ServeFlags& flags, NetworkOptions* options) {
   }
   options->peers.max_unsent_bytes =
       std::min(options->peers.max_unsent_bytes, bounds.peer_buffer_bytes);
-  // The rest of the queue is for the frames' own bytes, and for messages without entries.
+  // Leave an eighth of the send queue for framing overhead and for messages without entries.
   server.raft.max_inflight_bytes = options->peers.max_unsent_bytes / 8 * 7;
   server.max_feed_bytes = bounds.feed_bytes;
   options->start = flags::StartOptionsOf(node);
@@ -284,8 +285,8 @@ void DescribeServe(CLI::App* app, ServeFlags* flags) {
   group("Logging and recording");
   flags::DescribeLog(app, &flags->node.log);
   flags::DescribeRecording(app, &flags->node);
-  // Groups appear in the order of their first flags, so --help is added anew. Settings adds the
-  // rest.
+  // The help lists groups in the order of their first flags, so re-add --help to put its group
+  // last. flags::Settings adds the group's other flags.
   group("Configuration and help");
   app->set_help_flag("-h,--help", "print this help and exit");
 }
@@ -307,7 +308,7 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   SetCore(flags, options);
   options->history_grows = flags.node.change_history->count() == 0;
   options->bootstrap_until = flags::ParseTimestamp(flags.bootstrap_until);
-  // A new cluster would have another id than the one that the node is to join.
+  // --join disables the bootstrap, which would create a cluster with a different id.
   options->server.raft.may_bootstrap =
       (flags.bootstrap || options->bootstrap_until) && flags.node.join.empty();
   if (options->server.raft.may_bootstrap) options->server.bootstrap_after = Duration();

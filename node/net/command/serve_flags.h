@@ -1,4 +1,4 @@
-// The flags of `node serve`, and the options that they become.
+// The flags of `node serve`, and their conversion to NetworkOptions.
 #ifndef TIDEMARK_NODE_NET_COMMAND_SERVE_FLAGS_H_
 #define TIDEMARK_NODE_NET_COMMAND_SERVE_FLAGS_H_
 
@@ -20,7 +20,7 @@ struct ServeFlags {
   flags::NodeFlags node = flags::DefaultServeFlags();
   ClientFlags clients;
   bool dev = false;
-  size_t nodes = 0;  // of --dev; zero if the flag is not given
+  size_t nodes = 0;  // --nodes for --dev; zero if not given
   size_t replicas = 0;
   size_t lazy_replicas = 0;
   std::string id;
@@ -32,7 +32,8 @@ struct ServeFlags {
   bool bootstrap = false;
   std::string bootstrap_until;
   std::string memory_guard = "auto";
-  const CLI::Option* max_open_bytes = nullptr;  // whether it was given; set by DescribeServe
+  // The --max-open-bytes option, kept to tell whether it was given. Set by DescribeServe().
+  const CLI::Option* max_open_bytes = nullptr;
   uint64_t snapshot_send_bytes_per_s = PeerOptions().snapshot_bytes_per_s;
 };
 
@@ -40,11 +41,11 @@ struct ServeFlags {
 void DescribeServe(CLI::App* app, ServeFlags* flags);
 
 Problem ToOptions(const ServeFlags& flags, NetworkOptions* options);
-// Leaves the ports and the data alone, because the node may be running.
+// Validates the flags without touching the ports or the data, because the node may be running.
 Problem CheckWithoutStarting(const ServeFlags& flags);
 
-// Sets the addresses that the cluster stores for this node: the first of those that could be meant
-// which is no wildcard. Returns a warning, or an empty string.
+// Sets the peer and client addresses that this node advertises to the cluster: for each, the first
+// candidate that is not a wildcard. Returns a warning, or an empty string.
 std::string Advertise(const ServeFlags& flags, NetworkOptions* options);
 
 }  // namespace tidemark::net

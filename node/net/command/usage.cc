@@ -30,7 +30,8 @@ std::optional<int> ParseFlags(CLI::App* app, flags::Settings* settings,
   try {
     settings->Parse(std::move(arguments));
   } catch (const CLI::ParseError& error) {
-    const bool asked = error.get_exit_code() == 0;  // --help
+    // True for --help, which CLI11 reports as an error.
+    const bool asked = error.get_exit_code() == 0;
     std::ostringstream message;
     app->exit(error, std::cout, message);
     PrintError(message.str());

@@ -1,4 +1,4 @@
-// How a command that serves reads its flags, and reports what is wrong with them.
+// Flag parsing and error reporting for the server commands.
 #ifndef TIDEMARK_NODE_NET_COMMAND_USAGE_H_
 #define TIDEMARK_NODE_NET_COMMAND_USAGE_H_
 
@@ -12,16 +12,16 @@
 
 namespace tidemark::net {
 
-// A sentence that tells the user what to do. It is empty if nothing is wrong.
+// An error message that tells the user what to do. Empty if nothing is wrong.
 using Problem = std::string;
 
-// Returns the exit status if the process is to end: after an error or --help.
+// Parses the flags. Returns an exit status if the process should exit, after an error or --help.
 std::optional<int> ParseFlags(CLI::App* app, flags::Settings* settings,
                               std::vector<std::string> arguments);
 
-// Carries out --print-config, and returns the exit status. The options are printed even if there is
-// a problem, because they show where a wrong value comes from. `missing` names the flags that the
-// check has assumed.
+// Implements --print-config, and returns the exit status. Prints the options even if there is a
+// `problem`, because they show where a wrong value comes from. `missing` names required flags for
+// which the check used placeholders.
 int PrintConfig(const flags::Settings& settings, const Problem& problem,
                 const std::string& missing = "");
 

@@ -22,7 +22,7 @@
 namespace tidemark::net {
 namespace {
 
-// Because of the dot, no id gives a node's directory this name.
+// The dot keeps this name from colliding with any node's directory.
 constexpr std::string_view kMarkerName = "dev-cluster.txt";
 
 std::string MarkerPath(const std::string& directory) { return Concat(directory, "/", kMarkerName); }
@@ -56,7 +56,8 @@ absl::Status CheckEmpty(const std::string& path) {
   absl::StatusOr<std::vector<std::string>> names = storage::PosixFileSystem()->List(path);
   if (!names.ok()) return names.status();
   std::erase(*names, "lost+found");
-  // Another --dev may have been faster. Its lock will say so.
+  // Accept a marker that a concurrent --dev has just created. Taking the lock will report the
+  // conflict.
   if (names->empty() || IsDevDirectory(path)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       Concat(path, HoldsNodeData(path) ? " has the data of a real cluster" : " is not empty",
@@ -85,8 +86,7 @@ absl::Status DevDirectory::UseFor(size_t nodes) {
     if (status.ok()) status = Lock(O_CREAT);
     if (!status.ok()) return status;
   }
-  // The directory is usually inside a project. The cluster runs even if this file cannot be
-  // written.
+  // Add a .gitignore, because the directory is usually inside a project. Errors are ignored.
   const auto ignore = storage::PosixFileSystem()->Open(path_ + "/.gitignore",
                                                        storage::FileSystem::Mode::kCreateNew);
   if (ignore.ok()) (*ignore)->WriteAt(0, "*\n").IgnoreError();
@@ -97,7 +97,8 @@ absl::Status DevDirectory::UseFor(size_t nodes) {
              nodes, ", name another --data-dir"));
 }
 
-// Unlike flock, a lock of fcntl can name its holder, and the nodes' processes do not inherit it.
+// Uses an fcntl lock because, unlike flock, it reports its holder and is not inherited by the child
+// processes.
 absl::Status DevDirectory::Lock(int open_flags) {
   const std::string marker = MarkerPath(path_);
   marker_fd_ = open(marker.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW | open_flags, 0600);
@@ -113,7 +114,7 @@ absl::Status DevDirectory::Lock(int open_flags) {
   char bytes[64];
   const ssize_t size = pread(marker_fd_, bytes, sizeof bytes, 0);
   if (size < 0) return storage::SystemError(errno, "read", marker);
-  // The first start has ended before it started a node.
+  // An empty marker file means that the first run exited before it started a node.
   if (size == 0 && !HoldsNodeData(path_)) return absl::OkStatus();
   for (size_t nodes = 1; nodes <= kMaxDevNodes; ++nodes) {
     if (std::string_view(bytes, static_cast<size_t>(size)) == MarkerText(nodes)) nodes_ = nodes;
@@ -122,8 +123,8 @@ absl::Status DevDirectory::Lock(int open_flags) {
   return absl::DataLossError(Concat(marker, " is damaged: name another --data-dir"));
 }
 
-// After `kill -9` of the parent, its nodes keep their ports and files for a moment. They inherit
-// this lock, so it is free when they have ended.
+// Waits for the nodes of a previous run to exit. After a `kill -9` of their parent, they keep their
+// ports and files briefly. The directory's flock is released when the last one exits.
 void DevDirectory::AwaitFormerNodes() {
   constexpr int kTimeoutMs = 5'000;
   constexpr int kPollMs = 10;

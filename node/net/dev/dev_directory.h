@@ -1,5 +1,5 @@
-// The data directory of `serve --dev`. A marker file tells it from that of a real cluster, so that
-// neither kind of node opens the other's data.
+// The data directory of `serve --dev`. A marker file distinguishes it from a real cluster's, so
+// that neither kind of node opens the other's data.
 #ifndef TIDEMARK_NODE_NET_DEV_DEV_DIRECTORY_H_
 #define TIDEMARK_NODE_NET_DEV_DEV_DIRECTORY_H_
 
@@ -23,10 +23,10 @@ class DevDirectory {
   DevDirectory(const DevDirectory&) = delete;
   DevDirectory& operator=(const DevDirectory&) = delete;
 
-  // Locks the directory if it has the marker. Otherwise checks that it may get one. Changes
-  // nothing. Errors say what to do.
+  // Locks the directory if it has the --dev marker file, and otherwise checks that --dev may use
+  // it. Changes no files. Errors include advice.
   absl::Status Open();
-  // The size of its cluster; zero if it has none yet.
+  // Returns the number of nodes in the directory's cluster, or zero if it has none yet.
   size_t nodes() const { return nodes_; }
   // Creates and locks the directory if necessary. Fails if its cluster has another size.
   // REQUIRES: Open has succeeded.

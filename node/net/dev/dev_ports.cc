@@ -25,7 +25,8 @@ absl::Status WrongPorts(const std::string& what) {
                                               kPortStep, " above those of the node before it")));
 }
 
-// Moves `*address` to the port of the node with this `number`, counted from 0, and listens there.
+// Offsets the port in `*address` for node `number` (counted from 0), and reserves it by listening
+// there.
 absl::Status Reserve(size_t number, Address* address, std::vector<ListeningSocket>* reserved) {
   const size_t port = address->port == 0 ? 0 : address->port + number * kPortStep;
   if (port > std::numeric_limits<uint16_t>::max()) {
@@ -62,7 +63,7 @@ bool IsLoopbackOnly(const Address& address) {
 
 absl::StatusOr<std::vector<DevAddresses>> ChooseDevAddresses(const DevAddresses& first,
                                                              size_t nodes) {
-  // All stay open until the end, so that no port is chosen twice.
+  // Keep all sockets open until the function returns, so that no port is chosen twice.
   std::vector<ListeningSocket> reserved;
   const absl::Cleanup release = [&reserved] {
     for (const ListeningSocket& socket : reserved) close(socket.fd);

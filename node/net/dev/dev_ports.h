@@ -16,12 +16,12 @@ struct DevAddresses {
   Address http;
 };
 
-// Whether only this machine can reach `address`. Of names, only localhost counts: what any other
-// name means may change after this check.
+// Returns whether only this machine can reach `address`. The only host name accepted is localhost,
+// because other names may resolve differently later.
 bool IsLoopbackOnly(const Address& address);
 
-// Returns the addresses of each node. Its ports are 10 above those of the node before it, but port
-// 0 becomes a free one. Errors have an exit status, and name the process that has a port.
+// Returns each node's addresses. Each node's ports are 10 above the previous node's; port 0 picks a
+// free port. Errors carry an exit status, and name the process that holds a busy port.
 absl::StatusOr<std::vector<DevAddresses>> ChooseDevAddresses(const DevAddresses& first,
                                                              size_t nodes);
 

@@ -29,9 +29,10 @@ int OrThrow(int result, const char* what) {
   return result;
 }
 
-// The children inherit the mask, so a signal waits until their node reads it.
+// Blocks the signals and returns a signalfd. Children inherit the mask, so a signal stays pending
+// until their node reads it.
 int OpenSignalDescriptor() {
-  std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, there are no exit statuses
+  std::signal(SIGCHLD, SIG_DFL);  // if SIGCHLD is ignored, waitpid gets no exit statuses
   sigset_t signals;
   sigemptyset(&signals);
   for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGCHLD}) sigaddset(&signals, signal);
@@ -39,8 +40,8 @@ int OpenSignalDescriptor() {
   return OrThrow(signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC), "no descriptor for signals");
 }
 
-// A node reports that it is ready as it does to systemd. Sets `*name` to the value for
-// NOTIFY_SOCKET.
+// Opens the socket on which the nodes report readiness, as they do to systemd. Sets `*name` to the
+// value for NOTIFY_SOCKET.
 int OpenNotifySocket(std::string* name) {
   constexpr char kProblem[] = "no socket for the nodes' reports";
   const int fd = OrThrow(socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), kProblem);
@@ -104,7 +105,7 @@ class Supervisor {
   void Stop() {
     stopping_ = true;
     SendToAll(SIGTERM);
-    SendToAll(SIGCONT);  // the user may have paused one
+    SendToAll(SIGCONT);  // the user may have suspended a node
   }
 
   void PassOnSignals() {
@@ -115,17 +116,17 @@ class Supervisor {
   }
 
   void Reap(logging::Log* log) {
-    constexpr int kBySignal = 128;  // as shells report it
+    constexpr int kBySignal = 128;  // shells report 128 + the signal number
     int how = 0;
     for (pid_t pid = 0; (pid = waitpid(-1, &how, WNOHANG)) > 0;) {
       const auto ended = running_.extract(pid);
-      if (ended.empty()) continue;  // a child of the shell that has become this process
+      if (ended.empty()) continue;  // a child inherited from a shell that exec'd this program
       const bool exited = WIFEXITED(how);
       const int status = exited ? WEXITSTATUS(how) : kBySignal + WTERMSIG(how);
       const bool goes_on = !stopping_ && starting_ == 0 && !running_.empty();
       if (!goes_on && status_ == host::kExitOk) status_ = status;
       if (!goes_on && !stopping_) Stop();
-      if (!goes_on && exited) continue;  // it has logged why
+      if (!goes_on && exited) continue;  // the node has logged the reason itself
       log->Emit(
           Now(),
           {logging::Level::kWarning,
@@ -153,7 +154,8 @@ int RunNodeProcesses(const std::vector<NodeProcess>& nodes, const logging::Optio
   std::vector<pid_t> pids;
   pids.reserve(nodes.size());
   for (const NodeProcess& node : nodes) pids.push_back(supervisor.Start(node));
-  logging::Log log(STDERR_FILENO, log_options);  // not before the forks: it has a thread
+  // The log is created after the forks, because it starts a thread.
+  logging::Log log(STDERR_FILENO, log_options);
   const int status = supervisor.Supervise(&log, [&] {
     on_ready(pids);
     const absl::Status sent = monitoring::NotifyServiceManager("READY=1");

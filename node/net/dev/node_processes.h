@@ -14,12 +14,12 @@ namespace tidemark::net {
 
 struct NodeProcess {
   std::string name;
-  std::function<int()> run;  // is called in the child, and returns its exit status
+  std::function<int()> run;  // runs in the child, and returns its exit status
 };
 
-// Calls `on_ready` with the children's ids when all nodes listen. Passes SIGINT, SIGTERM and SIGHUP
-// on to them. If a node ends before all are ready, the others are stopped. Later they go on, so
-// that users can try a failure. Returns the exit status when all have ended.
+// Starts the nodes, calls `on_ready` with their pids once all are listening, and forwards stop and
+// reload signals to them. If a node exits during startup, stops the others. A later exit leaves
+// them running, so that users can try out a failure. Returns the exit status once all have exited.
 //
 // REQUIRES: the process has started no thread.
 int RunNodeProcesses(const std::vector<NodeProcess>& nodes, const logging::Options& log_options,

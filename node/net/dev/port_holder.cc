@@ -28,7 +28,7 @@ std::string FirstLineOf(pid_t pid, std::string_view file) {
   return line;
 }
 
-// The address as /proc/net/tcp spells it: 32 bits at a time, in the machine's byte order.
+// Formats the IP address as /proc/net/tcp does: 32-bit hex words in the machine's byte order.
 std::string InProcSpelling(const Endpoint& endpoint) {
   uint32_t words[4] = {};
   const bool is_six = endpoint.family() == AF_INET6;
@@ -42,8 +42,8 @@ std::string InProcSpelling(const Endpoint& endpoint) {
   return text;
 }
 
-// Returns the sockets that listen at `endpoint` or at a wildcard, as links in /proc/PID/fd name
-// them.
+// Returns the sockets listening on `endpoint` or a wildcard, as "socket:[inode]" like the links in
+// /proc/PID/fd.
 std::set<std::string> ListeningSockets(const Endpoint& endpoint) {
   constexpr size_t kLocalColumn = 1;
   constexpr size_t kStateColumn = 3;
@@ -70,7 +70,8 @@ std::vector<std::string> NamesInDirectory(const std::string& path) {
   return storage::PosixFileSystem()->List(path).value_or(std::vector<std::string>());
 }
 
-// The user has started the parent, and has to stop that one.
+// Returns the parent of `pid` if both have the same command line, because the parent is then the
+// process that the user must stop. Otherwise returns `pid`.
 pid_t ParentIfForked(pid_t pid) {
   const std::string status = FirstLineOf(pid, "stat");  // "12 (name) S 11 …"
   const size_t name_end = status.rfind(')');

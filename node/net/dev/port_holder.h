@@ -10,8 +10,8 @@
 
 namespace tidemark::net {
 
-// Returns the process whose socket keeps others from listening at `endpoint`, or its parent if it
-// is a forked worker. Returns zero if there is none, or if it belongs to another user.
+// Returns the process that is listening on `endpoint`'s port, or its parent if it is a forked
+// worker. Returns zero if there is none, or if it belongs to another user.
 pid_t PortHolder(const Endpoint& endpoint);
 
 // Returns "process 12 (nginx)", or "another process" for zero.

@@ -1,4 +1,5 @@
-// GET /v1/backup. The next piece is read from the disk when the client has taken the last one.
+// Implements GET /v1/backup. The next chunk is read from disk only when the client has read most of
+// the previous ones.
 #include <memory>
 #include <optional>
 #include <string>

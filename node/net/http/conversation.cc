@@ -16,7 +16,8 @@ namespace {
 
 constexpr std::string_view kRestOfPath = "{key}";
 
-// A page can only reach a node as its own site through a name that its author controls.
+// Returns whether `host` is an IP address, localhost or a configured name. This blocks DNS
+// rebinding, which needs a host name that the attacker controls.
 bool IsKnownHost(const Site& site, std::string_view host) {
   if (host.starts_with('[')) return true;
   host = host.substr(0, host.find(':'));
@@ -28,7 +29,8 @@ bool IsKnownHost(const Site& site, std::string_view host) {
          std::ranges::any_of(site.hosts, [host](auto& known) { return SameWord(host, known); });
 }
 
-// Proxies may send a whole URL, whose host then counts. Removes that part from `*target`.
+// Returns the request's host. If `*target` is an absolute URL, as proxies may send, uses its host
+// and strips the scheme and host from `*target`.
 std::optional<std::string_view> HostOf(const Request& request, std::string_view* target) {
   if (target->starts_with('/')) return request.Find(Header::kHost);
   for (const std::string_view scheme : {"http://", "https://"}) {
@@ -49,7 +51,8 @@ std::optional<Problem> ProblemWithHost(const Site& site, const Request& request,
                                  ". Use its address, or add the name to --http-hosts"));
 }
 
-// Adds to `*headers` what the client should have sent.
+// Checks the content headers. On an error, adds the Accept or Accept-Encoding header that applies
+// to `*headers`.
 std::optional<Problem> ProblemWithContent(const Request& request, std::string* headers) {
   const std::optional<std::string_view> encoding = request.Find(Header::kContentEncoding);
   if (encoding && !SameWord(*encoding, "identity")) {
@@ -59,7 +62,8 @@ std::optional<Problem> ProblemWithContent(const Request& request, std::string* h
   if (request.Find(Header::kContentRange)) {
     return Malformed("Content-Range: a value is written as a whole");
   }
-  // Any page can send a POST of a form's types, but it needs our consent for JSON, as for a PUT.
+  // Require JSON to prevent CSRF: any page can POST form content types, but JSON needs a CORS
+  // preflight, like a PUT.
   if (request.method == "POST" &&
       !SameWord(MediaType(request.Find(Header::kContentType).value_or("")), kJson)) {
     ConcatTo(headers, "Accept: ", kJson, "\r\n");
@@ -77,7 +81,8 @@ bool Serves(const Route& route, std::string_view path) {
   return path.starts_with(route.path.substr(0, route.path.size() - kRestOfPath.size()));
 }
 
-// A client may append a link, which begins with the proxy's prefix, to a base URL that ends in it.
+// Returns whether `path` is the route's path with the proxy's path prefix still in front. That
+// happens if a client appends a link to its base URL, and both contain the prefix.
 bool ServesLink(const Route& route, std::string_view path, const Request& request) {
   return route.traits.has_links && path.ends_with(route.path) &&
          path.substr(0, path.size() - route.path.size()) == ProxyPrefix(request);
@@ -97,7 +102,7 @@ Problem ProblemOfParser(const Parser::Error& error, uint64_t max_body_bytes) {
   return problem;
 }
 
-// An idle connection keeps little memory.
+// Clears `text` and frees a large buffer, so that an idle connection uses little memory.
 void Empty(std::string* text) {
   constexpr size_t kKeptBytes = 512;
   text->capacity() > kKeptBytes ? std::string().swap(*text) : text->clear();
@@ -118,13 +123,14 @@ size_t Conversation::buffered_bytes() const {
   const Request& request = parser_.request();
   size_t head = request.method.size() + request.target.size();
   for (const std::string& header : request.headers) head += header.size();
-  // All threads share the sum, which is not to change with each ordinary request.
+  // Headers up to this size do not count as buffered bytes, which spares most requests an update of
+  // the counter that all threads share.
   constexpr size_t kOrdinaryHead = 2'048;
   return input_.size() + request.body.size() + (head > kOrdinaryHead ? head : 0);
 }
 
 void Conversation::Answer(protocol::Reply&& reply) {
-  if (exchange_.state_ != State::kAsked) return;  // the exchange was broken off
+  if (exchange_.state_ != State::kAsked) return;  // the exchange was aborted
   exchange_.state_ = State::kInStep;
   if (exchange_.hides_value_) net::HideValue(&reply.body);
   std::exchange(exchange_.on_reply_, nullptr)(std::move(reply), &exchange_);
@@ -150,7 +156,8 @@ bool Conversation::Advance() {
   while (!over_) {
     const State state = exchange_.state_;
     TM_ASSERT(state != State::kInStep);
-    // A node that stops answers its polls, and a watcher needs that position to resume.
+    // At shutdown, wait for the server's reply to an open long poll: the reply has the position
+    // from which the watcher will resume.
     const bool awaits_position = exchange_.waits_silently_ && state == State::kAsked && !revoked_;
     if (state == State::kEnded) {
       EndExchange();
@@ -162,7 +169,7 @@ bool Conversation::Advance() {
     } else if (state == State::kAsked || state == State::kSuspended) {
       return false;
     } else if (state == State::kIdle && finish_) {
-      if (ReadRequest()) continue;  // it is refused in the form that it asks for
+      if (ReadRequest()) continue;  // parse the request, so that the refusal suits it
       if (parser_.begun()) Break(*finish_);
       over_ = true;
     } else if (channel_->Congested()) {
@@ -207,8 +214,8 @@ bool Conversation::ReadRequest() {
   return true;
 }
 
-// A client that waits for consent is refused before it sends its body. It may send it all the same,
-// so the connection ends then.
+// Handles `Expect: 100-continue`, so that a bad request is refused before the client sends its
+// body. A refusal closes the connection, because the client may send the body anyway.
 void Conversation::HandleHead() {
   in_body_ = true;
   const Request& request = parser_.request();
@@ -224,7 +231,8 @@ void Conversation::HandleHead() {
 
 void Conversation::HandleRequest() {
   exchange_.Begin();
-  // Pipelined requests that have arrived are still served.
+  // After Retire(), close the connection only once the pipelined requests that have already arrived
+  // are answered.
   exchange_.closes_ |= is_retired_ && unread().empty();
   if (const Route* const route = Admit()) route->start(&exchange_);
   Empty(&parser_.request().body);
@@ -306,13 +314,14 @@ bool Conversation::CheckAccess(const Route& route) {
   const Request& request = parser_.request();
   const std::optional<std::string_view> authorization = request.Find(Header::kAuthorization);
   std::optional<net::Rights> rights = channel_->RightsWith(authorization);
-  // Such a page cannot read the response, but it could tell 200 from 404.
+  // Refuse cross-site browser requests. Such a page cannot read the response, but it could tell 200
+  // from 404.
   const std::string_view site = request.Find(Header::kSecFetchSite).value_or("none");
   Problem problem;
   if (site != "none" && site != "same-origin") {
     problem = Denied(403, "a page of another site must not use a node");
   } else if (!rights) {
-    exchange_.closes_ = true;  // so each guess costs a handshake
+    exchange_.closes_ = true;  // so each guess of a token needs a new connection
     std::string_view credentials = authorization.value_or("");
     problem =
         Denied(401, "the access token is not valid; it is sent as Authorization: Bearer TOKEN",

@@ -1,8 +1,8 @@
-// The HTTP of one connection, without I/O: bytes become requests, which are checked and given to
-// their routes.
+// The HTTP state machine of one connection, without I/O. It parses bytes into requests, checks
+// them, and dispatches them to their routes.
 //
-// A request begins when the one before it has ended. Otherwise a client pipelines a PUT and a GET,
-// the read does not wait for the log, and misses the write.
+// Requests are handled strictly one at a time. Otherwise a GET pipelined after a PUT could miss
+// that write.
 #ifndef TIDEMARK_NODE_NET_HTTP_CONVERSATION_H_
 #define TIDEMARK_NODE_NET_HTTP_CONVERSATION_H_
 
@@ -20,39 +20,42 @@
 
 namespace tidemark::http {
 
-// For the headers, and again for the body, which gets a second more for each 64 KiB.
+// The time allowed for a request's headers, and again for its body, which gets an extra second per
+// 64 KiB.
 inline constexpr Duration kRequestTimeout = Duration::Millis(10'000);
-// For a client that neither asks nor reads.
+// A connection is closed if its client neither sends nor reads for this long.
 inline constexpr Duration kIdleTimeout = Duration::Millis(120'000);
 
 class Conversation {
  public:
-  // Both must outlive this object.
+  // `site` and `channel` must outlive this object.
   Conversation(const Site* site, Channel* channel);
 
-  // Each of these is to be followed by Advance.
+  // The next four methods report events. Call Advance() after each of them.
   void Receive(std::string_view bytes);
   void EndInput() { input_ended_ = true; }
   void Answer(protocol::Reply&& reply);
   void Run(const Step& step);
-  // The connection ends after the open request. If that may wait for long, or has not arrived
-  // whole, it gets `why`.
+  // Closes the connection after the current request. An incomplete or long-running request fails
+  // with `why`. A long poll still gets the server's reply first.
   void Finish(Problem why);
-  // The connection ends with the response to a later request, which says so. Nothing is refused.
+  // Arranges for a later response to close the connection, with `Connection: close`. No request is
+  // refused.
   void Retire() { is_retired_ = true; }
-  // The connection ends with the response to the present request.
+  // Closes the connection after the response to the current request.
   void CloseAfterResponse() { exchange_.closes_ = true; }
-  // The same as Finish, but the body of a response is not completed either.
+  // Like Finish(), but also cuts off a response body that is being streamed.
   void Revoke(Problem why);
-  // To be called once a second. `reads` is false if the node has not read from the client. Returns
-  // false if the connection is to be closed, without sending the rest.
+  // Checks the timeouts; call it once a second. `reads` is false while the node has paused reading.
+  // Returns false if the connection should be closed without sending the remaining output.
   [[nodiscard]] bool CheckTime(Time now, bool reads);
-  // The client has read something.
+  // Resets the idle timer, because the client has read some output.
   void NoteSent() {
     if (!is_receiving()) since_ = Time::Never();
   }
 
-  // Does all that can be done. Returns true if it has stopped because the channel is congested.
+  // Makes as much progress as possible. Returns true if it stopped because too much output is
+  // unsent.
   bool Advance();
 
   // Whether the connection is to be closed when the output is sent.
@@ -74,14 +77,15 @@ class Conversation {
   bool ReadRequest();
   void HandleHead();
   void HandleRequest();
-  // Checks all but the body. Returns null after it has refused the request.
+  // Checks everything but the request's body, and returns its route. Returns null after sending a
+  // refusal.
   const Route* Admit();
-  // Returns null if there is none.
+  // Returns the route for the request's method and `path`, or null.
   const Route* FindRoute(std::string_view path) const;
   void RefuseRoute(std::string_view path);
   bool CheckAccess(const Route& route);
   bool ReadParameters(const Route& route, std::string_view query);
-  // Answers with `problem`, whatever the exchange waits for, and ends the connection.
+  // Fails the current request with `problem`, whatever its state, and closes the connection.
   void Break(const Problem& problem);
   void EndExchange();
 
@@ -90,7 +94,7 @@ class Conversation {
   Parser parser_;
   Exchange exchange_;
   std::string input_;
-  size_t read_ = 0;  // bytes at the beginning of `input_`
+  size_t read_ = 0;  // bytes of `input_` already parsed
   bool in_body_ = false;
   bool input_ended_ = false;
   std::optional<Problem> finish_;
@@ -98,7 +102,9 @@ class Conversation {
   bool revoked_ = false;
   bool over_ = false;
   bool ended_within_request_ = false;
-  Time since_ = Time::Never();  // the first CheckTime since the client has made progress
+  // When the current timeout began. Progress resets this to Never, and the next CheckTime() sets it
+  // again.
+  Time since_ = Time::Never();
 };
 
 }  // namespace tidemark::http

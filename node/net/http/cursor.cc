@@ -19,26 +19,29 @@
 namespace tidemark::http {
 namespace {
 
-// Of a string key, beyond the scan's prefix. In a URL they take up to three times as many.
+// How many bytes of a string key, beyond the scan's prefix, a cursor keeps. URL escaping can triple
+// them.
 constexpr size_t kKeptBytes = 400;
 constexpr size_t kShortestKey = kKeptBytes + 100;
 constexpr uint64_t kKeysPerSearch = 100;
 
 uint64_t HashOfKey(std::string_view key) { return SipHash24(SipKey(), key); }
 
-// Its text is HASH.LENGTH.BEGINNING.
+// A parsed cursor. Its text form is HASH.LENGTH.BEGINNING.
 struct Cursor {
   uint64_t hash = 0;
-  size_t length = 0;      // of the key's canonical text
-  std::string beginning;  // of a string key, as a canonical text; empty for other keys
+  size_t length = 0;      // length of the key's canonical JSON
+  std::string beginning;  // a string key's prefix, as JSON; empty for other keys
 
   bool Names(std::string_view key) const { return key.size() == length && HashOfKey(key) == hash; }
-  // The keys of which this is true are adjacent (protocol/key_order.h).
+  // Returns whether `key` could be the cursor's key: a string key must have the same beginning, and
+  // any other key the same length. All such keys are adjacent (protocol/key_order.h).
   bool IsAlike(std::string_view key) const {
     return beginning.empty() ? !protocol::IsStringKey(key) && key.size() == length
                              : protocol::HasKeyPrefix(key, beginning);
   }
-  // Other keys are ordered by length and then by bytes.
+  // Returns a lower bound for the keys that match IsAlike(). Non-string keys sort by length, then
+  // by bytes.
   std::string FirstAlike() const {
     return beginning.empty() ? Concat("-0.", std::string(length - 3, '0')) : beginning;
   }
@@ -76,7 +79,8 @@ class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
     return std::get<protocol::Scan>(std::get<protocol::ScanRequest>(request->body).scan);
   }
 
-  // It stays within the range of the request, which may be all that the client may read.
+  // Scans the keys after `after` for the cursor's key. Stays within the request's range, which may
+  // be all that the client may read.
   void Search(std::string after, Exchange* exchange) {
     protocol::ClientRequest search = request_;
     const protocol::Scan& range = ScanOf(&request_);
@@ -103,7 +107,8 @@ class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
     Search(std::move(page.next), exchange);
   }
 
-  // `above` is the first key above those that are alike; empty if there is none.
+  // Called if the cursor's key was deleted. Continues the scan with all keys that match IsAlike(),
+  // so that none is skipped. `above` is the first key after them, or empty.
   void ContinueWithAllAlike(std::string above, Exchange* exchange) {
     ContinueAfter(ScanOf(&request_).reverse ? std::move(above) : cursor_.FirstAlike(), exchange);
   }
@@ -129,7 +134,8 @@ std::optional<std::string> CursorFor(std::string_view key, std::string_view pref
   const std::string_view text = scan->root().string_value();
   if (text.size() < prefix.size() + kShortestKey) return std::nullopt;
   size_t kept = prefix.size() + kKeptBytes;
-  while ((static_cast<uint8_t>(text[kept]) & 0xC0) == 0x80) ++kept;  // to the end of a character
+  // Do not split a UTF-8 character.
+  while ((static_cast<uint8_t>(text[kept]) & 0xC0) == 0x80) ++kept;
   return cursor.append(text.substr(0, kept));
 }
 

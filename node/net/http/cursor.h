@@ -1,5 +1,5 @@
-// A short name for the last key of a page, if that key is too long for a URL. The next request may
-// go to any node, so a node remembers nothing: it searches the keys that begin alike for the hash.
+// A cursor stands in for the last key of a scan page if that key is too long for a URL. It holds
+// the key's beginning and hash, so any node can find the key again without stored state.
 #ifndef TIDEMARK_NODE_NET_HTTP_CURSOR_H_
 #define TIDEMARK_NODE_NET_HTTP_CURSOR_H_
 
@@ -12,12 +12,12 @@
 
 namespace tidemark::http {
 
-// `key` is a canonical text, and `prefix` the scan's, without quotes. Returns nullopt if the key is
-// about as short as its cursor.
+// Returns the cursor for `key` (canonical JSON), or nullopt if it would not be much shorter than
+// the key. `prefix` is the scan's prefix, without quotes.
 std::optional<std::string> CursorFor(std::string_view key, std::string_view prefix);
 
-// Asks for the page of the scan `request` that follows `cursor`. If the cursor's key was deleted,
-// the page begins with the keys that begin like it: these may come twice, but none is skipped.
+// Requests the page of the scan `request` that follows `cursor`. If the cursor's key was deleted,
+// the page starts at the first key with the same beginning, so keys may repeat but none is skipped.
 void AskAfterCursor(std::string_view cursor, protocol::ClientRequest request,
                     Exchange::OnReply then, Exchange* exchange);
 

@@ -17,8 +17,9 @@
 namespace tidemark::http {
 namespace {
 
-// Returns the line "id:" with the position from which `request` resumes, or an empty text. It reads
-// the target itself, because a node that stops or is full refuses before it reads the parameters.
+// Returns an SSE "id:" line with the position from which `request` resumes, or an empty string.
+// Parses the URL itself, because a stopping or overloaded node refuses a request before parsing its
+// parameters.
 std::string IdLineOf(const Request& request) {
   std::string position(request.Find(Header::kLastEventId).value_or(""));
   std::string_view query = request.target;
@@ -69,10 +70,10 @@ bool Exchange::TakeKeyFrom(std::string_view parameter) {
 void Exchange::WriteHead(int status, std::string_view content_type) {
   TM_ASSERT(state_ == State::kInStep && !in_body());
   std::string* const out = channel_->Output();
-  // A proxy that compresses or buffers would hold events back.
+  // Tell proxies not to compress or buffer an event stream, which would delay the events.
   const std::string_view for_proxies =
       content_type == kEventStream ? ", no-transform\r\nX-Accel-Buffering: no" : "";
-  // Without nosniff, a page could run a value as its script.
+  // Without nosniff, a web page could load a stored value as a script.
   AppendAtOnce(out, "HTTP/1.1 ", status, " ", TitleOf(status), "\r\nDate: ", channel_->Date(),
                "\r\nCache-Control: no-store", for_proxies,
                "\r\nX-Content-Type-Options: nosniff\r\n", headers_);
@@ -97,10 +98,12 @@ void Exchange::Respond(int status, std::string_view content_type, std::string_vi
 }
 
 void Exchange::Fail(const Problem& problem) {
-  // An EventSource reconnects when a stream ends, but never after a status other than 200.
+  // Send a temporary error as an event with status 200: an EventSource reconnects when a stream
+  // ends, but never after another status.
   const bool is_temporary = problem.status == 503 && request_->method == "GET";
   if (wants_events_ && !in_body() && is_temporary && BeginEvents()) {
-    // By the HTML standard, a first event without an id erases the reader's position.
+    // Repeat the client's resume position as the event id: by the HTML standard, a first event
+    // without an id would make the client forget that position.
     WriteEvents(IdLineOf(*request_));
   }
   if (wants_events_ && in_body()) {
@@ -159,7 +162,7 @@ bool Exchange::BeginBody(std::string_view content_type, std::optional<uint64_t> 
 
 void Exchange::Write(std::string_view piece) {
   TM_ASSERT(state_ == State::kInStep && in_body());
-  if (piece.empty()) return;  // an empty chunk would be the last one
+  if (piece.empty()) return;  // an empty chunk would end the body
   std::string* const out = channel_->Output();
   if (body_ == Body::kPlain) return ConcatTo(out, piece);
   char digits[16];
@@ -172,7 +175,8 @@ bool Exchange::BeginEvents() {
   return BeginBody(kEventStream);
 }
 
-// Some readers also end a line at these characters, which can only be within strings of JSON.
+// Escapes U+0085, U+2028 and U+2029, which some readers treat as line ends. They can occur only
+// inside JSON strings.
 void Exchange::WriteEvents(std::string_view events) {
   Write(absl::StrReplaceAll(
       {events.data(), events.size()},

@@ -1,4 +1,4 @@
-// One request on its way to its response: all that a route reads and does.
+// The state of one HTTP request and its response, and the API that routes use.
 #ifndef TIDEMARK_NODE_NET_HTTP_EXCHANGE_H_
 #define TIDEMARK_NODE_NET_HTTP_EXCHANGE_H_
 
@@ -21,51 +21,55 @@ namespace tidemark::http {
 inline constexpr std::string_view kJson = "application/json";
 inline constexpr std::string_view kEventStream = "text/event-stream; charset=utf-8";
 
-// A further step of a route. It is dropped if the connection has ended meanwhile.
+// A continuation of a route's handler. It is dropped if the connection has closed meanwhile.
 using Step = std::function<void(Exchange*)>;
-// Any thread may call it, once. The step then runs in the connection's thread.
+// Resumes a suspended request by running the given continuation in the connection's thread. Any
+// thread may call it, once.
 using Resume = std::function<void(Step)>;
 
-// What lies outside of HTTP: a connection, or a test.
+// The connection as the HTTP layer sees it: its output buffer, access checks, and the way to the
+// server. Tests implement it too.
 class Channel {
  public:
   virtual ~Channel() = default;
-  // What is appended to this is sent.
+  // Returns the output buffer. Bytes appended to it are sent to the client.
   virtual std::string* Output() = 0;
-  // Whether the client has so much to read that nothing more is to be prepared for it.
+  // Returns whether so much output is unsent that no more should be produced.
   virtual bool Congested() const = 0;
   virtual uint64_t MaxBodyBytes() const = 0;
-  // The present time, as the header Date has it.
+  // Returns the current time, formatted for the Date header.
   virtual std::string_view Date() const = 0;
-  // Returns the refusal, if the node has too many connections for such a request.
+  // Returns an error if the node has too many connections to serve this class of request.
   virtual std::optional<Problem> CheckAdmission(net::AdmissionClass request) = 0;
-  // Returns what a request with this Authorization may do; nullopt if that is not valid.
+  // Returns the rights that this Authorization header grants, or nullopt if it is invalid.
   virtual std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) = 0;
-  // `bytes` is about what the request holds. The reply goes to Conversation::Answer.
+  // Passes `request`, of roughly `bytes` bytes, to the server. The reply goes to
+  // Conversation::Answer.
   virtual void Submit(protocol::ClientRequest&& request, size_t bytes) = 0;
-  // Its step goes to Conversation::Run.
+  // Returns a thread-safe callback that resumes a suspended request, through Conversation::Run.
   virtual Resume NewResume() = 0;
-  // A client was refused, and the operator should know why.
+  // Logs why a client was refused.
   virtual void Report(const std::string& problem) = 0;
 };
 
 struct Parameter {
-  std::string_view name;  // the route's
-  std::string value;      // UTF-8, without escapes
+  std::string_view name;  // points into the Route
+  std::string value;      // UTF-8, percent-decoded
   bool has_value = true;  // false for a name without "="
 };
 
-// Each step of a route ends with exactly one of Respond, Fail, EndBody and Abort, which end the
-// exchange, or of Ask, WhenSent and Suspend, which name the next step. No step may keep the
-// pointer.
+// Each step of a route must end with exactly one of these calls: Respond, Fail, EndBody or Abort to
+// finish the exchange, or Ask, WhenSent or Suspend to continue it later. A BeginBody or BeginEvents
+// that returns false also finishes it. A step must not keep the Exchange pointer.
 class Exchange {
  public:
   using OnReply = std::function<void(protocol::Reply&&, Exchange*)>;
 
   const Site& site() const { return *site_; }
-  // These stay valid during all steps, but only the first one has the request's body.
+  // These accessors stay valid until the exchange ends, but the request's body is available only
+  // during the route's first call.
   const Request& request() const { return *request_; }
-  const std::string& key() const { return key_; }  // what stands for "{key}", without escapes
+  const std::string& key() const { return key_; }  // the decoded "{key}" part of the path
   const std::vector<Parameter>& parameters() const { return parameters_; }
   const net::Rights& rights() const { return rights_; }
   // Returns null if the request has no such parameter.
@@ -76,26 +80,26 @@ class Exchange {
   bool wants_events() const { return wants_events_; }
   uint64_t max_line_bytes() const { return channel_->MaxBodyBytes(); }
 
-  // Further headers of the response are appended to this, each with its "\r\n". Text from outside
-  // must be escaped (url.h).
+  // Append extra response headers here, each ending in CRLF. Untrusted text must be escaped
+  // (url.h).
   std::string* headers() { return &headers_; }
   void Respond(int status, std::string_view content_type, std::string_view body);
-  // After BeginBody, a stream of events gets it as its last event, and another body is cut off. So
-  // does a stream that has not begun, if the problem is temporary.
+  // Responds with `problem`. An event stream gets it as its last event; any other body in progress
+  // is cut off. A GET that asks for events gets a 503 as an event even before the stream has begun.
   void Fail(const Problem& problem);
 
-  // Gives a request to the node, or fails if the client's rights do not allow it. A route that
-  // needs no access may ask anything.
+  // Submits `request` to the server and calls `then` with the reply. Fails if the client lacks the
+  // rights, unless the route is open to everyone.
   void Ask(protocol::ClientRequest request, OnReply then);
   // Runs `then` when the client has read most of what it was sent.
   void WhenSent(Step then);
-  // For what another thread has to do.
+  // Suspends the exchange while another thread works. Call the returned function to continue.
   Resume Suspend();
-  // From now on the exchange may take long, so it is ended if the node is told to stop. Only for
-  // requests without an effect.
+  // Marks the exchange as long-running, so that a shutdown ends it. Use this only for requests
+  // without side effects.
   void MayWaitLong() { waits_long_ = true; }
-  // The same, and it is also ended if the client closes its side. While nothing is sent, that is
-  // the only sign that the client has gone.
+  // Like MayWaitLong(), and also ends the exchange if the client closes its side of the connection.
+  // While nothing is being sent, that is the only sign that the client has gone.
   void MayWaitSilently() { waits_long_ = waits_silently_ = true; }
 
   // Begins a response with status 200 whose body follows in pieces. Returns false for a HEAD
@@ -104,7 +108,7 @@ class Exchange {
                                std::optional<uint64_t> length = std::nullopt);
   bool in_body() const { return body_ != Body::kNotBegun; }
   void Write(std::string_view piece);
-  // The same two for server-sent events.
+  // Like BeginBody() and Write(), for server-sent events.
   [[nodiscard]] bool BeginEvents();
   void WriteEvents(std::string_view events);
   void EndBody();
@@ -129,7 +133,7 @@ class Exchange {
   Channel* const channel_;
   State state_ = State::kIdle;
   net::Rights rights_;
-  bool hides_value_ = false;  // of the reply that is awaited
+  bool hides_value_ = false;  // apply HideValue() to the awaited reply
   std::string key_;
   std::vector<Parameter> parameters_;
   std::string headers_;

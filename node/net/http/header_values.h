@@ -1,4 +1,4 @@
-// Takes the values of headers apart.
+// Helpers for parsing HTTP header values.
 #ifndef TIDEMARK_NODE_NET_HTTP_HEADER_VALUES_H_
 #define TIDEMARK_NODE_NET_HTTP_HEADER_VALUES_H_
 
@@ -9,12 +9,13 @@
 
 namespace tidemark::http {
 
-// Ignores the case of ASCII letters.
+// Compares two strings, ignoring ASCII case.
 inline bool SameWord(std::string_view one, std::string_view other) {
   return absl::EqualsIgnoreCase({one.data(), one.size()}, {other.data(), other.size()});
 }
 
-// Removes all up to the first `separator` from `*text`, and that too. Returns what was before it.
+// Returns the part of `*text` before the first `separator`, and removes that part and the separator
+// from `*text`.
 inline std::string_view TakeUntil(char separator, std::string_view* text) {
   const std::string_view first = text->substr(0, text->find(separator));
   text->remove_prefix(std::min(first.size() + 1, text->size()));

@@ -11,7 +11,8 @@
 namespace tidemark::http {
 namespace {
 
-// Returns the weight that Accept gives to exactly this range of types.
+// Returns the q value of exactly the media range `type` in an Accept header, or nullopt if it is
+// not listed.
 std::optional<double> WeightOf(std::string_view type, std::string_view accept) {
   while (!accept.empty()) {
     std::string_view range = TakeUntil(',', &accept);
@@ -28,7 +29,8 @@ std::optional<double> WeightOf(std::string_view type, std::string_view accept) {
   return std::nullopt;
 }
 
-// A link that begins with "//" would lead to another host.
+// Returns whether `path` is an absolute path of safe characters. A leading "//" is rejected,
+// because such a link would lead to another host.
 bool IsPlainPath(std::string_view path) {
   constexpr std::string_view kMarks = "/-._~%!$&'()*+=:@";
   return path.starts_with('/') && !path.starts_with("//") &&
@@ -53,7 +55,7 @@ bool WantsEvents(const Request& request) {
 
 std::string ProxyPrefix(const Request& request) {
   std::string prefix;
-  // Each proxy of a chain may add its own.
+  // The header is a list, because each proxy in a chain may add its own prefix.
   for (std::string_view list = request.Find(Header::kForwardedPrefix).value_or("");
        !list.empty();) {
     const std::string_view path = WithoutSpaces(TakeUntil(',', &list));

@@ -18,7 +18,8 @@
 namespace tidemark::http {
 namespace {
 
-// Takes the same time wherever they differ: a proxy sends the tokens of many over one connection.
+// Compares in constant time. A proxy sends many clients' tokens over one connection, so timing
+// could leak one client's token to another.
 bool SameSecret(std::string_view one, std::string_view other) {
   if (one.size() != other.size()) return false;
   int difference = 0;
@@ -26,14 +27,15 @@ bool SameSecret(std::string_view one, std::string_view other) {
   return difference == 0;
 }
 
-// Less than this fits into the receiver's buffer, however slowly that is read.
+// Output of this size or more is tracked until it is delivered. Smaller output fits into the
+// receiver's socket buffer, even if the client does not read.
 constexpr size_t kLongOutputBytes = size_t{32} << 10;
 
 std::string_view CurrentDate() {
   thread_local time_t formatted = 0;
   thread_local std::string text;
   if (const time_t now = time(nullptr); now != formatted) {
-    // Unlike strftime, this does not depend on the locale.
+    // Spell out the day and month names here, because strftime's depend on the locale.
     constexpr std::string_view kDays = "SunMonTueWedThuFriSat";
     constexpr std::string_view kMonths = "JanFebMarAprMayJunJulAugSepOctNovDec";
     tm utc{};
@@ -51,7 +53,8 @@ std::string_view CurrentDate() {
   return text;
 }
 
-// The jitter keeps connections that were opened together from being renewed together.
+// Returns when to ask the client to reconnect. Jitter keeps connections that were opened together
+// from reconnecting together.
 Time RetirementTime(Time opened_at, Duration max_age) {
   if (max_age == Duration()) return Time::Never();
   Random random(static_cast<uint64_t>(opened_at.us));
@@ -101,7 +104,8 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     }
     if (changed) holder_.reset();
     const bool is_valid = transport().CertificateStillValid();
-    // The next request shows its access token anew, but a body that is under way does not.
+    // A changed token matters only for a response in progress: the next request's token is checked
+    // anyway.
     if (is_valid && !(changed && conversation_.is_answering())) return;
     conversation_.Revoke({401, Revoked(), changed ? "invalid_token" : ""});
     Continue();
@@ -109,13 +113,15 @@ class HttpConnection final : public net::ServedConnection, private Channel {
 
   void Drop(const protocol::Error& error) override {
     if (!open()) return;
-    // An open request may still take effect, which the error would deny.
+    // Do not send the error while a request is open: the error would say that the request had no
+    // effect, but the request may still take effect.
     if (handshake_done() && unsent_bytes() == 0 && !conversation_.is_answering() &&
         !conversation_.over()) {
       out()->append(LastResponse(ProblemOf(error)));
       Flush();
     }
-    if (is_spare()) return Close("");  // it was logged when it came
+    // This connection is beyond the limit, which was already logged when it was accepted.
+    if (is_spare()) return Close("");
     Close(error.text);
     owner()->CountDisconnected();
   }
@@ -127,8 +133,9 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   bool is_watcher() const override { return watches_ && !conversation_.is_receiving(); }
 
  private:
-  // The system calls a socket writable only when a third of its buffer is free, which takes a slow
-  // reader minutes.
+  // Resets the idle timer if the kernel's send queue has changed. Waiting for the socket to become
+  // writable is not enough: that needs a third of its buffer free, which can take a slow reader
+  // minutes.
   void NoteSlowReading() {
     if (unsent_bytes() == 0 && !has_long_output_) return;
     const size_t now = net::UndeliveredBytes(fd());
@@ -136,13 +143,14 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     has_long_output_ = unsent_bytes() + now > 0;
   }
 
-  // The system soon gives up a closed socket whose reader is slow, and drops the megabytes in it.
+  // Returns whether to delay the close until the output is delivered. The kernel soon abandons a
+  // closed socket with a slow reader, and drops its data.
   bool AwaitsDelivery() const {
     return open() && has_long_output_ && !owner()->finishing() &&
            unsent_bytes() + net::UndeliveredBytes(fd()) > 0;
   }
 
-  // Connection
+  // Overrides of Connection.
   void OnOpen() override { own_access_ = AccessWithoutToken(); }
   void OnBytes(std::string_view bytes) override {
     if (!std::exchange(has_sent_, true)) {
@@ -162,14 +170,14 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     conversation_.NoteSent();
     Continue();
   }
-  // It reads during a request too, to see that the client goes away.
+  // Keeps reading during a request too, to notice if the client disconnects.
   bool MayRead() const override {
     return conversation_.wants_input() && !awaits_turn() && !owner()->core_is_busy();
   }
 
   bool StillWrites() const override { return conversation_.ended_within_request(); }
 
-  // Channel
+  // Overrides of Channel.
   std::string* Output() override { return out(); }
   bool Congested() const override { return HasTooMuchToRead(conversation_.watches()); }
   uint64_t MaxBodyBytes() const override { return owner()->limits().max_line_bytes(); }
@@ -204,7 +212,8 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   void Submit(protocol::ClientRequest&& request, size_t bytes) override {
     asked_type_ = net::CountedTypeOf(request.body);
     asked_at_ = net::Now();
-    // Otherwise a token whose stream of events stays open for days would look unused.
+    // Count each poll of an event stream as a use of the access token. Otherwise a token with one
+    // long-lived stream would look unused.
     const bool continues_stream =
         !std::exchange(is_counted_, false) && asked_type_ == net::RequestType::kChanges;
     if (continues_stream && holder_) holder_->CountRequest();
@@ -228,17 +237,17 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   Conversation conversation_;
   const Time retires_at_;
   net::Access own_access_ = net::Access::kNone;
-  // Of the last request, so that its token is not hashed again and again.
+  // The last request's token holder and Authorization header, cached to avoid rehashing the token.
   std::optional<net::Tokens::Holder> holder_;
   std::string authorization_;
-  size_t undelivered_bytes_ = 0;  // at the last NoteSlowReading
-  bool has_long_output_ = false;  // that may not have arrived yet
+  size_t undelivered_bytes_ = 0;  // undelivered bytes in the kernel at the last NoteSlowReading()
+  bool has_long_output_ = false;  // a large output may still be undelivered
   bool watches_ = false;          // the latest request was for changes
   bool has_asked_ = false;
   bool has_sent_ = false;
   net::RequestType asked_type_ = net::RequestType::kEcho;
   Time asked_at_;
-  bool is_counted_ = false;  // the next Submit is the first of its request
+  bool is_counted_ = false;  // the current request is already counted for its token
 };
 
 }  // namespace

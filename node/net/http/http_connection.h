@@ -7,7 +7,7 @@
 
 namespace tidemark::http {
 
-// For ClientPort::ListenOn. `site` must outlive the connections.
+// Returns the HTTP protocol for ClientPort::ListenOn. `site` must outlive the connections.
 net::Protocol ProtocolOf(const Site* site, net::ClientPortKind port = net::ClientPortKind::kHttp);
 
 }  // namespace tidemark::http

@@ -1,4 +1,4 @@
-// Reads and writes of keys.
+// The HTTP routes that read and write keys.
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -40,8 +40,9 @@ bool IsETag(std::string_view tag) {
   return tag.starts_with('"') && tag.find('"', 1) == tag.size() - 1;
 }
 
-// Returns nullopt for an ETag that no node gives out. A proxy that compresses makes an ETag weak
-// (nginx, haproxy) or appends the encoding (Apache, Caddy). It still names the same version.
+// Parses an ETag, or returns nullopt if no node could have issued it. Accepts the changes of
+// compressing proxies, which make an ETag weak (nginx, haproxy) or append the encoding (Apache,
+// Caddy).
 std::optional<Version> VersionIn(std::string_view tag) {
   if (!IsETag(tag)) return std::nullopt;
   tag.remove_prefix(tag.find('"') + 1);
@@ -81,7 +82,7 @@ Problem OtherVersion(std::string text, std::optional<protocol::LogIndex> mod_ind
                     .mod_index = mod_index});
 }
 
-// `*condition` has what the parameters say, and gets what the headers say.
+// Adds If-Match or If-None-Match to `*condition`, which already holds any if_index parameter.
 std::optional<Problem> ReadCondition(const Request& request, protocol::Condition* condition) {
   const std::optional<std::string_view> match = request.Find(Header::kIfMatch);
   const std::optional<std::string_view> none_match = request.Find(Header::kIfNoneMatch);
@@ -124,8 +125,9 @@ void RespondWithValue(std::string value, const std::optional<protocol::KeyMeta>&
   RespondWithJson(std::move(value), exchange);
 }
 
-// At level 1 keys have no versions and reads no bounds. A linearizable read is within any bound, so
-// the users of a cluster that is being upgraded need not wait for its last node.
+// Falls back to a linearizable read while the cluster is at feature level 1, which lacks key
+// versions and staleness bounds. A linearizable read satisfies any bound, so HTTP reads work before
+// the last node is upgraded.
 void ReadAtLevel1(Exchange* exchange) {
   std::optional<protocol::ClientRequest> request =
       Translate(exchange, "read", {{"key", TextView(exchange->key())}});
@@ -177,7 +179,8 @@ void AnswerWrite(Reply&& reply, Exchange* exchange) {
   const protocol::LogIndex index = ok.commit_index.value();
   SetSessionHeader(reply, exchange, index);
   if constexpr (std::is_same_v<Ok, protocol::WriteOk>) {
-    // The token of a retry names a later entry, perhaps of another term.
+    // The ETag gets the session token's `stamp` (a random id of its term) only if the token points
+    // to this write's log entry. After a retry it points to a later entry, perhaps of another term.
     const bool names_write = reply.session && reply.session->index == index;
     SetVersionHeaders({index, names_write ? std::optional(reply.session->stamp) : std::nullopt},
                       exchange);
@@ -199,7 +202,8 @@ void WriteIfConditionHolds(std::optional<protocol::ClientRequest> request, Excha
   exchange->Ask(*std::move(request), AnswerWrite<Ok>);
 }
 
-// Returns true after it has refused the request, whose sender believes that these have an effect.
+// Refuses the request, and returns true, if it has If-Match or If-None-Match, which would otherwise
+// be silently ignored.
 bool RefuseConditions(Exchange* exchange) {
   const Request& request = exchange->request();
   if (!request.Find(Header::kIfMatch) && !request.Find(Header::kIfNoneMatch)) return false;

@@ -1,4 +1,4 @@
-// Scans, and changes as a long poll or as server-sent events.
+// The HTTP routes for scans and for changes (as a long poll or as server-sent events).
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -20,7 +20,8 @@
 namespace tidemark::http {
 namespace {
 
-// Proxies and clients refuse a response with long headers.
+// The longest URL for a Link header, because proxies and clients refuse responses with long
+// headers.
 constexpr size_t kMaxLink = 2'000;
 constexpr Duration kDefaultKeepAlive = Duration::Millis(5'000);
 constexpr Duration kShortestKeepAlive = Duration::Millis(100);
@@ -31,7 +32,7 @@ bool NamesLastKey(const Parameter& parameter) {
   return parameter.name == "after" || parameter.name == "after_json" || parameter.name == "cursor";
 }
 
-// Returns the URL of the request, with this parameter for the last key.
+// Returns the scan's URL for the next page, with `name`=`last` as its starting point.
 std::string UrlWith(std::string_view name, std::string_view last, const Exchange& exchange) {
   std::string url = Concat(ProxyPrefix(exchange.request()), "/v1/keys?");
   for (const Parameter& parameter : exchange.parameters()) {
@@ -53,8 +54,8 @@ std::string UrlAfter(const std::string& key, const Exchange& exchange) {
 }
 
 struct NextPage {
-  std::string url;     // empty if there is none
-  std::string cursor;  // empty if the URL has the whole key
+  std::string url;     // empty if there is no next page
+  std::string cursor;  // empty if `url` contains the whole last key
 };
 
 NextPage PageAfter(const std::string& key, const Exchange& exchange) {
@@ -107,16 +108,17 @@ void AnswerPoll(protocol::Reply&& reply, Exchange* exchange) {
   RespondWithJson(JsonObject(write), exchange);
 }
 
-// A stream is one poll after the other, so the node knows nothing of streams, and holds nothing for
-// a client that does not read.
+// Implements server-sent events as a series of long polls. So the server needs no notion of
+// streams, and holds nothing for a client that stops reading.
 class EventStream : public std::enable_shared_from_this<EventStream> {
  public:
   EventStream(protocol::ClientRequest request, bool names_wait) : request_(std::move(request)) {
     protocol::ChangesRequest& changes = next();
     keep_alive_ = names_wait ? std::max(changes.max_wait, kShortestKeepAlive) : kDefaultKeepAlive;
-    // The status is known at once, and so is when the stream has caught up.
+    // Poll without waiting until the stream has caught up, so that the client gets the HTTP status
+    // and the first keep-alive at once.
     changes.max_wait = Duration();
-    // Each event needs the position of its entry.
+    // Always request metadata, because each event's id is the position of its log entry.
     wants_meta_ = std::exchange(changes.watch.meta, true);
   }
 
@@ -144,8 +146,8 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
       AppendEvent(ok.page.since, {}, &events);
       next().max_wait = keep_alive_;
     } else if (events.empty()) {
-      // A keep-alive would say that nothing is missing. The next event, probably a problem, takes
-      // this id.
+      // There are no events, but the stream has not caught up, which a keep-alive would imply. Send
+      // only an id line. It applies to the next event, probably an error.
       events = "id: ";
       protocol::AppendSessionText(ok.page.since, &events);
       events += '\n';
@@ -173,7 +175,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     return events;
   }
 
-  // Without changes it is a keep-alive.
+  // Appends one event. If `changes` is empty, the event is a keep-alive.
   static void AppendEvent(const protocol::Session& position,
                           const std::vector<protocol::Change>& changes, std::string* events) {
     events->append("id: ");

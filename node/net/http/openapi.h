@@ -1,4 +1,5 @@
-// The description of the routes. A rule in BUILD makes its source from openapi.json.
+// The OpenAPI description of the routes. A rule in BUILD generates its definition from
+// openapi.json.
 #ifndef TIDEMARK_NODE_NET_HTTP_OPENAPI_H_
 #define TIDEMARK_NODE_NET_HTTP_OPENAPI_H_
 

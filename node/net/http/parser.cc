@@ -1,7 +1,7 @@
 #include "node/net/http/parser.h"
 
-// Outside bytes must not end the process, and one of Beast's assertions fails for a valid request:
-// an empty chunked body that arrives byte by byte.
+// Untrusted input must not abort the process, and one of Beast's assertions fails for a valid
+// request: an empty chunked body that arrives byte by byte.
 #define BOOST_DISABLE_ASSERTS
 
 #include <boost/beast/http/basic_parser.hpp>
@@ -53,7 +53,8 @@ class Parser::Beast final : public beast::http::basic_parser<true> {
 
   void on_field_impl(beast::http::field /*field*/, beast::string_view name_text,
                      beast::string_view value, Code& code) override {
-    // A trailer must not add a header that a proxy in front of the node has not seen as one.
+    // Ignore trailers, which could smuggle in a header that a proxy in front of the node has not
+    // checked.
     if (has_head_) return;
     const std::string_view name = ViewOf(name_text);
     for (size_t i = 0; i < kHeaderNames.size(); ++i) {
@@ -68,7 +69,8 @@ class Parser::Beast final : public beast::http::basic_parser<true> {
       }
       return;
     }
-    // Its sender expects an effect. The name consists of printable ASCII.
+    // Refuse unknown Tidemark- headers, because their sender expects an effect. The name is
+    // printable ASCII, so it is safe to quote.
     constexpr std::string_view kOurs = "Tidemark-";
     if (SameWord(name.substr(0, kOurs.size()), kOurs)) {
       Refuse(Concat("unknown header ", name.substr(0, 60), "; known: ", NameOf(Header::kSession),
@@ -80,7 +82,8 @@ class Parser::Beast final : public beast::http::basic_parser<true> {
   void on_header_impl(Code& code) override {
     has_head_ = true;
     request_->keep_alive = keep_alive();
-    // Beast takes any other encoding for no body, which would then be read as the next request.
+    // Refuse encodings other than chunked. Beast would assume no body, and parse the body as the
+    // next request.
     const std::optional<std::string_view> encoding = request_->Find(Header::kTransferEncoding);
     if (encoding && (request_->is_1_0 || !SameWord(*encoding, "chunked"))) {
       Refuse("Transfer-Encoding: only \"chunked\" is known, and only in HTTP/1.1", code);
@@ -108,8 +111,8 @@ class Parser::Beast final : public beast::http::basic_parser<true> {
 };
 
 struct Parser::State {
-  std::optional<Beast> beast;  // reads one request
-  size_t head_bytes = 0;       // that it has taken
+  std::optional<Beast> beast;  // parses the current request; empty between requests
+  size_t head_bytes = 0;       // bytes of the request line and headers consumed so far
 };
 
 Parser::Parser() : state_(std::make_unique<State>()) {}
@@ -120,11 +123,11 @@ bool Parser::begun() const { return state_->beast.has_value(); }
 Parser::Found Parser::Read(std::string_view* bytes, uint64_t max_body_bytes) {
   std::optional<Beast>& parser = state_->beast;
   if (!parser) {
-    // Some clients end a body with a newline that they have not counted.
+    // Skip leading newlines: some clients send one after a body without counting it.
     while (bytes->starts_with('\r') || bytes->starts_with('\n')) bytes->remove_prefix(1);
     if (bytes->empty()) return Found::kNothing;
     parser.emplace(&request_, &error_);
-    // Beast counts anew with each call, so the limit is kept here.
+    // Beast's header limit applies per call, so set it high and enforce the real limit below.
     parser->header_limit(2 * kMaxHeadBytes);
     parser->body_limit(max_body_bytes);
     state_->head_bytes = 0;

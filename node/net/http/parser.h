@@ -1,5 +1,5 @@
-// Reads requests with Boost.Beast. Only parser.cc includes its headers, which take five seconds to
-// compile.
+// Parses HTTP requests with Boost.Beast. Only parser.cc includes Beast's headers, which take five
+// seconds to compile.
 #ifndef TIDEMARK_NODE_NET_HTTP_PARSER_H_
 #define TIDEMARK_NODE_NET_HTTP_PARSER_H_
 
@@ -13,7 +13,8 @@
 
 namespace tidemark::http {
 
-// Of the request line and the headers; also of the line before a chunk, and of the trailers.
+// The size limit for the request line plus headers. It also applies to a chunk's header line, and
+// to the trailers.
 inline constexpr size_t kMaxHeadBytes = size_t{64} << 10;
 
 class Parser {
@@ -21,7 +22,7 @@ class Parser {
   enum class Found {
     kNothing,  // more bytes are needed
     kHead,     // the headers are complete, and a body follows
-    kRequest,  // call Reset before the next one
+    kRequest,  // the request is complete; call Reset() before the next
     kError,    // nothing more can be read
   };
   struct Error {
@@ -32,9 +33,10 @@ class Parser {
   Parser();
   ~Parser();
 
-  // Removes from `*bytes` what it has read. The next call must begin with the rest.
+  // Parses from `*bytes`, and removes the consumed prefix. The next call must start with the
+  // remaining bytes.
   Found Read(std::string_view* bytes, uint64_t max_body_bytes);
-  // Forgets the request, and gives its memory back if that is much.
+  // Clears the request, and frees its buffers if they are large.
   void Reset();
 
   // Whether Read has seen a byte of a request.

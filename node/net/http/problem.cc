@@ -21,7 +21,8 @@ int StatusOf(const protocol::Error& error) {
     case ErrorCode::kMalformed:
       return error.reason == Reason::kSeqReused ? 422 : 400;
     case ErrorCode::kIndefinite:
-      // To ask again does not help with this one.
+      // If the cluster has forgotten a write's outcome, respond with 409 rather than 504, because
+      // retrying cannot help.
       return error.reason == Reason::kOutcomeForgotten ? 409 : 504;
     case ErrorCode::kAborted:
       return 409;
@@ -39,7 +40,8 @@ int StatusOf(const protocol::Error& error) {
 
 Problem ProblemOf(protocol::Error error) {
   const int status = StatusOf(error);
-  // Headers say how a read was served, and `reason` is to be that of the error alone.
+  // Drop the fields that say how a read was served: they are sent as headers, and their `reason`
+  // would clash with the error's.
   error.served.reset();
   error.bounds = {};
   return {status, std::move(error)};
@@ -56,7 +58,7 @@ Problem Unsupported(int status, std::string text) {
 std::string Excerpt(std::string_view bytes) { return Concat("\"", json::Escaped(bytes, 60), "\""); }
 
 std::string_view AdviceForUnknown(std::string_view name) {
-  // These are the fields with which the line protocol reads its own writes.
+  // Only the line protocol's read-your-writes fields get advice: HTTP uses a header instead.
   if (name != "last_write_index" && name != "session") return "";
   return ". To read your own writes, copy the header Tidemark-Session from the write's response "
          "into this request";

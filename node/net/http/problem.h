@@ -1,4 +1,4 @@
-// Errors as HTTP has them: a status and application/problem+json (RFC 9457).
+// HTTP errors: a status and an application/problem+json body (RFC 9457).
 #ifndef TIDEMARK_NODE_NET_HTTP_PROBLEM_H_
 #define TIDEMARK_NODE_NET_HTTP_PROBLEM_H_
 
@@ -17,20 +17,21 @@ struct Problem {
   std::string_view token_error = {};  // for WWW-Authenticate (RFC 6750, section 3.1)
 };
 
-// Gives the error the status that users of HTTP expect for it.
+// Maps a protocol error to its HTTP status.
 Problem ProblemOf(protocol::Error error);
-// Errors 12 and 10. Bytes from outside must be quoted in `text` by Excerpt.
+// These two build kMalformed and kNotSupported errors. Untrusted bytes in `text` must be quoted
+// with Excerpt().
 Problem Malformed(std::string text, int status = 400);
 Problem Unsupported(int status, std::string text);
 std::string Excerpt(std::string_view bytes);
 // Returns advice to append to the error for an unknown parameter or field, or an empty text.
 std::string_view AdviceForUnknown(std::string_view name);
 
-// Returns "Not Found" for 404.
+// Returns the reason phrase of an HTTP status, such as "Not Found" for 404.
 std::string_view TitleOf(int status);
-// One line, without its end.
+// Returns the problem as one line of JSON, without a newline.
 std::string JsonOf(const Problem& problem);
-// A whole response, for a connection that is closed before its request is read.
+// Returns a complete HTTP response, for a connection that is closed before its request is read.
 std::string LastResponse(const Problem& problem);
 
 }  // namespace tidemark::http

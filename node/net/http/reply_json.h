@@ -1,5 +1,5 @@
-// Writes the JSON of responses. It is that of the line protocol, but session tokens are texts, and
-// keys and values are as they are stored.
+// Writes the JSON of HTTP responses. It matches the line protocol's, except that session tokens are
+// strings, and keys and values are written as stored.
 #ifndef TIDEMARK_NODE_NET_HTTP_REPLY_JSON_H_
 #define TIDEMARK_NODE_NET_HTTP_REPLY_JSON_H_
 
@@ -19,7 +19,7 @@ class ReplyJson : public protocol::VerbatimJsonWriter {
  public:
   using VerbatimJsonWriter::VerbatimJsonWriter;
 
-  // RFC 9457 has another name for the text of an error.
+  // Renames an error's `text` field to `detail`, as RFC 9457 requires.
   void Name(std::string_view name, std::string_view text) {
     object()->String(name == "text" ? "detail" : name, text);
   }
@@ -37,12 +37,12 @@ class ReplyJson : public protocol::VerbatimJsonWriter {
   }
 };
 
-// Adds the mark of an answer that has relied on stale_if_error_ms.
+// Adds the field that marks a reply as stale, if the read relied on stale_if_error_ms.
 inline void DescribeStale(ReplyJson& fields, const protocol::ReadBounds& bounds) {
   protocol::DescribeHonoured(fields, protocol::ReadBounds{.stale = bounds.stale});
 }
 
-// Returns an object with the fields that `write` gives to a ReplyJson.
+// Returns a JSON object whose fields the callback `write` adds to a ReplyJson.
 std::string JsonObject(const auto& write) {
   std::string text;
   json::ObjectWriter object(&text);

@@ -1,4 +1,4 @@
-// A request of HTTP, as the parser has read it.
+// A parsed HTTP request.
 #ifndef TIDEMARK_NODE_NET_HTTP_REQUEST_H_
 #define TIDEMARK_NODE_NET_HTTP_REQUEST_H_
 
@@ -11,7 +11,7 @@
 
 namespace tidemark::http {
 
-// The headers that mean something to a node. Others are dropped.
+// The headers that a node uses. The parser drops the others, but refuses unknown Tidemark- headers.
 enum class Header {
   kHost,
   kSession,
@@ -24,7 +24,7 @@ enum class Header {
   kExpect,
   kLastEventId,
   kSecFetchSite,
-  // From here on they are lists, which may come in several lines.
+  // The headers from here on are lists, which may be split over several lines.
   kAccept,
   kIfMatch,
   kIfNoneMatch,
@@ -40,7 +40,7 @@ constexpr std::string_view NameOf(Header header) {
   return kHeaderNames[static_cast<size_t>(header)];
 }
 
-// One object serves all requests of a connection, so that its texts are allocated once.
+// A parsed request. A connection reuses one object, to avoid reallocating its strings.
 struct Request {
   std::optional<std::string_view> Find(Header header) const {
     const auto index = static_cast<size_t>(header);
@@ -48,7 +48,7 @@ struct Request {
   }
 
   std::string method;
-  std::string target;  // the path and the query, with their escapes
+  std::string target;  // the path and query, still percent-encoded
   bool is_1_0 = false;
   bool keep_alive = false;
   std::bitset<kHeaderNames.size()> has;

@@ -29,7 +29,8 @@ void AskFor(std::string_view type, Exchange* exchange) {
   });
 }
 
-// Proxies and clients normalize a path (`//`, `/../`, `.`), but they leave the query as it is.
+// Takes the key from the query parameter `key`. Proxies and clients normalize paths (`//`, `/../`,
+// `.`), but not queries.
 template <void (*Start)(Exchange*)>
 void WithKeyParameter(Exchange* exchange) {
   if (exchange->TakeKeyFrom("key")) return Start(exchange);

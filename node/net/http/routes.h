@@ -1,4 +1,4 @@
-// What a node serves over HTTP.
+// The HTTP routes and settings of a node.
 #ifndef TIDEMARK_NODE_NET_HTTP_ROUTES_H_
 #define TIDEMARK_NODE_NET_HTTP_ROUTES_H_
 
@@ -18,39 +18,42 @@ namespace tidemark::http {
 class Exchange;
 
 struct RouteTraits {
-  // Health probes call a node by the name of a service, which the node cannot know.
+  // Skip the Host check. Health probes may address a node by a service name that it cannot know.
   bool any_host = false;
   net::AdmissionClass admission = net::AdmissionClass::kOrdinary;
   bool has_events = false;
-  bool has_links = false;  // to the same route
+  bool has_links = false;  // responses contain links to this same route
 };
 
-// openapi.json describes each route, and a test holds the two against each other.
+// One HTTP endpoint. A test checks that it agrees with its description in openapi.json.
 struct Route {
-  std::string_view method;  // a GET serves HEAD too
-  std::string_view path;    // "{key}" at its end stands for the rest of a request's path
+  std::string_view method;  // a GET route also serves HEAD
+  std::string_view path;    // a trailing "{key}" matches the rest of the path
   net::Access access = net::Access::kAdmin;
-  std::vector<std::string_view> parameters;  // all others are refused
-  // Is called by all I/O threads, and must not block.
+  std::vector<std::string_view> parameters;  // the allowed query parameters
+  // The route's handler. It is called from any I/O thread, and must not block.
   std::function<void(Exchange*)> start;
   RouteTraits traits = {};
 };
 
-// The routes of docs/http.md that the store itself answers.
+// Returns the key-value store's routes (docs/http.md).
 std::vector<Route> StoreRoutes();
 
-// It does not change once the node listens.
+// The configuration of an HTTP port. It is immutable once the node listens.
 struct Site {
   NodeId node;
   std::vector<Route> routes = StoreRoutes();
-  // Without TLS, `Host` must be an IP address, localhost, or one of `hosts`.
+  // Whether `Host` must be an IP address, localhost, or one of `hosts`. Used without TLS, against
+  // DNS rebinding.
   bool checks_host = true;
   std::vector<std::string> hosts;
-  Duration max_staleness = Duration::Millis(1'000);  // of reads in a session that name none
-  std::optional<Duration> stale_if_error;            // relaxes only that bound
-  std::string prefix;                                // a replica's --prefix, or empty
-  bool is_lazy = false;                              // a replica's --lazy
-  Duration max_connection_age;                       // zero: none
+  // The default staleness bound for reads with a session token.
+  Duration max_staleness = Duration::Millis(1'000);
+  // The default for stale_if_error_ms. It applies only to reads that name no staleness bound.
+  std::optional<Duration> stale_if_error;
+  std::string prefix;           // a replica's --prefix, or empty
+  bool is_lazy = false;         // a replica's --lazy
+  Duration max_connection_age;  // zero: unlimited
 };
 
 }  // namespace tidemark::http

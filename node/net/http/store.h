@@ -1,4 +1,4 @@
-// The first steps of the routes of the store.
+// The handlers of the key-value store's HTTP routes.
 #ifndef TIDEMARK_NODE_NET_HTTP_STORE_H_
 #define TIDEMARK_NODE_NET_HTTP_STORE_H_
 
@@ -6,7 +6,7 @@
 
 namespace tidemark::http {
 
-// keys.cc
+// Defined in keys.cc.
 void GetKey(Exchange* exchange);
 void PutKey(Exchange* exchange);
 void DeleteKey(Exchange* exchange);
@@ -15,10 +15,10 @@ void PostTxn(Exchange* exchange);
 void PostClient(Exchange* exchange);
 void PutLimit(Exchange* exchange);
 
-// backup.cc
+// Defined in backup.cc.
 void GetBackup(Exchange* exchange);
 
-// lists.cc
+// Defined in lists.cc.
 void GetKeys(Exchange* exchange);
 void GetChanges(Exchange* exchange);
 

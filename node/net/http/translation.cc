@@ -21,21 +21,26 @@ namespace {
 
 using json::JsonView;
 
-// Proxies give up after 60 s (nginx) or 50 s (Debian's haproxy.cfg), and take the node for failed.
+// Caps a request's max_wait. Proxies time out after 60 s (nginx) or 50 s (Debian's haproxy.cfg),
+// and then mark the node as failed.
 constexpr Duration kMaxWait = Duration::Millis(45'000);
 
-// What is no number stays a text, so that the decoder says what it has expected.
+// Returns `text` as a JSON number if it is all digits. Otherwise returns a string, for which the
+// decoder reports the type error.
 JsonView NumberView(std::string_view text) {
   const bool digits = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
   return digits ? JsonView::Number(text) : TextView(text);
 }
 
-// The next_url of an older node ends in its `after`, and has "flag=" for a flag without a value.
+// Returns whether the URL may be a next-page link from an older release. Such a link ends with the
+// `after` parameter, and writes a flag without a value as "flag=".
 bool MayBeLinkOfOlderNode(const std::vector<Parameter>& parameters) {
   return parameters.back().name.starts_with("after") && !parameters.back().value.empty();
 }
 
-// An empty flag is refused: some clients send "flag=" for a missing value, and others for "flag".
+// Converts a query parameter to a JSON value. "flag=" counts as true only in a link from an older
+// release. Elsewhere it is refused as ambiguous: some clients send it for a missing value, and
+// others for a bare "flag".
 JsonView ViewOf(const Parameter& parameter, const std::vector<Parameter>& all) {
   const auto& [name, value, has_value] = parameter;
   if (name.ends_with("_ms") || name == "limit" || name == "if_index") return NumberView(value);
@@ -53,7 +58,7 @@ size_t QuotedBytes(std::string_view text) {
   size_t bytes = text.size() + 2;
   for (const char c : text) {
     if (c == '"' || c == '\\') bytes += 1;
-    if (static_cast<uint8_t>(c) < ' ') bytes += 5;  // at most
+    if (static_cast<uint8_t>(c) < ' ') bytes += 5;  // worst case: \u00XX
   }
   return bytes;
 }
@@ -67,7 +72,8 @@ size_t LineBytes(Exchange* exchange, size_t (*quoted_bytes)(std::string_view)) {
   return bytes;
 }
 
-// Log and messages between nodes have room for what a line can hold, and for no more.
+// Refuses a request above the line protocol's size limit, because log entries and peer messages are
+// sized for that limit.
 bool FitsIntoALine(Exchange* exchange) {
   const uint64_t max = exchange->max_line_bytes();
   if (LineBytes(exchange, MaxQuotedBytes) <= max || LineBytes(exchange, QuotedBytes) <= max)
@@ -87,7 +93,7 @@ struct Seen {
   uint64_t up_to = 0;
 };
 
-// Returns what is wrong with the header, or an empty text.
+// Parses the Tidemark-Session header into `seen`. Returns an error message, or an empty string.
 std::string ReadSession(std::string_view text, Seen* seen) {
   seen->in_session = true;
   if (text == "new") return "";
@@ -103,7 +109,8 @@ std::string ReadSession(std::string_view text, Seen* seen) {
   return Concat(std::string(token.status().message()), ". To begin one, send new");
 }
 
-// Returns false if the text has too few or too many parts.
+// Parses the Tidemark-Once header, and adds it to `views` as the field "once". Returns false if it
+// is malformed.
 bool AddOnce(std::string_view text, json::JsonViews* views) {
   const auto colons = std::ranges::count(text, ':');
   if (!IsPrintable(text) || colons < 2 || colons > 3) return false;
@@ -118,15 +125,16 @@ bool AddOnce(std::string_view text, json::JsonViews* views) {
   return views->CloseObject(begin);
 }
 
-// Without the header a read is linearizable, whatever bound it names. Otherwise: a client always
-// sends its bound, loses the token of a write, and reads the old value.
+// Sets the session and the staleness bound. A read without a Tidemark-Session header is
+// linearizable whatever bound it names, so that a client that lost its token reads no stale value.
 void SetSession(const Seen& seen, bool linearizable, const Site& site,
                 protocol::ClientRequest* request) {
   request->session = seen.token;
   const auto set_bounds = [&](auto& read) {
     if constexpr (requires { read.bounds; }) {
       std::optional<Duration>& bound = read.bounds.max_staleness;
-      // Older clients cannot see the mark of a stale answer, so a bound that they name stays exact.
+      // Apply the default stale_if_error only if the request has no staleness bound. Older clients
+      // cannot tell when a reply exceeds their bound.
       if (!bound && !read.bounds.stale_if_error) read.bounds.stale_if_error = site.stale_if_error;
       bound = seen.in_session && !linearizable ? bound.value_or(site.max_staleness) : Duration();
     }
@@ -144,9 +152,9 @@ void LimitWait(protocol::ClientRequest* request) {
   std::visit(limit, request->body);
 }
 
-// Returns what the sender should know about a text that is no JSON, or an empty text.
+// Returns a hint about why `text` is not valid JSON, or an empty string.
 std::string_view HintFor(std::string_view text) {
-  // JSON begins with an ASCII character, which has a zero byte in these encodings.
+  // JSON begins with an ASCII character, which has a zero byte in UTF-16 and UTF-32.
   const bool is_wide = text.size() % 2 == 0 && text.substr(0, 2).find('\0') != text.npos;
   if (is_wide || text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {
     return ". Its encoding is UTF-16 or UTF-32: send it as UTF-8";
@@ -188,7 +196,7 @@ std::optional<protocol::ClientRequest> Translate(Exchange* exchange, std::string
     views.Add(TextView(parameter.name));
     views.Add(ViewOf(parameter, exchange->parameters()));
   }
-  // Every request is in a session, so that its reply has a token.
+  // Give every request a session, so that its reply has a session token.
   views.Add(TextView("session"));
   views.CloseObject(views.end());
   const std::optional<std::string_view> once = exchange->request().Find(Header::kOnce);
@@ -216,7 +224,8 @@ std::optional<protocol::ClientRequest> Translate(Exchange* exchange, std::string
 
 std::optional<json::JsonScan> ReadJson(Exchange* exchange, std::string_view what,
                                        std::string_view text) {
-  // In a message between nodes, a value lies as deep as one that came in a line.
+  // Allow one nesting level less than the default. A line-protocol request uses a level to wrap its
+  // values, and peer messages must not get deeper values from HTTP.
   constexpr int kMaxDepth = json::ParseLimits().max_depth - 1;
   // Editors and shells on Windows write a byte-order mark (RFC 8259, section 8.1).
   constexpr std::string_view kMark = "\xEF\xBB\xBF";

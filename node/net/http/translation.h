@@ -1,5 +1,5 @@
-// What the routes of the store share: HTTP becomes a request of the protocol, and a reply becomes
-// headers.
+// Helpers for the store's routes: they convert HTTP requests to protocol requests, and replies to
+// HTTP headers.
 #ifndef TIDEMARK_NODE_NET_HTTP_TRANSLATION_H_
 #define TIDEMARK_NODE_NET_HTTP_TRANSLATION_H_
 
@@ -18,25 +18,26 @@ namespace tidemark::http {
 
 using Field = std::pair<std::string_view, json::JsonView>;
 
-// Refers to `text`, which must be UTF-8.
+// Returns a JSON string view of `text`, which must be UTF-8 and outlive the view.
 inline json::JsonView TextView(std::string_view text) {
   return json::JsonView::String(text, json::JsonView::Spelling::kWithEscapes);
 }
 
-// These two return nullopt after they have refused the request.
+// On an error, Translate() and ReadJson() refuse the request and return nullopt.
 
-// Returns the request of this `type` that has `fields`, and what the parameters and our headers
-// say. A field takes the place of the parameter with its name. The line protocol's decoder checks
-// them, so both accept the same.
+// Builds a protocol request of this `type` from `fields`, the query parameters and the Tidemark-
+// headers. A field overrides the parameter of the same name. The line protocol's decoder validates
+// them, so both protocols accept the same requests.
 std::optional<protocol::ClientRequest> Translate(Exchange* exchange, std::string_view type,
                                                  std::initializer_list<Field> fields = {});
-// `what` names the text in the error. The result refers to `text`.
+// Parses `text` as JSON. `what` names it in the error message. The result points into `text`.
 std::optional<json::JsonScan> ReadJson(Exchange* exchange, std::string_view what,
                                        std::string_view text);
 
 bool IsPrintable(std::string_view text);
 
-// Adds the headers that tell the session and the index; by default that is the session's.
+// Adds the headers Tidemark-Session and Tidemark-Index. `index` defaults to the session token's
+// index.
 void SetSessionHeader(const protocol::Reply& reply, Exchange* exchange,
                       std::optional<protocol::LogIndex> index = std::nullopt);
 void SetServedHeaders(const protocol::Served& served, Exchange* exchange);
@@ -44,7 +45,7 @@ void SetStaleHeader(const protocol::ReadBounds& bounds, Exchange* exchange);
 const NodeId& NodeOf(const protocol::Served& served);
 // If the reply is an error, responds with it and returns true.
 bool RespondIfError(protocol::Reply* reply, Exchange* exchange);
-// Adds a newline, for the terminal.
+// Responds with `json`, plus a trailing newline for terminals.
 void RespondWithJson(std::string json, Exchange* exchange);
 
 }  // namespace tidemark::http

@@ -1,4 +1,4 @@
-// The escapes of URLs.
+// Percent-encoding for URLs.
 #ifndef TIDEMARK_NODE_NET_HTTP_URL_H_
 #define TIDEMARK_NODE_NET_HTTP_URL_H_
 
@@ -11,11 +11,12 @@ bool IsUtf8(std::string_view text);
 
 enum class Plus { kIsItself, kIsSpace };
 
-// Sets `*text` to what `escaped` stands for. Returns what is wrong with it, or an empty text: each
-// escape must have two digits, and the result must be UTF-8.
+// Percent-decodes `escaped` into `*text`. Returns an error message if an escape lacks its two hex
+// digits or the result is not UTF-8, and otherwise an empty string.
 std::string_view Unescape(std::string_view escaped, Plus plus, std::string* text);
 
-// Appends `text` with all but letters, digits and -._~ escaped, so it is safe in a URL or a header.
+// Appends `text`, percent-encoding everything but letters, digits and -._~, so it is safe in a URL
+// or a header.
 void AppendEscaped(std::string_view text, std::string* out);
 
 }  // namespace tidemark::http

@@ -16,12 +16,12 @@ namespace {
 
 constexpr size_t kHeaderBytes =
     kHelloMagic.size() + 4;  // the magic number and the length of the fields
-// Suffices for a cluster of 100 nodes with the longest names.
+// The size limit for a hello's fields. It suffices for 100 nodes with the longest names.
 constexpr size_t kMaxFieldBytes = size_t{128} << 10;
-// A refusal may quote what the other side has sent, which may be as long as a hello.
+// Refusals are truncated to this size, because they may quote a whole hello from the other side.
 constexpr size_t kMaxRefusalBytes = 4'096;
 constexpr size_t kMaxMemberBytes = size_t{16} << 10;
-// As names in a membership.
+// The same limit as for node names in a membership.
 constexpr size_t kMaxNameBytes = 255;
 
 std::string NamesOf(const std::vector<NodeId>& ids) {
@@ -46,7 +46,8 @@ bool HaveCommonVersion(const Versions& a, const Versions& b) {
   return std::max(a.oldest, b.oldest) <= std::min(a.newest, b.newest);
 }
 
-// The configuration contains them, and so do answers to clients.
+// Validates the sender's name and addresses, because they end up in the configuration and in
+// replies to clients.
 std::string ProblemWithNameAndAddresses(const Hello& hello) {
   const std::string problem = ProblemWithName(hello.node.id);
   if (!problem.empty()) return Concat("the name of the other node ", problem);
@@ -59,7 +60,7 @@ std::string ProblemWithNameAndAddresses(const Hello& hello) {
   return "";
 }
 
-// Returns why `node` cannot take part in the cluster of `other`, or an empty string.
+// Returns why `node`'s release is too old for the cluster of `other`, or an empty string.
 std::string ProblemWithLevel(const Hello& node, const Hello& other) {
   if (node.newest_level >= other.level) return "";
   return Concat("the program of ", node.node.id, " knows levels up to ", node.newest_level.value(),
@@ -67,8 +68,8 @@ std::string ProblemWithLevel(const Hello& node, const Hello& other) {
                 ": update ", node.node.id);
 }
 
-// Returns why the two cannot bootstrap a cluster together, or an empty string. All its nodes must
-// have been told the same.
+// Returns why the two nodes cannot bootstrap a cluster together, or an empty string. Their
+// --cluster names and --learners must match.
 std::string ProblemWithBootstrap(const Hello& own, const Hello& theirs) {
   const NodeId& self = own.node.id;
   const NodeId& peer = theirs.node.id;
@@ -88,7 +89,9 @@ std::string ProblemWithBootstrap(const Hello& own, const Hello& theirs) {
                 reported(own), ": give all nodes the same --learners");
 }
 
-// A node without a log may name a cluster that it has heard of, and still vote in a bootstrap.
+// Returns an error message if both nodes may bootstrap a cluster, but were not restored from the
+// same backup. Otherwise returns an empty string. A node with a log cannot bootstrap, and its hello
+// has a nonzero `level`. The hello's `cluster` is no sign of a log: an empty node may set it too.
 std::string ProblemWithBackup(const Hello& own, const Hello& theirs) {
   const bool may_found = own.bootstraps && theirs.bootstraps && !own.level && !theirs.level;
   if (!may_found || own.backup == theirs.backup) return "";
@@ -244,7 +247,8 @@ std::string ReasonToRefuse(const Hello& own, const Hello& theirs) {
   if (peer == self) {
     return Concat("two processes use the name ", self, ": give each its own --id");
   }
-  // Once there is a cluster, it knows its members, and --cluster only says whom to ask first.
+  // Compare the two nodes' --cluster flags only before a bootstrap. An existing cluster has its own
+  // member list, and --cluster then only says which nodes to contact first.
   const bool bootstrap = own.bootstraps && theirs.bootstraps && !own.cluster && !theirs.cluster;
   problem = bootstrap ? ProblemWithBootstrap(own, theirs) : "";
   if (problem.empty()) problem = ProblemWithBackup(own, theirs);

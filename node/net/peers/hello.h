@@ -19,7 +19,7 @@
 
 namespace tidemark::net {
 
-// Every hello begins with this.
+// The first bytes of every hello, the handshake message between nodes.
 inline constexpr std::string_view kHelloMagic = "tidemark";
 
 // The versions of frames (node/wire/peer/frame.h) that a node supports, from `oldest` to `newest`.
@@ -29,8 +29,8 @@ struct Versions {
   bool operator==(const Versions&) const = default;
 };
 
-// Snapshots have connections of their own, so that no entry has to wait behind a piece of one. From
-// version 2 of the frames on, so have the urgent messages, which must not wait behind either.
+// What a peer connection carries. Snapshots have their own connection, so that log entries do not
+// wait behind their chunks. From frame version 2 on, urgent messages also have their own.
 enum class Purpose : uint8_t { kMessages = 1, kSnapshots = 2, kUrgent = 3 };
 
 struct Hello {
@@ -38,30 +38,31 @@ struct Hello {
   Purpose purpose = Purpose::kMessages;
   Member node;  // the sender
   raft::BootId boot_id;
-  // The sender's cluster. If it belongs to none yet, the one that it is to join, or zero.
+  // The sender's cluster. If the sender has none yet: the cluster in its --join, or zero.
   ClusterId cluster;
-  NodeId to;                     // the node that the sender wants to reach; empty in an answer
+  NodeId to;                     // the intended receiver; empty in a reply to a hello
   std::vector<NodeId> node_ids;  // the names in the sender's --cluster, sorted
   std::string peer_address;      // where other nodes reach the sender
   std::string client_address;    // where clients reach the sender
-  bool bootstraps = false;       // the sender was started with --bootstrap
-  // The level of the sender's cluster, zero if it belongs to none, and the highest level that the
-  // sender's program knows (docs/internals/consensus.md, levels).
+  bool bootstraps = false;       // the sender is willing to bootstrap a cluster
+  // The feature level of the sender's cluster (zero if it has none), and the highest level that the
+  // sender's release supports (docs/internals/consensus.md, levels).
   raft::Level level;
   raft::Level newest_level = raft::kNewestLevel;
   std::string refusal;  // in an answer: why the connection is refused; empty if it is accepted
-  std::vector<NodeId> learners;  // the names in the sender's --learners, sorted
-  // Where the other members of the sender's cluster are reached, so that a node without data finds
-  // all of them if it knows one.
+  // The sender's --learners, sorted; sent only if its flags allow a bootstrap.
+  std::vector<NodeId> learners;
+  // The peer addresses of the other members of the sender's cluster, so that a node without data
+  // can discover all members by contacting one.
   std::map<NodeId, std::string> members;
-  // The checksum of the backup that the sender was restored from and has not used yet, or zero.
+  // The checksum of the restored backup from which the sender would bootstrap a cluster, or zero.
   uint64_t backup = 0;
   // Whether the sender can load a snapshot without memory for a second copy of its data.
   bool loads_in_place = false;
   // The cluster that the sender's --force-new-cluster names, or zero.
   ClusterId replaces;
-  // Whether the sender has had a leader since its start, or was told by a member that is cleared
-  // (links/fence.h). Releases before 0.13 do not say, and count as cleared.
+  // Whether the sender has seen a leader of its cluster since it started, or was told of one by
+  // another member (links/fence.h). Releases before 0.13 omit the field, and count as true.
   bool cleared = true;
   bool operator==(const Hello&) const = default;
 };
@@ -69,12 +70,12 @@ struct Hello {
 // Returns what is wrong with the name of a node, as in "is empty", or an empty string.
 std::string ProblemWithName(std::string_view name);
 
-// A long refusal is cut, and members beyond 16 KiB are left out.
+// Appends the encoded hello. Truncates a long refusal, and omits members beyond 16 KiB.
 void AppendHello(const Hello& hello, std::string* out);
 
 struct ParsedHello {
   Hello hello;
-  size_t bytes = 0;  // its length
+  size_t bytes = 0;  // the hello's encoded length
 };
 // Parses the hello at the beginning of `bytes`. Returns nullopt if it is not complete yet. Returns
 // InvalidArgument if `bytes` do not begin with a hello; the message says what they look like.

@@ -16,8 +16,9 @@ namespace tidemark::net {
 
 namespace {
 
-// The side that sends has to notice a broken connection soon, and makes another. This side only
-// has to get rid of it. It sends nothing, so it does not know how long round trips take by now.
+// The timeout for incoming connections. It is generous because the receiver, which sends nothing,
+// does not know the round-trip time. It only serves cleanup: the sender detects a broken connection
+// sooner and reconnects.
 constexpr Duration kIncomingLiveness = Duration::Millis(6'000);
 
 }  // namespace
@@ -71,7 +72,7 @@ void IncomingConnection::ReadHello(std::string_view* bytes) {
   }
   bytes->remove_prefix((**parsed).bytes);
   peer_ = theirs.node;
-  // A caller that names a wildcard is most likely where it calls from.
+  // If the peer advertises a wildcard address, substitute the IP address that it connected from.
   const absl::StatusOr<Address> named = ParseAddress(theirs.peer_address, kPeerPort);
   if (const Endpoint from = RemoteEndpoint(fd());
       named.ok() && IsWildcard(named->host) && from.size() > 0) {
@@ -135,7 +136,8 @@ absl::StatusOr<server::PeerMessage> IncomingConnection::Decode(std::string_view 
   return context_->frames.decode(*inner);
 }
 
-// The mailbox has no limit for tasks, and a note may be lost.
+// Passes a monitoring message to the server's step loop. Drops messages that are too large or too
+// frequent, because the mailbox does not bound its tasks, and monitoring tolerates lost messages.
 void IncomingConnection::PassOn(std::string_view note) {
   constexpr size_t kMaxNote = size_t{64} << 10;
   constexpr int kMaxNotesPerSecond = 16;

@@ -1,5 +1,5 @@
-// A connection that a peer has made to send messages to this node. The messages count as those of
-// the node that has said hello on this connection.
+// A connection that a peer has opened to send messages to this node. Its messages must come from
+// the node named in its hello.
 #ifndef TIDEMARK_NODE_NET_PEERS_INCOMING_CONNECTION_H_
 #define TIDEMARK_NODE_NET_PEERS_INCOMING_CONNECTION_H_
 
@@ -20,14 +20,14 @@ class IncomingConnections;
 
 class IncomingConnection final : public Connection {
  public:
-  // `context` must outlive this object, and `owner` the open connection. `received`: what another
-  // thread has read from it already.
+  // `context` must outlive this object, and `owner` must outlive the open connection. `received`
+  // holds bytes that another thread has already read from the socket.
   IncomingConnection(const IoContext& io, const PeerContext* context, IncomingConnections* owner,
                      int fd, std::unique_ptr<Transport> transport, std::string received);
 
   Time opened_at() const { return opened_at_; }
   bool sent_hello() const { return peer_.has_value(); }
-  // Sends the answer to its hello, and reads on unless that is a refusal.
+  // Sends the answer to the peer's hello, and resumes reading unless the answer is a refusal.
   void Answer(const Greeting& greeting);
   // To be called once a second.
   void CheckTimeouts(Time now);
@@ -41,8 +41,8 @@ class IncomingConnection final : public Connection {
   void OnClosed(const std::string& reason) override;
   bool MayRead() const override { return !peer_ || (id_ && !mailbox_->full()); }
 
-  // These two remove what they read from the front of `*bytes`. The second returns false if it
-  // could read nothing, because the frame is not complete yet or the connection is closed.
+  // ReadHello() and ReadFrame() consume bytes from the front of `*bytes`. ReadFrame() returns false
+  // if the frame is incomplete or the connection was closed.
   void ReadHello(std::string_view* bytes);
   bool ReadFrame(std::string_view* bytes);
   absl::StatusOr<server::PeerMessage> Decode(std::string_view frame);
@@ -52,12 +52,12 @@ class IncomingConnection final : public Connection {
   IncomingConnections* const owner_;
   Mailbox* const mailbox_;
   const Time opened_at_;
-  std::optional<Member> peer_;  // absent before its hello
-  ConnectionId id_;             // zero until that is accepted
+  std::optional<Member> peer_;  // empty until the hello arrives
+  ConnectionId id_;             // zero until the hello is accepted
   std::string partial_;         // the beginning of an incomplete hello or frame
   std::vector<server::Input> messages_;
-  size_t decompressed_bytes_ = 0;  // of `messages_`
-  int notes_ = 0;                  // since the last CheckTimeouts
+  size_t decompressed_bytes_ = 0;  // bytes that decompression produced for `messages_`
+  int notes_ = 0;                  // monitoring messages since the last CheckTimeouts()
 };
 
 }  // namespace tidemark::net

@@ -1,4 +1,4 @@
-// The connections of one I/O thread that peers have made.
+// The incoming peer connections of one I/O thread.
 #ifndef TIDEMARK_NODE_NET_PEERS_INCOMING_CONNECTIONS_H_
 #define TIDEMARK_NODE_NET_PEERS_INCOMING_CONNECTIONS_H_
 
@@ -16,11 +16,11 @@ namespace tidemark::net {
 
 void LogTooManyIncoming(const PeerContext& context);
 
-// For its thread only.
+// One I/O thread's incoming peer connections. Except for loop(), use it only from that thread.
 class IncomingConnections {
  public:
   // The pointers must outlive this object. `open` counts the connections of all threads. `urgent`
-  // are the connections of the thread for urgent messages; null if this is that thread.
+  // takes over the connections for urgent messages; it is null if this object has that role.
   IncomingConnections(const IoContext& io, const PeerContext* context, std::atomic<size_t>* open,
                       IncomingConnections* urgent)
       : io_(io), context_(context), open_(open), urgent_(urgent) {}
@@ -28,29 +28,30 @@ class IncomingConnections {
   // Any thread may call this.
   EventLoop* loop() const { return io_.loop; }
 
-  // Takes ownership of `fd`, a new connection. If all places are taken, it gets that of the one
-  // here that has not said hello for the longest time, or is closed. Otherwise somebody who only
-  // connects could keep all nodes away.
+  // Takes ownership of `fd`, a new connection. At the limit, closes this thread's oldest connection
+  // that has sent no handshake, so that silent connections cannot lock out peers. If there is none,
+  // closes `fd`.
   void Add(int fd);
-  // To be called when the mailbox was full and has been emptied.
+  // Call after the full mailbox has been drained.
   void ResumeReading();
   // To be called once a second.
   void CheckTimeouts();
   // To be called when certificates were reloaded.
   void RecheckCertificates();
 
-  // The rest is for the connections.
+  // The remaining methods are called by the connections.
 
   bool is_urgent() const { return urgent_ == nullptr; }
-  // Lets the thread for urgent messages go on with the socket of `connection`.
+  // Moves the socket of `connection` to the thread for urgent messages.
   void HandOver(IncomingConnection* connection, Connection::Released socket, std::string received);
   void Remove(IncomingConnection* connection);
 
  private:
   void Start(int fd, std::unique_ptr<Transport> transport, std::string received);
-  // Returns whether there was one.
+  // Closes the oldest connection that has sent no hello. Returns false if there is none.
   bool CloseOldestSilent();
-  // Returns a copy, because a call to a connection may remove it.
+  // Returns a copy of the list of connections, because a connection may remove itself while the
+  // caller iterates.
   std::vector<std::shared_ptr<IncomingConnection>> AllConnections() const;
 
   const IoContext io_;

@@ -1,5 +1,6 @@
-// Decides whether a commit notice may wait for the next message to its peer. While writes follow
-// each other closely, that saves a system call here and a wake-up there for each of them.
+// Decides whether a message that only announces the commit index may be delayed, to go out with the
+// next message to the same peer. During a stream of writes, that saves one system call here and one
+// wake-up at the peer per write.
 #ifndef TIDEMARK_NODE_NET_PEERS_NOTICE_DELAY_H_
 #define TIDEMARK_NODE_NET_PEERS_NOTICE_DELAY_H_
 
@@ -15,9 +16,10 @@ class NoticeDelay {
  public:
   static constexpr Duration kMaxDelay = Duration::Millis(1);
 
-  // `peer` has forwarded a request or asked for an index, so its clients wait for its notices.
+  // Records that `peer` has forwarded a request or asked for a read index. The peer's clients are
+  // waiting, so commit notices to it are not delayed for a while.
   void Asked(Time now, const NodeId& peer) { peers_[peer].urgent_until = now + kUrgentFor; }
-  // To be called for each notice that would be sent by itself.
+  // Returns whether to delay a commit notice. Call it for each notice that would be sent alone.
   bool MayWait(Time now, const NodeId& peer) {
     Times& times = peers_[peer];
     return std::exchange(times.close_until, now + kClose) > now && times.urgent_until <= now;

@@ -14,10 +14,11 @@ namespace tidemark::net {
 namespace {
 
 constexpr size_t kMaxAheadOfNote = size_t{256} << 10;
-// Shorter frames gain little, and longer ones would hold up the other connections of this thread.
+// The frame sizes worth compressing. Smaller frames gain little, and larger ones would block this
+// thread's other connections.
 constexpr size_t kMinCompressed = size_t{4} << 10;
 constexpr size_t kMaxCompressed = size_t{4} << 20;
-// This many frames are left alone after one that did not compress.
+// After a frame fails to compress, skip compression for this many frames.
 constexpr int kFramesBetweenTries = 7;
 
 }  // namespace
@@ -85,7 +86,7 @@ void OutgoingConnection::AppendFrame(const server::PeerMessage& message, uint8_t
   const auto* const append =
       std::get_if<raft::AppendEntries>(std::get_if<raft::Body>(&message.body));
   if (append == nullptr || to->size() - begin < kMinCompressed) return;
-  // No write waits for entries that are committed already, so only these are worth the time.
+  // Compress only committed entries: compressing others would delay the writes that wait for them.
   const Index last = append->prev.index.Plus(append->entries.size());
   if (last <= append->commit_index) CompressCatchUp(begin, last, version, to);
 }
@@ -105,8 +106,8 @@ void OutgoingConnection::CompressCatchUp(size_t begin, Index last, uint8_t versi
   });
 }
 
-// A node repeats a question that is not answered in time. If its first copy still waits here, or
-// that of the answer, a second one would only delay the others.
+// Skips a forwarded request or reply whose earlier copy is still queued. Nodes resend requests that
+// time out, and a duplicate would only delay other messages.
 bool OutgoingConnection::SendLater(const server::PeerMessage& message, uint8_t version) {
   const std::optional<ExchangeId> id = ExchangeOf(message.body);
   if (id && waiting_.Contains(*id)) return true;
@@ -143,7 +144,8 @@ void Dialer::Connect(Call call, const absl::StatusOr<std::vector<Endpoint>>& end
     context_->events->Closed(call.id, std::string(why.message()));
   };
   if (!endpoints.ok()) return fail(endpoints.status());
-  // A name server may give them in another order each time. The preferred family stays first.
+  // Sort the addresses, because DNS may return them in a different order each time. The preferred
+  // address family stays first.
   std::vector<Endpoint> all = *endpoints;
   std::sort(all.begin(), all.end());
   std::stable_partition(all.begin(), all.end(), [&](const Endpoint& one) {

@@ -1,4 +1,5 @@
-// A connection that this node makes to send messages to a peer. When and where is decided by Links.
+// A connection that this node opens to send messages to a peer. Class Links decides when and where
+// to connect.
 #ifndef TIDEMARK_NODE_NET_PEERS_OUTGOING_CONNECTION_H_
 #define TIDEMARK_NODE_NET_PEERS_OUTGOING_CONNECTION_H_
 
@@ -23,11 +24,12 @@ class OutgoingConnection final : public Connection {
                      std::string remote_address);
 
   void RecheckCertificate();
-  // If the connection is congested, messages are queued, and WaitingFrames decides their order.
-  // With a `delay`, the flush is postponed by up to that long, so that the messages can go out
-  // together with those of the next call. REQUIRES: the peer has said hello.
+  // Sends `messages`. If the connection is congested, they are queued, and WaitingFrames decides
+  // their order. With a `delay`, the flush is postponed by up to that long, so that the messages
+  // can go out together with those of the next call. REQUIRES: the peer's hello has arrived.
   void Send(const std::vector<server::PeerMessage>& messages, uint8_t version, Duration delay);
-  // Drops the note while the peer has much to read. REQUIRES the same.
+  // Sends a monitoring message, or drops it if the connection is congested. REQUIRES: the peer's
+  // hello has arrived.
   void SendNote(std::string_view text, uint8_t version);
 
  private:
@@ -42,9 +44,10 @@ class OutgoingConnection final : public Connection {
   // Queues the message. If its queue is full, drops the message and returns false.
   bool SendLater(const server::PeerMessage& message, uint8_t version);
   void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* to);
-  // For the frame from `begin` on, whose entries up to `last` bring a peer up to date.
+  // Tries to compress the frame that starts at offset `begin` of `*to`. The frame carries committed
+  // entries up to `last`, for a peer that is catching up.
   void CompressCatchUp(size_t begin, Index last, uint8_t version, std::string* to);
-  // Sends what waits as long as the peer has little to read.
+  // Moves queued frames to the output buffer until that holds kAheadInProcess bytes.
   void SendWaiting();
 
   const PeerContext* const context_;
@@ -53,19 +56,19 @@ class OutgoingConnection final : public Connection {
   bool answered_ = false;
   WaitingFrames<std::string> waiting_;
   int frames_until_compression_ = 0;
-  uint64_t flushes_ = 0;  // by Send
+  uint64_t flushes_ = 0;  // counts the immediate flushes in Send()
 };
 
-// Resolves the address of a call, and makes its connection. For the thread of `io` only.
+// Resolves a Call's address, and opens its connection. Use it only from the thread of `io`.
 class Dialer final : public std::enable_shared_from_this<Dialer> {
  public:
   // `context` must outlive this object.
   Dialer(const IoContext& io, const PeerContext* context) : io_(io), context_(context) {}
 
   void Start(Call call);
-  // Closes the connection, or keeps it from being made.
+  // Closes the connection, or cancels the attempt to connect.
   void End();
-  // Returns null if there is none that is open.
+  // Returns the connection, or null if it is not open.
   std::shared_ptr<OutgoingConnection> connection() const;
 
  private:
@@ -74,7 +77,7 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   const IoContext io_;
   const PeerContext* const context_;
   bool ended_ = false;
-  std::weak_ptr<OutgoingConnection> connection_;  // while it is open, the event loop has it
+  std::weak_ptr<OutgoingConnection> connection_;  // owned by the event loop while open
 };
 
 }  // namespace tidemark::net

@@ -1,4 +1,4 @@
-// What the connections between this node and its peers share.
+// The options and state shared by all peer connections.
 #ifndef TIDEMARK_NODE_NET_PEERS_PEER_CONTEXT_H_
 #define TIDEMARK_NODE_NET_PEERS_PEER_CONTEXT_H_
 
@@ -30,19 +30,19 @@ namespace tidemark::net {
 class IncomingConnection;
 
 struct PeerOptions {
-  // A connection is given up if sent data is not acknowledged for this long, and for as long again
-  // as its round trips call for.
+  // A connection is closed if sent data stays unacknowledged for this long, plus an allowance for
+  // its round-trip time.
   Duration liveness = Duration::Millis(1'500);
-  // Messages are dropped if a peer has this many bytes to read.
+  // Messages to a peer are dropped once about this many bytes are queued for it.
   size_t max_unsent_bytes = size_t{64} << 20;
-  // How fast snapshots are sent to each peer; zero means as fast as possible.
-  uint64_t snapshot_bytes_per_s = uint64_t{96} << 20;  // a gigabit link keeps a seventh
-  // How many connections others may have made. A cluster of 100 nodes needs 297.
+  // The rate limit for sending a snapshot to a peer; zero means unlimited.
+  uint64_t snapshot_bytes_per_s = uint64_t{96} << 20;  // leaves some headroom on a gigabit link
+  // The limit on incoming connections. A cluster of 100 nodes needs 297.
   size_t max_incoming = 512;
   OwnPorts ports;
 };
 
-// How messages become bytes. Tests play a newer release with another codec.
+// Encodes and decodes frames. Tests substitute another codec to simulate a newer release.
 struct FrameCodec {
   // Appends `message` in a version that the receiver supports.
   void (*append)(const server::PeerMessage& message, uint8_t version,
@@ -50,13 +50,13 @@ struct FrameCodec {
   absl::StatusOr<server::PeerMessage> (*decode)(std::string_view frame) = wire::DecodeFrame;
 };
 
-// An incoming connection, as other threads than its own know it.
+// A reference to an incoming connection, for use by other threads.
 struct IncomingHandle {
   EventLoop* loop = nullptr;
   std::weak_ptr<IncomingConnection> connection;
 };
 
-// What the I/O threads report, with the arguments of Links' functions of the same names.
+// Connection events from the I/O threads. The arguments match the Links methods of the same names.
 class PeerEvents {
  public:
   virtual ~PeerEvents() = default;
@@ -65,10 +65,11 @@ class PeerEvents {
   virtual void Closed(ConnectionId id, std::string reason) = 0;
 };
 
-// The name that a node's certificate for its peers must have.
+// Returns the URI that a node's peer certificate must contain.
 inline std::string NodeUri(const NodeId& node) { return Concat("tidemark:node/", node); }
 
-// Whether a certificate with `uris` may be that of `node`. One with `shared_uri` may be anybody's.
+// Returns whether a certificate with `uris` is valid for `node`. A certificate with `shared_uri` is
+// valid for every node.
 inline bool MayBeOf(const NodeId& node, const std::string& shared_uri,
                     const std::vector<std::string>& uris) {
   return std::any_of(uris.begin(), uris.end(), [&](const std::string& uri) {
@@ -83,22 +84,23 @@ struct PeerContext {
   Mailbox* core = nullptr;
   Mailbox* urgent = nullptr;  // for urgent messages, which are read even while `core` is full
   TransportFactory accept;    // for incoming connections
-  TransportFactory connect;   // for outgoing ones
-  bool certificates = false;  // nodes show each other certificates
-  std::string shared_uri;     // see MayBeOf
+  TransportFactory connect;   // for outgoing connections
+  bool certificates = false;  // peers authenticate with TLS certificates
+  std::string shared_uri;     // a certificate URI valid for every node; may be empty
 
-  // Is called by the core with each note (wire/peer/frame.h). May be null.
+  // Called in the server's step loop for each monitoring message from a peer. May be null.
   std::function<void(const NodeId& from, const std::string& text)> on_note;
-  // Is called by the core when committed entries up to `last` were sent, with the size of their
-  // frame before and after compression. May be null.
+  // Called in the step loop for each large frame of committed entries for a peer, with the last
+  // entry's index and the frame's size before and after compression. May be null.
   std::function<void(Index last, size_t plain, size_t sent)> on_catch_up;
 
-  // PeerPort sets these, the last two from its LinkOptions.
+  // PeerPort sets the next three fields, the last two from its LinkOptions.
   PeerEvents* events = nullptr;
   std::optional<ClusterId> join;
   Duration handshake_timeout;
 
-  // Returns why the hello of `node` does not fit its certificate, or an empty string.
+  // Returns an error if the peer's certificate is not valid for `node`, and otherwise an empty
+  // string.
   std::string CertificateProblem(const Transport& transport, const NodeId& node) const {
     if (!certificates || MayBeOf(node, shared_uri, transport.CertificateUris())) return "";
     return Concat("the certificate of ", node, " does not contain the name URI:", NodeUri(node));

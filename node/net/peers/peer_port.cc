@@ -16,7 +16,8 @@
 namespace tidemark::net {
 namespace {
 
-// Zero unless the message is a long answer. Its question is repeated if it is lost.
+// Returns the size of a large reply to a forwarded request, or zero for any other message. Such
+// replies may be dropped, because the request is then resent.
 size_t LongAnswerBytes(const server::PeerMessage& message) {
   constexpr size_t kLongAnswer = size_t{4} << 10;
   const auto* const answer = std::get_if<server::Answer>(&message.body);
@@ -68,8 +69,8 @@ void PeerPort::ListenOn(int listening_fd) {
 
 PeerPort::~PeerPort() = default;
 
-// If all places are taken, the connection may still get that of a silent one, once its thread comes
-// to it. Only a few may wait for that.
+// Accepts a few connections beyond the limit, because the I/O thread that receives one may make
+// room by closing a connection that has sent no hello.
 void PeerPort::Accept(int fd) {
   constexpr size_t kMaxBeyond = 16;
   if (open_incoming_ + new_incoming_ >= context_.options.max_incoming + kMaxBeyond) {
@@ -195,10 +196,10 @@ void PeerPort::Flush() {
 }
 
 void PeerPort::SendNote(raft::Header header, std::string text) {
-  // It goes the way of any message that is not urgent.
+  // Use the connection for non-urgent messages. StateHash is just a dummy message of that kind.
   const std::optional<Route> route = links_->RouteOf({std::move(header), server::StateHash()});
   if (!route || route->version < wire::kFirstVersionWithNotes) return;
-  // A task may just have closed the connection.
+  // The outbox may be gone, if an earlier mailbox task has just closed the connection.
   const auto outbox = outboxes_.find(route->id);
   if (outbox == outboxes_.end()) return;
   outbox->second.thread->loop()->Post(

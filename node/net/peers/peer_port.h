@@ -1,6 +1,6 @@
-// The connections to and from this node's peers, for the core. Links decides about them, and
-// this class has the I/O threads carry that out. Messages arrive through the mailboxes, and this
-// node's own are sent here.
+// The server's interface to its peer connections. Class Links decides which connections to have,
+// and PeerPort has the I/O threads open and close them. Incoming messages arrive through the
+// mailboxes; outgoing ones are sent here.
 #ifndef TIDEMARK_NODE_NET_PEERS_PEER_PORT_H_
 #define TIDEMARK_NODE_NET_PEERS_PEER_PORT_H_
 
@@ -25,7 +25,8 @@ namespace tidemark::net {
 
 struct PeerThreads {
   std::vector<IoThread*> shared;  // at least one
-  // For the connections of urgent messages alone, so that these wait for no other work.
+  // A thread only for the connections that carry urgent messages, so that they wait for no other
+  // work.
   IoThread* urgent = nullptr;
 };
 
@@ -36,27 +37,28 @@ class PeerPort final : private PeerEvents {
   PeerPort(PeerThreads threads, int listening_fd, PeerContext context, LinkOptions links);
   ~PeerPort() override;
 
-  // The same for a further address.
+  // Accepts peer connections on an additional socket.
   void ListenOn(int listening_fd);
 
-  // To be called after each step of the core.
+  // Call after each step of the server.
   void Update(const View& view);
-  // To be called with whatever was taken from context.core, and at deadline() in any case. Does the
-  // tasks, and adds what the core and the operator are to be told.
+  // Runs the tasks in `contents`, then adds connection events and log messages to it. Call it for
+  // each batch from the mailbox context.core, and at deadline() even with an empty batch.
   void Handle(MailboxContents* contents);
   Time deadline() const;
 
-  // Send collects messages, and Flush gives them to the I/O threads. A message for which there is
-  // no connection is dropped. So is a long answer while these threads are far behind.
+  // Send() batches messages, and Flush() passes them to the I/O threads. A message is dropped if
+  // there is no connection for it, or if it is a large reply and those threads are far behind.
   void Send(server::PeerMessage message);
   void Flush();
-  // Sends a note (wire/peer/frame.h) to `header.to`, if that node is connected and knows notes.
+  // Sends a monitoring message (a note frame, see wire/peer/frame.h) to `header.to`, if that node
+  // is connected and supports such messages.
   void SendNote(raft::Header header, std::string text);
 
-  // To be called when a mailbox was full and has been emptied.
+  // Call after a full mailbox has been drained.
   void ResumeReading();
-  // To be called when certificates were reloaded. Connections end if the other side's is not
-  // accepted any more. The others stay, because heartbeats pause while a new one is made.
+  // Call after certificates were reloaded. Closes only the connections whose peer certificate is no
+  // longer valid, because reconnecting interrupts heartbeats.
   void RecheckCertificates();
 
   const Links& links() const { return *links_; }
@@ -67,33 +69,35 @@ class PeerPort final : private PeerEvents {
     std::shared_ptr<Dialer> dialer;
     uint8_t version = 0;
     std::vector<server::PeerMessage> messages;
-    size_t answer_bytes = 0;  // of the long answers among them
+    size_t answer_bytes = 0;  // size of the large replies in `messages`
   };
 
-  // PeerEvents
+  // Overrides of PeerEvents.
   void Greeted(IncomingHandle handle, Hello theirs, std::string refusal_text) override;
   void Answered(ConnectionId id, Hello theirs, std::string refusal_text) override;
   void Closed(ConnectionId id, std::string reason) override;
 
   void Accept(int fd);
-  // Makes and ends the connections that Links asks for.
+  // Opens and closes the connections that Links asks for.
   void CarryOut();
   void Dial(Call call);
   void End(ConnectionId id);
 
   const PeerThreads threads_;
-  PeerContext context_;  // does not change once the threads have it
+  PeerContext context_;  // immutable once the I/O threads use it
   const std::unique_ptr<Links> links_;
-  std::vector<std::unique_ptr<IncomingConnections>> incoming_;  // by thread, the urgent one last
-  std::atomic<size_t> open_incoming_ = 0;                       // of all threads
-  std::atomic<size_t> new_incoming_ = 0;         // accepted, but their threads do not know them yet
-  std::atomic<size_t> queued_answer_bytes_ = 0;  // of long answers that wait for an I/O thread
+  // One per thread; the last is for urgent messages.
+  std::vector<std::unique_ptr<IncomingConnections>> incoming_;
+  std::atomic<size_t> open_incoming_ = 0;  // incoming connections of all threads
+  std::atomic<size_t> new_incoming_ = 0;   // accepted, but not yet added by their thread
+  // The total size of the large replies that are queued for the I/O threads.
+  std::atomic<size_t> queued_answer_bytes_ = 0;
   std::map<ConnectionId, Outbox> outboxes_;
   std::map<ConnectionId, IncomingHandle> greeters_;
   NoticeDelay notices_;
   size_t next_dialing_thread_ = 0;
-  std::vector<std::shared_ptr<Listener>> listeners_;  // they run in the last shared thread
-  size_t next_thread_ = 0;  // for the next incoming connection; belongs to that thread
+  std::vector<std::shared_ptr<Listener>> listeners_;  // run in the last of threads_.shared
+  size_t next_thread_ = 0;  // round-robin counter; used by the listeners' thread only
 };
 
 }  // namespace tidemark::net

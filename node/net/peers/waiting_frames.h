@@ -1,6 +1,6 @@
 // Holds outgoing messages while the connection to a peer is congested. Raft messages have one
-// queue. Requests to the peer (questions) and replies (answers) go into four more queues, by size.
-// The queues share the bandwidth by weighted fair queueing.
+// queue. Forwarded requests and their replies go into four more queues, by size. The queues share
+// the bandwidth by weighted fair queueing.
 #ifndef TIDEMARK_NODE_NET_PEERS_WAITING_FRAMES_H_
 #define TIDEMARK_NODE_NET_PEERS_WAITING_FRAMES_H_
 
@@ -20,16 +20,15 @@
 
 namespace tidemark::net {
 
-// Once bytes are in the connection's write buffer or in the kernel's socket buffer, more urgent
-// messages cannot overtake them. These limits keep the two buffers small: each accepts more data
-// only while it is below its limit.
+// The size limits for a connection's write buffer and for the kernel's socket buffer. They are
+// small because a more urgent message cannot overtake bytes that are already in these buffers.
 inline constexpr size_t kAheadInProcess = size_t{64} << 10;
 inline constexpr size_t kAheadInSystem = size_t{128} << 10;
 
-// Identifies a question, or the answer to one.
+// Identifies a forwarded request (server::Question), or the reply to one.
 struct ExchangeId {
   bool is_answer = false;
-  uint64_t boot_id = 0;  // of the node that asks
+  uint64_t boot_id = 0;  // the requesting node's boot id
   uint64_t number = 0;
   auto operator<=>(const ExchangeId&) const = default;
   template <typename H>
@@ -38,7 +37,8 @@ struct ExchangeId {
   }
 };
 
-// Returns the id of a question or answer, or nullopt for a message that goes into the Raft queue.
+// Returns the id of a forwarded request or its reply, or nullopt for a message that goes into the
+// Raft queue.
 inline std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
   using Id = std::optional<ExchangeId>;
   return std::visit(Overloaded{[](const raft::Body&) { return Id(); },
@@ -67,7 +67,7 @@ class WaitingFrames {
   }
   bool Contains(const ExchangeId& id) const { return ids_.contains(id); }
 
-  // Returns false if there is no room for the frame. REQUIRES: !Contains(*id).
+  // Queues the frame. Returns false if its queue is full. REQUIRES: !Contains(*id).
   [[nodiscard]] bool Add(const std::optional<ExchangeId>& id, size_t bytes, Frame frame) {
     const auto size_class = std::ranges::lower_bound(kSizeClasses, bytes) - kSizeClasses.begin();
     Queue& queue = id ? queues_[1 + static_cast<size_t>(size_class)] : queues_.front();
@@ -75,9 +75,9 @@ class WaitingFrames {
     if (is_full && !queue.frames.empty()) return false;
     const bool is_new = !id || ids_.insert(*id).second;
     TM_ASSERT(is_new);
-    // The queue with the lowest `turn` sends next. Raise `turn` to `now_`, so that a queue cannot
-    // save up bandwidth while it is idle. If all queues are empty, also lower `turn` to `now_`,
-    // because this queue's earlier frames are not delaying any other queue.
+    // Fair queueing: the queue with the lowest `turn` sends next. Raise `turn` to `now_`, so that
+    // an idle queue earns no credit. If all queues are empty, no queue is waiting, so also forgive
+    // this queue's past usage.
     queue.turn = empty() ? now_ : std::max(queue.turn, now_);
     queue.bytes += bytes;
     queue.frames.push_back({id, bytes, std::move(frame)});
@@ -101,9 +101,9 @@ class WaitingFrames {
   }
 
  private:
-  // Requests and replies are assigned to queues by size. These are the upper size limits, and one
-  // more queue takes all larger frames. The first queue is meant for replies without a value, which
-  // writes and linearizable reads wait for.
+  // The size limits of the queues for forwarded requests and replies; one more queue takes all
+  // larger frames. The first limit lets replies without a value go quickly, because writes and
+  // linearizable reads wait for them.
   static constexpr std::array<size_t, 3> kSizeClasses = {512, 4 << 10, 64 << 10};
   // Raft messages get two thirds of the bandwidth when they compete with one other busy queue.
   static constexpr uint64_t kWeightOfConsensus = 2;

@@ -1,4 +1,4 @@
-// `node replica`: its flags, and what becomes of them.
+// The `node replica` command: parses its flags and starts the read replica.
 #include <unistd.h>
 
 #include <algorithm>
@@ -30,7 +30,7 @@
 namespace tidemark::net {
 namespace {
 
-// The default bound of a lazy replica, because a test must not depend on the clock.
+// The default staleness bound with --lazy. It is long, so that tests do not depend on timing.
 constexpr int64_t kLazyMaxStalenessMs = 3'600'000;
 constexpr uint64_t kReplicaThreadsBesideIo = 4;
 
@@ -41,11 +41,11 @@ struct ReplicaFlags {
   UpstreamOptions upstreams;
   ClientFlags clients;
   int64_t follower_wait_ms = replica::Options().follower_wait.ToMillis();
-  const CLI::Option* follower_wait = nullptr;  // whether it was given
+  const CLI::Option* follower_wait = nullptr;  // to check whether the flag was given
   int64_t request_timeout_ms = replica::Options().request_timeout.ToMillis();
   replica::Options limits;
   const CLI::Option* change_history = nullptr;  // to check whether the flag was given
-  const CLI::Option* max_open_bytes = nullptr;  // likewise
+  const CLI::Option* max_open_bytes = nullptr;  // to check whether the flag was given
   std::string memory_guard = "auto";
   logging::Options log;
 };
@@ -160,13 +160,14 @@ Problem ParseUpstreams(const ReplicaFlags& flags, ReplicaOptions* options) {
   return token.ok() ? "" : Concat("--token-file: ", std::string(token.message()));
 }
 
-// The JSON parser refuses a text that is not UTF-8.
+// Quotes `text` as JSON, and parses the result to check that it is valid UTF-8.
 Problem Quoted(const char* flag, const std::string& text, std::string* quoted) {
   json::AppendQuoted(text, quoted);
   return json::ParseJson(*quoted).ok() ? "" : Concat(flag, " is not valid UTF-8");
 }
 
-// Any text can begin a key, so these are no errors.
+// Returns a warning if --prefix looks like a typo. It is not an error, because any text can begin a
+// key.
 std::string WarningAboutPrefix(const std::string& prefix) {
   const auto has = [&](const char* any) { return prefix.find_first_of(any) != std::string::npos; };
   const char* cause = nullptr;

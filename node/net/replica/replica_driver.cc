@@ -17,7 +17,8 @@ namespace {
 // How often a replica that is loading data rechecks its memory limit. A container can be resized.
 constexpr Duration kLimitCopiesInterval = Duration::Millis(1'000);
 
-// As states, so that the last lines of the log say whether the replica has an upstream and a copy.
+// Turns a replica event into a log message. Its subject ("upstream" or "copy") makes the rate
+// limiter keep the latest message about that state.
 logging::Notice NoticeOf(replica::Event::Kind kind, std::string text) {
   using Kind = replica::Event::Kind;
   switch (kind) {
@@ -47,7 +48,8 @@ ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, lo
   data_capacity_ = [this, capacity = options.data_capacity] {
     return capacity(limits_.extra_bytes());
   };
-  // The guard expects the capacity of a node that needs memory for two copies of the data.
+  // Halve the capacity: a replica needs memory for one copy of the data, but MemoryGuard expects
+  // the capacity of a node that needs two.
   memory_guard_.emplace([this] { return data_capacity_() / 2; });
 }
 
@@ -58,7 +60,7 @@ absl::Status ReplicaDriver::StartCore() {
       OpenPorts(side_, nullptr, *security_, threads_[0]->loop(), signals_, Warner());
   if (!ports.ok()) return ports.status();
   log_->set_node(side_.id);
-  Unpack(mailbox_.TakeAll());  // the warnings, so that they stand before the news of the start
+  Unpack(mailbox_.TakeAll());  // log the port warnings before the startup messages
   const auto deliver = [this](std::vector<replica::Input> arrived) {
     mailbox_.Put([this, arrived = std::move(arrived)]() mutable {
       for (replica::Input& input : arrived) arrived_.Add(std::move(input));
@@ -106,12 +108,11 @@ void ReplicaDriver::Step() {
   EndStep(step);
 }
 
-// During a reload, the replica may hold both an old and a new copy of its data. This function tells
-// the replica how much memory the two copies may use.
+// Tells the replica how much memory its old and new copy of the data may use together during a
+// reload.
 //
-// data_capacity_ already leaves room for a change history of the default size, so only a larger
-// configured size reduces the limit. Automatic growth of the history does not count, because
-// ShareFreeMemory shrinks the history before the memory is needed.
+// If the change history is configured larger than its default, the excess is subtracted. Automatic
+// growth of the history is not subtracted, because ShareFreeMemory undoes it in time.
 void ReplicaDriver::LimitCopies(Time now) {
   if (!data_capacity_ || replica_.loading() == nullptr || now < limit_again_at_) return;
   limit_again_at_ = now + kLimitCopiesInterval;

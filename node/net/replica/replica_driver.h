@@ -1,4 +1,5 @@
-// Runs a read replica, which clients reach over a network, and which is a client of its upstreams.
+// Runs a read replica: it serves clients over the network, and is itself a client of its upstream
+// servers.
 #ifndef TIDEMARK_NODE_NET_REPLICA_REPLICA_DRIVER_H_
 #define TIDEMARK_NODE_NET_REPLICA_REPLICA_DRIVER_H_
 
@@ -21,7 +22,8 @@ namespace tidemark::net {
 struct ReplicaOptions : ClientSide {
   UpstreamOptions upstreams;
   replica::Options replica;
-  // Whether the change history may grow beyond change_history_bytes while memory is free.
+  // Whether the history of recent changes (kept for watchers) may grow beyond change_history_bytes
+  // while memory is free.
   bool history_grows = false;
   // Returns the current result of DataCapacityOfReplica. Null with --memory-guard=off.
   std::function<uint64_t(uint64_t extra_message_bytes)> data_capacity;
@@ -34,17 +36,18 @@ class ReplicaDriver final : public Driver {
   ~ReplicaDriver() override;
 
  private:
-  // Driver
+  // Overrides of Driver.
   absl::Status StartCore() override;
   void Step() override;
   Time CoreDeadline() const override { return deadline_; }
   bool CoreHasWork() const override { return !arrived_.empty(); }
-  // Where a leader hands over, a replica signs off.
+  // A replica has no leadership to hand over. It uses this shutdown phase to tell its upstream that
+  // it is stopping.
   bool MustHandOver() const override { return true; }
   bool HasHandedOver() const override { return replica_.has_signed_off(); }
 
   void LimitCopies(Time now);
-  // Among the clients and the change history.
+  // Divides the free memory between the client connections and the change history.
   void ShareFreeMemory(Time now);
   void CarryOut(replica::Output* out);
 
@@ -53,12 +56,12 @@ class ReplicaDriver final : public Driver {
   const bool history_grows_;
   std::function<uint64_t()> data_capacity_;
   Time limit_again_at_;
-  // On a replica, the guard only says how much memory is free.
+  // On a replica, the MemoryGuard only computes the free memory, and sets no data limit.
   std::optional<MemoryGuard> memory_guard_;
   replica::Replica replica_;
   std::unique_ptr<UpstreamPort> upstreams_;
   UpstreamInputs arrived_;
-  std::vector<replica::Input> inputs_;  // of the next step
+  std::vector<replica::Input> inputs_;  // inputs for the next step
   Time deadline_;
   monitoring::TimeHistogram steps_;
   log_messages::LinkNotices link_notices_{"its upstream"};

@@ -13,7 +13,7 @@ namespace {
 // keys is larger, so a replica that is loading its data handles one page per step.
 constexpr size_t kPageBytesPerStep = size_t{128} << 10;
 
-// Returns zero if the input does not belong to a connection.
+// Returns the connection that `input` belongs to, or zero if there is none.
 replica::ConnectionId ConnectionOf(const replica::Input& input) {
   const auto connection_of = [](const auto& one) -> replica::ConnectionId {
     if constexpr (requires { one.connection; }) return one.connection;
@@ -22,7 +22,7 @@ replica::ConnectionId ConnectionOf(const replica::Input& input) {
   return std::visit(connection_of, input);
 }
 
-// Returns zero unless the input is a page of a feed.
+// Returns the size of `input` if it is a page of the change feed, and otherwise zero.
 size_t FeedBytesOf(const replica::Input& input) {
   const auto* const arrived = std::get_if<replica::UpstreamReply>(&input);
   const bool is_page =

@@ -24,14 +24,16 @@ namespace {
 
 constexpr Liveness kUpstreamLiveness{.idle = Duration::Millis(10'000),
                                      .unacknowledged = Duration::Millis(10'000)};
-// A page of a feed has a whole entry, whose values releases up to 0.5 write with spaces.
+// The longest accepted reply line. It is generous because a page of the change feed may hold a
+// whole log entry, and releases up to 0.5 add spaces to its values.
 constexpr size_t kMaxReplyBytes = 3 * kMaxLimits.answer;
 constexpr size_t kMaxUnsentUpstream = size_t{128} << 20;
-// The replica numbers its own requests from 1.
+// The msg_id of `auth` requests. The replica numbers its own requests from 1.
 constexpr int64_t kAuthId = 0;
 constexpr Duration kBetweenLookUps = Duration::Millis(5'000);
 constexpr Duration kBetweenTokenReads = Duration::Millis(1'000);
-// The core need not wake up for each packet of a long reply.
+// The minimum interval between BytesArrived inputs, so that the step loop does not wake up for each
+// packet of a long reply.
 constexpr Duration kBetweenSignsOfLife = Duration::Millis(50);
 
 std::string AuthLine(const std::string& token) {
@@ -40,8 +42,8 @@ std::string AuthLine(const std::string& token) {
   return line + "}\n";
 }
 
-// With the encoder's spaces, a value that fitted into the client's line could exceed
-// max_line_bytes.
+// Removes the spaces that the encoder puts outside strings. With those spaces, a forwarded request
+// could exceed max_line_bytes although the client's original line did not.
 std::string WithoutSpaces(std::string line) {
   size_t kept = 0;
   bool in_string = false;
@@ -110,7 +112,8 @@ class UpstreamPort::UpstreamConnection final : public Connection {
     if (!problem.empty()) Close(problem);
   }
 
-  // Returns why the connection has to end, or an empty text.
+  // Parses one reply line into `replies`. Returns why the connection must close, or an empty
+  // string.
   std::string Take(const LineSplitter::Line& line, std::vector<replica::Input>* replies) {
     if (line.truncated) return "it has sent a line that is too long";
     const auto stranger = [&] {
@@ -134,9 +137,11 @@ class UpstreamPort::UpstreamConnection final : public Connection {
     }
     const auto* const error = reply ? std::get_if<protocol::Error>(&reply->body) : nullptr;
     if (error == nullptr) return request == kAuthId ? "" : stranger();
-    // An upstream that asks for no access token serves this replica all the same.
+    // Ignore the `auth` error of an upstream that uses no access tokens: it serves this replica
+    // anyway.
     if (request == kAuthId && error->text.ends_with(protocol::phrases::kWithoutTokens)) return "";
-    // If a new access token is refused, the connection keeps the rights of the former one.
+    // Ignore the refusal of a new access token on an established connection, which keeps the old
+    // token's rights.
     if (request == kAuthId && has_replied_) return "";
     refusal_ = error->reason;
     return error->text.empty() ? stranger() : error->text;
@@ -176,7 +181,7 @@ void UpstreamPort::Run(const replica::Output& out) {
   std::vector<std::shared_ptr<UpstreamConnection>> used;
   for (const auto& [id, request] : out.requests) {
     const auto found = links_.find(id);
-    if (found == links_.end()) continue;  // the core is told that it was lost
+    if (found == links_.end()) continue;  // the connection's loss was already reported
     Link& link = found->second;
     if (link.connection == nullptr) continue;
     ConcatTo(link.connection->unsent(), WithoutSpaces(protocol::RequestLine("", request)), "\n");
@@ -198,17 +203,18 @@ void UpstreamPort::Open(const replica::Connect& connect) {
     if (!token.ok()) return Lose({connect.connection, std::string(token.status().message())});
     link.token = *token;
   }
-  // After a failure the name may have another address, as that of a restarted container has.
+  // Refresh the DNS lookup: after a failure the name may have a new address, as when a container
+  // restarts.
   if (!connect.address.empty()) Resolve(connect.upstream, 0);
   absl::StatusOr<Address> address = options_.addresses[connect.upstream];
   if (!connect.address.empty()) address = ParseAddress(connect.address, address->port);
   if (!address.ok()) return Lose({connect.connection, std::string(address.status().message())});
   const absl::StatusOr<std::vector<Endpoint>> number = LookUp(*address, /*only_number=*/true);
-  // Once the core knows the addresses of a name, it connects to these instead.
+  // For a host name, only resolve it. The replica then connects to the resulting IP addresses.
   number.ok() ? Connect(connect, number->front()) : Resolve(connect.upstream, connect.connection);
 }
 
-// If a look-up fails, the core keeps the addresses that it has.
+// If the lookup fails, the replica keeps the addresses that it already has.
 void UpstreamPort::Resolve(size_t upstream, replica::ConnectionId waiting) {
   thread_->loop()->Resolve(options_.addresses[upstream],
                            [this, upstream, waiting](const auto& found) {
@@ -228,8 +234,8 @@ void UpstreamPort::RefreshNames() {
   thread_->loop()->RunAfter(kBetweenLookUps, [this] { RefreshNames(); });
 }
 
-// Open connections show a new access token too. So the old one falls out of use, and to revoke it
-// breaks no request.
+// Sends a changed access token on the open connections too, so that revoking the old token breaks
+// no request.
 void UpstreamPort::RefreshToken() {
   thread_->loop()->RunAfter(kBetweenTokenReads, [this] { RefreshToken(); });
   const absl::StatusOr<std::string> token = ReadAccessToken(options_.token_file);
@@ -267,8 +273,8 @@ void UpstreamPort::Connect(const replica::Connect& connect, const Endpoint& endp
 
 void UpstreamPort::Lose(replica::ConnectionLost lost) {
   auto link = links_.extract(lost.connection);
-  if (!link) return;  // the core has closed it
-  // The connection may be the caller.
+  if (!link) return;  // the replica has already closed the connection
+  // Destroy the connection later, because it may be the caller.
   thread_->loop()->Post([connection = std::move(link.mapped().connection)] {});
   DeliverOne(std::move(lost));
 }

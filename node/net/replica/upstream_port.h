@@ -1,5 +1,5 @@
-// A read replica's connections to its upstreams, which speak the line protocol of clients. The core
-// hands over what is to be sent, and an I/O thread encodes, writes, reads and decodes.
+// A read replica's line-protocol connections to its upstream servers. The step loop queues
+// requests, and an I/O thread encodes, writes, reads and decodes.
 #ifndef TIDEMARK_NODE_NET_REPLICA_UPSTREAM_PORT_H_
 #define TIDEMARK_NODE_NET_REPLICA_UPSTREAM_PORT_H_
 
@@ -20,7 +20,7 @@ namespace tidemark::net {
 
 struct UpstreamOptions {
   std::vector<Address> addresses;
-  std::string token_file;  // is read again and again, so that it can be replaced; may be empty
+  std::string token_file;  // reread periodically, so it can be replaced; may be empty
   bool insecure_network = false;
 };
 
@@ -29,7 +29,7 @@ absl::StatusOr<std::string> ReadAccessToken(const std::string& path);
 
 class UpstreamPort {
  public:
-  // Gets the inputs for the core, in `thread`.
+  // Receives the inputs for the replica. Called in the I/O thread.
   using Deliver = std::function<void(std::vector<replica::Input>)>;
 
   // `tls` may be null, and must outlive this object. `thread` must be stopped before this object is
@@ -37,23 +37,24 @@ class UpstreamPort {
   UpstreamPort(UpstreamOptions options, const Tls* tls, IoThread* thread, Deliver deliver);
   ~UpstreamPort();
 
-  // For the core: takes the connects, requests and closes of `out`.
+  // Called from the step loop. Moves the connects, requests and closes in `out` to the I/O thread.
   void CarryOut(replica::Output* out);
 
  private:
   class UpstreamConnection;
   struct Link {
-    std::string token;                               // the access token that it has last shown
-    std::shared_ptr<UpstreamConnection> connection;  // null if a name is looked up in its place
+    std::string token;                               // the access token last sent
+    std::shared_ptr<UpstreamConnection> connection;  // null while only a DNS lookup is made
   };
 
-  // The rest is for the I/O thread.
+  // The remaining methods run in the I/O thread.
   void Run(const replica::Output& out);
   void Open(const replica::Connect& connect);
   void Connect(const replica::Connect& connect, const Endpoint& endpoint);
-  // A failure ends the connection `waiting`, unless that is zero.
+  // Resolves an upstream's host name. If that fails and the connection id `waiting` is not zero,
+  // reports that connection as lost.
   void Resolve(size_t upstream, replica::ConnectionId waiting);
-  // These repeat themselves.
+  // RefreshNames() and RefreshToken() reschedule themselves periodically.
   void RefreshNames();
   void RefreshToken();
   void DeliverOne(replica::Input input);

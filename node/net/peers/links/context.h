@@ -1,4 +1,4 @@
-// What the parts of Links share.
+// The state shared by Links and its helper classes.
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_CONTEXT_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_CONTEXT_H_
 
@@ -15,7 +15,8 @@
 
 namespace tidemark::net {
 
-// Where to call; see Call.
+// Where to connect: an address, and a counter that selects one of the IP addresses to which it
+// resolves.
 struct Target {
   Address address;
   uint64_t endpoint = 0;
@@ -38,7 +39,7 @@ struct LinkContext {
     call.hello.purpose = purpose;
     return output.calls.emplace_back(std::move(call)).id;
   }
-  // Does nothing if the connection has ended already.
+  // Closes the connection, unless it has already ended.
   void End(ConnectionId id) {
     if (owners.erase(id) > 0) output.ends.push_back(id);
   }
@@ -52,7 +53,7 @@ struct LinkContext {
   }
 
   const LinkOptions options;
-  Hello hello;  // this node's
+  Hello hello;  // this node's hello
   Random random;
   MissingPeers missing;
   std::optional<raft::Configuration> configuration;
@@ -61,15 +62,16 @@ struct LinkContext {
   LinkOutput output;
 };
 
-// The pause before a call is repeated. It doubles with each failure. Its random part keeps two
-// nodes that have lost each other from trying at the same moments.
+// Exponential backoff for reconnecting. Jitter keeps two nodes that lost contact from retrying in
+// lockstep.
 class Backoff {
  public:
   Duration Next(Random* random) {
     const int64_t longest = ExponentialBackoff(kShortest, kMax, failures_++).us;
     return Duration{random->Between(longest / 2, longest)};
   }
-  // A connection that breaks at once is another failure, although the peer has said hello.
+  // Reports how long a connection stayed open, and resets the backoff if that was long enough. A
+  // connection that breaks soon after the handshake counts as a failure.
   void Lasted(Duration open) {
     if (open >= kMax) failures_ = 0;
   }

@@ -32,7 +32,8 @@ void Fence::Reset() {
   reason_.clear();
 }
 
-// A vote that was already on its way may still elect a fenced node. That must not clear the node.
+// Has no effect if this node is already fenced (refuses all peers). A vote still in flight could
+// elect it, and that must not lift the fence.
 void Fence::KnowsLeader() {
   if (reason_.empty()) context_->hello.cleared = true;
 }
@@ -62,14 +63,16 @@ bool Fence::Hear(const Hello& theirs) {
   return true;
 }
 
-// A process without data may name the cluster only because it is to join. Like a removed one, it
-// may have run through the loss of all members.
+// Returns whether the handshake `theirs` proves that this cluster has had a leader. A sender that
+// has no data or was removed proves nothing: it may remember a leader from before all members were
+// lost.
 bool Fence::Clears(const Hello& theirs) const {
   return theirs.cleared && theirs.level && theirs.cluster == context_->hello.cluster &&
          !context_->IsRemoved(theirs.node);
 }
 
-// A node without data has no vote, and the successor may be about to add it.
+// Returns whether `theirs` comes from the cluster that has replaced this node's cluster. Returns
+// false if this node has no data: it has no vote, and the new cluster may be about to add it.
 bool Fence::Fences(const Hello& theirs) const {
   const Hello& own = context_->hello;
   return own.level && theirs.replaces == own.cluster && theirs.cluster != own.cluster &&

@@ -1,9 +1,10 @@
-// Keeps the nodes of a replaced cluster from electing a leader beside its successor
-// (docs/internals/network.md, old nodes that meet their successor).
+// After --force-new-cluster has replaced a cluster, keeps the old cluster's nodes from electing a
+// leader of their own (docs/internals/network.md, old nodes that meet their successor).
 //
-// A fenced node has no links, and refuses all connections. To the core that is a partition. Refused
-// calls are repeated and carry hellos, so the node still learns when one of its peers is cleared.
-// The core also refuses the node's clients meanwhile (server::Fenced).
+// Such a node is fenced: it refuses all peer connections, which to Raft looks like a partition.
+// Handshakes still take place, and the fence is lifted if a peer reports that the old cluster has
+// had a leader.
+// The core refuses clients' requests while the node is fenced (server::Fenced).
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_FENCE_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_FENCE_H_
 
@@ -14,20 +15,24 @@
 
 namespace tidemark::net {
 
-// Keeps Hello::cleared of this node up to date. A node that is cleared is never fenced.
+// Decides whether this node must refuse all peers because its cluster was replaced. A node is
+// exempt once it knows that its own cluster has had a leader (Hello::cleared).
 class Fence {
  public:
   explicit Fence(LinkContext* context);
 
-  // This node has become another incarnation, or belongs to another cluster.
+  // Call when this node has started over with new data (a new incarnation), or has changed its
+  // cluster.
   void Reset();
-  // This node leads, or follows a leader.
+  // Call when this node leads, or follows a leader.
   void KnowsLeader();
-  // `theirs` fits its sender's certificate, and may be a refusal. Returns true if it fences this
-  // node, which was not fenced before. The caller must then end all links and incoming connections.
+  // Processes a peer's handshake message, even a refusal. The sender's certificate must have been
+  // checked. Returns true if this node must refuse all peers from now on. The caller must then
+  // close all peer connections.
   bool Hear(const Hello& theirs);
 
-  // Names the successor. Empty unless this node is fenced.
+  // Returns why this node refuses all peers, naming the cluster that replaced its own. Empty if the
+  // node is not fenced.
   const std::string& reason() const { return reason_; }
 
  private:

@@ -42,7 +42,8 @@ bool Heard::Remove(ConnectionId id) {
   return removed > 0;
 }
 
-// Of those without a connection, only the last address of a few incarnations is worth a call.
+// Forgets the disconnected processes, except the latest kMaxSilent that have distinct data
+// directories (incarnations).
 void Heard::ForgetSilent() {
   constexpr size_t kMaxSilent = 3;
   std::vector<Incarnation> silent;

@@ -1,4 +1,4 @@
-// The processes that have said hello under one name, and the connections that they have made.
+// Tracks the processes that have sent a hello under one node name, and their incoming connections.
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_HEARD_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_HEARD_H_
 
@@ -13,24 +13,24 @@ struct HeardProcess {
   bool calls() const { return !connections.empty(); }
 
   Process process;
-  std::optional<Address> address;         // where it says that others reach it
-  bool has_data = false;                  // when it said so
-  std::vector<ConnectionId> connections;  // open, and made by it
+  std::optional<Address> address;         // its advertised peer address
+  bool has_data = false;                  // as of its last hello
+  std::vector<ConnectionId> connections;  // its open connections to this node
 };
 
 class Heard {
  public:
-  // The one that was heard last comes first.
+  // Returns the processes, most recently heard first.
   const std::vector<HeardProcess>& all() const { return processes_; }
   // Whether `process` has a connection to this node.
   bool Calls(const Process& process) const;
-  // How many have one.
+  // Returns how many processes have a connection to this node.
   size_t callers() const;
 
-  // `id` is the connection that the process has made; zero if it has answered a call. Returns
-  // whether the process is a new one.
+  // Records a hello. `id` is the incoming connection, or zero if the hello answered an outgoing
+  // one. Returns whether the process is new.
   bool Add(const Hello& hello, ConnectionId id);
-  // Returns false if `id` is none of their connections.
+  // Removes the connection `id`. Returns false if it is unknown.
   bool Remove(ConnectionId id);
 
  private:

@@ -19,8 +19,8 @@ Purpose PurposeOf(const server::PeerBody& body) {
   return raft::IsUrgent(*consensus) ? Purpose::kUrgent : Purpose::kMessages;
 }
 
-// The configuration takes its addresses from here. A process that does not know its own host is
-// where it has answered.
+// Converts a peer's handshake into the PeerInfo for the Raft configuration. Replaces a wildcard
+// host by the host at which the peer was `reached`.
 raft::PeerInfo InfoOf(const Hello& theirs, const Address& reached) {
   raft::PeerInfo info{theirs.node, theirs.peer_address, theirs.client_address, theirs.newest_level};
   const bool knows_host = !IsWildcard(reached.host);
@@ -54,7 +54,8 @@ std::optional<Route> Link::RouteOf(const server::PeerMessage& message) const {
   for (const Side& side : sides_) {
     if (side.purpose == purpose && side.answered_at) return Route{side.id, version_};
   }
-  // The connection for messages is not paced, and entries would wait behind the piece.
+  // Do not send snapshot chunks on the main connection: it has no rate limit, and entries would
+  // wait behind them.
   if (purpose == Purpose::kSnapshots) return std::nullopt;
   return Route{id_, version_};
 }
@@ -80,7 +81,8 @@ void Link::SideFailed(Time now, ConnectionId id) {
   Side& side = SideOf(id);
   context_->End(std::exchange(side.id, {}));
   if (side.answered_at) side.backoff.Lasted(now - *side.answered_at);
-  // The name may have other addresses by now, and the process another place among them.
+  // If the attempt got no answer, try the host name's next IP address, because its addresses may
+  // have changed.
   if (!side.answered_at) ++side.misses;
   side.answered_at.reset();
   side.due = now + side.backoff.Next(&context_->random);

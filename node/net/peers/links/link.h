@@ -1,5 +1,6 @@
-// The connections that a node has made to one process. A link begins when the one for messages is
-// answered and ends with it. The others are made to the same place, and anew whenever they break.
+// A link is this node's set of outgoing connections to one process. It exists from the handshake of
+// its main connection until that connection ends. The side connections (snapshots, urgent messages)
+// go to the same address, and are reopened when they break.
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_LINK_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_LINK_H_
 
@@ -12,7 +13,8 @@
 
 namespace tidemark::net {
 
-// One start of a node. Two that run at the same time may even be the same incarnation.
+// Identifies one run of a node's process. `boot_id` is needed because two concurrent runs may have
+// the same name and data id (incarnation).
 struct Process {
   Member node;
   raft::BootId boot_id;
@@ -22,7 +24,7 @@ inline Process ProcessOf(const Hello& hello) { return {hello.node, hello.boot_id
 
 class Link {
  public:
-  // `theirs` has arrived on `id`, the connection for messages to `target`.
+  // `theirs` is the hello received on `id`, the main connection to `target`.
   Link(LinkContext* context, Time now, ConnectionId id, Target target, const Hello& theirs);
 
   const Process& process() const { return process_; }
@@ -34,24 +36,25 @@ class Link {
 
   std::optional<Route> RouteOf(const server::PeerMessage& message) const;
 
-  // Whether `id` is one of its further connections. The next two require that.
+  // Returns whether `id` is one of the link's connections for snapshots or urgent messages. The
+  // next two methods require such an id.
   bool HasSide(ConnectionId id) const;
   void SideAnswered(Time now, ConnectionId id);
   void SideFailed(Time now, ConnectionId id);
 
   Time deadline() const;
-  // Makes the calls that are due, and gives up those that have taken too long.
+  // Opens the side connections that are due, and abandons attempts that have timed out.
   void Proceed(Time now);
   void End();
 
  private:
   struct Side {
     Purpose purpose;
-    Time due;         // of the next call, or of its answer
-    ConnectionId id;  // zero between two calls
+    Time due;         // time of the next attempt, or timeout of the current one
+    ConnectionId id;  // zero between attempts
     std::optional<Time> answered_at;
     Backoff backoff;
-    uint64_t misses = 0;  // calls that were not answered
+    uint64_t misses = 0;  // connection attempts that got no handshake reply
   };
 
   Side& SideOf(ConnectionId id);

@@ -1,4 +1,4 @@
-// What goes into the rules for links (links.h), and what comes out.
+// The input and output types of class Links (links.h).
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_LINK_TYPES_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_LINK_TYPES_H_
 
@@ -18,7 +18,7 @@
 
 namespace tidemark::net {
 
-// A node's number for one of its connections. It is never used again, and never zero.
+// A node's id for one of its connections. Ids are nonzero and not reused.
 using ConnectionId = Strong<struct ConnectionIdTag>;
 
 // How long connecting and exchanging hellos may take. With TLS these are up to four round trips,
@@ -26,35 +26,38 @@ using ConnectionId = Strong<struct ConnectionIdTag>;
 inline constexpr Duration kHandshakeTimeout = Duration::Millis(10'000);
 
 struct LinkOptions {
-  // What the flags and the program say: versions, node_ids, the two addresses, bootstraps,
-  // newest_level, learners and replaces. The rest is filled in.
+  // A template for this node's hello. Links sets `node`, `boot_id`, `cluster`, `level`, `members`,
+  // `cleared` and the fields that differ per connection, and may clear `bootstraps`. The caller
+  // sets the rest.
   Hello hello;
   std::map<NodeId, Address> cluster;  // --cluster
-  // The cluster that this node is to join, and the only one whose messages it takes.
+  // The cluster from --join. If set, messages from other clusters are refused.
   std::optional<ClusterId> join;
   Duration handshake_timeout = kHandshakeTimeout;
 };
 
-// Connect to `address` and say `hello`. Then call Answered or Closed, or neither if nothing comes.
+// A request to connect to `address` and send `hello`. Report the result to Links::Answered or
+// Links::Closed; Links handles timeouts itself.
 struct Call {
   ConnectionId id;
   Address address;
-  // If the address stands for several endpoints, the one with this number modulo their count.
+  // Selects among the IP addresses that `address` resolves to, modulo their count.
   uint64_t endpoint = 0;
   Hello hello;
 };
 
 struct Greeting {
   Hello answer;
-  ConnectionId id;  // zero if the answer is a refusal: the connection ends once that is sent
+  // The connection's id. Zero if `answer` is a refusal: send it, then close the connection.
+  ConnectionId id;
 };
 
 struct Route {
   ConnectionId id;
-  uint8_t version = 0;  // of the frames
+  uint8_t version = 0;  // the frame version to use
 };
 
-// For `kind` see logging::Repetitions::Take.
+// A log message. `kind` groups messages for rate limiting (logging::Repetitions::Take).
 struct LinkNotice {
   logging::Notice notice;
   std::string kind;
@@ -64,9 +67,9 @@ struct LinkOutput {
   bool empty() const { return calls.empty() && ends.empty() && inputs.empty() && notices.empty(); }
 
   std::vector<Call> calls;
-  // Connections of either direction that are to be closed, after `calls` is carried out.
+  // Incoming or outgoing connections to close, after `calls` has been processed.
   std::vector<ConnectionId> ends;
-  std::vector<server::Input> inputs;  // for the core: PeerConnected and PeerDisconnected
+  std::vector<server::Input> inputs;  // for the server: PeerConnected and PeerDisconnected
   std::vector<LinkNotice> notices;
 };
 

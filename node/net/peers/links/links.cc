@@ -26,13 +26,14 @@ bool IsSameView(const View& a, const View& b) {
          a.membership_hash == b.membership_hash;
 }
 
-// `text` comes from another node or from an operator, and may be wrong or empty.
+// Adds `text` if it is a valid address. It comes from another node or an operator, and may be
+// malformed or empty.
 void AddAddress(const std::string& text, std::vector<Address>* addresses) {
   const absl::StatusOr<Address> address = ParseAddress(text, kPeerPort);
   if (address.ok()) addresses->push_back(*address);
 }
 
-// Returns why the answer to a call of `peer` is refused, or an empty string.
+// Returns why the hello received after dialing `peer` is refused, or an empty string.
 std::string ProblemWithAnswer(const Hello& own, const NodeId& peer, const Hello& theirs,
                               const std::string& refusal_text) {
   if (!theirs.refusal.empty()) return theirs.refusal;
@@ -111,12 +112,13 @@ void Links::AdoptView(Time now, const View& view) {
   ChoosePeers(now);
 }
 
-// A node that joins its first cluster keeps its connections, or a bootstrap would begin with broken
-// ones. So does one whose cluster reaches another level, since its peers know that level.
+// Joining the first cluster keeps the peer connections open, so that a bootstrap does not begin by
+// breaking them. A rise of the feature level keeps them open too, because the peers already know of
+// it.
 bool Links::UpdateHello(const View& view) {
   Hello& hello = context_->hello;
-  // A node without data already says which cluster it is to join, so that no other one takes it in.
-  // Otherwise its directory would belong to that one, and be moved aside at each start.
+  // A node without data announces the cluster from its --join flag, so that no other cluster adds
+  // it. Otherwise it would get the wrong cluster's data, and move that aside at each start.
   const ClusterId cluster =
       view.cluster ? view.cluster : context_->options.join.value_or(ClusterId());
   const bool holds = hello.node == view.node && hello.boot_id == view.boot_id &&
@@ -140,7 +142,8 @@ Links::Addresses Links::KnownPeers() const {
   for (const WantedMember& one : wanted_.members) AddAddress(one.peer_address, &known[one.node]);
   for (const auto& [name, address] : context_->options.cluster) known[name].push_back(address);
   const size_t max = known.size() + kMaxMembers;
-  // A node with data needs hearsay only for members whose addresses are missing or wildcards.
+  // Returns whether to use the address that a peer reports for `name`. Once this node has a
+  // configuration, it does so only for known nodes that have no address other than wildcards.
   const auto is_wanted = [&](const NodeId& name) {
     const auto reported = known.find(name);
     if (!configuration) return reported != known.end() || known.size() < max;
@@ -176,7 +179,8 @@ void Links::ChoosePeers(Time now) {
       peer->Leave();
     }
   }
-  // A node without data has nothing but hellos to find its leader with, so it has to call again.
+  // If the member list has changed, make nodes without data reconnect: the member list in the
+  // handshake is their only way to find the leader.
   if (NameMembers()) {
     for (const auto& [name, peer] : peers_) peer->EndIncoming(/*only_of_newcomers=*/true);
   }
@@ -272,7 +276,8 @@ std::optional<Route> Links::RouteOf(const server::PeerMessage& message) const {
   return peer == peers_.end() ? std::nullopt : peer->second->RouteOf(message);
 }
 
-// A peer may have said hello before it had a cluster.
+// The sender's cluster is checked for each message, because the sender may not have had a cluster
+// yet when it sent its hello.
 std::string ReasonToClose(const Member& caller, const raft::Header& header,
                           std::optional<ClusterId> join) {
   if (header.from != caller) {

@@ -1,15 +1,15 @@
-// The rules for addresses, hellos and links (docs/internals/network.md, peers): whom a node calls
-// and where, whose hello it accepts, which connection carries a message, and what the core is told.
-// No I/O happens here: `node serve` carries the output out with sockets, and the simulator without.
+// The policy for peer connections (docs/internals/network.md, peers): which addresses a node dials,
+// whose hello it accepts, which connection carries a message, and what is reported to the server.
+// It does no I/O: `node serve` performs its output with sockets, and the simulator without.
 //
-// A connection carries messages in one direction, from the node that has called. It begins so:
+// A connection carries messages in one direction, from the node that dialed. Its handshake is:
 //
 //   the caller                                        the node that listens at the address
 //   Output::calls       ──── Call::hello ────▶        Greeted
 //   Answered            ◀─── Greeting::answer ────
-//   RouteOf             ──── messages ────▶           ReasonToClose, and then the core
+//   RouteOf             ──── messages ────▶           ReasonToClose, and then the server
 //
-// Each side has its own number for the connection, and calls Closed when it breaks.
+// Each side has its own id for the connection, and calls Closed when it breaks.
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_LINKS_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_LINKS_H_
 
@@ -36,79 +36,85 @@ struct LinkContext;
 
 class Links {
  public:
-  // No more nodes than this are called only because they have said hello. Without TLS between
-  // nodes anybody may do that under many names, and each costs connections.
+  // The most unknown nodes that this node connects back to. Without peer TLS, anybody can connect
+  // under many names, and each name costs connections.
   static constexpr size_t kMaxStrangers = 16;
 
-  // `seed` is for the pauses between calls. Update must be called before anything else.
+  // `seed` randomizes the reconnect backoff. Update() must be called before anything else.
   Links(LinkOptions options, Time now, uint64_t seed);
   ~Links();
   Links(const Links&) = delete;
   Links& operator=(const Links&) = delete;
 
-  // To be called after each step of the core. It is cheap if nothing has changed.
+  // Call after each step of the server. It is cheap if nothing has changed.
   void Update(Time now, const View& view);
   // When to call PassDeadline.
   Time deadline() const { return deadline_; }
   void PassDeadline(Time now);
 
-  // Somebody has called this node and said hello. If `refusal_text` is not empty, it is refused
-  // with these words, as for a certificate of another name.
+  // Handles the hello on an incoming connection. A non-empty `refusal_text` (as for a mismatched
+  // certificate) refuses the connection with that text.
   Greeting Greeted(Time now, const Hello& theirs, const std::string& refusal_text = "");
-  // A call of this node was answered. The next two may name connections that have ended.
+  // Handles the hello on an outgoing connection. This method and Closed() accept ids of connections
+  // that have already ended.
   void Answered(Time now, ConnectionId id, const Hello& theirs,
                 const std::string& refusal_text = "");
-  // A call has failed, or a connection in either direction has broken. `reason` is for the log.
+  // Reports that a connection attempt failed, or that a connection in either direction broke.
+  // `reason` is for the log.
   void Closed(Time now, ConnectionId id, const std::string& reason);
 
-  // Returns nullopt if the message is to be dropped.
+  // Returns the connection for `message`, or nullopt if the message should be dropped.
   std::optional<Route> RouteOf(const server::PeerMessage& message) const;
 
-  // What the calls above have caused. The caller carries it out and empties it.
+  // Returns the pending actions. The caller performs and clears them.
   LinkOutput* output();
 
-  // Says which nodes of --cluster a bootstrap lacks, and why; empty if there are none.
+  // Describes which nodes of --cluster a bootstrap is waiting for, and why. Empty if there are
+  // none.
   std::string DescribeMissing(Time now) const;
-  // Returns zero if `peer` is connected, or is not in --cluster.
+  // Returns how long `peer` has been disconnected. Zero if it is connected, or is not in --cluster.
   Duration DisconnectedFor(Time now, const NodeId& peer) const;
-  // Whether members of a cluster have answered, and none has named this node as another member.
+  // Returns whether members of a cluster have answered, and none of them lists this node as a
+  // member.
   bool IsUnlisted() const;
   // Whether all members, including this node, can load a snapshot without memory for a second copy
-  // of the data. Nullopt if the answer depends on a member that has not sent its hello message
-  // since this node started.
+  // of the data. Nullopt if that is unknown, because a member has not sent a handshake yet.
   std::optional<bool> AllLoadInPlace() const;
-  // Says which cluster has replaced this node's; empty unless the node is fenced (fence.h).
+  // Returns why this node refuses all peers after its cluster was replaced (fence.h), or an empty
+  // string if it does not.
   const std::string& WhyFenced() const;
 
  private:
   using Addresses = std::map<NodeId, std::vector<Address>>;
 
   void AdoptView(Time now, const View& view);
-  // Returns whether the connections that were made with the former hello may stay.
+  // Updates this node's handshake message from `view`. Returns whether the connections made with
+  // the old one may stay open.
   bool UpdateHello(const View& view);
-  // Returns the nodes to which this one may have to send something, whether they call it or not,
-  // and where others say that they are.
+  // Returns the nodes that this node may need to send to, with their configured or reported
+  // addresses.
   Addresses KnownPeers() const;
-  // Decides who is called, and forgets who is neither known nor connected.
+  // Decides which peers to dial, and forgets those that are neither known nor connected.
   void ChoosePeers(Time now);
-  // Brings the members in the hello up to date. Returns whether they have changed.
+  // Updates the member list in this node's hello. Returns whether it changed.
   bool NameMembers();
   Peer& Meet(const NodeId& name);
-  // Shows the fence a hello that fits its certificate, and ends what a fenced node must not have.
+  // Closes the peer connections if the authenticated handshake `theirs` shows that this node's
+  // cluster was replaced (fence.h).
   void CheckFence(Time now, const Hello& theirs);
   void UpdateDeadline();
 
   const std::unique_ptr<LinkContext> context_;
   const std::unique_ptr<Fence> fence_;
-  std::optional<View> view_;  // the last one, without its pointers
+  std::optional<View> view_;  // the last View, with its pointers nulled
   Membership wanted_;
   std::map<NodeId, std::unique_ptr<Peer>> peers_;
-  uint64_t met_ = 0;  // counts the names
+  uint64_t met_ = 0;  // how many Peer objects were created
   Time deadline_ = Time::Never();
 };
 
 // Returns why a connection must be closed if a message with `header` arrives on it, or an empty
-// string. `caller` has said hello there, and `join` is that of LinkOptions.
+// string. `caller` is the node that sent the connection's hello, and `join` is LinkOptions::join.
 std::string ReasonToClose(const Member& caller, const raft::Header& header,
                           std::optional<ClusterId> join);
 

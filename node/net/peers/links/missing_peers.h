@@ -1,4 +1,4 @@
-// Knows which nodes a bootstrap still lacks, and why, so that the operator can be told.
+// Tracks which nodes a bootstrap is still waiting for, and why, for log messages.
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_MISSING_PEERS_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_MISSING_PEERS_H_
 
@@ -13,20 +13,21 @@ namespace tidemark::net {
 
 class MissingPeers {
  public:
-  // Nothing is connected to any of `peers` yet.
+  // All `peers` start as disconnected.
   MissingPeers(Time now, const std::vector<NodeId>& peers);
 
-  // The next two say nothing of other nodes than `peers`.
+  // Connected() and Disconnected() ignore nodes that were not passed to the constructor.
 
-  // There is a connection to `peer`. `bootstraps`: it would bootstrap a cluster.
+  // Records a connection to `peer`. `bootstraps` says whether that peer is willing to bootstrap a
+  // cluster.
   void Connected(const NodeId& peer, bool bootstraps);
-  // There is no connection to `peer`, for this reason.
+  // Records that `peer` is unreachable, and why.
   void Disconnected(Time now, const NodeId& peer, std::string reason);
 
   // Returns, for example, "n2 (no connection for 12 s: Connection refused), n3 (it does not
   // bootstrap a cluster)". Returns an empty string if no peer is missing.
   std::string Describe(Time now) const;
-  // Returns zero if `peer` is connected or unknown.
+  // Returns how long `peer` has been disconnected. Zero if it is connected or unknown.
   Duration DisconnectedFor(Time now, const NodeId& peer) const;
 
  private:

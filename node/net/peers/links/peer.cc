@@ -10,22 +10,25 @@
 namespace tidemark::net {
 namespace {
 
-// A call that has no answer after this time goes on, but the next one is made beside it. So a slow
-// link has the time that it needs, and a dead address does not hold up the others for as long.
+// If a connection attempt has no answer after this time, the next one starts in parallel. So a slow
+// link gets the full timeout, while a dead address delays the others only briefly.
 constexpr Duration kHeadStart = Duration::Millis(3'000);
-// A call that was under way when its process started may never be answered. The call is given this
-// long.
+// When a peer has just started, connect to it again within this time. An attempt made before it
+// started may never be answered.
 constexpr Duration kCalledTooEarly = Duration::Millis(1'000);
-// For this long, a restart may look like two processes, until it is noticed that a machine has
-// died.
+// For this long, a restarted peer may look like two processes, because it takes time to notice that
+// the old process's connections are dead.
 constexpr Duration kMaxRestart = Duration::Millis(10'000);
-// The member, its successor, and one more that has to be told that it was removed.
+// The most processes with the same node name to stay connected to: the member, its replacement, and
+// one that must be told of its removal.
 constexpr size_t kMaxLinks = 3;
-// As many as get their head start within the time for a handshake.
+// The most concurrent connection attempts. At one per kHeadStart, this many fit into the handshake
+// timeout.
 constexpr size_t kMaxAttempts = 4;
 
-// Whether the message is meant for whoever is the member, or is to become it. The core puts on it
-// the incarnation that it has heard last, which may be any.
+// Returns whether `body` is a leader's message or a vote request. If several processes share the
+// receiver's name, these messages go to the current or future member. Raft itself would pick the
+// process that it heard from last.
 bool SeeksMember(const server::PeerBody& body) {
   const auto* consensus = std::get_if<raft::Body>(&body);
   return consensus != nullptr &&
@@ -39,7 +42,8 @@ Peer::Peer(LinkContext* context, NodeId name, uint64_t met)
 
 Peer::~Peer() = default;
 
-// Only the member speaks for itself.
+// Returns the addresses in this order: the one that the member itself advertises, the configured or
+// reported ones, then those that other processes with this name advertise.
 std::vector<Address> Peer::Addresses() const {
   std::vector<Address> all;
   const auto add = [&all](const Address& address) {
@@ -53,7 +57,8 @@ std::vector<Address> Peer::Addresses() const {
     const bool gone = !heard.calls() && context_->IsRemoved(heard.process.node);
     if (heard.address && !gone) add(*heard.address);
   }
-  // A wildcard leads to this machine, which is right only if the whole cluster runs here.
+  // Try wildcard addresses last: they lead to this machine, which is right only if the whole
+  // cluster runs here.
   std::stable_partition(all.begin(), all.end(),
                         [](const Address& one) { return !IsWildcard(one.host); });
   return all;
@@ -90,7 +95,8 @@ void Peer::EndIncoming(bool only_of_newcomers) {
   }
 }
 
-// A process that has just started is called at once, whatever has failed before.
+// Accepts an incoming connection. A newly seen process is dialed back promptly, ignoring any
+// backoff.
 ConnectionId Peer::Accept(Time now, const Hello& theirs) {
   const ConnectionId id = context_->NewConnection(name_);
   loads_in_place_ = theirs.loads_in_place;
@@ -150,7 +156,7 @@ void Peer::AddLink(Time now, const Attempt& attempt, const Hello& theirs) {
   } else {
     links_.emplace_back(context_, now, attempt.id, attempt.target, theirs);
     SortLinks();
-    call_at_ = now;  // in case this is not the process that was lacking
+    call_at_ = now;  // keep dialing, in case another process with this name is needed
     if (links_.size() <= kMaxLinks) return;
     links_.back().End();
     links_.pop_back();
@@ -167,7 +173,8 @@ void Peer::LoseLink(Time now, LinkAt link, const std::string& reason) {
   Fail(now, target, reason);
 }
 
-// While the name has a link, a failure at another address is nothing to worry about.
+// Handles a failed connection. If another link to this peer is up, and its process was not removed
+// from the cluster, the failure is logged only at debug level.
 void Peer::Fail(Time now, const Target& target, const std::string& reason) {
   call_at_ = now + backoff_.Next(&context_->random);
   std::string text =
@@ -199,15 +206,16 @@ bool Peer::HasLinkTo(const Process& process) const {
                      [&](const Link& link) { return link.process() == process; });
 }
 
-// Whoever calls may wait for an answer: a leader or a candidate that this node does not know yet,
-// or a process that has not learned of its removal.
+// Returns whether some process has connected to this node, but this node has no connection for
+// replying to it. It could be an unknown leader or candidate, or a node unaware of its removal.
 bool Peer::LacksCaller() const {
   return std::any_of(heard_.all().begin(), heard_.all().end(), [this](const HeardProcess& heard) {
     return heard.calls() && !HasLinkTo(heard.process);
   });
 }
 
-// A name that has no member yet needs any process that can become it.
+// Returns whether this node lacks a connection to the cluster member with this peer's name. If no
+// member has the name, any process that was not removed will do.
 bool Peer::LacksMember() const {
   const raft::ConfiguredMember* member =
       context_->configuration ? context_->configuration->Find(name_) : nullptr;
@@ -217,8 +225,8 @@ bool Peer::LacksMember() const {
   });
 }
 
-// It is known who answers at the address of a link, unless somebody else may be there too: the name
-// of a host may have been given to another machine.
+// Returns the next address to dial, skipping those already connected. If LacksCaller(), none is
+// skipped, because the host name may have moved to another machine.
 std::optional<Target> Peer::NextTarget() {
   if (likely_) return std::exchange(likely_, std::nullopt);
   std::vector<Address> addresses = Addresses();
@@ -264,21 +272,23 @@ void Peer::Proceed(Time now) {
   NotifyCore();
 }
 
-// A process that does not call this node cannot answer it, even if it is the member.
+// Ranks an outgoing link; higher is better. What counts most is that the process was not removed,
+// then that it can reply (it has a connection to this node), then that it is a member.
 int Peer::RankOf(const Link& link) const {
   const Process& process = link.process();
   if (context_->IsRemoved(process.node)) return heard_.Calls(process) ? 1 : 0;
   return 2 + (heard_.Calls(process) ? 2 : 0) + (context_->IsMember(process.node) ? 1 : 0);
 }
 
-// Among equals, the one that came first stays first.
+// Sorts the links best first. The sort is stable, so ties keep their order.
 void Peer::SortLinks() {
   if (links_.size() < 2) return;
   std::stable_sort(links_.begin(), links_.end(),
                    [this](const Link& a, const Link& b) { return RankOf(a) > RankOf(b); });
 }
 
-// The core knows one process of each name.
+// Tells the server if the best connection to this peer has changed. The server sees only that one
+// connection.
 void Peer::NotifyCore() {
   const ConnectionId best = links_.empty() ? ConnectionId() : links_.front().id();
   if (best == reported_) return;
@@ -295,7 +305,8 @@ void Peer::NotifyCore() {
                                   removed ? ", which was removed from the cluster" : "")});
 }
 
-// Both are heard, because nobody knows which one has the newer data.
+// Logs an error if two processes keep running under one name. Neither is refused, because it is
+// unknown which has the newer data.
 void Peer::WatchDuplicates(Time now) {
   const bool due = duplicates_report_at_ <= now;
   if (heard_.callers() < 2) {
@@ -319,7 +330,8 @@ void Peer::WatchDuplicates(Time now) {
       Concat("twins ", name_));
 }
 
-// A process that gets a message for another incarnation says so, and thereby who it is.
+// If no link leads to the addressed instance of the peer, uses the best link. The receiver then
+// replies with an error that says which instance it is.
 std::optional<Route> Peer::RouteOf(const server::PeerMessage& message) const {
   if (links_.empty()) return std::nullopt;
   const Link& best = links_.front();

@@ -1,6 +1,7 @@
-// Everything that a node has to do with one name. Several processes may run under it: the member,
-// one that was removed, one that is to join, a copy. The node calls the known addresses in turn
-// until it has a link to each that it needs, and picks one of the links for each message.
+// Manages this node's connections to and from the peer with a given name. Several processes may run
+// under that name: the member, a removed one, a joining one, or a copy. This class dials the known
+// addresses in turn until it has a link to each process that it needs, and picks one link per
+// message.
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_PEER_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_PEER_H_
 
@@ -17,41 +18,41 @@
 
 namespace tidemark::net {
 
-// Proceed must be called after each change.
+// The connections to and from one peer. Call Proceed() after each method that changes the state.
 class Peer {
  public:
-  // Peers with a lower `met` were met earlier.
+  // `met` is a sequence number: lower means that the peer was seen earlier.
   Peer(LinkContext* context, NodeId name, uint64_t met);
   ~Peer();
 
   uint64_t met() const { return met_; }
   bool calls() const { return heard_.callers() > 0; }
-  // The other members, as its last answer has named them.
+  // The other members and their addresses, from the peer's last handshake reply that listed any.
   const std::map<NodeId, std::string>& named() const { return named_; }
-  // Whether that answer came from a member of a cluster.
+  // Whether the peer's last handshake reply showed that it has a cluster's data.
   bool has_cluster() const { return has_cluster_; }
   // Whether the peer can load a snapshot without memory for a second copy of its data, according to
   // its last hello message. Nullopt if the peer has not sent a hello.
   std::optional<bool> loads_in_place() const { return loads_in_place_; }
-  // All that are known, the most trusted first.
+  // Returns the peer's known addresses, the most trusted first.
   std::vector<Address> Addresses() const;
 
-  // This peer is to be called from now on. `told`: where others say that it is.
+  // Starts dialing this peer. `told` has its configured or reported addresses.
   void Seek(Time now, std::vector<Address> told);
-  // Ends this node's connections to it, and makes no more.
+  // Closes the outgoing connections to this peer, and stops dialing it.
   void Leave();
-  // Ends its links. Calls that are under way go on.
+  // Closes the established links to this peer. Connection attempts continue.
   void EndLinks();
-  // Ends its connections to this node: all, or those of processes that have no data and are no
-  // members.
+  // Closes this peer's incoming connections. With `only_of_newcomers`, closes only those of
+  // processes that have no data and are not members.
   void EndIncoming(bool only_of_newcomers);
 
   ConnectionId Accept(Time now, const Hello& theirs);
-  // `problem` is empty if the hello is accepted.
+  // Handles the hello on an outgoing connection. `problem` is empty if the hello is accepted.
   void Answered(Time now, ConnectionId id, const Hello& theirs, const std::string& problem);
   void Closed(Time now, ConnectionId id, const std::string& reason);
 
-  // Makes the calls that are due, and tells the core and the operator what has changed.
+  // Starts the connection attempts that are due, and reports changes to the server and the log.
   void Proceed(Time now);
   Time deadline() const { return deadline_; }
 
@@ -90,15 +91,16 @@ class Peer {
   bool has_cluster_ = false;
   std::optional<bool> loads_in_place_;
   std::vector<Link> links_;  // the best one first
-  ConnectionId reported_;    // the link of which the core knows; zero if there is none
+  // The link that was reported to the server as PeerConnected; zero if none.
+  ConnectionId reported_;
 
   bool sought_ = false;
   std::vector<Address> told_;
   std::vector<Attempt> attempts_;
-  std::optional<Target> likely_;  // is tried before all others
-  uint64_t turn_ = 0;             // says which address is tried next
+  std::optional<Target> likely_;  // dialed before all other addresses
+  uint64_t turn_ = 0;             // round-robin counter over the addresses
   Backoff backoff_;
-  Time call_at_;  // no call is made earlier
+  Time call_at_;  // earliest time for the next attempt
 
   Time duplicates_report_at_ = Time::Never();
   Time deadline_ = Time::Never();

@@ -1,4 +1,4 @@
-// What the rules for links need to know of a node's core.
+// The part of the server's state that class Links needs.
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_VIEW_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_VIEW_H_
 
@@ -13,18 +13,19 @@ class Server;
 
 namespace tidemark::net {
 
-// The pointers are valid until the core's next step.
+// The pointers are valid until the server's next step.
 struct View {
   Member node;
   raft::BootId boot_id;
   ClusterId cluster;
-  bool removed = false;     // this node knows that it is no member any more
-  bool had_data = false;    // it has put a directory aside, so its --bootstrap is void
-  bool has_leader = false;  // it knows one, or needs no other node's vote to become one
+  bool removed = false;     // this node knows that it was removed
+  bool had_data = false;    // the node once had data, or --bootstrap-until has passed
+  bool has_leader = false;  // a leader is known, or this node needs no other vote
 
-  const raft::Configuration* configuration = nullptr;  // the one in force; null if there is none
-  const Membership* wanted = nullptr;                  // null stands for an empty one
-  // These change whenever the two above do, and are cheaper to compare.
+  const raft::Configuration* configuration = nullptr;  // the current one; null if there is none
+  const Membership* wanted = nullptr;                  // the target membership; null means empty
+  // `configured_at` and `membership_hash` change whenever `configuration` and `wanted` do, and are
+  // cheaper to compare.
   raft::LogPosition configured_at;
   uint64_t membership_hash = 0;
 };
