@@ -1,4 +1,4 @@
-// The node's program: reads the flags and runs the driver.
+// The node's entry point: parses the flags, and runs a subcommand or the stdin/stdout driver.
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -38,16 +38,18 @@
 #include "protocol/environment.h"
 #include "protocol/version.h"
 
-// jemalloc's settings. Null in a build with a sanitizer, which brings its own allocator.
+// jemalloc's function for reading and changing its settings. Null in a build with a sanitizer,
+// which brings its own allocator.
 // NOLINTNEXTLINE(readability-identifier-naming)
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_bytes, void* value,
                                      size_t bytes);
-// - By default it returns a block of 8 MiB to the system as soon as it is freed, and each batch of
-//   large values would need new pages.
-// - Several threads make steps. With an arena each, one could not use what another has freed.
-//   Shards of the small size classes keep them from waiting for each other.
-// - Where transparent huge pages are `always`, as on Debian, the kernel fills in the pages that
-//   jemalloc has returned. The pools of the data still ask for huge pages.
+// jemalloc's options:
+// - oversize_threshold: by default, freed blocks of 8 MiB go back to the system at once, so each
+//   batch of large values would need new pages.
+// - narenas: with one arena, a thread can reuse what another has freed. bin_shards reduces the lock
+//   contention in the small size classes.
+// - thp: where transparent huge pages are `always`, as on Debian, the kernel refills pages that
+//   jemalloc has released. The data pools still request huge pages.
 #define TM_MALLOC_CONF "oversize_threshold:33554432,narenas:1,bin_shards:1-4096:4,thp:never"
 extern "C" {
 const char* malloc_conf = TM_MALLOC_CONF;
@@ -56,8 +58,8 @@ const char* malloc_conf = TM_MALLOC_CONF;
 namespace tidemark {
 namespace {
 
-// These limits count mappings, which jemalloc keeps for ever by default. They can reach twice the
-// memory in use. To unmap freed memory at once is slower, so it is done only under such a limit.
+// Makes jemalloc unmap freed memory at once if RLIMIT_DATA or RLIMIT_AS is set. That is slower, but
+// those limits count the mappings that jemalloc otherwise keeps, up to twice the memory in use.
 void UnmapFreedMemoryIfLimited() {
   for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
     rlimit limit{};
@@ -66,29 +68,30 @@ void UnmapFreedMemoryIfLimited() {
   }
 }
 
-// jemalloc maps 8 MiB for the first allocation, and a cache for the first one of a new thread. It
-// crashes if the system refuses either.
+// Checks early that there is enough address space. jemalloc maps 8 MiB on the first allocation, and
+// a cache on each thread's first allocation, and crashes if either fails.
 [[gnu::constructor(101)]] void LookForRoomToStart() {
   UnmapFreedMemoryIfLimited();
   RequireAddressSpace(size_t{12} << 20);
   if (mallctl != nullptr) ReportAllocatorCrashes();
 }
 
-// Without a thread of its own, jemalloc returns freed memory to the system only in later calls: an
-// idle node would keep it, and a busy one would stop for that.
+// Starts jemalloc's background thread. Without it, freed memory is released only during later
+// allocator calls, so an idle node would keep it and a busy node would stall.
 void ReturnMemoryInBackground() {
   if (mallctl == nullptr) return;
   size_t threads = 1;
   bool on = true;
   mallctl("max_background_threads", nullptr, nullptr, &threads, sizeof threads);
-  // It does not say why a thread could not be started, but a limit is the only likely reason.
+  // jemalloc does not report why its thread failed to start, so assume a resource limit.
   if (mallctl("background_thread", nullptr, nullptr, &on, sizeof on) == EFAULT) {
     throw std::system_error(EAGAIN, std::generic_category());
   }
 }
 
-// jemalloc makes its first arena before it applies oversize_threshold, so that arena still returns
-// blocks from 8 MiB on at once. That suits a small node, which has no room to keep them.
+// Applies jemalloc's oversize_threshold option to arena 0, which is created too early to get it.
+// Does nothing on a node with under 2 GiB, which then releases freed blocks of 8 MiB or more at
+// once.
 void KeepLargeBlocksForReuse() {
   if (mallctl == nullptr || UsableMemory(0) < uint64_t{2} << 30) return;
   size_t threshold = 0;
@@ -198,7 +201,7 @@ void Describe(CLI::App* app, Flags* flags) {
                   "bootstrapped")
       ->check(CLI::Range(int64_t{0}, flags::kDayMs))
       ->capture_default_str();
-  app->add_option("--founding-delay-ms", flags->bootstrap_delay_ms)  // its name in release 2ea0cca
+  app->add_option("--founding-delay-ms", flags->bootstrap_delay_ms)  // alias from release 2ea0cca
       ->check(CLI::Range(int64_t{0}, flags::kDayMs))
       ->group("");
   group("Storage and recovery");
@@ -207,7 +210,7 @@ void Describe(CLI::App* app, Flags* flags) {
   flags::DescribeMembers(app, &flags->node);
   group("Limits");
   flags::DescribeLimits(app, &flags->node);
-  group("Options");  // of the commands
+  group("Options");  // the default group for subcommands' options
 }
 
 // Returns what is wrong with the combination of flags, or an empty string.
@@ -239,7 +242,7 @@ void ApplyMaelstrom(const CLI::App& app, Flags* flags) {
   }
 }
 
-// If this is impossible, logs the reason and returns false.
+// Replaces the data directory "auto" by a real path. On failure, logs the reason and returns false.
 bool ResolveDataDir(Flags* flags, logging::Log* log) {
   if (flags->node.data_dir != "auto") return true;
   const absl::StatusOr<stdio::AutoDirectory> made = MakeAutoDirectory();
@@ -258,7 +261,8 @@ bool ResolveDataDir(Flags* flags, logging::Log* log) {
 stdio::StdioOptions ToOptions(const Flags& flags, bool seed_given) {
   stdio::StdioOptions options;
   options.server = flags::ServerOptionsOf(flags.node);
-  // The level shows in users' transcripts, and level 4 only serves the memory guard of `serve`.
+  // Cap the cluster's feature level (its protocol version), so that the level shown in users' test
+  // transcripts stays the same. Only `serve` needs level 4, for its memory limits.
   options.server.raft.newest_level = server::kBatchLevel;
   options.server.bootstrap_delay = Duration::Millis(flags.bootstrap_delay_ms);
   options.server.raft.fast_reads = flags.fast_reads;
@@ -281,7 +285,8 @@ int FailUsage(const std::string& wrong) {
   return host::kExitUsage;
 }
 
-// Users leave out `serve`, and CLI11 would only say that their flags were not expected.
+// Returns a hint if a flag of `serve` was given without `serve`, or an empty string. CLI11 would
+// only report an unexpected flag.
 std::string MisplacedFlagOfServe(const CLI::App& app) {
   for (const std::string& argument : app.remaining()) {
     const std::string flag = argument.substr(0, argument.find('='));
@@ -297,7 +302,7 @@ std::string MisplacedFlagOfServe(const CLI::App& app) {
 
 int Main(int argc, char** argv) {
   if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) return FailUsage(wrong);
-  // It has flags of its own.
+  // `serve` parses its own flags.
   if (argc > 1 && std::string_view(argv[1]) == "serve") {
     if (argc == 3 && PrintShortHelpIfAsked(argc, argv, Program::kNode, kShortHelpOfServe)) {
       return FinishStdout(NodePrefix(), host::kExitOk);
@@ -323,7 +328,7 @@ int Main(int argc, char** argv) {
       NameOf(Program::kNode));
   Flags flags;
   Describe(&app, &flags);
-  // A command takes the group that `app` has when the command is added.
+  // A subcommand inherits the help group that `app` has when the subcommand is added.
   app.group("Commands for a cluster on a network");
   const CLI::App* const serve =
       app.add_subcommand("serve", Concat("serve clients and other nodes over TCP instead "
@@ -347,7 +352,8 @@ int Main(int argc, char** argv) {
       app.exit(help);
     return FinishStdout(NodePrefix(), host::kExitOk);
   } catch (const CLI::ParseError& error) {
-    const bool asked = error.get_exit_code() == 0;  // --version
+    // True for --version, which CLI11 reports as a ParseError.
+    const bool asked = error.get_exit_code() == 0;
     const std::string misplaced = asked ? "" : MisplacedFlagOfServe(app);
     if (!misplaced.empty()) return FailUsage(misplaced);
     app.exit(error);
@@ -363,8 +369,8 @@ int Main(int argc, char** argv) {
   const std::string wrong =
       serve->parsed() ? "serve must be the first argument" : Contradiction(flags, data_dir_given);
   if (!wrong.empty()) return FailUsage(wrong);
-  // If stdout is closed, let write return an error, which is reported, instead of a signal that
-  // ends the process.
+  // If stdout is closed, make write() fail with an error that can be reported, instead of raising a
+  // signal that ends the process.
   std::signal(SIGPIPE, SIG_IGN);
   flags.node.log.virtual_time = flags.clock == "virtual";
   if (!flags.node.log.virtual_time) ReturnMemoryInBackground();

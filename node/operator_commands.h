@@ -1,4 +1,5 @@
-// The node's subcommands that the prompt never runs: certs, token, check, dump and upgrade.
+// The node's subcommands that the interactive prompt does not need: certs, token, check, dump and
+// upgrade.
 #ifndef TIDEMARK_NODE_OPERATOR_COMMANDS_H_
 #define TIDEMARK_NODE_OPERATOR_COMMANDS_H_
 

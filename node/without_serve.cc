@@ -1,5 +1,5 @@
-// Takes the place of `serve` and the operator's commands in the node that tools/run builds. The
-// prompt uses none of them, so a user need not wait for the compiler to get through them.
+// Stubs for `serve` and the operator's commands, for the node that tools/run builds. The
+// interactive prompt needs none of them, and leaving them out shortens the build.
 #include <cstdio>
 #include <string>
 #include <utility>

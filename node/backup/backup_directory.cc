@@ -60,7 +60,8 @@ absl::StatusOr<std::string> NewestBackup(storage::FileSystem* files, const std::
   if (!backups.ok()) return backups.status();
   for (const ListedBackup& one : *backups) {
     if (one.covers.ok()) continue;
-    // Another node may be able to read this file, and would then choose differently.
+    // Skip a backup only if it is corrupt. After any other read error, another node may be able to
+    // read the file, and would then choose a different backup.
     if (!absl::IsDataLoss(one.covers.status())) return one.covers.status();
     warnings->push_back(
         Concat("a backup is skipped: ", std::string(one.covers.status().message())));
@@ -74,7 +75,8 @@ absl::StatusOr<std::string> NewestBackup(storage::FileSystem* files, const std::
   std::string path = Concat(directory, "/", backups->back().name);
   const absl::StatusOr<Backup> newest = ReadBackup(files, path);
   if (!newest.ok()) return newest.status();
-  std::map<uint32_t, std::string> foreign;  // the last one of each cluster
+  // The backups that are not part of the history of `newest`: the last one for each cluster id.
+  std::map<uint32_t, std::string> foreign;
   for (const ListedBackup& one : *backups) {
     if (newest->Judge(*one.covers) != protocol::Verdict::kHolds)
       foreign[one.covers->cluster] = one.name;

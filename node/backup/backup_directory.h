@@ -1,4 +1,4 @@
-// The backups in a directory. Their order comes from their contents, never from a clock.
+// Lists the backups in a directory, ordered by their contents and never by a timestamp.
 #ifndef TIDEMARK_NODE_BACKUP_BACKUP_DIRECTORY_H_
 #define TIDEMARK_NODE_BACKUP_BACKUP_DIRECTORY_H_
 
@@ -13,22 +13,24 @@ namespace tidemark::backup {
 
 struct ListedBackup {
   std::string name;
-  absl::StatusOr<protocol::Session> covers;  // or why the file is unusable
+  // The session token for the backup's last log entry, or the error that makes the file unusable.
+  absl::StatusOr<protocol::Session> covers;
 };
 
-// Verifies the file's checksums without loading its state, and returns Backup::covers().
+// Verifies the backup file's checksums without loading its state, and returns the session token for
+// its last log entry.
 absl::StatusOr<protocol::Session> ReadCovers(storage::FileSystem* files, const std::string& path);
 
 // Returns the sorted names of the files *.backup that are not hidden.
 absl::StatusOr<std::vector<std::string>> BackupNames(const storage::FileSystem& files,
                                                      const std::string& directory);
 
-// Verifies these files, and returns them by rising index. The unusable ones come first.
+// Verifies the directory's backups and returns them by ascending index, unusable ones first.
 absl::StatusOr<std::vector<ListedBackup>> ListBackups(storage::FileSystem* files,
                                                       const std::string& directory);
 
-// Returns the path of the intact backup whose history contains all other intact ones, and an error
-// if there is none. Adds a warning for each damaged file.
+// Returns the path of the intact backup whose history includes that of every other intact backup,
+// or an error if there is none. Adds a warning for each damaged file.
 absl::StatusOr<std::string> NewestBackup(storage::FileSystem* files, const std::string& directory,
                                          std::vector<std::string>* warnings);
 

@@ -11,10 +11,11 @@
 namespace tidemark::backup {
 namespace {
 
-// Clients must be able to send the new cluster's indexes back in JSON.
+// The highest restorable index. The new cluster's indexes must stay exact as JSON numbers, because
+// clients send them back.
 constexpr protocol::LogIndex kHighestIndex = protocol::LogIndex{1} << 52;
 
-// Returns why no cluster can go on from the backup, or null.
+// Returns why the backup cannot be restored, or null.
 const char* Obstacle(const Backup& backup) {
   const kv::History& history = backup.state->history();
   const Term term = backup.snapshot.last_included.term;
@@ -22,7 +23,8 @@ const char* Obstacle(const Backup& backup) {
     return "its state is not that of a cluster";
   }
   if (backup.last() > kHighestIndex) return "its index is too high";
-  // The other nodes begin in term 0, and would not believe the founder.
+  // The other nodes of the restored cluster start in term 0, and would reject messages whose term
+  // is too far ahead.
   return term.value() >= raft::kFarthestJump / 2 ? "its term is too high" : nullptr;
 }
 

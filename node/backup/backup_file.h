@@ -1,4 +1,4 @@
-// A backup is the file of a snapshot (node/storage/README.md). docs/backup.md has the rules.
+// A backup is a snapshot file (see node/storage/README.md and docs/backup.md).
 #ifndef TIDEMARK_NODE_BACKUP_BACKUP_FILE_H_
 #define TIDEMARK_NODE_BACKUP_BACKUP_FILE_H_
 
@@ -18,20 +18,19 @@ struct Backup {
   std::shared_ptr<kv::StateMachine> state;
 
   protocol::LogIndex last() const { return snapshot.last_included.index.value(); }
-  // The token of a session that has seen all of it.
+  // Returns the session token of a client that has seen every write in the backup.
   protocol::Session covers() const { return state->history().At(last()); }
-  // What a cluster that is restored from it will say about a read with `token` and
-  // `last_write_index`: kHolds, kLostHistory or kOtherCluster.
+  // Checks a client's session `token` and `last_write_index` against this backup. Returns kHolds if
+  // a cluster restored from it would accept them, and otherwise kLostHistory or kOtherCluster.
   protocol::Verdict Judge(const protocol::Session& token,
                           protocol::LogIndex last_write_index = 0) const;
 };
 
-// Reads and verifies all of the file. Errors: DataLoss (it is cut short or changed),
-// FailedPrecondition (a later release wrote it, or no cluster can go on from it), and those of the
-// file system. They name the file.
+// Reads and verifies the whole file. Errors name the file: DataLoss (truncated or corrupt),
+// FailedPrecondition (written by a later release, or not restorable), or a file system error.
 absl::StatusOr<Backup> ReadBackup(storage::FileSystem* files, const std::string& path);
 
-// Returns "the backup of cluster 9f3a1c20 up to index 12, with 3 keys".
+// Returns a description such as "the backup of cluster 9f3a1c20 up to index 12, with 3 keys".
 std::string Describe(const Backup& backup);
 
 }  // namespace tidemark::backup

@@ -45,7 +45,7 @@ std::string ProblemWithToken(const std::string& text) {
   return std::string(protocol::ParseSessionText(text, &up_to).status().message());
 }
 
-// Returns what the file is in place of a backup, or an empty string.
+// Describes the file if it is recognizably not a backup. Otherwise returns an empty string.
 std::string OtherFormatOf(const std::string& path) {
   std::string bytes(kFormatBytes, '\0');
   const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -61,13 +61,13 @@ std::string OtherFormatOf(const std::string& path) {
   }
   if (first.starts_with(R"({"key")"))
     return "an export, not a backup: the client's `import` reads it";
-  // Such as the error page of a download. A backup has zero bytes, however it is damaged.
+  // Detect plain text, such as a download's error page. Even a damaged backup contains zero bytes.
   if (bytes.find('\0') != std::string::npos || first.starts_with('T')) return "";
   return Concat("no backup: it begins with `", OneLine(first, 80), "`");
 }
 
-// The file system's advice is meant for a node's own files. Returns `status`, or a better one if
-// `backup` cannot be opened or is another kind of file.
+// Replaces `status` by a more helpful error if the file `backup` cannot be opened or is not a
+// backup. The advice in `status` is meant for a node's data files.
 absl::Status Explained(const absl::Status& status, const std::string& backup) {
   struct stat about = {};
   if (stat(backup.c_str(), &about) == 0 && !S_ISREG(about.st_mode)) {
@@ -90,7 +90,7 @@ int Fail(const absl::Status& status, const SeekableInput& input) {
   return storage::IsInUse(status) ? inspect::kExitInUse : inspect::kExitDamaged;
 }
 
-// REQUIRES: all are well formed.
+// REQUIRES: all `tokens` are well formed.
 protocol::Verdict JudgeAll(const Backup& backup, const std::vector<std::string>& tokens) {
   for (const std::string& text : tokens) {
     uint64_t up_to = 0;
@@ -126,14 +126,15 @@ absl::StatusOr<std::string> ChooseBackup(storage::FileSystem* files, const std::
     return newest;
   }
   if (error != std::errc::no_such_file_or_directory) return path;
-  // An image without a shell has no other way to list them.
+  // List the available backups in the error, because a container image may have no shell.
   const auto names = BackupNames(*files, std::filesystem::path(path).parent_path() / ".");
   if (!names.ok() || names->empty()) return path;
   return absl::NotFoundError(Concat(path, ": ", error.message(), ". The backups beside it are ",
                                     absl::StrJoin(names->rbegin(), names->rend(), ", ")));
 }
 
-// Adds the names of `others` in three lists, each in the order of `others`.
+// Adds three JSON lists with the names of `others`, in order: "covered" (part of `backup`'s
+// history), "foreign" (not part of it) and "damaged".
 void AddComparison(const Backup& backup, const std::vector<ListedBackup>& others,
                    std::vector<json::Json::Member>* members) {
   std::vector<json::Json> covered;

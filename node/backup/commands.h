@@ -21,7 +21,7 @@ class Commands {
   std::optional<int> Run(storage::FileSystem* files) const;
 
  private:
-  // Returns why the flags ask for no restore now, or an empty string.
+  // Returns why --bootstrap-until or --if-empty requires skipping the restore, or an empty string.
   absl::StatusOr<std::string> ReasonToSkip(storage::FileSystem* files) const;
   int RunRestore(storage::FileSystem* files) const;
   int RunCheck(storage::FileSystem* files) const;

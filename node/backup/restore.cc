@@ -45,7 +45,8 @@ absl::Status NotEmpty(const std::string& node_dir, std::string_view why) {
              "away, or name another --data-dir"));
 }
 
-// A log never becomes empty again, so one that ends at index zero has never had an entry.
+// Checks that the node's log has never had an entry. A used log never becomes empty again, so a
+// last index of zero proves that.
 absl::Status CheckLogIsUnused(FileSystem* files, const std::string& node_dir, const NodeId& node) {
   const auto refuse = [&](const absl::Status& status) {
     return NotEmpty(node_dir, std::string(status.message()));
@@ -72,8 +73,8 @@ absl::Status CheckLogIsUnused(FileSystem* files, const std::string& node_dir, co
   return absl::OkStatus();
 }
 
-// A node that has only waited for a bootstrap leaves an identity and a log without entries. Both
-// stay, so the node keeps any vote that it has given.
+// Checks that `node_dir` has never held cluster data. An identity file and an empty log, left by a
+// node that only waited for a bootstrap, are accepted and kept, so the node remembers its vote.
 absl::Status CheckUnused(FileSystem* files, const std::string& node_dir, const NodeId& node) {
   constexpr std::string_view kWithoutData[] = {"lock",
                                                "lost+found",
@@ -93,7 +94,8 @@ absl::Status CheckUnused(FileSystem* files, const std::string& node_dir, const N
   return CheckLogIsUnused(files, node_dir, node);
 }
 
-// The backup that waits there may be the only copy. To restore the same one again does no harm.
+// Refuses to overwrite a different restored backup, which may be the only copy. Restoring the same
+// backup again is harmless.
 absl::Status CheckNoOtherBackup(FileSystem* files, const std::string& node_dir,
                                 const raft::Snapshot& wanted) {
   const absl::StatusOr<bool> exists = files->Lookup(PathIn(node_dir));
@@ -110,7 +112,8 @@ bool CoversWaiting(FileSystem* files, const std::string& node_dir, const Backup&
   return waiting.ok() && backup.Judge(*waiting) == protocol::Verdict::kHolds;
 }
 
-// A node takes such a directory for a sign that it has belonged to a cluster.
+// Fails if `dir` has an old directory of `node` that was moved aside. The node would conclude from
+// it that it has belonged to a cluster, and refuse to bootstrap.
 absl::Status CheckNoFormerData(const FileSystem& files, const std::string& dir,
                                const NodeId& node) {
   const absl::StatusOr<std::vector<std::string>> names = files.List(dir);
@@ -171,11 +174,12 @@ absl::StatusOr<Restored> Restore(FileSystem* files, const std::string& path, con
   if (status = files->MakeDirectories(node_dir); !status.ok()) return status;
   const absl::StatusOr<std::unique_ptr<storage::Lock>> lock = files->TakeLock(node_dir + "/lock");
   if (!lock.ok()) return lock.status();
-  status = CheckUnused(files, node_dir, node);  // a node may have run there meanwhile
+  // Check again: a node may have run before we took the lock.
+  status = CheckUnused(files, node_dir, node);
   const bool replaces =
       if_waiting == IfWaiting::kReplaceOlder && CoversWaiting(files, node_dir, *backup);
   if (status.ok() && !replaces) status = CheckNoOtherBackup(files, node_dir, backup->snapshot);
-  // After a failure the draft stays, so that no node takes the directory for a new one.
+  // A failed copy leaves its temporary file, so that no node mistakes the directory for a new one.
   if (status.ok()) status = Copy(files, path, backup->snapshot, DraftIn(node_dir));
   if (status.ok()) status = files->Rename(DraftIn(node_dir), PathIn(node_dir));
   if (status.ok()) status = files->SyncDirectory(node_dir);
@@ -187,11 +191,12 @@ absl::StatusOr<bool> HasClusterData(FileSystem* files, const std::string& dir, c
   const absl::StatusOr<std::vector<NodeId>> owners = storage::NodesWithData(files, dir);
   if (!owners.ok()) return owners.status();
   for (const NodeId& owner : *owners) {
-    // A stopped node may be this one under its former id.
+    // A stopped node's data counts too, because it may be this node's data under a former id.
     if (owner == node || !storage::IsRunning(files, dir, owner)) return true;
   }
   if (absl::IsAlreadyExists(CheckNoFormerData(*files, dir, node))) return true;
-  // A restored node may have crashed while it received its first snapshot.
+  // A restored backup with other data beside it counts as cluster data: the node may have crashed
+  // while receiving its first snapshot.
   const std::string node_dir = Concat(dir, "/", storage::DirectoryName(node));
   return files->Lookup(PathIn(node_dir)).value_or(false) &&
          absl::IsAlreadyExists(CheckUnused(files, node_dir, node));
@@ -235,7 +240,8 @@ absl::Status InstallFirstSnapshot(FileSystem* files, const std::string& node_dir
   if (!backup.ok()) return backup.status();
   const raft::Snapshot& parent = backup->snapshot;
   raft::ConfigurationEntry body = *ConfigurationIn(first);
-  // The keys were accepted under these. Every node has read the backup, so it knows that level.
+  // Keep the backup's size limits, and at least its feature level (protocol version), because its
+  // keys were accepted under them. Every node could read the backup, so all support that level.
   body.configuration.limits = parent.configuration.limits;
   body.configuration.level = std::max(body.configuration.level, parent.configuration.level);
   const raft::LogPosition at{std::max(first.at.term, parent.last_included.term).Next(),

@@ -1,5 +1,6 @@
-// From a backup to a new cluster, in a node's directory. Restore only puts the backup there. When
-// all nodes have agreed to a bootstrap, the founder makes the cluster's first snapshot of it.
+// Turns a backup into a new cluster. Restore() only copies the backup into a node's directory. Once
+// all nodes have agreed to bootstrap, the founding node builds the cluster's first snapshot from
+// the backup.
 #ifndef TIDEMARK_NODE_BACKUP_RESTORE_H_
 #define TIDEMARK_NODE_BACKUP_RESTORE_H_
 
@@ -16,43 +17,45 @@
 
 namespace tidemark::backup {
 
-// A backup that waits in a node's directory for the bootstrap.
+// Describes a backup that was restored into a node's directory, and awaits the cluster's bootstrap.
 struct Restored {
-  uint64_t checksum = 0;  // of its file
+  uint64_t checksum = 0;  // the backup file's checksum
   kv::Parent parent;
   std::string description;
 };
 
-// What Restore does if another backup waits in the node's directory.
+// What Restore() does if the node's directory already contains another restored backup.
 enum class IfWaiting { kRefuse, kReplaceOlder };
 
 // Verifies the backup at `path`, and only then copies it into the directory of `node` in `dir`,
-// which must never have held a log entry, a snapshot or another backup. Errors: those of
-// ReadBackup, AlreadyExists, and those of the file system.
+// which must never have held a log entry or a snapshot. With kReplaceOlder, the backup may replace
+// an older one of the same history. Errors: those of ReadBackup, AlreadyExists, and those of the
+// file system.
 absl::StatusOr<Restored> Restore(storage::FileSystem* files, const std::string& path,
                                  const std::string& dir, const NodeId& node,
                                  IfWaiting if_waiting = IfWaiting::kRefuse);
 
-// Whether `dir` shows that the cluster of `node` exists already. If so, `serve` bootstraps no empty
-// cluster there.
+// Returns whether `dir` contains evidence that the cluster of `node` already exists. If so, `serve`
+// does not bootstrap an empty cluster there.
 absl::StatusOr<bool> HasClusterData(storage::FileSystem* files, const std::string& dir,
                                     const NodeId& node);
 
-// Lets a node start whose restore was interrupted, and is not wanted any more.
+// Removes the partial file of an interrupted restore, so that the node can start without the
+// backup.
 absl::Status RemoveUnfinishedRestore(storage::FileSystem* files, const std::string& dir,
                                      const NodeId& node);
 
-// FailedPrecondition if a restore into `node_dir` was interrupted.
+// Returns FailedPrecondition if a restore into `node_dir` was interrupted.
 absl::Status CheckNoUnfinishedRestore(const storage::FileSystem& files,
                                       const std::string& node_dir);
 // Returns the backup in `node_dir` after verifying it, or nullopt if there is none.
 absl::StatusOr<std::optional<Restored>> FindRestored(storage::FileSystem* files,
                                                      const std::string& node_dir);
-// Removes it, if there is one: the node has a cluster's data.
+// Removes the restored backup, if any. Called once the node has a cluster's data.
 absl::Status RemoveRestored(storage::FileSystem* files, const std::string& node_dir);
 
-// Installs the first snapshot of a cluster: the backup in `node_dir`, continued by `first`, which
-// is the entry that a bootstrap would otherwise begin the log with.
+// Installs a new cluster's first snapshot: the backup in `node_dir`, with the configuration entry
+// `first` applied. Without a backup, `first` would be the first log entry.
 absl::Status InstallFirstSnapshot(storage::FileSystem* files, const std::string& node_dir,
                                   const raft::Entry& first, storage::SnapshotStore* snapshots);
 

@@ -12,7 +12,7 @@
 namespace tidemark::credentials {
 namespace {
 
-// Returns what is wrong with the path of something that is to be created.
+// Returns why `path` is unsuitable for a new file or directory, or an empty string.
 std::string ProblemWithPath(const std::string& path) {
   if (path.empty()) return "is empty";
   const PathWarning doubt = WarningAbout(path);

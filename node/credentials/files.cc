@@ -38,7 +38,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::array<std::string_view, 3> kRoles = {"read", "write", "admin"};
-// A common name has 64 bytes, and "-client" is appended.
+// The longest node name. A certificate's common name is limited to 64 bytes, and "-client" is
+// appended to the node name.
 constexpr size_t kMaxNodeName = 57;
 
 absl::Status SystemFailure(int error, std::string_view what) {
@@ -49,7 +50,7 @@ absl::Status Refusal(std::string_view text, std::string_view why) {
   return absl::InvalidArgumentError(Concat("\"", OneLine(text, 100), "\" ", why));
 }
 
-// Also true if that cannot be found out, so that reading the file reports the reason.
+// Returns true if `path` exists or the check fails, so that a later read reports the error.
 bool MayExist(const std::string& path) {
   return access(path.c_str(), F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
 }
@@ -60,24 +61,24 @@ bool ConsistsOf(std::string_view text, std::string_view besides_alphanumerics) {
   });
 }
 
-// A new file is for its owner alone.
+// Writes and fsyncs `text`. A new file is accessible only to its owner.
 absl::Status WriteSecret(const std::string& path, int flag, std::string_view text) {
   const int fd = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | flag, 0600);
   if (fd < 0) return SystemFailure(errno, Concat("cannot write ", path));
   const off_t before = lseek(fd, 0, SEEK_END);
-  errno = ENOSPC;  // a short write names no reason
+  errno = ENOSPC;  // a short write does not set errno
   const bool ok =
       std::cmp_equal(write(fd, text.data(), text.size()), text.size()) && fsync(fd) == 0;
   const int error = errno;
-  // Half a line would make the whole file unusable.
+  // Undo a partial append: half a line would make the whole file unusable.
   if (!ok && before > 0) std::ignore = ftruncate(fd, before);
   if (!ok && before == 0 && flag == O_EXCL) unlink(path.c_str());
   close(fd);
   return ok ? absl::OkStatus() : SystemFailure(error, Concat("cannot write ", path));
 }
 
-// A new certificate must fit the old key, because a node that runs may read one file before the
-// other is there.
+// Returns the private key in `stem`.key, creating it if missing. Renewal reuses the key: otherwise
+// a node that reloads during the renewal could read a key and a certificate that do not match.
 absl::StatusOr<std::string> KeyOf(const std::string& stem) {
   const std::string path = stem + ".key";
   if (MayExist(path)) return ReadWholeFile(path);
@@ -205,18 +206,19 @@ absl::Status Prepare(const std::string& directory) {
                  "one with the keys of the CAs");
 }
 
-// Returns the descriptor that holds the lock. The file itself cannot have the lock, because it is
-// replaced. Otherwise two commands at once would undo each other's change.
+// Locks the directory of `file`, so that concurrent commands do not undo each other's changes, and
+// returns the descriptor that holds the lock. The file itself cannot be locked, because it gets
+// replaced.
 int LockDirectoryOf(const std::string& file) {
   std::error_code ignored;
   const fs::path directory = fs::weakly_canonical(file, ignored).parent_path() / ".";
   const int fd = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd >= 0) flock(fd, LOCK_EX);  // not all file systems can
+  if (fd >= 0) flock(fd, LOCK_EX);  // best effort: some file systems lack flock
   return fd;
 }
 
-// Puts `entry` in place of the line of `id` that counts, and removes the other lines of `id`. All
-// other bytes stay. REQUIRES: `text` is a valid tokens file.
+// Replaces the last line for `id` with `entry`, and removes the other lines for `id`. All other
+// bytes are kept. REQUIRES: `text` is a valid tokens file.
 std::string WithTokenReplaced(std::string_view text, const std::string& id,
                               std::string_view entry) {
   std::string result(text);
@@ -251,10 +253,11 @@ absl::Status StoreToken(const std::string& file, const std::string& id, std::str
     if (access(file.c_str(), W_OK) != 0) return SystemFailure(errno, Concat("cannot write ", file));
     return WriteFileAtomically(file, replaced);
   }
-  // A single LF would make one line of all those that end in CR.
+  // If the file has CR line endings, append with CR too. A single LF would make the parser read all
+  // earlier lines as one.
   const bool has_only_cr = text->find('\n') == text->npos && text->find('\r') != text->npos;
   const std::string_view end = has_only_cr ? "\r" : "\n";
-  // An editor may have left the last line without its end.
+  // An editor may have left the last line without a line ending.
   const bool is_open = !text->empty() && !text->ends_with(end);
   return WriteSecret(file, O_APPEND, Concat(is_open ? end : "", entry, end));
 }

@@ -9,18 +9,19 @@
 
 namespace tidemark::credentials {
 
-// Both return InvalidArgument if the arguments are wrong, or name a file with other contents.
+// WriteCertificates() and AddToken() return InvalidArgument if an argument is wrong or names a file
+// with unexpected contents.
 
-// Writes the files that docs/operations.md lists, as tools/certs does. Each of `nodes` is NAME or
-// NAME=HOST,HOST. Returns a sentence about what it has done.
+// Writes the CAs, certificates and keys that docs/operations.md lists, as tools/certs does. Each of
+// `nodes` is NAME or NAME=HOST,HOST. Returns a summary for the user.
 absl::StatusOr<std::string> WriteCertificates(const std::string& directory,
                                               const std::vector<std::string>& nodes);
 
-// Returns the new access token. The file gets only a hash of it, in place of all earlier
+// Creates an access token and returns it. Stores only its hash in `file`, replacing all earlier
 // tokens with this id.
 absl::StatusOr<std::string> AddToken(const std::string& file, const std::string& id,
                                      const std::string& access);
-// Returns what a node would log about the lines of this tokens file.
+// Returns the warnings that a node would log when loading this tokens file.
 std::vector<std::string> TokenWarnings(const std::string& file);
 
 }  // namespace tidemark::credentials

@@ -50,7 +50,7 @@ void Inbox::Fail(absl::Status status) {
 void Inbox::Wake(std::unique_lock<std::mutex>* lock, bool idle) {
   if (announce_ != nullptr) {
     if (std::exchange(awake_, true)) return;
-    lock->unlock();  // or the thread that wakes up would wait for it
+    lock->unlock();  // so that the woken thread does not block on the mutex
     return announce_(idle);
   }
   if (awake_ || std::this_thread::get_id() == collector_) return;

@@ -1,4 +1,4 @@
-// Delivers what the disk has done to the event loop.
+// Delivers the results of disk operations to the event loop.
 #ifndef TIDEMARK_NODE_DISK_WORKERS_INBOX_H_
 #define TIDEMARK_NODE_DISK_WORKERS_INBOX_H_
 
@@ -14,41 +14,43 @@
 
 namespace tidemark::disk_workers {
 
-// Says that an inbox has something. If the poster is `idle`, it holds no lock and has no other
-// work, so its thread may be used to collect that.
+// A callback that signals new results in an inbox. `idle` means that the calling thread holds no
+// lock and has no other work. The callback may then collect the results itself.
 using Announce = std::function<void(bool idle)>;
 
-// Any thread may post, and one at a time may collect.
+// A queue of disk results. Any thread may post, and one thread at a time may collect.
 class Inbox {
  public:
-  // If there is an `announce`, the first post after each Collect calls it, and wake_fd() is not
-  // used. Throws std::system_error if no file descriptor is available.
+  // If `announce` is set, wake_fd() is not used: the first post after each Collect calls `announce`
+  // instead. Throws std::system_error if no file descriptor is available.
   explicit Inbox(Announce announce = nullptr);
   ~Inbox();
   Inbox(const Inbox&) = delete;
   Inbox& operator=(const Inbox&) = delete;
 
-  // For these two only the latest value is kept. The room that is left after a sync comes with it,
-  // so that both take one step.
+  // PostPersisted reports that log records up to `sequence` are durable. PostRoom reports the log's
+  // free space. Only the latest value of each is kept. PostPersisted can report both, so that the
+  // event loop handles them together.
   void PostPersisted(uint64_t sequence, const std::optional<server::Room>& room = std::nullopt,
                      bool idle = false);
   void PostRoom(const server::Room& room);
   void Post(server::Input input);
-  // Reports a failure, which is final. Only the first one is kept.
+  // Reports a fatal error. Only the first one is kept.
   void Fail(absl::Status status);
 
-  // Returns Persisted first, then Room, then the others in the order in which they were posted.
+  // Removes and returns all posted results: Persisted first, then Room, then the others in posting
+  // order.
   std::vector<server::Input> Collect();
   absl::Status status() const;
   // Whether there is something to collect, or a failure.
   bool ready() const;
-  // Becomes readable when another thread has posted, until the next Collect. Posts from the
-  // thread that has created the inbox do not make it readable, so that thread must check ready()
-  // before it waits.
+  // A file descriptor that is readable from the time another thread posts a result until the next
+  // Collect. Posts by the thread that created the inbox do not signal it, so that thread must check
+  // ready() before it waits.
   int wake_fd() const { return wake_fd_; }
 
  private:
-  // May release `lock`, so the caller must return next.
+  // Signals the collecting thread. May release `lock`, so the caller must return right afterwards.
   void Wake(std::unique_lock<std::mutex>* lock, bool idle = false) TM_REQUIRES(mutex_);
 
   const Announce announce_;
@@ -59,7 +61,7 @@ class Inbox {
   std::optional<server::Room> room_ TM_GUARDED_BY(mutex_);
   std::vector<server::Input> others_ TM_GUARDED_BY(mutex_);
   absl::Status status_ TM_GUARDED_BY(mutex_);
-  bool awake_ TM_GUARDED_BY(mutex_) = false;  // the posts were announced
+  bool awake_ TM_GUARDED_BY(mutex_) = false;  // the collector was signalled since the last Collect
 };
 
 }  // namespace tidemark::disk_workers

@@ -8,12 +8,15 @@
 namespace tidemark::disk_workers {
 namespace {
 
-// How often the worker checks whether a full disk has room again, and whether the lock is lost.
+// How often the worker checks whether a full disk has free space again, and whether the directory
+// lock is lost.
 constexpr std::chrono::milliseconds kBetweenLooksForRoom(1'000);
 constexpr std::chrono::milliseconds kBetweenLooksAtLock(500);
-// A hint is written by itself if it has not changed for this time.
+// Once the commit index has been unchanged for this long, it is written even if there are no other
+// records to write.
 constexpr std::chrono::milliseconds kHintSettles(100);
-// Without pauses, all zeros of the next segment would be queued ahead of the log's next sync.
+// The pause between steps of zero-filling the next log segment. Without it, the log's next sync
+// would queue behind all those writes.
 constexpr std::chrono::milliseconds kBetweenParts(20);
 
 }  // namespace
@@ -21,7 +24,8 @@ constexpr std::chrono::milliseconds kBetweenParts(20);
 LogWorker::LogWorker(storage::LogStore* log, const storage::Lock* lock, uint64_t enough_room,
                      Inbox* inbox, Runs runs)
     : log_(log), lock_(lock), enough_room_(enough_room), inbox_(inbox), looked_at_(Clock::now()) {
-  // If the current segment is almost full at the start, that does not mean that the disk is full.
+  // Preallocate before the first report, so that a nearly full segment at startup is not mistaken
+  // for a full disk.
   while (more_room_ && log_->room() < enough_room_ && Do({})) continue;
   ReportRoom();
   if (runs == Runs::kInThread) thread_ = std::thread([this] { Run(); });
@@ -102,7 +106,8 @@ void LogWorker::Run() {
     if (!Do(work) || (settled && !WriteHint())) return;
     lock.lock();
   }
-  // If batches are dropped now, the hint may cover entries in them: then it must not be written.
+  // At shutdown, record the latest commit index only if all batches were written. Otherwise it
+  // might refer to entries that are not on disk.
   if (work_.batches.empty()) log_->NoteCommitted(work_.committed);
   WriteHint();
 }
@@ -142,7 +147,8 @@ bool LogWorker::WriteHint() {
   return true;
 }
 
-// If the node's directory was taken away, `status` only names one file that is missing now.
+// Reports a fatal error. If the directory lock is lost, reports that instead of `status`, because
+// it is the likely cause: the node's directory may have been removed.
 bool LogWorker::Fail(absl::Status status) {
   failed_ = true;
   absl::Status held = CheckLock();
@@ -175,8 +181,8 @@ absl::Status LogWorker::Sync(const Work& work) {
   for (const std::vector<server::Record>& batch : work.batches) log_->Append(batch);
   log_->NoteCommitted(work.committed);
   if (absl::Status synced = log_->Sync(); !synced.ok()) return synced;
-  // If the lock was lost, the records may have gone into a directory that does not belong to this
-  // node any more, or that another process uses as well.
+  // Check the directory lock before reporting the records as durable. Without the lock, the
+  // directory may have been replaced, or another process may be writing to it.
   if (absl::Status held = CheckLock(); !held.ok()) return held;
   sequence_ = work.sequence;
   inbox_->PostPersisted(sequence_, NewRoom(), /*idle=*/!HasBatches());

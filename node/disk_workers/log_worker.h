@@ -1,4 +1,4 @@
-// Makes records durable while the event loop continues.
+// Makes log records durable while the event loop continues.
 #ifndef TIDEMARK_NODE_DISK_WORKERS_LOG_WORKER_H_
 #define TIDEMARK_NODE_DISK_WORKERS_LOG_WORKER_H_
 
@@ -19,32 +19,34 @@
 
 namespace tidemark::disk_workers {
 
-// Whether a worker does its work within the caller's call or in a thread of its own.
+// Whether a disk worker runs synchronously in the caller, or on its own thread.
 enum class Runs { kInCall, kInThread };
 
-// Writes the log with group commit: all records that arrive while one sync is running go into the
-// next one. Posts Persisted and Room to the inbox. A failure of the log is final, and nothing is
+// Writes the log with group commit: all records that arrive during one sync go into the next. Posts
+// durability (Persisted) and free space (Room) to the inbox. A log error is fatal, and nothing is
 // posted after it.
 class LogWorker {
  public:
-  // `log`, `lock` (nullptr: none) and `inbox` must outlive this object. If there are less than
-  // `enough_room` bytes of room, the worker looks for more every second, even if it has nothing
-  // else to do. Losing the lock counts as a failure of the log. The worker checks it before it does
-  // anything, before it reports anything as durable, and every half second.
+  // `log`, `lock` (may be null) and `inbox` must outlive this object. While the log has less than
+  // `enough_room` bytes free, the worker retries preallocation every second. `lock` is the
+  // directory lock, and losing it is fatal. It is checked before any work, before records are
+  // reported as durable, and every half second.
   LogWorker(storage::LogStore* log, const storage::Lock* lock, uint64_t enough_room, Inbox* inbox,
             Runs runs);
-  // Drops what has not been written yet, and writes the latest commit hint.
+  // Drops the records that have not been written yet. Writes the latest commit index if no records
+  // were dropped.
   ~LogWorker();
   LogWorker(const LogWorker&) = delete;
   LogWorker& operator=(const LogWorker&) = delete;
 
-  // `sequence` must rise from call to call. For `committed` see NoteCommitted.
+  // Writes and syncs `records`, then posts Persisted with `sequence`, which must rise from call to
+  // call. For `committed` see NoteCommitted.
   void Write(std::vector<server::Record> records, uint64_t sequence, Index committed);
-  // Notes that the log is committed up to `committed`, which must be on disk already. This hint is
-  // written with the next records or, if the worker has a thread, by itself when it has not changed
-  // for 100 ms.
+  // Records the commit index `committed`. The entries up to it must be on disk already. The index
+  // is written with the next records or, if the worker has its own thread, after 100 ms without a
+  // change.
   void NoteCommitted(Index committed);
-  // No entry below `first` is needed any more. `first` must not decrease.
+  // Lets the log discard the entries below `first`, which must not decrease between calls.
   void DropBelow(Index first);
   // Tells the thread to end after the sync that is running. The destructor waits for that.
   void Stop();
@@ -52,29 +54,29 @@ class LogWorker {
  private:
   struct Work {
     std::vector<std::vector<server::Record>> batches;
-    uint64_t sequence = 0;  // of the last batch
+    uint64_t sequence = 0;
     Index first;
-    Index committed;  // after all batches have been written
+    Index committed;  // the commit index to record after the batches
   };
   using Clock = std::chrono::steady_clock;
 
   void Run();
-  // Waits until there is work, something is due, or it is time to stop.
+  // Blocks until there is work, a timer is due, or Stop is called.
   void Await(MutexLock* lock) TM_REQUIRES(mutex_);
   Clock::time_point NextDue() const TM_REQUIRES(mutex_);
-  // Notes a new hint. Returns true if the thread must be woken up, because
-  // it does not know yet that a hint is waiting.
+  // Stores a new commit index to be written. Returns true if the worker thread must be woken for
+  // it.
   bool Hint(Index committed) TM_REQUIRES(mutex_);
   absl::Status CheckLock() const;
-  // Writes the latest hint. Returns false as Do does.
+  // Writes the latest commit index. Returns false after a failure, which is posted to the inbox.
   bool WriteHint();
   bool Fail(absl::Status status);
   bool Idle() const TM_REQUIRES(mutex_) { return work_.batches.empty() && work_.first == dropped_; }
-  // Returns false after a failure, which has then been posted to the inbox.
+  // Performs `work`. Returns false after a failure, which is posted to the inbox.
   bool Do(const Work& work);
   absl::Status Sync(const Work& work);
   bool HasBatches();
-  // Returns the room if the inbox does not know it yet.
+  // Returns the log's free space if it differs from the last report.
   std::optional<server::Room> NewRoom();
   void ReportRoom();
 
@@ -84,19 +86,19 @@ class LogWorker {
   Inbox* const inbox_;
 
   // Used by the worker's thread only.
-  uint64_t sequence_ = 0;  // of the last sync
+  uint64_t sequence_ = 0;  // the sequence number of the last synced batch
   std::optional<server::Room> reported_room_;
   Index dropped_;
-  bool more_room_ = true;  // MakeRoom has more to do
+  bool more_room_ = true;  // the log's preallocation (MakeRoom) is unfinished
   bool failed_ = false;
-  Clock::time_point looked_at_;  // for room, and at the lock
+  Clock::time_point looked_at_;  // the last check of free space and the directory lock
 
   Mutex mutex_;
   std::condition_variable changed_;
   Work work_ TM_GUARDED_BY(mutex_);
   bool hint_pending_ TM_GUARDED_BY(mutex_) =
-      false;  // the latest hint may not have been written yet
-  Clock::time_point hint_since_ TM_GUARDED_BY(mutex_);  // when the hint last changed
+      false;  // the latest commit index may still be unwritten
+  Clock::time_point hint_since_ TM_GUARDED_BY(mutex_);  // when the commit index last changed
   bool stop_ TM_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };

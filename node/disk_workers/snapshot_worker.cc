@@ -79,7 +79,7 @@ void SnapshotWorker::Run() {
     }
     lock.unlock();
     if (!Do(task)) return;
-    task = storage::ReplacedState{};  // frees what it has while nobody waits for the lock
+    task = storage::ReplacedState{};  // frees the task's data outside the lock
     lock.lock();
   }
 }

@@ -1,4 +1,4 @@
-// Takes, receives and reads snapshots while the event loop continues.
+// Writes, receives and reads snapshots while the event loop continues.
 #ifndef TIDEMARK_NODE_DISK_WORKERS_SNAPSHOT_WORKER_H_
 #define TIDEMARK_NODE_DISK_WORKERS_SNAPSHOT_WORKER_H_
 
@@ -20,23 +20,23 @@
 
 namespace tidemark::disk_workers {
 
-// Runs storage::SnapshotWork beside the event loop, and posts its results to the inbox. Each slice
-// that is not abandoned is answered with SliceAccepted: at once if less than kMaxSlices slices are
-// waiting to be written, otherwise when one of them is written. An error of the file system is
-// final, and nothing is posted after it.
+// Runs snapshot disk work and posts the results to the inbox. For flow control, it acknowledges
+// each batch of snapshot data with SliceAccepted, unless the snapshot is abandoned. The
+// acknowledgement is delayed while kMaxSlices batches are queued. After a fatal file system error
+// (a full disk is not one), no more tasks run.
 class SnapshotWorker {
  public:
   static constexpr size_t kMaxSlices = 4;
 
   // `store` and `inbox` must outlive this object.
   SnapshotWorker(storage::SnapshotStore* store, Inbox* inbox, Runs runs);
-  // Drops the work that has not been done yet.
+  // Drops the tasks that are still queued.
   ~SnapshotWorker();
   SnapshotWorker(const SnapshotWorker&) = delete;
   SnapshotWorker& operator=(const SnapshotWorker&) = delete;
 
-  // Take writes a slice of a snapshot that is being taken, Receive a piece of one that another node
-  // sends. Read reads a piece or entries to be sent. For Keep see SnapshotStore.
+  // Take writes a batch of this node's own snapshot. Receive writes a chunk from another node. Read
+  // fetches a chunk or log entries to send. For Keep see SnapshotStore.
   void Take(storage::EncodedSlice slice);
   void Receive(raft::SnapshotPiece piece);
   void Read(const raft::SnapshotRead& read);
@@ -45,7 +45,7 @@ class SnapshotWorker {
   void AbandonReceived() { Submit(storage::AbandonedTransfer{}); }
   void SetSpareMemory(uint64_t bytes) { Submit(storage::SpareMemory{bytes}); }
   void Decide(server::LoadDecision decision) { Submit(std::move(decision)); }
-  // Frees a state, which takes as long as it is large.
+  // Destroys `state` on the worker, because that takes time proportional to its size.
   void Free(std::shared_ptr<kv::StateMachine> state);
   // Tells the thread to end after the task that is running. The destructor waits for that.
   void Stop();
@@ -53,9 +53,9 @@ class SnapshotWorker {
  private:
   void Submit(storage::SnapshotTask task);
   void Run();
-  // Called when a slice leaves the queue.
+  // Posts SliceAccepted for one snapshot batch that has not been acknowledged yet, if there is one.
   void AnswerWaitingSlice() TM_REQUIRES(mutex_);
-  // Returns false after a failure, which has then been posted to the inbox.
+  // Runs `task`. Returns false after a failure, which is posted to the inbox.
   bool Do(const storage::SnapshotTask& task);
 
   // Used by the worker's thread only.
@@ -66,8 +66,8 @@ class SnapshotWorker {
   Mutex mutex_;
   std::condition_variable changed_;
   std::deque<storage::SnapshotTask> tasks_ TM_GUARDED_BY(mutex_);
-  size_t slices_ TM_GUARDED_BY(mutex_) = 0;          // how many of the tasks are slices
-  size_t waiting_slices_ TM_GUARDED_BY(mutex_) = 0;  // submitted, but not answered yet
+  size_t slices_ TM_GUARDED_BY(mutex_) = 0;          // the number of snapshot batches in tasks_
+  size_t waiting_slices_ TM_GUARDED_BY(mutex_) = 0;  // batches that still await SliceAccepted
   bool stop_ TM_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };

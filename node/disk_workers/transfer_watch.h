@@ -1,5 +1,5 @@
-// Finds out that the rest of a snapshot will not arrive, which no leader announces. The part that
-// has arrived takes memory and disk space. A wrong guess only makes the transfer start again.
+// Detects that the leader has silently abandoned a snapshot transfer, so that its memory and disk
+// space can be freed. A wrong guess only restarts the transfer.
 #ifndef TIDEMARK_NODE_DISK_WORKERS_TRANSFER_WATCH_H_
 #define TIDEMARK_NODE_DISK_WORKERS_TRANSFER_WATCH_H_
 
@@ -10,16 +10,17 @@ namespace tidemark::disk_workers {
 
 class TransferWatch {
  public:
-  // How long a new leader, which may have the same file, has to continue the transfer.
+  // How long to keep a partly received snapshot after an election. The new leader may have the same
+  // snapshot file, and resume the transfer.
   static constexpr Duration kWaitForNewLeader = Duration::Millis(10'000);
 
-  // Whether IsAbandoned has to see this output.
+  // Whether `out` may affect a snapshot transfer, and so must be passed to IsAbandoned.
   bool Concerns(const server::Output& out) const { return last_ || !out.snapshot_pieces.empty(); }
-  // Returns true once for each abandoned transfer.
+  // Returns true once for each snapshot transfer that the leader seems to have abandoned.
   bool IsAbandoned(Time now, const server::Output& out);
 
  private:
-  Index last_;  // of the incomplete snapshot; zero if there is none
+  Index last_;  // the last index of the partly received snapshot, or zero
   Time give_up_at_ = Time::Never();
 };
 

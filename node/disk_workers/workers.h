@@ -1,5 +1,5 @@
-// Connects the event loop with its storage. Submit receives the work that a step's output contains,
-// and Collect returns the results as inputs for a later step.
+// Connects the event loop with its storage. Submit accepts the disk work of one Server::Step, and
+// Collect returns the results as inputs for a later step.
 #ifndef TIDEMARK_NODE_DISK_WORKERS_WORKERS_H_
 #define TIDEMARK_NODE_DISK_WORKERS_WORKERS_H_
 
@@ -21,17 +21,18 @@
 namespace tidemark::disk_workers {
 
 struct WorkersOptions {
-  // Where the work on the log and on the snapshots is done. With kInThread, Submit returns at once.
+  // Whether log work and snapshot work run on their own threads. With kInThread, Submit returns at
+  // once.
   Runs log = Runs::kInCall;
   Runs snapshots = Runs::kInCall;
-  uint64_t enough_room = 0;             // see LogWorker
-  const storage::Lock* lock = nullptr;  // of the directory; must outlive the workers
-  Announce announce = nullptr;          // see Inbox
-  uint64_t log_bytes_per_s = 0;         // see LogReadPace
+  uint64_t enough_room = 0;             // the free log space to aim for, in bytes
+  const storage::Lock* lock = nullptr;  // the directory lock; must outlive the workers
+  Announce announce = nullptr;          // signals new results; see Inbox
+  uint64_t log_bytes_per_s = 0;         // limits log reads for peers; 0: no limit
 };
 
-// To be used by one thread at a time. The destructor ends the workers' threads, and drops the work
-// that they have not begun.
+// Runs a node's disk work. Only one thread at a time may use this object. The destructor ends the
+// worker threads, and drops the work that they have not begun.
 class Workers {
  public:
   // The stores must outlive this object.
@@ -44,30 +45,30 @@ class Workers {
     snapshots_.Stop();
   }
 
-  // Takes everything that concerns the disk out of `out`: records, state slices, snapshot pieces
-  // and reads, the snapshots to keep, log_first and committed.
+  // Moves all disk work from `out` to the workers: log writes, reads and truncation, the commit
+  // index, and snapshot tasks.
   void Submit(server::Output* out);
   // Limits the memory used to load a snapshot while the snapshot is still being received. The limit
   // applies to the snapshot pieces submitted from now on. See
   // storage::SnapshotStore::SetSpareMemory.
   void set_spare_memory(uint64_t bytes) { spare_memory_ = bytes; }
 
-  // Returns what has been done since the last call. Call this when wake_fd() is readable or ready()
-  // is true.
+  // Returns the results of disk work finished since the last call. Call this when wake_fd() is
+  // readable or ready() is true.
   std::vector<server::Input> Collect();
   bool ready() const { return inbox_.ready(); }
   int wake_fd() const { return inbox_.wake_fd(); }
-  // Whether a collected Persisted covers `sequence`.
+  // Whether Collect has reported the records with this `sequence` number as durable.
   bool persisted(uint64_t sequence) const { return sequence <= persisted_; }
-  // Whether records have been submitted whose Persisted has not been collected yet.
+  // Whether any submitted records have not yet been reported as durable by Collect.
   bool busy() const { return persisted_ < submitted_; }
-  // Whether Submit has done work within the call whose results must be collected before anything
-  // else happens.
+  // Whether Submit has done work synchronously, whose results must be collected before anything
+  // else happens. False if the log has its own thread.
   bool settling() const;
   LogReadPace& pace() { return pace_; }
 
-  // Not OK if the disk has failed. The node must stop then, and must not send anything that waits
-  // for a Persisted that was not collected before.
+  // Returns an error if the disk has failed. The node must then stop, and must not send messages
+  // that depend on records not yet reported as durable.
   absl::Status status() const { return inbox_.status(); }
 
  private:

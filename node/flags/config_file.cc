@@ -1,6 +1,7 @@
 #include "node/flags/config_file.h"
 
-// toml++ 3.3 asserts on some malformed names of tables, for which it also has an error.
+// Disable the assertions of toml++ 3.3, which fire on some malformed table names that it also
+// reports as errors.
 #define TOML_ASSERT(condition) static_cast<void>(0)
 #define TOML_ENABLE_FORMATTERS 0
 #include <toml++/toml.h>
@@ -21,8 +22,8 @@
 namespace tidemark::flags {
 namespace {
 
-// TOML allows only UTF-8 without control characters. So a byte NN that is not plain ASCII passes
-// through toml++ as the private character U+10FFNN, whose UTF-8 begins with this.
+// TOML allows only UTF-8 without control characters. So any byte NN that is not plain ASCII is
+// passed through toml++ as the private-use character U+10FFNN, whose UTF-8 begins with these bytes.
 constexpr std::string_view kWrapped = "\xF4\x8F";
 
 std::string WrapBytes(std::string_view text) {
@@ -44,7 +45,8 @@ std::string UnwrapBytes(std::string_view text) {
   return out;
 }
 
-// Adds the likely cause if the line was pasted: nobody sees it.
+// Returns the error text `what`, prefixed with the line number. If that line has a hard-to-see
+// character that typically comes from pasting, the text names it.
 std::string AboutLine(std::string_view text, size_t number, std::string_view what) {
   std::string output = Concat("line ", number, ": ", OneLine(what, 500));
   for (const TextLine& line : TextLines(text)) {
@@ -54,7 +56,7 @@ std::string AboutLine(std::string_view text, size_t number, std::string_view wha
   return output;
 }
 
-// `text` begins with a quote. Returns 0 if the string has no end.
+// Returns the length of the quoted string at the start of `text`, or 0 if it is not terminated.
 size_t LengthOfString(std::string_view text) {
   const char quote = text.front();
   const std::string_view fence = text.substr(0, text.starts_with(std::string(3, quote)) ? 3 : 1);
@@ -76,10 +78,10 @@ bool NeedsQuotes(std::string_view value) {
   }
 }
 
-// Returns the text with quotes around each value that has none, and the same lines.
+// Returns `text` with quotes around each unquoted value. Line numbers are unchanged.
 absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::string>* warnings) {
   std::string out;
-  std::map<std::string_view, size_t> lines;  // in which each name stands
+  std::map<std::string_view, size_t> lines;  // the line number of each name
   bool value_follows = false;
   bool in_list = false;
   size_t line = 1;
@@ -124,7 +126,7 @@ absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::s
   return out;
 }
 
-// Throws toml::parse_error for a table.
+// Converts a TOML value to a ConfigEntry. Throws toml::parse_error for a table.
 ConfigEntry EntryOf(const toml::key& name, const toml::node& node) {
   ConfigEntry entry{.name = UnwrapBytes(name.str())};
   const auto take = [&](const toml::node& value) {

@@ -18,17 +18,17 @@ namespace tidemark::flags {
 
 struct ConfigEntry {
   std::string name;
-  // Several if it is a list. A number stays as it was written: only its option knows whether 0x10
-  // is 16 or a name.
+  // The entry's value, or several values for a list. A number is kept as text, because only its
+  // option knows whether 0x10 is 16 or a name.
   std::vector<std::string> values;
 };
 
-// Returns the entries in the order of their names, or InvalidArgument. Appends a warning for each
-// value that needs quotes. Errors and warnings begin with their line.
+// Returns the entries sorted by name, or InvalidArgument. Appends a warning for each value that
+// needs quotes. Errors and warnings begin with their line number.
 absl::StatusOr<std::vector<ConfigEntry>> ParseConfig(std::string_view text,
                                                      std::vector<std::string>* warnings = nullptr);
 
-// Returns a string as it stands in such a file. It is safe for a terminal.
+// Returns `text` as a quoted string for a config file. The result is safe to print on a terminal.
 std::string QuotedForConfig(std::string_view text);
 
 }  // namespace tidemark::flags

@@ -15,7 +15,7 @@
 namespace tidemark::flags {
 namespace {
 
-// `text` must have eight hexadecimal digits; otherwise returns nullopt.
+// Parses a cluster id. Returns nullopt unless `text` is eight hexadecimal digits, not all zero.
 std::optional<ClusterId> ClusterIdOf(const std::string& text) {
   uint32_t number = 0;
   const char* const end = text.data() + text.size();
@@ -24,8 +24,8 @@ std::optional<ClusterId> ClusterIdOf(const std::string& text) {
   return ClusterId(number);
 }
 
-// For CLI11: returns what is wrong with `text`, or an empty string. The id may be left out: the
-// node's error message then says which one to use.
+// A CLI11 validator: returns what is wrong with `text`, or an empty string. An empty `text` passes,
+// so that the node can later report which cluster id to use.
 std::string CheckClusterId(const std::string& text) {
   if (text.empty() || ClusterIdOf(text)) return "";
   return "\"" + text + "\" is not a cluster id, which has eight hexadecimal digits";
@@ -37,8 +37,8 @@ CLI::Validator RangeOf(Limit limit) {
   return CLI::Range(kMinLimits.Of(limit), kMaxLimits.Of(limit));
 }
 
-// An option with one of several words. A transformer would replace the word with its number, and
-// --print-config would show that.
+// Adds an option whose value is one of several words. It avoids CLI11's Transformer, which would
+// replace the word with its number, also in --print-config.
 template <typename Value>
 CLI::Option* AddChoice(CLI::App* app, const std::string& name, Value* value,
                        const std::map<std::string, Value>& choices,
@@ -48,9 +48,8 @@ CLI::Option* AddChoice(CLI::App* app, const std::string& name, Value* value,
       ->transform(CLI::IsMember(choices, CLI::ignore_case).description(""));
 }
 
-// A snapshot is taken whenever the log has grown by `bytes`. Of the entries that the snapshot
-// replaces, up to a quarter of `bytes` is kept for peers that are slightly behind. For slower peers
-// more is kept, as long as the log has no more than twice `bytes`.
+// Configures a snapshot whenever the log has grown by `bytes`. After a snapshot, up to `bytes` / 4
+// of the old entries are kept. For a lagging peer, the log may grow to 2 * `bytes`.
 void LimitLog(uint64_t bytes, server::Options* options) {
   options->snapshot_log_bytes = bytes;
   options->raft.keep_log_bytes = std::min(options->raft.keep_log_bytes, bytes / 4);
@@ -79,7 +78,8 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
                   "and drop the entries that it contains. The default is the size of the state, "
                   "but at least 16 MiB (less on a server with little memory)")
       ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40));
-  // Hidden. It lets tests of crashes take many snapshots in the default mode, with little data.
+  // A hidden flag. It lets crash tests trigger many snapshots with little data, without setting
+  // --snapshot-log-bytes.
   app->add_option("--min-snapshot-log-bytes", flags->min_snapshot_log_bytes)
       ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40))
       ->configurable(false)
@@ -153,7 +153,8 @@ void DescribeTimes(CLI::App* app, NodeFlags* flags) {
       ->capture_default_str();
 }
 
-// The last four flags are for new clusters. An existing cluster keeps the limits that it has.
+// Adds the flags for limits. The last four apply only to new clusters: an existing cluster keeps
+// its limits.
 void DescribeLimits(CLI::App* app, NodeFlags* flags) {
   app->add_option("--max-open-bytes", flags->max_open_bytes,
                   "how much memory the requests that wait for their answers may use; further ones "
@@ -261,7 +262,7 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
   options.raft.readmit = flags.readmit == "auto";
   options.raft.learners = flags.learners;
   auto& learners = options.raft.learners;
-  // People write a space after a comma.
+  // Trim the names, because users write a space after a comma.
   for (NodeId& learner : learners) learner = std::string(Trimmed(learner));
   std::sort(learners.begin(), learners.end());
   learners.erase(std::unique(learners.begin(), learners.end()), learners.end());
@@ -283,13 +284,15 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
 host::StartOptions StartOptionsOf(const NodeFlags& flags) {
   host::StartOptions options;
   options.directory = flags.data_dir;
-  // No record may be larger than half a segment, and a record may contain a whole line.
+  // Enlarge the segments if needed: a record may contain a whole request line, and must not exceed
+  // half a segment.
   const uint64_t min = std::max(flags.segment_bytes, storage::MinSegmentBytes(LimitsOf(flags)));
-  // Segments consist of whole blocks, and all of that counts for the cluster's longest line.
+  // Round up to whole blocks, as storage does. The rounded size must fit the longest request line.
   options.storage.segment_bytes =
       (min + storage::kBlockBytes - 1) / storage::kBlockBytes * storage::kBlockBytes;
   if (!flags.snapshot_log_bytes) {
-    // A recording begins with the snapshot and the whole log, or is given up if they do not fit.
+    // Keep at least as many log bytes in memory as a recording (--record) may have. A recording
+    // begins with the snapshot and the whole log, and is abandoned if they do not fit.
     const uint64_t recorded = flags.recording.path.empty() ? 0 : flags.recording.max_bytes;
     options.storage.resident_log_bytes = std::max(flags.min_snapshot_log_bytes, recorded);
   }

@@ -1,4 +1,4 @@
-// The flags that a node has however it is reached: its storage, its times, its limits, its log.
+// The flags that are common to all ways of running a node: storage, timeouts, limits and logging.
 #ifndef TIDEMARK_NODE_FLAGS_NODE_FLAGS_H_
 #define TIDEMARK_NODE_FLAGS_NODE_FLAGS_H_
 
@@ -21,10 +21,11 @@ namespace tidemark::flags {
 struct NodeFlags {
   std::string data_dir;
   uint64_t segment_bytes = storage::Options().segment_bytes;
-  std::optional<uint64_t> snapshot_log_bytes;  // by default it follows the state
-  std::string force_new_cluster;               // empty: the id was left out
-  const CLI::Option* forces = nullptr;         // whether the flag was given; set by DescribeStorage
-  // Without snapshot_log_bytes: the least distance between snapshots, and the log in memory.
+  std::optional<uint64_t> snapshot_log_bytes;  // by default it scales with the state's size
+  std::string force_new_cluster;               // the cluster id; empty if none was given
+  const CLI::Option* forces = nullptr;         // to check if --force-new-cluster was given
+  // Used if `snapshot_log_bytes` is not set: the minimum log size between snapshots, and the amount
+  // of log kept in memory.
   uint64_t min_snapshot_log_bytes = uint64_t{16} << 20;
   std::string on_rollback = "stop";
   std::string join;  // a cluster id, or empty
@@ -34,7 +35,7 @@ struct NodeFlags {
   int64_t heartbeat_ms = 50;
   std::vector<int64_t> election_timeout_ms = {250, 500};
   int64_t follower_wait_ms = 100;
-  const CLI::Option* follower_wait = nullptr;  // whether it was given; set by DescribeTimes
+  const CLI::Option* follower_wait = nullptr;  // to check if --follower-wait-ms was given
   int64_t request_timeout_ms = 10'000;
   size_t max_open_bytes = server::Options().max_open_bytes;
   size_t max_waiting_reads = server::Options().max_waiting_reads;
@@ -43,7 +44,7 @@ struct NodeFlags {
   // Used to check whether --change-history-bytes was given. Set by DescribeLimits.
   const CLI::Option* change_history = nullptr;
   uint64_t max_line_bytes = Limits().line;
-  // Defaults: see LimitsOf.
+  // LimitsOf computes the defaults of these three limits.
   std::optional<uint64_t> max_key_bytes;
   std::optional<uint64_t> max_value_bytes;
   std::optional<uint64_t> max_answer_bytes;
@@ -53,7 +54,8 @@ struct NodeFlags {
 
 inline constexpr int64_t kDayMs = 86'400'000;
 
-// Adds them to `app`, but for --data-dir, whose meaning differs. `flags` outlives it.
+// Each Describe function adds a group of flags to `app`. None adds --data-dir, whose meaning
+// depends on the command. `flags` must outlive `app`.
 void DescribeStorage(CLI::App* app, NodeFlags* flags);
 void DescribeMembers(CLI::App* app, NodeFlags* flags);
 void DescribeTimes(CLI::App* app, NodeFlags* flags);

@@ -32,10 +32,9 @@ std::string NameOf(const CLI::Option& option) {
   return option.get_lnames().empty() ? "" : option.get_lnames().front();
 }
 
-// Whether writing the option's default into a config file has the same effect as omitting the
-// option. This holds for every option that has a default, except three: setting
-// --follower-wait-ms replaces the usual wait with a fixed timer, and setting --change-history-bytes
-// or --max-open-bytes keeps that size from following the memory.
+// Returns whether the option's default can be written into a config file without changing behavior.
+// Three options are excluded, because setting them at all replaces an adaptive value with a fixed
+// one.
 bool DefaultCanBeSaved(const CLI::Option& option) {
   return !option.get_default_str().empty() && NameOf(option) != "follower-wait-ms" &&
          NameOf(option) != "change-history-bytes" && NameOf(option) != "max-open-bytes";
@@ -81,8 +80,8 @@ void ProtectLists(const CLI::App& app, std::vector<std::string>* arguments) {
   }
 }
 
-// Gives the option the value that it has in the environment; if it has several, they are words.
-// CLI11 does not look for its value among the arguments then.
+// Sets the option from an environment variable, in which multiple values are separated by spaces.
+// CLI11 then does not look for the option's value among the arguments.
 void Set(const std::string& name, const std::string& value, CLI::Option* option) {
   if (option->get_items_expected_max() == 0) {
     option->add_result(option->get_flag_value(name, value));
@@ -102,7 +101,7 @@ std::string ValueOf(const CLI::Option& option) {
   const std::vector<std::string>& results = option.results();
   if (results.empty()) {
     const std::string value = option.get_default_str();
-    return value.starts_with('[') ? value : QuotedForConfig(value);  // a list
+    return value.starts_with('[') ? value : QuotedForConfig(value);  // a list is not quoted
   }
   if (results.size() == 1) return QuotedForConfig(results.front());
   std::string list;
@@ -111,7 +110,8 @@ std::string ValueOf(const CLI::Option& option) {
   return list + "]";
 }
 
-// CLI11 does not say which file has the unknown name, nor that it is one.
+// Rewords CLI11's error for an unknown name in a config file, which names neither the file nor the
+// problem.
 CLI::ConfigError InOurWords(const CLI::ConfigError& error, const std::string& file) {
   constexpr std::string_view kUnknown = "INI was not able to parse ";
   const std::string_view what = error.what();
@@ -121,9 +121,9 @@ CLI::ConfigError InOurWords(const CLI::ConfigError& error, const std::string& fi
              "\"; the names are those of the flags, without --, as in data-dir"));
 }
 
-// CLI11 takes a file that it cannot read to its end for a shorter one. A node would then start
-// without some of its options. It also cuts "/srv/db#1" at the #, and ignores the second of two
-// lines with the same name, so the file is not left to it.
+// Replaces CLI11's config file parser. That parser treats a read error as the end of the file, so a
+// node would start without some of its options. It also cuts "/srv/db#1" at the #, and ignores the
+// second of two lines with the same name.
 class ConfigFile final : public CLI::ConfigTOML {
  public:
   ConfigFile(const CLI::App* app, std::vector<std::string>* warnings)
@@ -160,7 +160,7 @@ class ConfigFile final : public CLI::ConfigTOML {
     return read;
   }
 
-  // CLI11 takes a flag without a value for one that is on.
+  // Rejects a flag with an empty value, which CLI11 would treat as true.
   std::string to_flag(const CLI::ConfigItem& item) const override {
     std::string value = CLI::ConfigTOML::to_flag(item);
     if (!value.empty()) return value;
@@ -200,7 +200,8 @@ void Settings::Parse(std::vector<std::string> arguments) {
       sources_[option] = "the command line";
       continue;
     }
-    // Applications have their own TIDEMARK_NODES, which must not stop a real node beside them.
+    // Ignore TIDEMARK_NODES without --dev. Client applications use that variable too, and it must
+    // not stop a real node in the same environment.
     if (name == "nodes" && !Gives(arguments, "dev")) continue;
     const char* const value = std::getenv(VariableOf(name).c_str());
     if (value == nullptr || *value == 0) continue;
@@ -212,7 +213,7 @@ void Settings::Parse(std::vector<std::string> arguments) {
   try {
     ParseInOurWords(std::move(arguments));
   } catch (const CLI::ParseError&) {
-    LogWarnings();  // they may be about the cause
+    LogWarnings();  // a warning may explain the error
     throw;
   }
   LogWarnings();
@@ -222,7 +223,7 @@ void Settings::ParseInOurWords(std::vector<std::string> arguments) {
   try {
     app_->parse(std::move(arguments));
   } catch (const CLI::FileError&) {
-    CheckPaths(*app_, [](const std::string&) {});  // a ~ may be why the file is missing
+    CheckPaths(*app_, [](const std::string&) {});  // report an unexpanded ~ in the path instead
     throw;
   } catch (const CLI::ConfigError& error) {
     throw InOurWords(error, app_->get_config_ptr()->as<std::string>());
@@ -232,7 +233,8 @@ void Settings::ParseInOurWords(std::vector<std::string> arguments) {
   }
 }
 
-// The node's log does not exist yet, and never will if the options are wrong.
+// Writes the warnings directly to stderr, because the node's logger does not exist yet, and never
+// will if the options are wrong.
 void Settings::LogWarnings() const {
   const logging::Options options = log_ != nullptr ? *log_ : logging::Options();
   if (options.min_level > logging::Level::kWarning) return;

@@ -1,5 +1,5 @@
-// Where the value of an option comes from: the command line, the environment, the file that
-// --config names, or its default; the first that has it counts.
+// Resolves the value of each option. In order of precedence: the command line, the environment, the
+// file that --config names, and the default.
 #ifndef TIDEMARK_NODE_FLAGS_SETTINGS_H_
 #define TIDEMARK_NODE_FLAGS_SETTINGS_H_
 
@@ -15,21 +15,22 @@ namespace tidemark::flags {
 
 class Settings {
  public:
-  // Adds --config and --print-config to `app`, which has all its other options by now and outlives
-  // this object. So does `log`, which these options may set: warnings are logged in its way.
+  // Adds --config and --print-config to `app`, which must already have all its other options. `log`
+  // gives the level and format of warnings, and may itself be set by the options. `app` and `log`
+  // must outlive this object.
   explicit Settings(CLI::App* app, const logging::Options* log = nullptr);
 
-  // As app->parse, with what the environment has beside `arguments`, in their order: for --data-dir
-  // that is TIDEMARK_DATA_DIR. An empty variable counts as not set. Throws CLI::ParseError, as that
-  // does. Prints warnings on stderr, also before it throws. To be called once.
+  // Parses `arguments`, given in their normal order, and the environment (TIDEMARK_DATA_DIR for
+  // --data-dir). An empty variable counts as not set. Throws CLI::ParseError, like app->parse.
+  // Prints warnings on stderr, even if it throws. Call it once.
   void Parse(std::vector<std::string> arguments);
 
-  // --print-config was given.
+  // Returns whether --print-config was given.
   bool prints() const { return prints_; }
-  // Each option with its value and where that comes from, in the form of a file for --config.
+  // Returns each option with its value and its source, formatted as a file for --config.
   std::string Text() const;
-  // Where `flag`, such as "--id", was set: "the command line", a variable, or the file's path.
-  // Returns nullopt if it has its default.
+  // Returns where `flag`, such as "--id", was set: "the command line", an environment variable's
+  // name, or the config file's path. Returns nullopt if the flag was not set.
   std::optional<std::string> SourceOf(const std::string& flag) const;
 
  private:
@@ -38,10 +39,11 @@ class Settings {
   std::string SourceOf(const CLI::Option& option) const;
 
   CLI::App* const app_;
-  const logging::Options* const log_;  // null: the defaults
+  const logging::Options* const log_;  // if null, the default options apply
   bool prints_ = false;
   std::vector<std::string> warnings_;
-  std::map<const CLI::Option*, std::string> sources_;  // of those that the two first give
+  // The source of each option that was set on the command line or in the environment.
+  std::map<const CLI::Option*, std::string> sources_;
 };
 
 }  // namespace tidemark::flags

@@ -8,14 +8,15 @@
 namespace tidemark::flags {
 
 std::optional<absl::Time> ParseTimestamp(const std::string& text) {
-  // RFC 3339 allows a blank in place of the T, and `date --rfc-3339` prints one.
+  // The position of the T between date and time. `date --rfc-3339` prints a space there instead.
   constexpr size_t kDateLength = sizeof "2030-01-31" - 1;
   std::string strict = text;
   if (strict.find(' ') == kDateLength) strict[kDateLength] = 'T';
-  // git prints another one before the zone.
+  // Remove a space before the time zone, which git prints.
   strict = absl::StrReplaceAll(strict, {{" +", "+"}, {" -", "-"}});
   absl::Time time;
-  // Abseil also accepts "infinite-future", and years of any length.
+  // Require a four-digit year, because Abseil also accepts "infinite-future" and years of any
+  // length.
   if (text.find_first_not_of("0123456789") != 4 ||
       !absl::ParseTime(absl::RFC3339_full, strict, &time, nullptr)) {
     return std::nullopt;

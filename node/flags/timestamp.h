@@ -1,4 +1,4 @@
-// Points in time, as flags spell them (RFC 3339).
+// Parses an RFC 3339 timestamp from a flag. Returns nullopt if it is invalid.
 #ifndef TIDEMARK_NODE_FLAGS_TIMESTAMP_H_
 #define TIDEMARK_NODE_FLAGS_TIMESTAMP_H_
 

@@ -19,7 +19,8 @@ std::optional<uint64_t> MicrosecondsIn(std::string_view unit) {
   return ParseWithUnit(Concat("1", unit), BaseUnit::kMicroseconds);
 }
 
-// Whether the first unit of `next` is smaller than the last unit of `duration`.
+// Returns whether `next` is a further part of `duration`, as "500ms" is of "1s". That is so if its
+// first unit is smaller than the last unit of `duration`.
 bool Continues(std::string_view duration, std::string_view next) {
   next.remove_prefix(std::min(next.size(), next.find_first_not_of(kNumberCharacters)));
   const auto last = MicrosecondsIn(duration.substr(duration.find_last_of(kNumberCharacters) + 1));
@@ -53,7 +54,7 @@ size_t LengthOfBracketedAddress(std::string_view text) {
 std::string ProtectBrackets(std::string_view list) {
   if (!list.starts_with('[') || !list.ends_with(']')) return std::string(list);
   if (LengthOfBracketedAddress(list) == 0) list = list.substr(1, list.size() - 2);
-  return Concat(list, ",");  // CLI11 ignores the empty value after this comma
+  return Concat(list, ",");  // the comma keeps CLI11 from stripping the brackets
 }
 
 std::vector<std::string> SplitDurations(std::string_view text) {

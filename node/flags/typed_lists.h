@@ -16,9 +16,8 @@ size_t LengthOfBracketedAddress(std::string_view text);
 // comma-separated `list` so that IPv6 addresses keep their brackets. [a,b] is still read as a list.
 std::string ProtectBrackets(std::string_view list);
 
-// Splits a text into durations. A duration can have several parts with decreasing units, so "1s
-// 500ms 2 s" gives "1s 500ms" and "2 s". But a text with only two space-separated numbers, such as
-// "1s 500ms", always gives two durations.
+// Splits a text into durations. Parts with decreasing units form one duration: "1s 500ms 2 s" gives
+// "1s 500ms" and "2 s". As an exception, two parts alone, such as "1s 500ms", give two durations.
 std::vector<std::string> SplitDurations(std::string_view text);
 
 }  // namespace tidemark::flags

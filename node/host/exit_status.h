@@ -1,4 +1,4 @@
-// The exit statuses of a node's process, and errors that say which of them the process ends with.
+// The exit statuses of a node's process, and helpers that attach one to an error.
 #ifndef TIDEMARK_NODE_HOST_EXIT_STATUS_H_
 #define TIDEMARK_NODE_HOST_EXIT_STATUS_H_
 
@@ -10,18 +10,19 @@ enum ExitStatus : int {
   kExitOk = 0,
   kExitOutput = 1,      // stdout cannot be written
   kExitUsage = 2,       // wrong flags
-  kExitStorage = 3,     // the data directory cannot be opened: in use, damaged, or another node's
+  kExitStorage = 3,     // the data directory is unusable, e.g. in use, damaged, or another node's
   kExitDiskFailed = 4,  // the disk failed while the node was running (a full disk does not count)
-  kExitInput = 6,       // stdin cannot be read (5 is used by node check: a node is running there)
+  kExitInput = 6,       // stdin cannot be read (5 is taken by `node check`)
   kExitRolledBack = 7,  // the data directory was rolled back to an older state
   kExitNetwork = 9,     // a port cannot be opened
-  // kNoResources (common/process/program.h): the system refuses memory, threads or file descriptors
+  // A process can also exit with kNoResources (common/process/program.h) if it runs out of memory,
+  // threads or file descriptors.
 };
 
 // Returns the error `why` with `exit_status` attached to it.
 absl::Status EndsWith(ExitStatus exit_status, absl::Status why);
 
-// Returns the status that was attached to the error `why`, or kExitStorage if there is none.
+// Returns the exit status attached to the error `why`, or kExitStorage if there is none.
 ExitStatus ExitStatusOf(const absl::Status& why);
 
 }  // namespace tidemark::host

@@ -55,7 +55,7 @@ void LocalNode::Make(storage::NodeStorage storage, Time now) {
   storage_ = std::move(storage);
   if (had_data()) ForbidBootstrap();
   const server::StartParameters parameters = start_->DrawParameters(storage_.incarnation);
-  // Every record fits into half a segment.
+  // Enough free disk space for any record: every record fits into half a segment.
   const uint64_t enough_room = start_->options().storage.segment_bytes / 2 + raft::kReservedRoom;
   const disk_workers::WorkersOptions work{.log = runs_,
                                           .snapshots = runs_,
@@ -71,7 +71,8 @@ void LocalNode::Make(storage::NodeStorage storage, Time now) {
       std::make_unique<NodeHost>(options_, parameters, std::move(storage_.recovered), now, ports);
 }
 
-// Otherwise a node whose flags are still those of its first start would found a second cluster.
+// Disables bootstrapping for an empty node that once had data. With the flags of its first start,
+// it would otherwise found a second cluster.
 void LocalNode::ForbidBootstrap() {
   const bool has_data = !storage_.recovered.log.empty() || storage_.recovered.snapshot;
   if (has_data || !std::exchange(options_.raft.may_bootstrap, false)) return;
@@ -129,8 +130,8 @@ void LocalNode::Begin(Time now) {
 
 void LocalNode::Step(Time now, absl::Span<server::Input> inputs) {
   if (!open()) return;
-  // The inputs that lead to a failed assertion are those that a recording is for. Steps may be made
-  // by different threads.
+  // Save the recording if an assertion fails, to keep the inputs that caused it. The hook is
+  // installed per step, because steps may run on different threads.
   std::optional<AbortReport> saves;
   if (recorder_ != nullptr) saves.emplace([this] { SaveRecording(); });
   now_ = now;
@@ -215,7 +216,7 @@ void LocalNode::AdoptLimits() {
                absl::Status(holds.code(), Concat(start_->node_id(), " stops: ", Message(holds))));
 }
 
-// Called when the mark is on disk.
+// Restarts or stops a node whose storage was rolled back, once the RolledBack record is on disk.
 void LocalNode::BeginAfterRollback(Time now) {
   TM_ASSERT(!host_->holds() && server().raft().lost_entry());
   const server::RolledBack mark{*server().raft().lost_entry()};
@@ -223,9 +224,10 @@ void LocalNode::BeginAfterRollback(Time now) {
   ResetIncarnation(start_->OpenAnew(mark), now);
 }
 
-// The directory of a node that was removed while it was down does not say so at the start. The node
-// finds out from the others, and --join then has its effect, as soon as the removal is on disk. A
-// node that has been up to date since then stays removed: its --join is left from an earlier day.
+// Returns whether to restart with an empty directory and rejoin. That happens if the node has
+// --join, started with old data, and was removed from the cluster while down or catching up. The
+// removal must be on disk first. A node that was removed while up to date stays removed: its --join
+// is left over from an earlier join.
 bool LocalNode::JoinsWithoutItsData() const {
   const raft::Raft& raft = server().raft();
   return raft.removed_at() && !raft.was_up_to_date() && start_->options().join && !storage_.fresh &&
@@ -247,7 +249,8 @@ void LocalNode::BeginAfterFailedLoad(Time now) {
   ResetIncarnation(start_->Reopen(), now);
 }
 
-// No log has had any of the open requests, so the next server can take them as new ones.
+// Restarts the server from the restored backup, and resubmits the unanswered requests. That is safe
+// because none of them has reached a log.
 void LocalNode::BeginAsFounder(Time now) {
   const raft::EntryRef first = std::exchange(founding_, nullptr);
   std::vector<server::Input> requests(std::make_move_iterator(unanswered_.begin()),
@@ -261,7 +264,8 @@ void LocalNode::BeginAsFounder(Time now) {
   Step(now, absl::MakeSpan(requests));
 }
 
-// Like any empty node, a restored one joins a cluster that runs already.
+// Removes the restored backup once the node has a cluster's data. Warns if the node joined a
+// running cluster instead of using the backup.
 void LocalNode::RemoveRestored() {
   const std::vector<kv::Parent>& parents = server().machine().history().parents();
   if (parents.empty() || parents.back() != restored()->parent) {
@@ -271,7 +275,7 @@ void LocalNode::RemoveRestored() {
                            ". To restore it, stop all nodes and restore it for each of them"));
   }
   unanswered_.clear();
-  // The next start tries again.
+  // If the removal fails, the next start retries it.
   start_->RemoveRestored().IgnoreError();
 }
 

@@ -1,6 +1,6 @@
-// Runs a node on a directory of this machine: owns the storage, the threads that work on it, and
-// the NodeHost. The front end (a pipe, a network) brings requests, messages and the time, and
-// delivers messages and replies.
+// Runs a node on a local directory: owns the storage, the disk threads and the NodeHost. The front
+// end (stdin/stdout or the network) supplies inputs and the time, and delivers messages and
+// replies.
 #ifndef TIDEMARK_NODE_HOST_LOCAL_NODE_H_
 #define TIDEMARK_NODE_HOST_LOCAL_NODE_H_
 
@@ -28,52 +28,55 @@
 
 namespace tidemark::host {
 
-// Called only by LocalNode, within Begin, Step and TakeFromDisk.
+// The callbacks from LocalNode to its front end. They are called only within Begin, Step and
+// TakeFromDisk.
 class FrontEnd {
  public:
   virtual ~FrontEnd() = default;
 
-  // For the operator: what happened to the node, and lines about its directory.
+  // Emit() and Log() write to the operator's log: the node's events, and messages about its
+  // directory.
   virtual void Emit(const server::Event& event) = 0;
   virtual void Log(logging::Level level, std::string text) = 0;
   virtual void Send(server::PeerMessage message) = 0;
   virtual void SendReply(protocol::Reply&& reply) = 0;
-  // These are the cluster's limits. They replace those that the node was started with.
+  // Reports the cluster's limits, which replace those from the node's flags.
   virtual void AdoptLimits(const Limits& limits) = 0;
-  // Returns false once the process is to end. Nothing more is carried out then.
+  // Returns false once the process should exit. The node then performs no more work.
   virtual bool open() const { return true; }
 };
 
 class LocalNode final : private Ports {
  public:
-  // `storage` is the result of start->Open(). `runs` says where the work on the disk is done.
-  // `front_end` must outlive this object. Throws std::system_error if the system refuses a thread
-  // or a file descriptor. `announce` replaces wake_fd(), see disk_workers::Inbox.
+  // `storage` is the result of start->Open(). `runs` selects whether disk work runs inline or on
+  // threads. `front_end` must outlive this object. `announce`, if set, replaces wake_fd(): see
+  // disk_workers::Inbox. Throws std::system_error if a thread or file descriptor cannot be created.
   LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
             storage::NodeStorage storage, disk_workers::Runs runs, Time now, FrontEnd* front_end,
             disk_workers::Announce announce = nullptr, uint64_t log_bytes_per_s = 0);
   ~LocalNode() override;
 
-  // Must be called once, before anything else. Carries out what the server does at its start.
+  // Must be called once, before anything else. Performs the server's startup work.
   void Begin(Time now);
   // Like NodeHost::Step, but may restart the node. After a restart, server() refers to a new
   // object. There are three kinds of restart:
   // - The node starts with an empty directory if its storage was rolled back and it may rejoin. The
-  //   same happens if the node has the --join flag, and the cluster removed it while it was down.
+  //   same happens if the node has the --join flag, and the cluster removed it while it was down or
+  //   catching up.
   // - The node starts from the new cluster's first snapshot if it has bootstrapped that cluster
   //   from a backup.
   // - The node starts from its own disk if it dropped its keys to load a received snapshot, and the
   //   load failed.
   void Step(Time now, absl::Span<server::Input> inputs);
-  // Whether the next call of Step may restart the node, which stops the disk threads. A restart is
-  // always known in advance, because the node waits for the disk between detecting the reason and
-  // restarting.
+  // Returns whether the next Step() may restart the node, which stops the disk threads. A restart
+  // first waits for the disk, so it is known at least one step ahead.
   bool may_begin_again() const {
     return restored() || server().raft().lost_entry() || server().raft().removed_at() ||
            !server().has_keys();
   }
 
-  // The front end must call this before it lets out what the node has sent, and before it waits.
+  // Writes out the recording of the node's inputs and outputs. The front end must call this before
+  // it emits the node's output, and before it blocks.
   void SaveRecording() {
     if (recorder_ != nullptr) recorder_->Save();
   }
@@ -82,20 +85,20 @@ class LocalNode final : private Ports {
   // message tells the operator what to do.
   const absl::Status& status() const { return status_; }
   const server::Server& server() const { return host_->server(); }
-  // See NodeStart::had_data.
+  // Returns whether the node once had other data, and so must not bootstrap (NodeStart::had_data).
   bool had_data() const { return start_->had_data(); }
-  // See NodeStart::restored.
+  // Returns the restored backup that awaits the bootstrap, if any (NodeStart::restored).
   const std::optional<backup::Restored>& restored() const { return start_->restored(); }
-  // When to call Step again if nothing happens before.
+  // Returns when to call Step() next if no input arrives earlier.
   Time deadline() const { return host_->deadline(); }
 
   // Whether the disk threads have results for TakeFromDisk to pass to the node. Check this before
-  // waiting for wake_fd() to become readable. This function and the next five require that status()
-  // is OK.
+  // waiting for wake_fd() to become readable. This function and the public ones below it require
+  // that status() is OK.
   bool disk_ready() const { return workers_->ready(); }
   int wake_fd() const { return workers_->wake_fd(); }
   void TakeFromDisk(Time now);
-  // Whether records are on their way to the disk.
+  // Returns whether log records are still being written or synced.
   bool disk_busy() const { return workers_->busy(); }
   void set_spare_memory(uint64_t bytes) { workers_->set_spare_memory(bytes); }
   uint64_t loading_bytes() const { return storage_.snapshots->loading_bytes(); }
@@ -104,7 +107,7 @@ class LocalNode final : private Ports {
  private:
   void Make(storage::NodeStorage storage, Time now);
   void ForbidBootstrap();
-  // Returns what the disk has done. If the disk has failed, sets status().
+  // Returns the disk's completions as inputs. Sets status() if the disk has failed.
   std::vector<server::Input> CollectFromDisk();
   void AdoptLimits();
   void BeginAfterRollback(Time now);
@@ -114,10 +117,10 @@ class LocalNode final : private Ports {
   void BeginAsFounder(Time now);
   void RemoveRestored();
   void CloseStorage();
-  // Goes on as another incarnation with the storage that was opened, or sets status().
+  // Restarts the server on the storage in `opened`, or sets status() if opening failed.
   void ResetIncarnation(absl::StatusOr<storage::NodeStorage> opened, Time now);
   void BeginRecording(const server::StartParameters& parameters, Time now);
-  // Once nothing more can be recorded: says so, and goes on without a recording.
+  // If the recorder has failed, logs a warning and continues without recording.
   void CheckRecording();
 
   void Emit(const server::Event& event) override {
@@ -142,17 +145,19 @@ class LocalNode final : private Ports {
   const disk_workers::Announce announce_;
   const uint64_t log_bytes_per_s_;  // see disk_workers::LogReadPace
 
-  storage::NodeStorage storage_;  // `recovered` has been moved to the server
+  storage::NodeStorage storage_;  // its field `recovered` has been moved to the server
   std::unique_ptr<disk_workers::Workers> workers_;
   std::unique_ptr<NodeHost> host_;
   std::unique_ptr<recorder::Recorder> recorder_;  // null: nothing is recorded
-  Time now_;                                      // of the current step
-  std::optional<Limits> adopted_limits_;          // the cluster's
+  Time now_;                                      // the current step's time
+  std::optional<Limits> adopted_limits_;          // the cluster's limits, once known
   absl::Status status_;
-  // The first entry of a bootstrap that the server has won with a restored backup. Nothing of it
-  // may leave this node or reach its log: it would begin an empty cluster.
+  // The new cluster's first log entry. Set if this node has just won the bootstrap election and
+  // must start the cluster from a restored backup. Meanwhile messages and disk writes are dropped,
+  // because the entry without the backup would start an empty cluster.
   raft::EntryRef founding_;
-  // While the node may still found a restored cluster: the requests for its next server.
+  // Unanswered client requests. Kept only while a restored backup awaits the bootstrap, so that
+  // they can be resubmitted after the server restarts from that backup.
   std::deque<protocol::ClientRequest> unanswered_;
 };
 

@@ -13,11 +13,12 @@
 namespace tidemark::host {
 namespace {
 
-// This many durable messages may wait for the same records. A leader asks a silent follower some
-// thirty times a second, so these are those of the last half minute.
+// The most messages that may wait for the same disk sync. A leader probes a silent follower about
+// 30 times a second, so this covers half a minute of replies.
 constexpr size_t kMaxHeld = 1'000;
 
-// A slice of giving back memory takes about a third of this, and requests have the rest.
+// The interval between increments of memory defragmentation. An increment takes about a third of
+// the interval, leaving the rest for requests.
 constexpr Duration kBetweenTidying = Duration::Millis(1);
 
 }  // namespace
@@ -38,7 +39,8 @@ void NodeHost::Step(Time now, absl::Span<server::Input> inputs) {
   if (server_.machine().untidy()) Defragment(now);
 }
 
-// This is no part of a step, so outputs and recordings do not depend on how memory is laid out.
+// Defragments memory outside the server's steps, so that outputs and recordings do not depend on
+// the memory layout.
 void NodeHost::Defragment(Time now) {
   if (now >= defragment_at_) {
     server_.Defragment();
@@ -58,7 +60,8 @@ bool NodeHost::StepOnce(Time now, absl::Span<server::Input> inputs) {
   return unfinished;
 }
 
-// Sends the durable messages first, because the messages of the next step may depend on them.
+// Sends the messages that waited for a disk sync, if `inputs` report that sync as done. Runs before
+// the server's step, because that step's messages may depend on them.
 void NodeHost::SendDurableMessages(absl::Span<const server::Input> inputs) {
   for (const server::Input& input : inputs) {
     const auto* done = std::get_if<server::Persisted>(&input);
@@ -80,7 +83,7 @@ void NodeHost::CarryOut(server::Output* out) {
   for (const server::Event& event : out->events) ports_->Emit(event);
   if (out->rolled_back) {
     if (!rolled_back_at_) rolled_back_at_ = sequence;
-    held_.clear();  // what was not sent was not promised
+    held_.clear();  // unsent votes and acknowledgements are safe to drop
   }
   ports_->Submit(out);
   Send(&out->send_now);
@@ -92,9 +95,9 @@ void NodeHost::CarryOut(server::Output* out) {
   }
 }
 
-// A disk may hang for days, and its node still answers each heartbeat. Without a limit these
-// answers would fill the memory. The oldest ones can go, as any message may be lost: nobody waits
-// for them any more, and each later acknowledgement covers the same entries.
+// Queues messages until step `sequence` is on disk. A disk may hang for days while the node keeps
+// answering heartbeats, so the queue is bounded. Dropping the oldest is safe: any message may be
+// lost, and later acknowledgements cover the same entries.
 void NodeHost::Hold(uint64_t sequence, std::vector<server::PeerMessage>* durable_messages) {
   TM_ASSERT(!rolled_back());
   if (held_.empty() || held_.back().sequence != sequence) held_.push_back({sequence, {}});

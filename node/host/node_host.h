@@ -17,54 +17,54 @@
 
 namespace tidemark::host {
 
-// The effects of a node. NodeHost::Step calls these functions, in the order that is described
-// there.
+// The interface for a node's side effects. NodeHost::Step documents the order of the calls.
 class Ports {
  public:
   virtual ~Ports() = default;
 
-  // For the operator.
+  // Reports an event to the operator's log.
   virtual void Emit(const server::Event& event) = 0;
-  // Takes from `out` what concerns the disk: the records, all work on snapshots, log_first and
-  // committed. The disk's answers come back as inputs, from Settled or in a later Step.
+  // Starts the disk work that `out` requests (records, snapshot work, log_first and committed). The
+  // results come back as inputs, from Settled() or in a later Step().
   virtual void Submit(server::Output* out) = 0;
-  // Returns inputs about work that the disk has already finished. They go to the node before
-  // anything else. A disk that does its work within Submit returns everything here.
+  // Returns the results of finished disk work, which the node processes before anything else. A
+  // disk that works synchronously in Submit() returns all its results here.
   virtual std::vector<server::Input> Settled() = 0;
   virtual void Send(server::PeerMessage message) = 0;
   virtual void SendReply(protocol::Reply&& reply) = 0;
 
-  // Called before and after each step of the server, for observers. `out` is not carried out yet.
+  // Observer hooks, called before and after each step of the server. AfterStep() runs before `out`
+  // is acted on.
   virtual void BeforeStep(absl::Span<const server::Input> /*inputs*/) {}
   virtual void AfterStep(const server::Output& /*out*/) {}
-  // Returns false if the node has ended and nothing more may be carried out.
+  // Returns false once the node has stopped and must perform no more work.
   virtual bool open() const { return true; }
 };
 
 class NodeHost {
  public:
-  // `ports` must outlive this object. The first Step must have no inputs; it carries out what the
-  // start itself causes.
+  // `ports` must outlive this object. The first Step() performs the startup work, and must have no
+  // inputs.
   NodeHost(const server::Options& options, const server::StartParameters& start_parameters,
            server::Recovered recovered, Time now, Ports* ports);
   NodeHost(const NodeHost&) = delete;
   NodeHost& operator=(const NodeHost&) = delete;
 
-  // Gives the node `inputs` at `now`, which must never decrease, and carries out its output in this
-  // order: events, work for the disk, messages that need no sync, replies. Durable messages (votes,
-  // acknowledgements) are sent when a Persisted among the inputs says that the records of their
-  // step and of all earlier steps are on disk; of very many that wait for the same records, only
-  // the latest. Repeats this while the node has more to answer or the disk has finished some work.
-  // Then lets the node give back some memory, if it has any to give.
+  // Passes `inputs` to the server at `now`, which must not decrease. Then handles the output in
+  // this order: events, disk work, messages that need no sync, replies. Repeats while the server
+  // has more replies or disk work has finished. Finally defragments some memory if needed.
+  //
+  // Votes and acknowledgements wait until their step and all earlier ones are on disk. If too many
+  // wait, the oldest are dropped.
   void Step(Time now, absl::Span<server::Input> inputs);
 
-  // When to call Step again if nothing happens before.
+  // Returns when to call Step() next if no input arrives earlier.
   Time deadline() const { return deadline_; }
   const server::Server& server() const { return server_; }
-  // Whether some durable messages still wait for the disk.
+  // Returns whether any messages are waiting for a disk sync.
   bool holds() const { return !held_.empty(); }
-  // Whether the node has found that its storage was rolled back. It sends no more durable messages,
-  // and ends (over() is true) once the mark that says so is on disk.
+  // Returns whether the node has detected a rollback of its storage. It then sends no more messages
+  // that need a sync, and over() becomes true once the RolledBack record is on disk.
   bool rolled_back() const { return rolled_back_at_.has_value(); }
   bool over() const { return rolled_back_at_ && *rolled_back_at_ <= persisted_; }
 
@@ -74,7 +74,7 @@ class NodeHost {
     std::vector<server::PeerMessage> messages;
   };
 
-  // Returns whether the node has more to answer.
+  // Runs one server step. Returns whether the server needs another step to finish its replies.
   bool StepOnce(Time now, absl::Span<server::Input> inputs);
   void Defragment(Time now);
   void SendDurableMessages(absl::Span<const server::Input> inputs);
@@ -84,12 +84,12 @@ class NodeHost {
 
   Ports* const ports_;
   server::Server server_;
-  std::deque<Held> held_;   // by sequence
-  uint64_t sequence_ = 0;   // of the last step
-  uint64_t persisted_ = 0;  // all steps up to this one are on disk
+  std::deque<Held> held_;   // messages that wait for a disk sync, sorted by sequence
+  uint64_t sequence_ = 0;   // the last step's Output::sequence
+  uint64_t persisted_ = 0;  // the records of all steps up to this number are on disk
   std::optional<uint64_t> rolled_back_at_;
   Time deadline_ = Time::Never();
-  Time defragment_at_;  // not before
+  Time defragment_at_;  // earliest time for the next Defragment()
 };
 
 }  // namespace tidemark::host

@@ -31,19 +31,20 @@ bool IsOnlyVoter(const NodeId& node_id, const raft::Configuration& configuration
                       });
 }
 
-// Whether the disk or a limit has hidden what is in a directory. That is not so for something that
-// is no node's directory, such as lost+found.
+// Returns whether a disk error or resource limit prevented reading a directory, as opposed to the
+// errors expected for entries such as lost+found.
 bool IsSystemFailure(const absl::Status& status) {
   return absl::IsUnknown(status) || absl::IsInternal(status) || absl::IsUnavailable(status);
 }
 
-// Returns which other directory has a backup while `node` has none, or an empty string. Probably
-// the node was restored under another name, and would found an empty cluster.
+// Returns a message if another node's directory has a restored backup and `node` has none, or else
+// an empty string. The backup was probably restored under the wrong name, and `node` would create
+// an empty cluster.
 absl::StatusOr<std::string> SignOfARestore(const storage::FileSystem& files,
                                            const std::string& directory, const NodeId& node) {
   absl::Status failure;
   const auto has_backup = [&](const std::string& name) {
-    // Exists would also be true for a directory that may not be read, such as lost+found.
+    // Use List(): Exists() would also be true in an unreadable directory, such as lost+found.
     const absl::StatusOr<std::vector<std::string>> names = files.List(Concat(directory, "/", name));
     if (IsSystemFailure(names.status())) failure = names.status();
     return names.ok() && std::ranges::count(*names, storage::kRestoredName) > 0;
@@ -120,12 +121,12 @@ absl::StatusOr<storage::NodeStorage> NodeStart::Open() {
   const std::string obstacle = Obstacle(opened->recovered);
   const server::RolledBack mark = opened->recovered.rolled_back;
   if (obstacle.empty() && mark.lost.index) {
-    *opened = {};  // releases the directory
+    *opened = {};  // releases the directory's lock
     return OpenAnew(mark);
   }
   if (obstacle.empty()) return opened;
-  // Otherwise the only copy of a cluster's data could disappear because of a flag that was right
-  // when the node was started first.
+  // Do not move the only voter's data aside: a leftover --join flag could discard the cluster's
+  // only copy.
   if (IsOnlyVoter(owner_.node_id, *storage::LatestConfiguration(opened->recovered))) {
     return CannotStart(absl::FailedPreconditionError(
         Concat(obstacle,
@@ -235,8 +236,8 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenAsFounder(const raft::Entry&
   return OpenDirectory(/*forces=*/false);
 }
 
-// The directory that was moved aside is the sign until the record is on disk, which is before the
-// operator is told that it may be removed.
+// Records in the log that the node once had other data. The old directory that was moved aside
+// shows this too, but the operator may delete it.
 absl::Status NodeStart::RememberFormerData(storage::NodeStorage* opened) {
   server::Recovered& recovered = opened->recovered;
   had_data_ = static_cast<bool>(recovered.new_incarnation.incarnation);
@@ -247,7 +248,7 @@ absl::Status NodeStart::RememberFormerData(storage::NodeStorage* opened) {
       names.ok() && std::any_of(names->begin(), names->end(), [this](const std::string& name) {
         return storage::IsMovedAside(name, owner_.node_id);
       });
-  // The record would undo a vote.
+  // Skip the NewIncarnation record if there is a term or vote, which the record would erase.
   if (!had_data_ || recovered.hard_state != raft::HardState()) return absl::OkStatus();
   recovered.new_incarnation = {opened->incarnation};
   opened->log->Append({recovered.new_incarnation});
@@ -278,8 +279,8 @@ server::StartParameters NodeStart::DrawParameters(Incarnation incarnation) {
   drawn.identity = {
       {owner_.node_id, incarnation}, owner_.node_ids, raft::BootId(identities_.NextIdentity())};
   drawn.seed = options_.seed ? Mix(*options_.seed, owner_.node_id) : identities_.Next();
-  // Clients see some identities. The later numbers of a small generator could be computed from
-  // them, so the secret must not come from the same generator.
+  // Draw the secret from `entropy_` if possible. Clients see some outputs of the generator
+  // `identities_`, and could predict the next ones.
   drawn.secret = entropy_ == nullptr ? identities_.Next() : entropy_();
   return drawn;
 }

@@ -1,4 +1,4 @@
-// Opens a node's storage and draws the identities of a start, in the same way for every front end.
+// Opens a node's storage and generates its random ids at startup, the same way for every front end.
 #ifndef TIDEMARK_NODE_HOST_NODE_START_H_
 #define TIDEMARK_NODE_HOST_NODE_START_H_
 
@@ -21,37 +21,38 @@
 namespace tidemark::host {
 
 struct StartOptions {
-  std::string directory;  // contains the node's own; empty: the node keeps its data in memory
+  std::string directory;  // the parent of the node's directory; empty to keep the data in memory
   storage::Options storage;
-  // Replaces the cluster that the directory belongs to by a new one. The value is the id of the
-  // cluster to replace; zero if the flag did not name it.
+  // If set, the node's data becomes the start of a new cluster (--force-new-cluster). The value is
+  // the id of the cluster to replace, or zero if the flag did not name one.
   std::optional<ClusterId> force_new_cluster;
-  // What to do if the directory was rolled back. True: move it aside and begin with an empty one.
-  // False: do not start.
+  // What to do if the directory was rolled back to an older state. True: move it aside and begin
+  // with an empty one. False: do not start.
   bool rejoin_on_rollback = false;
-  // The cluster that the node is to join. A directory that belongs to another one, or to a node
-  // that was removed from this one, is moved aside, and the node begins with an empty one.
+  // The cluster to join. If the directory belongs to another cluster, or the node was removed from
+  // this one, the directory is moved aside and the node starts empty. A cluster's only voter
+  // refuses to start instead.
   std::optional<ClusterId> join;
-  // Of the server's random numbers. Default: drawn like the identities.
+  // Seeds the server's random generator. Default: from the same source as the node's ids.
   std::optional<uint64_t> seed;
   recorder::Options recording;
-  // The front end lets only nodes with the same NodeStart::restored() bootstrap a cluster together.
+  // Whether the front end ensures that only nodes with the same restored backup bootstrap together.
   bool compares_backups = false;
 };
 
-// A source of 64 random bits. nullptr stands for a replay: everything that is drawn then depends on
-// the seed (default 1) and the node's name only.
+// A source of 64 random bits. Null selects deterministic mode, where all random values depend only
+// on the seed (default 1) and the node's name.
 using Entropy = uint64_t (*)();
 uint64_t SystemEntropy();
 
-// Returns what is wrong with the learners of a new cluster of `nodes`, and what to do, or an empty
-// string. Both are sorted.
+// Checks `learners` against the `nodes` of a new cluster; both must be sorted. Returns an error
+// message, or an empty string.
 std::string ProblemWithLearners(const std::vector<NodeId>& learners,
                                 const std::vector<NodeId>& nodes);
 
-// Returns which data shows that the owner's cluster exists already, or an empty string. Several
-// nodes may share a directory. So if the owner has none of its own there and another one has,
-// perhaps a volume is not mounted, or is attached to the wrong machine.
+// Describes the data of other nodes in `directory` that suggests that this node's cluster already
+// exists: a volume may be unmounted or attached to the wrong machine. Returns an empty string if
+// there is no such data, or if this node has its own.
 absl::StatusOr<std::string> SignOfACluster(storage::FileSystem* files, const std::string& directory,
                                            const storage::Owner& owner);
 
@@ -61,41 +62,41 @@ class NodeStart {
   NodeStart(storage::FileSystem* files, StartOptions options, storage::Owner owner,
             Entropy entropy);
 
-  // Locks the node's directory, creating it if necessary, and recovers the node's data from it.
-  // Forces a new cluster if the options say so, and handles a directory that is marked as rolled
-  // back or that the node cannot join its cluster with. The result's notices are for the operator.
+  // Locks the node's directory, creating it if necessary, and recovers its data. Applies
+  // --force-new-cluster and --join, and handles a directory that is marked as rolled back. The
+  // result's notices are for the operator.
   //
   // Returns the errors of storage::OpenNodeStorage, storage::HoldsEntriesOf and
-  // storage::ForceNewCluster, and FailedPrecondition for a marked directory. The message says what
-  // to do, and ExitStatusOf(error) is the status that the process should end with. If
-  // storage::IsOtherCluster(error), only the owner's node_ids are wrong: a start with others may
-  // succeed.
+  // storage::ForceNewCluster, and FailedPrecondition for a rolled-back directory. The message says
+  // what to do, and ExitStatusOf(error) is the exit status to use. If
+  // storage::IsOtherCluster(error), only the owner's node_ids are wrong, and a start with different
+  // ones may succeed.
   absl::StatusOr<storage::NodeStorage> Open();
   // Opens the directory again after the node has closed it. Unlike Open, does not act on startup
   // flags such as --force-new-cluster, which have already taken effect.
   absl::StatusOr<storage::NodeStorage> Reopen() { return OpenDirectory(/*forces=*/false); }
-  // Continues after a running node has found that its storage was rolled back, with an empty
-  // directory or with an error, as Open does. `mark` must be on disk, and the storage that Open
-  // returned must be closed.
+  // Call when the running node finds that its storage was rolled back. Like Open(), opens an empty
+  // directory or returns an error. `mark` must be on disk, and the old storage must be closed.
   absl::StatusOr<storage::NodeStorage> OpenAnew(const server::RolledBack& mark);
 
-  // Continues after a node with restored() has won a bootstrap whose entry would have been `first`:
-  // installs the new cluster's first snapshot in `storage`, closes that, and opens it again.
-  // Nothing else may use `storage` any more.
+  // For a node that won the bootstrap with a restored backup: installs the new cluster's first
+  // snapshot in `storage`, then closes and reopens the storage. `first` is the bootstrap's log
+  // entry. Nothing else may use `storage` any more.
   absl::StatusOr<storage::NodeStorage> OpenAsFounder(const raft::Entry& first,
                                                      storage::NodeStorage* storage);
-  // The backup from which the node's cluster is to begin, as long as the node has no other data.
+  // Returns the restored backup that the cluster will start from, while the node has no other data.
   const std::optional<backup::Restored>& restored() const { return restored_; }
-  // Removes that backup from the directory: the node has got a cluster's data.
+  // Removes the restored backup. Called once the node has a cluster's data.
   absl::Status RemoveRestored();
 
-  // Draws the boot id, the seed and the secret for a new server of this node.
+  // Generates the random values that a starting server needs: its boot id, seed and secret.
   server::StartParameters DrawParameters(Incarnation incarnation);
 
-  // Whether the storage that was opened last is not the node's first: it has moved a directory
-  // aside, or has become another incarnation. Then a cluster exists, and it must not bootstrap one.
+  // Returns whether the node had other data before, such as a directory that it moved aside. If so,
+  // a cluster exists, and the node must not bootstrap one.
   bool had_data() const { return had_data_; }
-  // Whether nothing that the node does or logs may depend on where and when it runs.
+  // Returns whether the run is deterministic: its behavior and logs must not depend on where or
+  // when it runs.
   bool is_replay() const { return entropy_ == nullptr; }
   const StartOptions& options() const { return options_; }
   const NodeId& node_id() const { return owner_.node_id; }
@@ -105,7 +106,7 @@ class NodeStart {
   // Returns why the node cannot join its cluster with this data, or an empty string.
   std::string Obstacle(const server::Recovered& recovered) const;
   absl::StatusOr<storage::NodeStorage> OpenToJoin(const std::string& obstacle);
-  // Sets had_data(), and keeps that in the directory if it is a new one.
+  // Sets had_data(). If the node had data but its directory is new, records that fact in the log.
   absl::Status RememberFormerData(storage::NodeStorage* opened);
   absl::Status FindRestored(const server::Recovered& recovered);
   std::string NodeDirectory() const;

@@ -55,7 +55,8 @@ std::string Describe(const storage::FoundLog& log) {
   return text;
 }
 
-// What decides which node has the most, as in an election. The current term does not.
+// Describes the last log entry. Its term and index show which node is most up to date, as in an
+// election.
 std::string LastEntry(const server::Recovered& recovered) {
   const raft::LogPosition last = storage::LastOf(recovered);
   if (!last.index) return "no entry";
@@ -83,7 +84,7 @@ std::string Describe(const server::Removal& removal) {
                 " says, and joins again only without this data");
 }
 
-// `name` says whose data it is.
+// Returns the one-line summary of a node's data, prefixed with `name`.
 std::string Summary(const std::string& name, const storage::Identity& identity,
                     const storage::LoadedSnapshot& loaded, const storage::FoundLog& log) {
   const server::Recovered& recovered = log.result.recovered;
@@ -97,7 +98,7 @@ std::string Summary(const std::string& name, const storage::Identity& identity,
                 Describe(recovered.rolled_back), Describe(recovered.removal));
 }
 
-// Returns whether `status` is OK. Otherwise adds it to the problems.
+// Returns whether `status` is OK, and records it as a problem if it is not.
 bool Passed(const absl::Status& status, CheckResult* result) {
   if (status.ok()) return true;
   result->problems.emplace_back(status.message());

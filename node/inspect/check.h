@@ -11,16 +11,16 @@
 namespace tidemark::inspect {
 
 struct CheckResult {
-  // What the node remembers, in one line. Empty if that is not known.
+  // A one-line summary of the node's stored state. Empty if it could not be read.
   std::string summary;
-  // What keeps the node from starting, one line each: file, offset and what to do.
+  // Problems that keep the node from starting, one line each: file, offset and what to do.
   std::vector<std::string> problems;
-  // What is unusual but does not keep the node from starting.
+  // Warnings about things that are unusual, but do not keep the node from starting.
   std::vector<std::string> notes;
   Verdict verdict = Verdict::kWell;
 };
 
-// `directory` is that of one node (NodeDirectories finds them).
+// Checks the directory of a single node, as found by NodeDirectories().
 CheckResult CheckNode(storage::FileSystem* file_system, const std::string& directory);
 
 }  // namespace tidemark::inspect

@@ -46,7 +46,7 @@ int ExitStatusOf(bool damaged, bool in_use) {
   return in_use ? kExitInUse : kExitWell;
 }
 
-// Not OK if the input cannot be read, or has to be unpacked first.
+// Returns an error if the input is unreadable or has to be unpacked first.
 absl::Status StatusOf(const SeekableInput& input) {
   if (!input.status().ok()) return input.status();
   std::string bytes(kFormatBytes, '\0');
@@ -64,7 +64,8 @@ int RunExport(storage::FileSystem* file_system, const SeekableInput& input,
   if (!counts.ok()) {
     const std::string problem = input.WithName(std::string(counts.status().message()));
     ReportError(problem);
-    // A pipeline has the exit status of `import`, which would succeed on empty input.
+    // Print the error on stdout too, so that an `import` that reads this output fails. With empty
+    // input it would succeed, and so would the shell pipeline.
     PrintJson(ProblemLine(problem));
   } else if (counts->skipped > 0) {
     Warn(Concat("skipped ", counts->skipped,

@@ -73,8 +73,9 @@ class Dumper {
     DumpLog(known ? (*position)->index : Index());
   }
 
-  // Verifies the whole snapshot, then reads it a second time. If it is damaged, its keys may be all
-  // that is left of the data: prints those before the damage. Each block has a checksum.
+  // Verifies the whole snapshot, then reads it again to print it. For a damaged snapshot, prints
+  // the keys before the damage, which may be the last copy of the data. That is safe because each
+  // block has its own checksum.
   absl::Status DumpSnapshot(const std::string& path) {
     absl::StatusOr<storage::LoadedSnapshot> loaded = storage::LoadSnapshot(file_system_, path);
     if (loaded.ok()) loaded->machine.reset();
@@ -87,7 +88,7 @@ class Dumper {
     return loaded.ok() ? read : loaded.status();
   }
 
-  // `whole` is null if the snapshot is damaged.
+  // Prints one part of a snapshot. `whole` describes the snapshot, and is null if that is damaged.
   void Show(const std::string& path, const raft::Snapshot* whole, const kv::StatePart& part) {
     const auto* head = std::get_if<kv::StateHead>(&part);
     if (head != nullptr && whole != nullptr) print_(SnapshotLine(path, *whole, *head));
@@ -96,7 +97,7 @@ class Dumper {
     if (key != nullptr && options_.keys) print_(KeyLine(*key, versions_from_));
   }
 
-  // `contained` is the index of the snapshot.
+  // Prints the log's records. `contained` is the last index that the snapshot contains.
   void DumpLog(Index contained) {
     storage::SalvageLog(
         file_system_, path_,
@@ -109,12 +110,13 @@ class Dumper {
   }
 
   storage::FileSystem* file_system_;
-  const std::string& path_;  // of the directory or the backup
+  const std::string& path_;  // the node's directory, or the backup file
   const DumpOptions& options_;
   const std::function<void(std::string_view)>& print_;
   Verdict verdict_ = Verdict::kWell;
-  protocol::LogIndex versions_from_ = 0;  // of the snapshot
-  std::set<std::string> said_;            // the problems
+  // The log index from which the snapshot tracks key versions.
+  protocol::LogIndex versions_from_ = 0;
+  std::set<std::string> said_;  // problems already printed
 };
 
 }  // namespace

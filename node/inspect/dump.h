@@ -15,15 +15,14 @@ struct DumpOptions {
   bool keys = false;  // include the snapshot's keys and values
 };
 
-// Calls `print` with one JSON object at a time: the node's identity, a restored backup, its
-// snapshot, then the records of its log. If something is damaged, prints a problem and continues
-// with everything that is left, which may be all that there is of the data: the keys before the
-// damage in the snapshot, and in each segment of the log the records before its damage. Data is
-// printed only after its checksum has been verified. Reports every problem that CheckNode reports.
+// Calls `print` with one JSON object at a time: the node's identity, any restored backup, the
+// snapshot, then the log records. On damage, prints the problem and salvages the rest: the
+// snapshot's keys up to the damage, and each log segment's records up to the damage. Prints only
+// data whose checksum has been verified. Reports every problem that CheckNode reports.
 Verdict DumpNode(storage::FileSystem* file_system, const std::string& directory,
                  const DumpOptions& options, const std::function<void(std::string_view)>& print);
 
-// The same for the file of a backup.
+// Prints the contents of a backup file as JSON objects, like DumpNode().
 Verdict DumpBackup(storage::FileSystem* file_system, const std::string& path,
                    const DumpOptions& options, const std::function<void(std::string_view)>& print);
 

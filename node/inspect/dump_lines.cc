@@ -12,7 +12,7 @@ namespace {
 
 using json::ObjectWriter;
 
-// {<fields>}
+// Returns the JSON line {<fields>}.
 template <typename Fields>
 std::string Line(Fields write_fields) {
   std::string line;
@@ -22,7 +22,7 @@ std::string Line(Fields write_fields) {
   return line;
 }
 
-// {"<kind>": {<fields>}}
+// Returns the JSON line {"<kind>": {<fields>}}.
 template <typename Fields>
 std::string Line(std::string_view kind, Fields write_fields) {
   return Line([&](ObjectWriter* object) { *object->Begin(kind) += Line(write_fields); });

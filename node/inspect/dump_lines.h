@@ -15,19 +15,21 @@
 namespace tidemark::inspect {
 
 std::string IdentityLine(std::string_view directory, const storage::Identity& identity);
-// For the whole snapshot. `head` is the first part of its state.
+// Formats the summary line of a snapshot. `head` is the first part of its state.
 std::string SnapshotLine(std::string_view file, const raft::Snapshot& snapshot,
                          const kv::StateHead& head);
-// `versions_from` is kv::Versions::from, or 0 if the state has no versions.
+// Formats one key. `versions_from` is the index from which the state tracks key versions, or 0 if
+// it tracks none.
 std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_from);
-// As the client's `export` writes it. `clock_ms` is that of the key's state.
+// Formats a key as the client's `export` does. `clock_ms` is the snapshot's clock, from which the
+// remaining TTL is computed.
 std::string ExportLine(const kv::KeyPart& key, uint64_t clock_ms);
-// `in_snapshot`: the record is an entry that the snapshot contains.
+// Formats one log record. `in_snapshot` is true for an entry that the snapshot also contains.
 std::string RecordLine(std::string_view file, uint64_t offset, bool in_snapshot,
                        const server::Record& record);
-// Something unusual in the directory.
+// Formats a note about something unusual in the directory.
 std::string NoteLine(std::string_view note);
-// Something that is damaged, or another reason why the output is incomplete.
+// Formats a report of damage, or of another reason why the output is incomplete.
 std::string ProblemLine(std::string_view problem);
 
 }  // namespace tidemark::inspect

@@ -7,8 +7,8 @@ namespace tidemark::inspect {
 enum ExitStatus : int {
   kExitWell = 0,
   kExitOutputGone = 1,
-  kExitDamaged = 3,  // or the directory cannot be read
-  kExitInUse = 5,    // a node is running there
+  kExitDamaged = 3,  // the data is damaged or unreadable
+  kExitInUse = 5,    // a node is running in the directory
 };
 
 }  // namespace tidemark::inspect

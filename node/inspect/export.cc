@@ -12,7 +12,8 @@
 namespace tidemark::inspect {
 namespace {
 
-// The snapshot of a node is no substitute, because it lacks the writes that are in the log.
+// Returns the backup file that `path` refers to. For a node's directory, that is its restored
+// backup. The node's snapshot would not do, because it lacks the writes that are in the log.
 absl::StatusOr<std::string> BackupAt(const storage::FileSystem& file_system,
                                      const std::string& path) {
   if (!file_system.List(path).ok()) return path;
@@ -36,7 +37,7 @@ absl::StatusOr<ExportCounts> ExportBackup(storage::FileSystem* file_system, cons
   const auto ignore = [](const kv::StatePart&) { return absl::OkStatus(); };
   absl::Status status = storage::ReadSnapshotParts(file_system, *file, ignore).status();
   if (!status.ok()) return status;
-  std::string beginning;  // of the keys' JSON
+  std::string beginning;  // the prefix as a JSON string, without the closing quote
   if (!options.prefix.empty()) {
     json::AppendQuoted(options.prefix, &beginning);
     beginning.pop_back();

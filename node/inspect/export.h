@@ -19,11 +19,11 @@ struct ExportOptions {
 
 struct ExportCounts {
   uint64_t printed = 0;
-  uint64_t skipped = 0;  // because they expire
+  uint64_t skipped = 0;  // keys left out because they have a TTL
 };
 
-// `path` is a backup, or a directory in which one waits for the bootstrap. Verifies the whole file
-// before it prints a key.
+// Prints the keys of the backup at `path`, which is a file or a freshly restored node directory.
+// Verifies the whole file before printing any key.
 absl::StatusOr<ExportCounts> ExportBackup(storage::FileSystem* file_system, const std::string& path,
                                           const ExportOptions& options,
                                           const std::function<void(std::string_view)>& print);

@@ -16,21 +16,23 @@
 namespace tidemark::inspect {
 namespace {
 
-// Any of these may be all that is left: a copy has no lock, and an identity can be lost.
+// Returns whether `name` is one of a node's files. Any one of them marks a node's directory,
+// because the lock file or the identity file may be missing.
 bool IsOfNode(const std::string& name) {
   return name == "identity" || name == "lock" || storage::SegmentNumber(name) ||
          storage::ParseSnapshotName(name);
 }
 
-// Whether a node may have given this name to its directory.
+// Returns whether `name` has only the characters of a node's directory name. Returns false for a
+// very long name that was shortened with '~'.
 bool CanBeDirectoryName(std::string_view name) {
   return std::all_of(name.begin(), name.end(), [](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '-' || c == '%';
   });
 }
 
-// A directory that cannot be read is taken for a node's, so that this is reported. But nobody may
-// read the lost+found of a file system.
+// Returns whether `dir`/`name` is a node's directory. An unreadable directory counts as one, so
+// that the error gets reported, unless its name rules that out (as with lost+found).
 bool IsNodeDirectory(const storage::FileSystem& file_system, const std::string& dir,
                      const std::string& name) {
   const absl::StatusOr<std::vector<std::string>> names = file_system.List(dir + "/" + name);
@@ -53,7 +55,7 @@ absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file
                                    "when you no longer need it"));
     } else if (IsNodeDirectory(file_system, dir, name)) {
       found.nodes.push_back(dir + "/" + name);
-    } else if (name != "cluster.json") {  // the client needs it, if this is its --data-dir
+    } else if (name != "cluster.json") {  // the client writes this file in its --data-dir
       found.notes.push_back(StrayNote(file_system, dir, name));
     }
   }
@@ -90,7 +92,7 @@ std::optional<std::string> NameNote(const storage::FileSystem& file_system,
                                     const storage::Identity& identity) {
   std::string_view path = directory;
   while (path.size() > 1 && path.back() == '/') path.remove_suffix(1);
-  const size_t parent = path.rfind('/') + 1;  // 0: the working directory
+  const size_t parent = path.rfind('/') + 1;  // 0 if the path has no slash
   const std::string_view name = path.substr(parent);
   if (name == "." || name == "..") return std::nullopt;
   const std::string wanted = storage::DirectoryName(identity.owner.id);

@@ -14,7 +14,7 @@ namespace tidemark::inspect {
 
 struct FoundDirectories {
   std::vector<std::string> nodes;  // paths, sorted
-  std::vector<std::string> notes;  // about anything else that is there, one line each
+  std::vector<std::string> notes;  // one line for each other thing found in the directory
 };
 
 // Returns `dir` itself if it is a node's directory, otherwise the nodes' directories in it.
@@ -22,12 +22,12 @@ struct FoundDirectories {
 absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file_system,
                                                  const std::string& dir);
 
-// The note about a file or directory that no node has created.
+// Returns the warning about a file or directory that no node has created.
 std::string StrayNote(const storage::FileSystem& file_system, const std::string& directory,
                       const std::string& name);
 
-// The note about a directory whose name is not that of its node: the node would not find it.
-// nullopt if the name is right.
+// Returns a warning if the directory is not named after its node, which would then not find it.
+// Returns nullopt if the name is right.
 std::optional<std::string> NameNote(const storage::FileSystem& file_system,
                                     const std::string& directory,
                                     const storage::Identity& identity);

@@ -17,26 +17,26 @@ namespace tidemark::inspect {
 // The result of examining a directory.
 enum class Verdict {
   kWell,
-  kDamaged,  // or it cannot be read
+  kDamaged,  // damaged or unreadable
   kInUse,    // a node is running there, so nothing was examined
 };
 
 class NodeReader {
  public:
-  // Returns an error that IsInUse recognizes if a node is running there. The reader holds a shared
-  // lock as long as it exists.
+  // Takes a shared lock on the directory for the reader's lifetime. If a node is running there,
+  // returns an error for which IsInUse() is true.
   static absl::StatusOr<NodeReader> Open(storage::FileSystem* file_system,
                                          const std::string& directory);
 
-  // The errors of all these functions are those that a start of the node would report. nullopt:
-  // there is no such file.
+  // The read functions return the errors that the node would report at startup, and nullopt if the
+  // file does not exist.
   absl::StatusOr<std::optional<storage::Identity>> Identity() const;
-  // The newest snapshot's last entry, according to its name, and its path.
+  // Return the position of the newest snapshot's last entry (parsed from the file name), and that
+  // snapshot's path.
   absl::StatusOr<std::optional<raft::LogPosition>> SnapshotPosition() const;
   absl::StatusOr<std::optional<std::string>> SnapshotPath() const;
-  // Reads the log together with the newest snapshot. `snapshot` is that snapshot if it has been
-  // read. nullopt if it has not, for example because it is damaged: its position is then taken from
-  // the file's name.
+  // Reads the log, and checks that it fits `snapshot`, the newest snapshot. If that could not be
+  // read, pass nullopt, and its position is taken from its file name.
   absl::StatusOr<storage::FoundLog> Log(const storage::Identity& identity,
                                         std::optional<raft::Snapshot> snapshot) const;
 

@@ -7,7 +7,8 @@
 namespace tidemark::log_messages {
 namespace {
 
-// One late reply or one burst of reads is not worth a line in the log.
+// A change must last this long to be logged, so that one late reply or one burst of reads causes no
+// message.
 constexpr Duration kShortestLoggedChange = Duration::Millis(1'000);
 
 }  // namespace

@@ -1,4 +1,5 @@
-// Says when a link's backlog begins and ends, and when reads are held back for that link.
+// Produces log messages when data starts or stops queuing up on the link from the leader or
+// upstream, and when reads are throttled because of that link.
 #ifndef TIDEMARK_NODE_LOG_MESSAGES_LINK_NOTICES_H_
 #define TIDEMARK_NODE_LOG_MESSAGES_LINK_NOTICES_H_
 
@@ -14,16 +15,17 @@ namespace tidemark::log_messages {
 
 class LinkNotices {
  public:
-  // `other_end` is "the leader" or "its upstream".
+  // `other_end` names the link's other end in log messages: "the leader" or "its upstream".
   explicit LinkNotices(std::string other_end) : other_end_(std::move(other_end)) {}
 
-  // Call this after each step of `node`.
+  // Returns the messages to log for changes in `status`. Call it after each step of `node`.
   std::vector<logging::Notice> Update(const std::string& node, Time now,
                                       const server::LinkStatus& status);
 
  private:
   struct Debounced {
-    // Returns whether `value` has changed.
+    // Sets `value` to `observed` once they have differed for long enough. Returns whether `value`
+    // changed.
     bool Update(Time now, bool observed);
 
     bool value = false;

@@ -75,7 +75,7 @@ constexpr char kUntilAdmitted[] =
     "counts in no majority until the leader makes it a member. With --readmit=ask, remove it and "
     "add it again (recover.md, An empty node)";
 
-// One for each event; `me` is the node to which it happened.
+// A visitor that returns the log message for each Raft event. `me` is the node where it happened.
 struct RaftNotices {
   const NodeId& me;
 

@@ -6,7 +6,7 @@
 
 namespace tidemark::log_messages {
 
-// Like NoticeFor, for an event of consensus.
+// Returns the log message for a Raft event that happened on `node`.
 logging::Notice RaftNoticeFor(const NodeId& node, const raft::Event& event);
 
 }  // namespace tidemark::log_messages

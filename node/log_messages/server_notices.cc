@@ -15,7 +15,7 @@ namespace {
 using logging::Level;
 using logging::Notice;
 
-// One for each event; `me` is the node to which it happened.
+// A visitor that returns the log message for each server event. `me` is the node where it happened.
 struct ServerNotices {
   const NodeId& me;
 
@@ -121,7 +121,7 @@ struct ServerNotices {
   }
 };
 
-// Calls `take` with the struct in `event`, which may be one of Raft's.
+// Calls `take` with the concrete event struct in `event`, unwrapping a nested raft::Event.
 template <typename Take>
 std::string_view VisitStruct(const server::Event& event, const Take& take) {
   const auto of_raft = [&take](const raft::Event& inner) { return std::visit(take, inner); };
@@ -131,7 +131,8 @@ std::string_view VisitStruct(const server::Event& event, const Take& take) {
 template <typename Event, typename... Events>
 constexpr bool kOneOf = (std::is_same_v<Event, Events> || ...);
 
-// Returns what `E` reports the state of; empty if it only reports that something happened.
+// Returns the topic whose state an event of type `E` reports, such as "leader". Empty for one-off
+// events.
 template <typename E>
 std::string_view SubjectOf(const E& /*event*/) {
   if (kOneOf<E, raft::AwaitsBootstrap, raft::BecameLeader, raft::SteppedDown, raft::FollowsLeader,

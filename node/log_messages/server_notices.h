@@ -1,5 +1,5 @@
-// Describes the events of a node for its operator: what happened, to what, and what can be done
-// about it. Consensus and server report only facts.
+// Turns a node's events into log messages for the operator: what happened and what to do about it.
+// The Raft and server layers report only the facts.
 #ifndef TIDEMARK_NODE_LOG_MESSAGES_SERVER_NOTICES_H_
 #define TIDEMARK_NODE_LOG_MESSAGES_SERVER_NOTICES_H_
 
@@ -11,10 +11,11 @@
 
 namespace tidemark::log_messages {
 
-// Returns one line. `node` is the node to which the event happened.
+// Returns the one-line log message for an event that happened on `node`.
 logging::Notice NoticeFor(const NodeId& node, const server::Event& event);
 
-// Returns the same text for all events of one struct, by which a log can count repetitions.
+// Returns a key that is equal for all events of the same type, so that the log can count
+// repetitions.
 std::string_view KindOf(const server::Event& event);
 
 }  // namespace tidemark::log_messages

@@ -10,7 +10,8 @@
 namespace tidemark::logging {
 namespace {
 
-// The variable alone is not enough: a process whose stderr was redirected inherits it too.
+// Returns whether `fd` is the systemd journal. JOURNAL_STREAM being set is not enough: a process
+// whose stderr was redirected inherits it too.
 bool IsJournal(int fd) {
   const char* const stream = std::getenv("JOURNAL_STREAM");
   struct stat file = {};
@@ -18,7 +19,7 @@ bool IsJournal(int fd) {
          stream == Concat(file.st_dev, ":", file.st_ino);
 }
 
-// The numbers are those of syslog(3).
+// Returns the syslog(3) priority prefix for `level`.
 std::string_view PriorityPrefix(Level level) {
   switch (level) {
     case Level::kDebug:

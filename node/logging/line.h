@@ -14,10 +14,10 @@ namespace tidemark::logging {
 
 enum class Format { kText, kJson };
 
-// Only this much of a longer text is logged.
+// Longer log messages are truncated to this size.
 inline constexpr size_t kMaxTextBytes = 2000;
 
-// "debug", "info", "warning", "error".
+// Returns "debug", "info", "warning" or "error".
 std::string_view EnumName(Level level);
 
 // Formats `logged` as one line, newline included. `unix_ms` is the time in milliseconds since 1970

@@ -21,12 +21,13 @@ namespace tidemark::logging {
 struct Options {
   Level min_level = Level::kInfo;
   Format format = Format::kText;
-  // Take the time from the caller, counted from 1970, instead of the system's clock. Write each
-  // line before Emit returns. This makes runs reproducible byte by byte.
+  // Use the caller's time, counted from 1970, instead of the system clock, and write each line
+  // before Emit() returns. This makes runs reproducible byte for byte.
   bool virtual_time = false;
 };
 
-// There can be only one per process. In real time only Finish waits for the reader of the log.
+// The process's log; at most one may exist. If the log's reader is slow, only Finish() blocks. With
+// Options::virtual_time, every write may block.
 class Log {
  public:
   // Throws std::system_error if no thread can be created.
@@ -37,14 +38,15 @@ class Log {
 
   void set_node(std::string node) { node_ = std::move(node); }
 
-  // `now` must not decrease from call to call. A notice with a subject is grouped by States,
-  // any other by Repetitions, which explains `kind`.
+  // Logs `notice`, subject to a rate limit: per subject if it has one (class States), and otherwise
+  // per `kind` (class Repetitions). `now` must not decrease between calls.
   void Emit(Time now, Notice notice, std::string_view kind = {});
-  // When PassDeadline has something to do. In virtual time it may be called whenever time passes.
+  // Returns when PassDeadline() must be called next. With virtual time, calling it whenever time
+  // advances is fine too.
   Time deadline() const { return std::min(repetitions_.deadline(), states_.deadline()); }
   void PassDeadline(Time now);
-  // To be called at the end. Logs what was held back, and waits up to a second until everything has
-  // been written.
+  // Call at shutdown. Logs the suppressed notices, and waits up to a second for all lines to be
+  // written.
   void Finish(Time now);
 
  private:
@@ -52,11 +54,11 @@ class Log {
 
   const int fd_;
   const Options options_;
-  std::string node_;  // empty: it has no name yet
+  std::string node_;  // empty until the node has a name
   Repetitions repetitions_;
   States states_;
-  std::vector<LoggedNotice> told_;  // empty between calls
-  std::unique_ptr<Writer> writer_;  // null in virtual time
+  std::vector<LoggedNotice> told_;  // notices to write; empty between calls
+  std::unique_ptr<Writer> writer_;  // null with Options::virtual_time
 };
 
 }  // namespace tidemark::logging

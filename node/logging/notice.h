@@ -11,9 +11,10 @@ enum class Level { kDebug, kInfo, kWarning, kError };
 struct Notice {
   Level level = Level::kInfo;
   std::string text;  // one line: what happened, to what, and what can be done
-  // If it reports a state: of what, such as "leader". It outdates all earlier notices about that.
+  // The topic whose state this notice reports, such as "leader", or empty. The notice supersedes
+  // earlier ones on the same topic.
   std::string subject;
-  bool recurs = false;  // it is given again and again while that state lasts
+  bool recurs = false;  // the notice is repeated while its state lasts
 };
 
 }  // namespace tidemark::logging

@@ -18,50 +18,50 @@ namespace tidemark::logging {
 // A notice that is to be logged.
 struct LoggedNotice {
   Notice notice;
-  // If not 0: this many notices of its kind were held back, including this one.
+  // The number of suppressed notices that this one summarizes, including itself. 0 for an ordinary
+  // notice.
   uint64_t again = 0;
-  Duration within;  // the time within which they came
+  Duration within;  // the period in which the suppressed notices arrived
 };
 
-// Notices are of the same kind if the caller says so, or if their texts are equal. The first notice
-// of a kind begins a minute, in which each different text is
-// logged once, but no more than kMaxTexts texts. When the minute is over, the last notice that was
-// held back is logged with the number of those held back, and another minute begins in which
-// everything of this kind is held back. This continues until a minute passes without any.
+// Rate-limits notices by kind, which defaults to the notice's text. In a kind's first minute, up to
+// kMaxTexts distinct texts are logged, once each. After that, one line per minute shows the last
+// suppressed notice and how many were suppressed. A minute with nothing to suppress resets the
+// kind.
 class Repetitions {
  public:
   static constexpr Duration kSpan = Duration::Millis(60'000);
   static constexpr size_t kMaxTexts = 10;
-  // Beyond this number, all other notices count as one kind. So nobody can make the log, or its
-  // memory, grow without limit by inventing texts.
+  // The most kinds of notice that are tracked separately. Further kinds share one rate limit, so
+  // that arbitrary texts cannot grow the log or its memory without bound.
   static constexpr size_t kMaxKinds = 128;
 
-  // Appends what is to be logged to `logged`. `kind` must be given if the notice may come again
-  // with another text; if it is empty, the text is the kind. `now` must not decrease from call to
-  // call.
+  // Appends `notice` to `logged` unless it is suppressed. Pass `kind` if the notice may repeat with
+  // a different text; if `kind` is empty, the text is the kind. `now` must not decrease between
+  // calls.
   void Take(Time now, Notice notice, std::string_view kind, std::vector<LoggedNotice>* logged);
-  // To be called at deadline(). Appends what was held back in the minutes that are over.
+  // Call at deadline(). Appends a summary of the suppressed notices for each window that has ended.
   void PassDeadline(Time now, std::vector<LoggedNotice>* logged);
-  // To be called at the end. Appends what is still held back.
+  // Call at shutdown. Appends summaries of the notices that are still suppressed.
   void Finish(Time now, std::vector<LoggedNotice>* logged);
 
-  // When PassDeadline has something to log; Never if nothing is held back.
+  // Returns when PassDeadline() has something to log, or Never if no notice is suppressed.
   Time deadline() const { return deadline_; }
 
  private:
   struct Kind {
     Time since;
     std::vector<size_t> texts;  // hashes of the texts that were logged
-    bool flooded = false;       // nothing more is logged in this minute
+    bool flooded = false;       // suppress everything for the rest of this window
     uint64_t held_back = 0;
-    Notice last;  // the last one that was held back
+    Notice last;  // the last suppressed notice
   };
 
   Kind& KindFor(Time now, const Notice& notice, std::string_view kind);
   static void ReportSuppressed(Time now, Kind* kind, std::vector<LoggedNotice>* logged);
 
   std::map<std::string, Kind, std::less<>> kinds_;
-  Time next_end_ = Time::Never();  // when the first minute of any kind ends
+  Time next_end_ = Time::Never();  // the earliest end of any kind's window
   Time deadline_ = Time::Never();
 };
 

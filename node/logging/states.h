@@ -1,5 +1,5 @@
-// Keeps the log's last line about each subject true, without letting a state that changes all the
-// time flood the log.
+// Keeps the last log line about each subject (such as "leader") current, without letting a flapping
+// state flood the log.
 #ifndef TIDEMARK_NODE_LOGGING_STATES_H_
 #define TIDEMARK_NODE_LOGGING_STATES_H_
 
@@ -15,39 +15,40 @@
 
 namespace tidemark::logging {
 
-// Takes the notices that have a subject. Each subject may have kBurst lines at once, and earns
-// another one with each kPause. A change for which no line is left is held back until there is one,
-// and a later notice takes its place. So the log is at most kPause behind, and never goes back to
-// an earlier state. A notice that recurs is no change: it is counted, and logged once a minute.
+// Rate-limits the notices that report the state of a subject, with a token bucket per subject:
+// kBurst lines, refilled by one line every kPause. If the bucket is empty, a state change is
+// delayed, and a later notice replaces it. So the log lags by at most kPause, and never shows
+// states out of order. Repeats of a recurring notice are counted, and logged once a minute.
 class States {
  public:
   static constexpr int64_t kBurst = 30;
   static constexpr Duration kPause = Duration::Millis(5'000);
   static constexpr size_t kMaxSubjects = 128;
 
-  // False if there are too many other subjects.
+  // Returns false if `subject` is new and kMaxSubjects others are being tracked.
   bool HasRoomFor(Time now, const std::string& subject);
-  // Appends what is to be logged to `logged`. `now` must not decrease from call to call.
+  // Appends `notice` to `logged` now, or delays it. `now` must not decrease between calls.
   // REQUIRES: HasRoomFor(now, notice.subject)
   void Take(Time now, Notice notice, std::vector<LoggedNotice>* logged);
-  // Drops what is held back about `subject`, whose state has become one that is not logged.
+  // Drops the delayed notices about `subject`. Called when a newer notice makes them outdated, but
+  // is not logged itself.
   void Outdate(const std::string& subject);
-  // To be called at deadline(). Appends what is due.
+  // Call at deadline(). Appends the delayed notices that are due.
   void PassDeadline(Time now, std::vector<LoggedNotice>* logged);
-  // To be called at the end. Appends what is still held back.
+  // Call at shutdown. Appends the notices that are still delayed.
   void Finish(Time now, std::vector<LoggedNotice>* logged);
 
-  // When PassDeadline has something to log; Never if nothing is held back.
+  // Returns when PassDeadline() has something to log, or Never if no notice is delayed.
   Time deadline() const { return deadline_; }
 
  private:
   struct Subject {
     Time reported_at;
-    Time earned_at;             // when it has all of its kBurst lines again
-    std::vector<size_t> texts;  // hashes of the recurring texts that the present state has logged
-    bool changed = false;       // among those held back is a change
+    Time earned_at;             // when the token bucket is full again
+    std::vector<size_t> texts;  // hashes of logged texts, to detect repeats
+    bool changed = false;       // the delayed notices include a state change
     uint64_t held_back = 0;
-    Notice last;  // the last one that was held back
+    Notice last;  // the last delayed notice
 
     Time Due() const;
     void Emit(Time now, uint64_t again, std::vector<LoggedNotice>* logged);

@@ -45,14 +45,14 @@ struct Writer::State {
   const Lost lost;
 
   Mutex mutex;
-  std::condition_variable changed;  // notifies the thread
-  std::condition_variable idle;     // notifies Finish
+  std::condition_variable changed;  // wakes the writer thread
+  std::condition_variable idle;     // wakes Finish()
   struct Item {
     std::string line;
-    uint64_t lost = 0;  // not 0: this line reports that this many lines were dropped
+    uint64_t lost = 0;  // if not 0, `line` reports this many dropped lines
   };
   std::deque<Item> queue TM_GUARDED_BY(mutex);
-  size_t bytes TM_GUARDED_BY(mutex) = 0;  // in the queue
+  size_t bytes TM_GUARDED_BY(mutex) = 0;  // total size of the lines in `queue`
   uint64_t dropped TM_GUARDED_BY(mutex) = 0;
   bool failed TM_GUARDED_BY(mutex) = false;  // the last line could not be written
   bool writing TM_GUARDED_BY(mutex) = false;
@@ -67,8 +67,7 @@ struct Writer::State {
     queue.push_back(std::move(item));
   }
 
-  // The report goes between the lines before and after the dropped ones, which shows where and when
-  // lines are missing.
+  // Queues the report of dropped lines, if any, at the position in the log where they are missing.
   void PushLost() TM_REQUIRES(mutex) {
     if (dropped == 0) return;
     Push({lost(dropped), dropped});

@@ -24,12 +24,11 @@ class Writer {
  public:
   struct Options {
     size_t max_queued_bytes = size_t{256} << 10;
-    // After an error, how long to wait before the descriptor is tried again if there are no new
-    // lines.
+    // After a write error, how long to wait before retrying if no new line arrives.
     std::chrono::milliseconds retry = std::chrono::seconds(20);
   };
-  // Returns the line, with its newline, that says how many were dropped. Called in Write or by the
-  // writer's thread.
+  // Returns the newline-terminated line that reports how many lines were dropped. Called from
+  // Write() or from the writer thread.
   using Lost = std::function<std::string(uint64_t dropped)>;
 
   // Throws std::system_error if no thread can be created.
@@ -39,14 +38,12 @@ class Writer {
   Writer(const Writer&) = delete;
   Writer& operator=(const Writer&) = delete;
 
-  // Does not wait for the reader. Lines longer than PIPE_BUF may be mixed with those of other
-  // processes.
+  // Queues `line` without blocking. Lines longer than PIPE_BUF may interleave with other processes'
+  // output.
   void Write(std::string line);
-  // Waits until all lines are written, but no longer than `timeout`. Returns false if they are
-  // not.
+  // Waits up to `timeout` until all lines are written or dropped. Returns false on timeout.
   bool Finish(std::chrono::milliseconds timeout);
-  // The same for a process that is about to end, whatever locks its threads hold. Allocates no
-  // memory.
+  // Like Finish(), but safe in a dying process, whatever locks its threads hold. Does not allocate.
   void FlushBeforeExit(std::chrono::milliseconds timeout);
 
  private:

@@ -16,7 +16,7 @@ namespace tidemark::monitoring {
 
 class Exposition {
  public:
-  // kTerse leaves out the comments, and the samples that are zero.
+  // kTerse omits the HELP and TYPE lines, and samples whose value is zero.
   enum class Form : uint8_t { kFull, kTerse };
   using Label = std::pair<std::string_view, std::string_view>;
   using Labels = std::initializer_list<Label>;
@@ -24,13 +24,14 @@ class Exposition {
   explicit Exposition(Form form) : form_(form) {}
   Form form() const { return form_; }
 
-  // Begins a metric, to which the following samples belong. It is a counter if its name ends with
-  // _total, and otherwise a gauge. `name` must stay valid meanwhile.
+  // Begins a metric; the following Add() calls are its samples. It is a counter if its name ends
+  // with _total, and otherwise a gauge. `name` must stay valid until the next metric begins.
   Exposition& Metric(std::string_view name, std::string_view help);
   void Add(uint64_t value, Labels labels = {});
-  void Add(Duration value, Labels labels = {});  // in seconds
-  // counts[i] took at most bounds_us[i] and more than the bound before. There is one more count.
-  // Consecutive calls with one name, and different values of `label`, make one metric.
+  void Add(Duration value, Labels labels = {});  // written in seconds
+  // Writes a histogram. counts[i] is the non-cumulative count of the bucket that ends at
+  // bounds_us[i]; the extra last count is for +Inf. Consecutive calls with the same name and
+  // different `label` values form one metric.
   void Histogram(std::string_view name, std::string_view help, std::span<const int64_t> bounds_us,
                  std::span<const uint64_t> counts, Duration sum,
                  std::optional<Label> label = std::nullopt);

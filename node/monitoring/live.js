@@ -1,6 +1,6 @@
-// Shows the metrics of all members, which the node that serves this page collects (monitor.h).
-// A read replica sends only its own. The table of replicas comes from /v1/replicas.
-// Text from a node only ever becomes textContent.
+// Shows the metrics of all members, which the node that serves this page collects (monitor.h). A read replica serves
+// only its own metrics. The table of replicas comes from /v1/replicas. Text from a node is inserted only as plain text,
+// never as HTML.
 
 /** @typedef {{name: string, labels: Record<string, string>, value: number}} Sample */
 /** @typedef {{node: string, silent_ms: number, metrics: string, voter: boolean, not_ready?: string}} Member */
@@ -13,7 +13,7 @@
 
 const POLL_MS = 1000;
 const SILENT_MS = 2500; // a round trip may take a second
-const STARTUP_POLLS = 4; // they take about SILENT_MS
+const STARTUP_POLLS = 4; // this many polls take about SILENT_MS
 const WINDOW_S = 5;
 const POINTS = 61;
 
@@ -28,7 +28,7 @@ const SERVED = {
   redirected: "the leader",
 };
 
-/** The samples of one node at one time. Those that are zero are missing. */
+/** One node's metric samples at one time. Samples with the value zero are omitted. */
 class Metrics {
   /** @param {string} text in Prometheus' format */
   constructor(text) {
@@ -63,14 +63,14 @@ class Metrics {
   }
 }
 
-/** The latest metrics of one node. Rates go by its own clock, so late answers do not distort them. */
+/** One node's recent metrics. Rates use that node's clock, so delayed responses do not distort them. */
 class Recent {
   /** @type {Metrics[]} */
   seen = [];
 
   /** @param {Metrics} metrics */
   add(metrics) {
-    if (metrics.time < (this.seen[0]?.time ?? 0)) this.seen = []; // it was restarted
+    if (metrics.time < (this.seen[0]?.time ?? 0)) this.seen = []; // the node was restarted
     if (metrics.time > (this.last?.time ?? 0)) this.seen.push(metrics);
     while (this.seen.length > 2 && metrics.time - this.seen[1].time >= WINDOW_S) this.seen.shift();
   }
@@ -84,13 +84,13 @@ class Recent {
     return this.last ? Math.max(0, counter(this.last) - counter(this.seen[0])) : 0;
   }
 
-  /** @param {Record<string, string>} patterns of requests */
+  /** @param {Record<string, string>} patterns that the labels of the counted requests must match */
   rate(patterns) {
     const seconds = this.rise((metrics) => metrics.time);
     return seconds > 0 ? this.rise((metrics) => metrics.sum("requests_total", patterns)) / seconds : 0;
   }
 
-  /** @param {number} share of the session reads */
+  /** @param {number} share the quantile of the session reads' wait times, from 0 to 1 */
   wait(share) {
     const buckets = "session_read_wait_seconds_bucket";
     const within = (/** @type {string} */ le) => this.rise((one) => one.all(buckets).find(({ labels }) => labels.le === le)?.value ?? 0);
@@ -126,7 +126,7 @@ function duration(ms) {
 const find = (selector, within = document) => /** @type {HTMLElement} */ (within.querySelector(selector));
 
 /**
- * Leaves an unchanged text alone, so that it can be selected.
+ * Sets an element's text. Unchanged text is not rewritten, so that the user's selection survives.
  * @param {string} selector
  * @param {string} text
  * @param {ParentNode} within
@@ -150,7 +150,7 @@ let whyNoFleet = "";
 let awaitsFleet = false;
 
 /**
- * Returns why a member cannot serve reads, or "" if nothing is known against it.
+ * Returns why a member cannot serve reads, or "" if no problem is known.
  * @param {Member} member
  * @param {Metrics | undefined} metrics
  */
@@ -190,11 +190,11 @@ function sayVerdict(state, text, warning = "") {
 }
 
 /**
- * Uses the states of the command `health`.
+ * Shows whether the cluster is healthy, degraded or unavailable, like the `health` command.
  * @param {{member: Member, metrics: Metrics | undefined}[]} all
  */
 function drawVerdict(all) {
-  // When the page opens, the other members have not been asked yet.
+  // Show no verdict at first: when the page opens, the other members' metrics have not arrived yet.
   const isPending = all.some(({ member, metrics }) => !metrics && member.silent_ms < SILENT_MS);
   if (isPending && polls < STARTUP_POLLS) return sayVerdict("", "");
   const notReady = all.filter(({ member, metrics }) => !metrics || whyNotReady(member, metrics)).map(({ member }) => member);
@@ -211,7 +211,7 @@ function drawVerdict(all) {
 }
 
 /**
- * Says what /readyz does.
+ * Shows whether this read replica is ready, as /readyz reports it.
  * @param {Member} member
  * @param {Metrics} metrics
  */
@@ -248,7 +248,7 @@ function drawShares(card, recent) {
     for (const element of [part, line]) element.style.setProperty("--share", `var(--${served})`);
   }
   const idle = inSession + linearizable > 0 ? "" : "No reads";
-  // A replica has no waits for the reads that it forwards.
+  // A replica records no wait times for the reads that it forwards.
   const timed = recent.rise((metrics) => metrics.sum("session_read_wait_seconds_count"));
   say(".wait", timed > 0 ? `Wait: ${recent.wait(0.5)} median, ${recent.wait(0.99)} p99` : idle, card);
 }
@@ -265,7 +265,7 @@ function drawNode(member, { recent, card }, leader) {
   say(".name", member.node, card);
   say(".role", metrics?.role ?? "unknown", card);
   find(".role", card).dataset.role = metrics?.role;
-  // Only the leader knows since when a member hangs whose connection is still open.
+  // If a member hangs with its connection open, only the leader can tell how long it has been silent.
   const silenceAtLeader = member.silent_ms >= SILENT_MS ? 1000 * (ofPeer("peer_silence_seconds")?.value ?? 0) : 0;
   say(".trouble", troubleOf({ ...member, silent_ms: Math.max(member.silent_ms, silenceAtLeader) }, metrics), card);
   say(".term", metrics ? number(metrics.sum("term")) : "–", card);
@@ -313,18 +313,18 @@ function drawFleet(isFeeding) {
   find("#fleet").hidden = !isFeeding && replicasBelow().length === 0;
 }
 
-/** A replica's own list begins with itself. */
+/** Returns the replicas in the fleet, except the replica that serves this page, which lists itself too. */
 function replicasBelow() {
   const isReplica = (/** @type {string} */ name) => nodes.get(name)?.recent.last?.role === "replica";
   return fleet.replicas.filter(({ name, tier }) => tier > 1 || !isReplica(name));
 }
 
-/** @param {Recent[]} all that answer */
+/** @param {Recent[]} all the metrics of the members that respond */
 function drawTotals(all) {
-  // A forwarded read is counted by the upstream.
+  // Subtract forwarded reads, because the upstream node counts them too.
   const ofReplicas = [...replicasBelow().filter(({ state }) => state !== "silent"), fleet.unlisted]
     .map((one) => Math.max(0, one.reads_per_second - one.forwarded_per_second));
-  // A rate needs two samples. A curve that began before all are known would rise from a false zero.
+  // A rate needs two samples. Wait until every node has them, or the curve would start falsely low.
   const measured = all.filter(({ seen }) => seen.length > 1).length;
   const isComplete = measured === all.length && (fleet !== NO_FLEET || whyNoFleet !== "");
   if (isComplete || (measured > 0 && polls > STARTUP_POLLS)) {
@@ -355,7 +355,7 @@ function draw({ node: self, members }) {
     return { member, node };
   });
   const latest = shown.flatMap(({ node }) => node.recent.last ?? []);
-  // One that is cut off may not know yet that it was replaced.
+  // Pick the leader with the highest term: a partitioned old leader may still report that it leads.
   const [leader] = latest.filter(({ role }) => role === "leader").sort((a, b) => b.sum("term") - a.sum("term"));
   for (const { member, node } of shown) drawNode(member, node, leader);
   if (JSON.stringify([...before.keys()]) !== JSON.stringify([...nodes.keys()])) {
@@ -380,7 +380,7 @@ async function askForToken() {
   find("#login").hidden = false;
   input.focus();
   await new Promise((resolve) => find("#login").addEventListener("submit", resolve, { once: true }));
-  // Nothing else can be in a header.
+  // Replace everything but printable ASCII, so that the token is valid in an HTTP header.
   token = input.value.trim().replace(/[^!-~]/g, "?");
   input.value = "";
   find("#login").hidden = true;
@@ -389,7 +389,7 @@ async function askForToken() {
 /** @param {string} path */
 const get = (path) => fetch(path, { headers: token ? { Authorization: `Bearer ${token}` } : {}, signal: AbortSignal.timeout(5 * POLL_MS) });
 
-/** The rest of the page does not wait for this, because a silent member delays it. */
+/** Fetches the list of read replicas. The page does not await this, because a silent member delays it. */
 async function refreshFleet() {
   if (awaitsFleet) return;
   awaitsFleet = true;
@@ -405,7 +405,7 @@ async function refreshFleet() {
   awaitsFleet = false;
 }
 
-/** Returns how many milliseconds to wait before the next call. */
+/** Fetches and draws the metrics. Returns the milliseconds to wait before the next call. */
 async function refresh() {
   const response = await get("live.json");
   if (response.status === 401 || response.status === 403) {
@@ -419,7 +419,7 @@ async function refresh() {
   say("#problem", "");
   find("main").hidden = false;
   find("main").classList.remove("old");
-  // The first answer only makes the node ask the others.
+  // Poll again sooner after the first response, which only triggers the collection of the other members' metrics.
   return polls === 1 ? POLL_MS / 3 : POLL_MS;
 }
 

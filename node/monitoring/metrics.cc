@@ -78,7 +78,7 @@ void ExposeProcess(Exposition* out) {
     out->Metric("process_cpu_seconds_total", "The processor time of all threads.")
         .Add(Duration{used.tv_sec * 1'000'000 + used.tv_nsec / 1'000});
   }
-  // The second number is that of the resident pages.
+  // The second number in statm is the count of resident pages.
   const absl::StatusOr<std::string> sizes = ReadWholeFile("/proc/self/statm");
   if (!sizes.ok() || sizes->find(' ') == std::string::npos) return;
   const uint64_t pages = std::strtoull(sizes->c_str() + sizes->find(' '), nullptr, 10);
@@ -86,7 +86,8 @@ void ExposeProcess(Exposition* out) {
       .Add(pages * static_cast<uint64_t>(getpagesize()));
 }
 
-// The other types are rare, or wait on purpose.
+// Writes latency histograms for reads and writes only. The other request types are rare, or are
+// meant to wait.
 void ExposeRequestTimes(const net::ClientPort& clients, Exposition* out) {
   using enum net::RequestType;
   for (const net::RequestType type :
@@ -231,7 +232,8 @@ void ExposeClients(const net::ClientPort& clients, Exposition* out) {
       .Add(clients.connection_limit());
   out->Metric("tidemark_disconnects_total", "Clients that were disconnected, as for being slow.")
       .Add(counts.disconnected.load());
-  // The live page does not show these, and a note between nodes must stay short.
+  // Skip the remaining metrics in the terse form: the live page does not show them, and the terse
+  // form is sent between nodes, so it must stay short.
   if (out->form() == Exposition::Form::kTerse) return;
   out->Metric("tidemark_data_full_total", "Writes that were refused because of the data limit.")
       .Add(clients.DataFullRefusals());

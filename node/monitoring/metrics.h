@@ -1,4 +1,4 @@
-// The metrics that are read off the parts of a node when somebody asks. docs/monitor.md lists them.
+// Metrics that are read from a node's components on demand. docs/monitor.md lists them.
 #ifndef TIDEMARK_NODE_MONITORING_METRICS_H_
 #define TIDEMARK_NODE_MONITORING_METRICS_H_
 
@@ -12,7 +12,7 @@
 
 namespace tidemark::monitoring {
 
-// For the core.
+// These functions write metrics to `out`. Call them only from the server's step loop.
 void ExposeServer(const server::Server& server, Time now, Exposition* out);
 void ExposeInfo(const NodeId& name, ClusterId id, Exposition* out);
 void ExposeKeys(const kv::Keyspace& state, Exposition* out);
@@ -24,7 +24,8 @@ void ExposeUptime(Duration uptime, Exposition* out);
 void ExposeSecurity(const net::Security& security, Exposition* out);
 void ExposeClients(const net::ClientPort& clients, Exposition* out);
 
-// Not for the core, because it asks the file system. `directory` may be empty.
+// Writes the disk, certificate and process metrics. Do not call it from the server's step loop,
+// because it accesses the file system. `directory` may be empty.
 void ExposeMachine(const std::string& directory, const net::Security& security, Exposition* out);
 
 }  // namespace tidemark::monitoring

@@ -20,13 +20,15 @@
 namespace tidemark::monitoring {
 namespace {
 
-// However many pages are open.
+// The minimum interval between metrics requests to the members, however many pages are open.
 constexpr Duration kBetweenAsks = Duration::Millis(250);
-// A page asks each second. What was heard before such a pause is not shown.
+// An open live page polls every second. If there is no poll for this long, the cached metrics are
+// discarded.
 constexpr Duration kMaxPause = Duration::Millis(5'000);
 
-// Returns an empty string if this incarnation has its intended role in the committed configuration.
-// In a joint one it needs the role in both halves, or one of the two quorums would still lack it.
+// Returns why this node does not yet have its intended role (voter or learner) in the committed
+// configuration, or an empty string. During joint consensus, both member lists must give it that
+// role, because each has its own quorum.
 std::string WhyNotAMember(const server::Server& server) {
   const raft::Raft& raft = server.raft();
   const WantedMember* const wanted = server.machine().membership().Find(server.node_id());
@@ -71,10 +73,11 @@ void FinishProbe(const Parts* parts, Readiness wanted, protocol::Reply&& reply,
   });
 }
 
-// The probe is a read that this node has to serve itself, so no rule of its own can disagree with
+// Serves /readyz by issuing a real read that this node must serve itself, so the result agrees with
 // what clients get.
 void ServeReadiness(const Parts* parts, http::Exchange* exchange, Readiness wanted) {
-  // With a bound of zero it would wait for a leader for as long as any request may take.
+  // Use at least 1 ms: with a staleness bound of zero, the read would wait for a leader until the
+  // request timeout.
   const Duration bound = std::max(exchange->site().max_staleness, Duration::Millis(1));
   protocol::RywReadRequest read{
       .key = std::string(net::kProbedKey),
@@ -88,7 +91,8 @@ void ServeReadiness(const Parts* parts, http::Exchange* exchange, Readiness want
         if (error == nullptr || error->reason != protocol::Reason::kLevelTooLow) {
           return finish(std::move(reply), answered);
         }
-        // Until all members are upgraded, the reads of HTTP are linearizable.
+        // Staleness bounds are not supported until all members are upgraded. HTTP reads are
+        // linearizable until then, so probe with a linearizable read.
         answered->Ask({.body = protocol::ReadRequest{std::string(net::kProbedKey)}}, finish);
       });
 }
@@ -112,11 +116,12 @@ void Monitor::AddRoutes(std::vector<http::Route>* routes) {
       {parts_.core, parts_.security, parts_.directory, readiness, metrics, page, reports}, routes);
 }
 
-// It answers with what it has, so a distant or silent member delays nothing.
+// Serves /live.json from the cached metrics, so a distant or silent member causes no delay.
 void Monitor::ServeCluster(http::Exchange* exchange) {
   parts_.core->Put([this, resume = exchange->Suspend()] {
     const Time now = net::Now();
-    // Newer figures of its own would show a follower ahead of its leader.
+    // Use this node's metrics from the previous poll, so that they are as old as the peers'.
+    // Fresher ones could show a follower ahead of its leader.
     const std::string own = now > asked_at_ + kMaxPause ? "" : own_;
     AskMembers(now);
     resume([json = ClusterJson(now, own.empty() ? own_ : own)](http::Exchange* resumed) {
@@ -141,7 +146,7 @@ std::vector<NodeId> Monitor::OtherMembers() const {
   const Membership& wanted = parts_.node->server().machine().membership();
   std::vector<NodeId> members;
   for (const NodeId& peer : parts_.node->server().raft().peer_ids()) {
-    // --cluster may name nodes that have left since.
+    // Skip nodes that --cluster names but that have left the cluster.
     if (wanted.members.empty() || wanted.Find(peer) != nullptr) members.push_back(peer);
   }
   return members;
@@ -187,7 +192,8 @@ std::string Monitor::ClusterJson(Time now, const std::string& own) const {
       parts_.node->server().raft().log().configuration();
   std::string_view before;
   for (const auto& [node, heard] : all) {
-    // A member may have been down since before the page was opened.
+    // A member's silence includes the time for which it has been disconnected, because it may have
+    // been down since before the page was opened.
     const Duration silent = std::max(now - std::min(heard.asked_at, now),
                                      parts_.peers->links().DisconnectedFor(now, node));
     const raft::ConfiguredMember* const member =

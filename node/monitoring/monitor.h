@@ -1,7 +1,7 @@
-// What operators and their tools ask a node over HTTP: health, metrics and the live page.
+// A node's HTTP endpoints for operators: health checks, metrics and the live page.
 //
-// A page may only ask the node that it came from. So that node asks the other members for their
-// metrics, by notes on the links between nodes, and only while a page is open.
+// The live page may query only the node that served it. So while a page is open, that node collects
+// the other members' metrics in notes, which are text frames on the peer connections.
 #ifndef TIDEMARK_NODE_MONITORING_MONITOR_H_
 #define TIDEMARK_NODE_MONITORING_MONITOR_H_
 
@@ -23,33 +23,34 @@
 
 namespace tidemark::monitoring {
 
-// All must outlive the Monitor.
+// The node's components that the Monitor uses. All must outlive it.
 struct Parts {
   const host::LocalNode* node = nullptr;
   const Observer* observer = nullptr;
   const net::ClientPort* clients = nullptr;
   net::PeerPort* peers = nullptr;
   const net::Security* security = nullptr;
-  net::Mailbox* core = nullptr;  // for tasks
+  net::Mailbox* core = nullptr;  // runs tasks in the server's step loop
   std::string directory;         // empty: the data is in memory
   const Duration* longest_step_cpu = nullptr;
 };
 
-// For the core. The routes send tasks there.
+// Serves the monitoring endpoints. It runs in the server's step loop, to which its HTTP routes post
+// tasks.
 class Monitor {
  public:
   explicit Monitor(Parts parts);
 
   // This object must live as long as the routes are used.
   void AddRoutes(std::vector<http::Route>* routes);
-  // An empty note asks for this node's metrics. Any other has those of `peer`, or is about
-  // replicas.
+  // Handles a monitoring message from `peer`: a request for metrics (an empty `note`), the peer's
+  // metrics, or a request or reply about read replicas.
   void HandleNote(const NodeId& peer, const std::string& note);
 
  private:
   struct Heard {
-    std::string metrics;            // empty: none have come
-    Time asked_at = Time::Never();  // first, since they came
+    std::string metrics;            // empty until the first reply
+    Time asked_at = Time::Never();  // time of the oldest unanswered request
   };
 
   void ServeCluster(http::Exchange* exchange);
@@ -63,9 +64,9 @@ class Monitor {
 
   const Parts parts_;
   const Time started_at_;
-  std::map<NodeId, Heard> heard_;  // of the other members
+  std::map<NodeId, Heard> heard_;  // the other members' latest metrics
   Time asked_at_;
-  std::string own_;  // this node's metrics at that time
+  std::string own_;  // this node's metrics as of `asked_at_`
   ReplicaCollector replicas_;
 };
 

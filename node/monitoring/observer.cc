@@ -16,7 +16,8 @@ void Observer::Emit(const server::Event& event) {
 
 void Observer::Stepped(const raft::Raft& raft, Time begun_at, Time now) {
   steps_.Add(now - begun_at);
-  // A node that has begun anew with an empty directory does not say that it has room again.
+  // Reset `disk_full_` if the server has restarted within this process (for example with an empty
+  // directory), because no DiskHasRoom event is emitted then.
   const raft::BootId before = std::exchange(boot_id_, raft.identity().boot_id);
   if (before != raft::BootId() && before != boot_id_) disk_full_ = false;
   const Index last = raft.log().last_index();

@@ -1,4 +1,5 @@
-// Keeps what the metrics need and the node itself does not remember. For the core.
+// Accumulates the counters and histograms that the server itself does not keep. Use it only from
+// the server's step loop.
 #ifndef TIDEMARK_NODE_MONITORING_OBSERVER_H_
 #define TIDEMARK_NODE_MONITORING_OBSERVER_H_
 
@@ -16,7 +17,7 @@ namespace tidemark::monitoring {
 class Observer {
  public:
   void Emit(const server::Event& event);
-  // To be called after each step.
+  // Call after each step of the server.
   void Stepped(const raft::Raft& raft, Time begun_at, Time now);
   void set_data_capacity(uint64_t bytes) { data_capacity_ = bytes; }
   void CountGuardLimit() { ++guard_limits_; }
@@ -24,7 +25,7 @@ class Observer {
   void Expose(Time now, Exposition* out) const;
 
  private:
-  // One entry at a time is followed on its way to the disk.
+  // The log entry whose disk sync is being timed. Only one is timed at a time.
   struct Sync {
     Index index;
     Time begun_at;

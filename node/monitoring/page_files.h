@@ -1,4 +1,4 @@
-// The files of the live page. A rule in BUILD makes their source.
+// The live page's files. A rule in BUILD generates the source file that defines them.
 #ifndef TIDEMARK_NODE_MONITORING_PAGE_FILES_H_
 #define TIDEMARK_NODE_MONITORING_PAGE_FILES_H_
 

@@ -22,7 +22,7 @@ http::Route FileRoute(std::string_view path, std::string_view type, std::string_
 }
 
 void ServeReplicas(const Probes& probes, http::Exchange* exchange) {
-  // The prefixes of replicas tell of other applications' keys.
+  // Require read access to all keys: the replicas' key prefixes reveal other applications' keys.
   if (!exchange->rights().Allows(net::Access::kRead, "")) {
     return exchange->Fail({403,
                            {.code = protocol::ErrorCode::kNotSupported,
@@ -79,7 +79,7 @@ void RespondWith(std::string_view status, http::Exchange* exchange) {
 
 void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes) {
   using net::Access;
-  // The answer shows that the core makes steps.
+  // /livez responds through the server's step loop, which proves that the loop is running.
   const auto liveness = [core = probes.core](http::Exchange* exchange) {
     core->Put([resume = exchange->Suspend()] {
       resume([](http::Exchange* resumed) { RespondWith("alive", resumed); });

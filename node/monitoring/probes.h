@@ -1,4 +1,4 @@
-// The routes for health, metrics and the live page, which nodes and read replicas have alike.
+// The HTTP routes for health, metrics and the live page, shared by nodes and read replicas.
 #ifndef TIDEMARK_NODE_MONITORING_PROBES_H_
 #define TIDEMARK_NODE_MONITORING_PROBES_H_
 
@@ -22,13 +22,13 @@ enum class Readiness {
 };
 
 struct Probes {
-  net::Mailbox* core = nullptr;  // for tasks
+  net::Mailbox* core = nullptr;  // runs tasks in the server's step loop
   const net::Security* security = nullptr;
-  std::string directory;  // empty: there is none
+  std::string directory;  // the data directory; empty if there is none
   std::function<void(http::Exchange*, Readiness)> serve_readiness;
-  std::function<std::string()> metrics_of_core;  // is called between two steps
+  std::function<std::string()> metrics_of_core;  // called in the step loop
   std::function<void(http::Exchange*)> serve_page_data;
-  std::function<void(OnReports)> collect_reports;  // is called between two steps
+  std::function<void(OnReports)> collect_reports;  // called in the step loop
 };
 
 void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes);
@@ -36,7 +36,7 @@ void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes);
 // Adds the Tidemark-Cluster and Tidemark-Leader headers, which let clients check that they reach
 // the right cluster. Omits the leader if it is unknown, and both if the cluster is unknown.
 void SetClusterHeaders(ClusterId cluster, const NodeId& leader, http::Exchange* exchange);
-// Answers a probe that has succeeded.
+// Sends the 200 response of a successful health probe.
 void RespondWith(std::string_view status, http::Exchange* exchange);
 std::string JsonString(std::string_view text);
 

@@ -19,18 +19,21 @@ using protocol::ReplicaReport;
 
 constexpr std::string_view kReportsQuestion = "?replicas";
 constexpr std::string_view kReportsAnswer = "=replicas";
-// A member drops notes that are longer, or more frequent.
+// Limits on the size and frequency of the messages that carry replica reports, because members drop
+// monitoring messages that are too long or too frequent.
 constexpr size_t kMaxReportsNote = size_t{64} << 10;
 constexpr Duration kBetweenRounds = Duration::Millis(500);
-// For two round trips of up to a second.
+// Allows two round trips of up to a second each.
 constexpr Duration kRoundTimeout = Duration::Millis(2'500);
 
-// Reports that do not fit become totals. Those of replicas that are in trouble are kept longest.
+// Encodes `reports` as one message of limited size. Reports that do not fit are merged into totals.
+// Unhealthy replicas have priority for the space, within the limit kSilentBeforeLiving.
 std::string EncodeReports(std::vector<ReplicaReport> reports) {
   std::stable_partition(reports.begin(), reports.end(), [](const ReplicaReport& one) {
     return protocol::ReplicaState(one) != "ok";
   });
-  // Many replicas that were killed must not crowd out the living ones.
+  // At most this many unresponsive replicas get priority, so that they cannot crowd the live ones
+  // out of the message.
   constexpr size_t kSilentBeforeLiving = 16;
   std::set<Incarnation> first_silent;
   for (const ReplicaReport& one : reports) {
@@ -40,7 +43,8 @@ std::string EncodeReports(std::vector<ReplicaReport> reports) {
   std::stable_partition(reports.begin(), reports.end(), [&](const ReplicaReport& one) {
     return !one.silent || first_silent.contains(one.incarnation);
   });
-  // The first one gets the totals, which would not count if it were silent.
+  // Move a live replica's report to the front. The totals of the omitted reports are added to the
+  // first one, and would be ignored if that replica were unresponsive.
   const auto alive = std::ranges::find(reports, false, &ReplicaReport::silent);
   if (alive != reports.end()) std::rotate(reports.begin(), alive, alive + 1);
   for (;;) {

@@ -1,5 +1,5 @@
-// Collects the reports of read replicas from all members, by notes on the links between nodes.
-// Each member knows only the replicas below itself.
+// Collects the status reports of read replicas from all members, over the peer connections. Each
+// member has reports only for the replicas downstream of itself.
 #ifndef TIDEMARK_NODE_MONITORING_REPLICA_COLLECTOR_H_
 #define TIDEMARK_NODE_MONITORING_REPLICA_COLLECTOR_H_
 
@@ -22,11 +22,11 @@ struct CollectedReports {
 };
 using OnReports = std::function<void(const std::shared_ptr<const CollectedReports>&)>;
 
-// Release 0.4 takes each note that is not empty for metrics. So a member is first asked for its
-// metrics, and for its reports only if the metrics end with this comment.
+// A node appends this marker to its metrics if it can report on read replicas. Nodes without it are
+// not asked for reports: release 0.4 would misread the request as metrics.
 inline constexpr std::string_view kOffersReports = "# replicas\n";
 
-// For the core.
+// Collects the members' reports on read replicas. Use it only from the server's step loop.
 class ReplicaCollector {
  public:
   struct Node {
@@ -37,9 +37,11 @@ class ReplicaCollector {
   };
   explicit ReplicaCollector(Node node);
 
-  // Callers share a round of notes, so their number does not matter to the members.
+  // Collects all members' reports and calls `done`. Concurrent callers share one round of requests,
+  // so they add no load on the members.
   void Collect(OnReports done);
-  // Must see all notes. Returns false if the note asks for metrics, or has some.
+  // Must be called for every monitoring message (`note`) from a peer. Returns false if the note
+  // requests or contains metrics, which the caller must handle.
   bool HandleNote(const NodeId& peer, std::string_view note);
 
  private:
@@ -48,10 +50,10 @@ class ReplicaCollector {
   void FinishRound();
 
   const Node node_;
-  std::shared_ptr<CollectedReports> collected_;  // constant once its round has finished
-  Time begun_at_;                                // of that round
+  std::shared_ptr<CollectedReports> collected_;  // immutable once its round has finished
+  Time begun_at_;                                // start of the latest round
   std::map<NodeId, Awaits> pending_;
-  std::vector<OnReports> waiting_;  // empty if no round is open
+  std::vector<OnReports> waiting_;  // empty if no round is running
 };
 
 }  // namespace tidemark::monitoring

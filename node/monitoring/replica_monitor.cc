@@ -16,7 +16,8 @@
 namespace tidemark::monitoring {
 namespace {
 
-// A replica holds as much as a node with the same memory that loads in place.
+// Writes the metric for how much data the replica's memory safely holds, assuming one copy of the
+// data.
 void ExposeCapacity(const replica::Copy& copy, uint64_t best, Exposition* out) {
   out->Metric("tidemark_data_capacity_bytes", "The data that this replica's memory safely holds.")
       .Add(net::CapacityInPlace(best / 2, copy.data_bytes(), copy.data().memory()));
@@ -79,7 +80,8 @@ protocol::ReadBounds DefaultBounds(const http::Site& site) {
   return {.max_staleness = site.max_staleness, .stale_if_error = site.stale_if_error};
 }
 
-// The probe is never forwarded. Otherwise a replica that only passes requests on would be ready.
+// Serves a replica's /readyz from its local state. The probe is not forwarded upstream, where it
+// would succeed even if the replica can serve no reads itself.
 void ServeReplicaReadiness(const ReplicaParts& parts, http::Exchange* exchange, Readiness wanted) {
   protocol::ReadBounds bounds = DefaultBounds(exchange->site());
   if (wanted == Readiness::kMember) bounds.stale_if_error.reset();
@@ -105,7 +107,8 @@ void ServeReplicaReadiness(const ReplicaParts& parts, http::Exchange* exchange, 
   });
 }
 
-// The page shows the replica as its only member, because a replica knows nothing of the others.
+// Serves a replica's /live.json. The replica is listed as the only member, because it has no data
+// about the others.
 void ServeReplicaPage(const ReplicaParts& parts, Time started_at, http::Exchange* exchange) {
   const protocol::ReadBounds bounds = DefaultBounds(exchange->site());
   parts.core->Put([parts, started_at, bounds, resume = exchange->Suspend()] {

@@ -15,14 +15,14 @@
 
 namespace tidemark::monitoring {
 
-// All must live as long as the routes are used.
+// The replica's components that its routes use. All must outlive the routes.
 struct ReplicaParts {
   NodeId name;
   const replica::Replica* replica = nullptr;
   const net::ClientPort* clients = nullptr;
   const net::Security* security = nullptr;
-  net::Mailbox* core = nullptr;                // for tasks
-  replica::LazyReport* lazy_report = nullptr;  // null unless the replica is lazy
+  net::Mailbox* core = nullptr;                // runs tasks in the replica's step loop
+  replica::LazyReport* lazy_report = nullptr;  // null without --lazy
   const TimeHistogram* steps = nullptr;
   std::function<uint64_t()> data_capacity;  // null with --memory-guard=off
   const Duration* longest_step_cpu = nullptr;

@@ -22,7 +22,7 @@ absl::Status NotifyServiceManager(std::string_view state) {
   sockaddr_un address = {.sun_family = AF_UNIX};
   if (path.size() >= sizeof address.sun_path) return failure(ENAMETOOLONG);
   path.copy(address.sun_path, path.size());
-  if (path.starts_with('@')) address.sun_path[0] = 0;  // an abstract name
+  if (path.starts_with('@')) address.sun_path[0] = 0;  // Linux abstract socket
   const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return failure(errno);
   const timeval timeout = {.tv_sec = 1};

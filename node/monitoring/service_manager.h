@@ -1,4 +1,4 @@
-// Tells systemd how the node is doing (sd_notify(3)).
+// Reports the node's state to systemd (sd_notify(3)).
 #ifndef TIDEMARK_NODE_MONITORING_SERVICE_MANAGER_H_
 #define TIDEMARK_NODE_MONITORING_SERVICE_MANAGER_H_
 

@@ -1,4 +1,4 @@
-// A fast end of a string for the many small fields of a recording.
+// Fast appending to a string, for the many small fields of a recording.
 #ifndef TIDEMARK_NODE_RECORDER_BYTE_END_H_
 #define TIDEMARK_NODE_RECORDER_BYTE_END_H_
 
@@ -17,8 +17,8 @@ namespace tidemark::recorder {
 
 inline constexpr size_t kShortText = 2 * sizeof(uint64_t);
 
-// Copies `text` to `to` and returns where it ends there. Most texts in a recording are so short
-// that a call of memcpy would take longer.
+// Copies `text` to `to` and returns the end of the copy. Short texts, the common case, are copied
+// inline, which is faster than calling memcpy.
 [[gnu::always_inline]] inline char* CopyText(std::string_view text, char* to) {
   const size_t size = text.size();
   const auto copy_ends = [&](auto word) {
@@ -42,8 +42,8 @@ inline constexpr size_t kShortText = 2 * sizeof(uint64_t);
   return to + size;
 }
 
-// Writes at the end of a string, and makes room for many fields at a time. As long as it exists,
-// nobody else may use the string.
+// Appends to a string, growing it by enough for many fields at a time. Nothing else may use the
+// string while this object exists.
 class ByteEnd {
  public:
   explicit ByteEnd(std::string* bytes)
@@ -63,9 +63,9 @@ class ByteEnd {
     if (room() < bytes.size()) Grow(bytes.size());
     at_ = CopyText(bytes, at_);
   }
-  // Appends the length first.
+  // Appends the length of `text`, then `text`.
   void PutText(std::string_view text) {
-    // Without a call that returns here, a short text needs no registers to be saved.
+    // Handle the rare cases in a tail call, so that the common case need not save CPU registers.
     if (text.size() > kShortText || room() < sizeof(uint32_t) + kShortText)
       return GrowAndPutText(text);
     PutTextInRoom(text);
@@ -99,7 +99,7 @@ class ByteEnd {
   }
 
   std::string* const bytes_;
-  char* at_;  // after what is written
+  char* at_;  // the next byte to write
   char* end_;
 };
 
@@ -107,7 +107,7 @@ class ByteEnd {
 
 namespace tidemark {
 
-// As for other sinks, but each number is one store, without a call.
+// A specialization that writes each number with one store and no function call.
 template <>
 class BasicByteWriter<recorder::ByteEnd> {
  public:

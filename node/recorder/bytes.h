@@ -13,14 +13,15 @@
 
 namespace tidemark::recorder {
 
-// Returns the version of the messages in recordings of this format. The other fields that came with
-// a format go by that version, too. A message of version 3 is one of version 4 as well.
+// Returns the peer protocol version that a recording `format` uses, for messages and other fields.
+// Protocol version 3 is never returned, because version 4 can read its messages.
 constexpr uint8_t PeerVersionOf(uint32_t format) { return format <= 3 ? 1 : (format == 4 ? 2 : 4); }
 
 class FieldWriter : public wire::MessageByteWriter<ByteEnd> {
  public:
   using MessageByteWriter::MessageByteWriter;
-  // The base class would describe the part to itself, and it knows no version.
+  // Writes a nested object. Hides the base class's method, which would write the object without
+  // knowing the protocol version.
   template <typename Part>
   void Object(std::string_view /*name*/, const Part& part) {
     Describe(*this, part);

@@ -15,7 +15,7 @@
 namespace tidemark::recorder {
 namespace {
 
-// Reads with `read`, which is given a FieldReader, and checks that nothing is left.
+// Parses `bytes` with the callback `read`, and checks that no bytes are left over.
 template <typename Value, typename Read>
 absl::StatusOr<Value> ReadAll(std::string_view bytes, uint32_t format, const Read& read) {
   ByteReader in(bytes);

@@ -1,6 +1,6 @@
-// The binary form of what a recording contains, except outputs (output_codec.h): how a node was
-// started, and the inputs of each step. Messages, records, commands and configurations have the
-// form that they have on disks and between nodes.
+// The binary encoding of a node's start parameters and of each step's inputs in a recording.
+// Outputs are in output_codec.h. Messages, records, commands and configurations are encoded as on
+// disk and between nodes.
 #ifndef TIDEMARK_NODE_RECORDER_CODEC_H_
 #define TIDEMARK_NODE_RECORDER_CODEC_H_
 
@@ -20,20 +20,21 @@
 
 namespace tidemark::recorder {
 
-// Increase this number whenever a description changes that this folder uses, except by a new
-// alternative or by DescribeAdded (protocol/client_fields.h).
+// Increment this whenever a Describe() function used by this folder changes, unless the change is a
+// new variant alternative or uses DescribeAdded (protocol/client_fields.h).
 inline constexpr uint32_t kFormatVersion = 5;
-// Recordings from this format on can be read. A `format` below is that of the file.
+// The oldest recording format that can be read. The `format` parameters below are the file's
+// format.
 inline constexpr uint32_t kOldestFormat = 3;
 
-// The kind of a part of a recording, which is its first byte.
+// The type of a part of a recording, stored in the part's first byte.
 enum class Part : uint8_t {
   kStart = 1,      // a server is created: its options and identities
-  kRecovered = 2,  // one of the records that describe what storage gave back
-  kSnapshot = 3,   // a piece of the snapshot that storage gave back
+  kRecovered = 2,  // a record of the state recovered from storage
+  kSnapshot = 3,   // a chunk of the snapshot recovered from storage
   kInputs = 4,     // the time and the inputs of a step
-  kOutput = 5,     // the output of the last inputs
-  kEnd = 6,        // the file is complete: the node has ended, or goes on in the next file
+  kOutput = 5,     // the output of the preceding kInputs
+  kEnd = 6,        // end of file: the node has exited, or continues in the next file
 };
 
 struct Start {
@@ -52,11 +53,11 @@ void AppendRecovered(const server::Record& record, std::string* out);
 void AppendSnapshotPiece(const raft::SnapshotPiece& piece, std::string* out);
 void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string* out);
 
-// These read what the functions above have written, without the first byte. wire::DecodeRecord
-// reads the rest of a kRecovered. Errors are DataLoss and name the field.
+// The Read functions parse what the Append functions wrote, without the first byte. A kRecovered
+// part is parsed by wire::DecodeRecord instead. Errors are DataLoss and name the field.
 absl::StatusOr<Start> ReadStart(std::string_view bytes, uint32_t format = kFormatVersion);
 absl::StatusOr<raft::SnapshotPiece> ReadSnapshotPiece(std::string_view bytes);
-// An installed snapshot has no state: see input_fields.h.
+// Parses a step's inputs. A SnapshotReceived input lacks its state machine: see input_fields.h.
 absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes, uint32_t format = kFormatVersion);
 
 }  // namespace tidemark::recorder

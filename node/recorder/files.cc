@@ -20,7 +20,7 @@ namespace {
 constexpr std::string_view kFirstBytes = R"({"tidemark_recording")";
 
 struct Place {
-  std::string folder;  // with the slash at its end
+  std::string folder;  // with a trailing slash
   std::string name;
 };
 
@@ -30,7 +30,7 @@ Place Split(const std::string& path) {
   return {path.substr(0, slash + 1), path.substr(slash + 1)};
 }
 
-// Returns the number of the file `name`, if it belongs to the recording `of`.
+// Returns N if `name` is "<of>.N", the name of a file of the recording `of`.
 std::optional<uint64_t> NumberOf(std::string_view name, std::string_view of) {
   if (!name.starts_with(of) || name.size() < of.size() + 2 || name[of.size()] != '.') return {};
   const std::string_view digits = name.substr(of.size() + 1);

@@ -1,5 +1,4 @@
-// The files of a recording: their names, their first line and the parts in them. recorder.h says
-// what they contain.
+// Names and reads the files of a recording. recorder.h describes their contents.
 #ifndef TIDEMARK_NODE_RECORDER_FILES_H_
 #define TIDEMARK_NODE_RECORDER_FILES_H_
 
@@ -18,39 +17,39 @@
 
 namespace tidemark::recorder {
 
-// Returns the beginning of the names of a node's files. See Options::path.
+// Returns the path prefix of a node's recording files. See Options::path.
 std::string PathFor(const storage::FileSystem& files, const std::string& path, const NodeId& node);
 
 // Returns the paths of a recording's files, by number. `path` is what PathFor returned.
 absl::StatusOr<std::map<uint64_t, std::string>> FindFiles(const storage::FileSystem& files,
                                                           const std::string& path);
 
-// Returns the line that each file of `node` begins with. `unix_us` is the time of day.
+// Returns the header line of each recording file of `node`. `unix_us` is the wall-clock time.
 std::string FirstLine(const NodeId& node, int64_t unix_us, const StdioContext& stdio_context);
 
-// Whether a file that begins with `bytes` can be a recording, of any format. So can an empty one:
-// its process ended, or its disk was full, before the first line was written.
+// Returns whether a file that begins with `bytes` can be a recording, of any format. An empty file
+// can: the process may have died, or the disk filled up, before the first line was written.
 bool CanBeRecording(std::string_view bytes);
 
-// The node that the first line names; empty if the line is incomplete or names none.
+// Returns the node id in a recording's first line; empty if the line is incomplete or has none.
 NodeId NodeOf(std::string_view first_line);
 
 struct RecordedFile {
   NodeId node;                                // empty if the first line is incomplete
   int64_t unix_us = 0;                        // when the file was begun, in microseconds since 1970
   uint32_t format = 0;                        // zero if the first line is incomplete
-  std::optional<StdioContext> stdio_context;  // older releases do not write them
+  std::optional<StdioContext> stdio_context;  // absent in files of older releases
   std::string bytes;
-  std::vector<std::string_view> parts;  // in `bytes`, without the end mark
-  // Whether the file ends with its end mark. If not, the process was killed, or the file is cut or
-  // damaged. In both cases it is not known what came next.
+  std::vector<std::string_view> parts;  // views into `bytes`, excluding Part::kEnd
+  // Whether the file ends with Part::kEnd. If not, the following steps are unknown, for example
+  // because the process was killed or the file is damaged.
   bool complete = false;
-  // How many bytes at the end are no whole part. A complete file has none.
+  // The number of trailing bytes that do not form a whole part. Zero for a complete file.
   uint64_t torn_bytes = 0;
 };
 
-// Errors: FailedPrecondition if the file has another format, which the message names; DataLoss if
-// it is no recording; those of the file system.
+// Reads a recording file. Errors: FailedPrecondition (unsupported format, named in the message),
+// DataLoss (not a recording), or a file system error.
 absl::StatusOr<std::unique_ptr<RecordedFile>> ReadRecordedFile(storage::FileSystem* files,
                                                                const std::string& path);
 

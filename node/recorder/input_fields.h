@@ -1,5 +1,5 @@
-// The descriptions (common/base/described.h) of a node's inputs, except the messages of other
-// nodes, which node/wire/peer describes.
+// Describe() functions (common/base/described.h) that list the fields of a node's inputs. Those for
+// peer messages are in node/wire/peer.
 #ifndef TIDEMARK_NODE_RECORDER_INPUT_FIELDS_H_
 #define TIDEMARK_NODE_RECORDER_INPUT_FIELDS_H_
 
@@ -143,8 +143,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, PieceWritten> written) {
   visit.Bool("taken", had_room);
 }
 
-// The state itself is not in the recording. Who replays it builds the state from the pieces that
-// the node was sent.
+// The snapshot's state machine is not recorded. A replay rebuilds it from the snapshot chunks that
+// the node received.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, SnapshotReceived> installed) {
   auto& [snapshot, machine, problem] = installed;

@@ -1,5 +1,4 @@
-// The descriptions (common/base/described.h) of what a node is started with: its options and its
-// identities.
+// Describe() functions (common/base/described.h) that list the fields of a node's options and ids.
 #ifndef TIDEMARK_NODE_RECORDER_OPTION_FIELDS_H_
 #define TIDEMARK_NODE_RECORDER_OPTION_FIELDS_H_
 
@@ -15,7 +14,8 @@
 
 namespace tidemark::raft {
 
-// Up to release 0.5, a recording had a flag for each new rule instead of the number of its release.
+// Reads the flag `name`, and sets `behavior` to `release` if it is set. Recordings up to release
+// 0.5 have one such flag per behavior change; later ones have a release number instead.
 template <typename Visitor>
 void DescribeFlagOf(Visitor& visit, std::string_view name, Behavior release, auto& behavior) {
   bool is_set = false;

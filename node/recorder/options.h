@@ -1,4 +1,4 @@
-// Where a node's recording goes.
+// The options for recording a node's steps.
 #ifndef TIDEMARK_NODE_RECORDER_OPTIONS_H_
 #define TIDEMARK_NODE_RECORDER_OPTIONS_H_
 
@@ -8,18 +8,19 @@
 
 namespace tidemark::recorder {
 
-// What only the front end on stdin knows. The first line of each file says it.
+// Settings that only the stdin front end has. They are stored in each recording file's first line.
 struct StdioContext {
   bool stock_replies = false;
-  // The number that Maelstrom gave to `init`. Each of its tests counts from the beginning.
+  // Maelstrom's message id of `init`. The ids restart in each Maelstrom test.
   std::optional<uint64_t> init_id;
 };
 
 struct Options {
-  // The beginning of the files' names. If it ends with a slash or is a directory, the node's name
-  // is added. Empty: nothing is recorded.
+  // The path prefix of the recording files. If it ends with a slash or is a directory, the node's
+  // name is appended. Empty: nothing is recorded.
   std::string path;
-  // All files together. The oldest are removed.
+  // The size limit for all recording files together. The oldest files are removed to stay within
+  // it.
   uint64_t max_bytes = uint64_t{1} << 30;
   StdioContext stdio_context = {};
 };

@@ -25,7 +25,7 @@
 namespace tidemark::recorder {
 namespace {
 
-// --- Notes: what a step rarely has is recorded as text ------------------------------------------
+// --- Notes: rare outputs, which are recorded as text ---------------------------------------------
 
 std::string SliceText(const server::StateSlice& slice) {
   return Concat("takes a snapshot up to entry ", slice.snapshot.last_included.index.value(), ": ",
@@ -33,7 +33,7 @@ std::string SliceText(const server::StateSlice& slice) {
                 slice.last ? ", the last ones" : "", slice.abandoned ? ", abandoned" : "");
 }
 
-// The inputs contain the bytes of a piece already, so a hash is enough.
+// Describes a snapshot chunk by its hash, because the recorded inputs already contain its bytes.
 std::string PieceText(const raft::SnapshotPiece& piece) {
   std::string text =
       Concat("writes bytes ", piece.offset, " to ", piece.end(), " of the snapshot up to entry ",
@@ -74,9 +74,9 @@ std::vector<std::string> NotesOf(const NodeId& node, const server::Output& outpu
   return notes;
 }
 
-// --- The rest -----------------------------------------------------------------------------------
+// --- Common outputs, which are recorded in binary ------------------------------------------------
 
-// After its length, because DecodeRecord must be given exactly the bytes of the record.
+// Appends `record` with a length prefix, because DecodeRecord needs the record's exact bytes.
 void AppendSized(const server::Record& record, std::string* out) {
   const size_t at = out->size();
   out->append(sizeof(uint32_t), '\0');
@@ -90,8 +90,8 @@ void AppendAll(const std::vector<One>& list, FieldWriter* fields) {
   for (const One& one : list) Describe(*fields, one);
 }
 
-// The kind of the part, the lengths of five lists, and what each output has. This is written at
-// once, because most steps say little else.
+// Appends the fixed-size header: the part type, the lengths of five lists, and the scalar fields.
+// It uses a single append, because most steps output little else.
 void AppendHead(const server::Output& output, size_t notes, std::string* out) {
   std::array<char, 1 + 5 * 4 + 4 * 8 + 2> head;
   ByteFill fill{head.data()};

@@ -1,4 +1,4 @@
-// The binary form of a step's output in a recording. Two outputs are the same if their bytes are.
+// The binary encoding of a step's output in a recording. Outputs are compared by their bytes.
 #ifndef TIDEMARK_NODE_RECORDER_OUTPUT_CODEC_H_
 #define TIDEMARK_NODE_RECORDER_OUTPUT_CODEC_H_
 
@@ -14,26 +14,26 @@
 
 namespace tidemark::recorder {
 
-// Appends a Part::kOutput. `node` is the name of the node, with which its events are told.
+// Appends a Part::kOutput. `node` is the node's name, which is used in the texts of its events.
 void AppendOutput(const NodeId& node, const server::Output& output, std::string* out,
                   uint32_t format = kFormatVersion);
 
-// Returns the output as text, with a line for each message, reply, record and so on. `bytes` are
-// what AppendOutput has written, without the first byte. DataLoss if they are something else.
+// Returns a recorded output as text, one line per message, reply, record and so on. `bytes` is what
+// AppendOutput wrote, minus the first byte. Returns DataLoss if it is malformed.
 absl::StatusOr<std::vector<std::string>> OutputLines(const NodeId& node, std::string_view bytes,
                                                      uint32_t format = kFormatVersion);
 
-// What a step gives to its front end. Messages are lines of JSON.
+// The part of a step's output that the front end acts on. Messages are lines of JSON.
 struct StepOutput {
   std::vector<std::string> messages;
-  std::vector<std::string> replies;  // with `msg_id` 0: the front end numbers them
-  std::vector<std::string>
-      durable_messages;  // they leave when the records up to `sequence` are on disk
+  std::vector<std::string> replies;           // with `msg_id` 0: the front end numbers them
+  std::vector<std::string> durable_messages;  // sent once the records up to `sequence` are on disk
   uint64_t sequence = 0;
   Time deadline;
 };
 
-// Reads the same bytes as OutputLines. For `stock`, see protocol::AppendReply.
+// Parses a recorded output, like OutputLines(). If `stock` is true, replies omit the fields that
+// Maelstrom does not know (see protocol::AppendReply).
 absl::StatusOr<StepOutput> ReadStepOutput(const NodeId& node, std::string_view bytes,
                                           uint32_t format, bool stock);
 

@@ -13,15 +13,15 @@
 namespace tidemark::recorder {
 namespace {
 
-// A file is full when it has this part of all bytes. So removing one leaves most of the recording.
+// A file is full at max_bytes / kFiles, so removing one file keeps most of the recording.
 constexpr uint64_t kFiles = 8;
 constexpr uint64_t kPieceBytes = uint64_t{1} << 20;
-// Enough for the first line of a recording.
+// How many bytes of an existing file are read to get its first line.
 constexpr uint64_t kBeginningBytes = uint64_t{32} << 10;
-// The most that is kept in memory before it is written.
+// The buffer is written to the file when it reaches this size.
 constexpr size_t kSavedBytes = size_t{64} << 10;
 
-// Returns the records that lead to `recovered`, except its snapshot.
+// Returns log records whose replay yields `recovered`, apart from its snapshot.
 std::vector<server::Record> RecordsOf(const server::Recovered& recovered) {
   std::vector<server::Record> records = {recovered.new_incarnation, recovered.hard_state,
                                          raft::LogBase{recovered.log_base, {}}};
@@ -32,7 +32,8 @@ std::vector<server::Record> RecordsOf(const server::Recovered& recovered) {
   return records;
 }
 
-// Two nodes that wrote to the same files would remove what the other one has written.
+// Returns the error for a file of another process. Two nodes with the same recording path would
+// delete each other's files.
 absl::Status OfAnotherNode(const std::string& path) {
   return absl::FailedPreconditionError(
       Concat(path,
@@ -40,7 +41,7 @@ absl::Status OfAnotherNode(const std::string& path) {
              "name a folder (--record DIR/), to which each node adds its name"));
 }
 
-// About how many bytes Started writes for `recovered`.
+// Estimates how many bytes Started() writes for `recovered`.
 uint64_t BytesOf(const server::Recovered& recovered) {
   uint64_t bytes = recovered.snapshot ? recovered.snapshot->bytes : 0;
   for (const raft::EntryRef& entry : recovered.log) bytes += entry->SizeBytes();
@@ -70,8 +71,8 @@ void Recorder::Add(const Append& append) {
 
 void Recorder::Started(const Start& start, const server::Recovered& recovered,
                        storage::SnapshotStore* snapshots) {
-  // A recording that has to be given up would take the place of the former ones, and a node with
-  // much data would write all of it before it serves.
+  // Check the size up front. Otherwise a recording that is too large would evict the older ones,
+  // and delay the node's start, before being discarded.
   const uint64_t bytes = BytesOf(recovered);
   if (bytes > options_.max_bytes || recovered.applied_early.bytes > 0) {
     return Check(TooLarge(bytes + recovered.applied_early.bytes));
@@ -88,7 +89,7 @@ void Recorder::Started(const Start& start, const server::Recovered& recovered,
   if (written_ <= options_.max_bytes) return;
   Check(TooLarge(written_));
   file_.reset();
-  // The node goes on without this file, whether or not it can be removed.
+  // The node keeps running without a recording, even if the file cannot be removed.
   files_->Remove(PathOf(number_)).IgnoreError();
 }
 
@@ -125,7 +126,7 @@ void Recorder::Save() {
   Check(file_->WriteAt(written_, buffer_));
   written_ += buffer_.size();
   buffer_.clear();
-  // Do not keep the memory of a long step for the short ones that follow.
+  // Release the memory after an unusually large step.
   if (buffer_.capacity() > 4 * kPieceBytes) buffer_.shrink_to_fit();
 }
 
@@ -182,7 +183,7 @@ absl::Status Recorder::FindFiles() {
     std::string beginning(std::min(*size, kBeginningBytes), '\0');
     absl::Status read = (*file)->ReadAt(0, beginning.size(), beginning.data());
     if (!read.ok()) return read;
-    // It would be removed to make room.
+    // Refuse a file that is not a recording, because MakeRoom() would later delete it.
     if (!CanBeRecording(beginning)) {
       return absl::FailedPreconditionError(
           Concat(path, " is no recording. Remove it, or choose another name with --record"));

@@ -1,11 +1,11 @@
-// Writes down everything that determines what a node does: how it was started, and the time, the
-// inputs and the output of each step. harness/recording does the same steps again.
+// Records everything that determines a node's behavior: its start parameters, and the time, inputs
+// and output of each step. harness/recording replays the steps.
 //
-// A recording is a series of files, FILE.1, FILE.2 and so on. Each start of the node begins a new
-// one, and so does a file that is full. A file begins with a line of text, which names the format.
-// Then follow parts (codec.h), in the frames of the log on disk (node/storage/wal/frame.h), so an
-// incomplete one at the end is recognized. The last part is an end mark, unless the process was
-// killed. Without it, nobody could tell whether whole parts are missing.
+// A recording is a series of files, FILE.1, FILE.2 and so on. A new file begins at each node start
+// and when a file is full. Each file has a text line that names the format, followed by parts
+// (codec.h). Parts are framed like WAL records (node/storage/wal/frame.h), so a torn last part is
+// detected. A file that was closed normally ends with Part::kEnd, which shows that no whole parts
+// are missing.
 #ifndef TIDEMARK_NODE_RECORDER_RECORDER_H_
 #define TIDEMARK_NODE_RECORDER_RECORDER_H_
 
@@ -28,8 +28,8 @@
 
 namespace tidemark::recorder {
 
-// Collects what it is told until Save. Writes within its calls, so a node whose recording is on a
-// slow disk is slow.
+// Buffers a node's steps and writes them to the recording. Writes are synchronous, so a slow disk
+// slows the node down.
 class Recorder {
  public:
   // `files` must outlive this object.
@@ -38,29 +38,30 @@ class Recorder {
   Recorder(const Recorder&) = delete;
   Recorder& operator=(const Recorder&) = delete;
 
-  // A server begins with what storage gave back. `snapshots` contains recovered.snapshot.
+  // Records a server's start and the data recovered from storage. `snapshots` must contain
+  // recovered.snapshot.
   void Started(const Start& start, const server::Recovered& recovered,
                storage::SnapshotStore* snapshots);
-  // To be called before each step of the server and after it.
+  // Call StepBegins() before each step of the server, and StepEnds() after it.
   void StepBegins(Time now, absl::Span<const server::Input> inputs);
   void StepEnds(const server::Output& output);
 
-  // Writes everything to the file. To be called before anything leaves the process that a step has
-  // said, and before the process waits. Then only steps are lost with it that nobody knows of. An
-  // assertion that fails in a step does the same, so the inputs that led to it are in the file.
+  // Writes the buffer to the file. Call it before any output of a step leaves the process, and
+  // before the process blocks, so that a crash loses only steps without visible effects. A failed
+  // assertion in a step also saves, so the inputs that caused it are recorded.
   void Save();
 
-  // Not OK once something could not be written. All calls do nothing from then on.
+  // The first recording error, or OK. After an error, the recorder writes nothing more.
   const absl::Status& status() const { return status_; }
 
  private:
-  // Appends what `append` appends to a string, in a frame.
+  // Adds one framed part to the buffer. `append` writes the part's payload.
   template <typename Append>
   void Add(const Append& append);
-  // `bytes`: how much is to be written to it at once.
+  // Starts the next file. `bytes` is the size of the data about to be written to it.
   void BeginFile(uint64_t bytes = 0);
   void EndFile();
-  // Removes the oldest files until a new one of `bytes` has room.
+  // Removes the oldest files until `bytes` more fit within Options::max_bytes.
   absl::Status MakeRoom(uint64_t bytes);
   absl::Status TooLarge(uint64_t bytes) const;
   absl::Status FindFiles();
@@ -71,12 +72,12 @@ class Recorder {
   storage::FileSystem* const files_;
   const Options options_;
   const NodeId node_;
-  std::string path_;                     // without the number
+  std::string path_;                     // the files' path, without the number at the end
   std::map<uint64_t, uint64_t> others_;  // the sizes of the other files, by number
-  uint64_t number_ = 0;                  // of the file that is being written
+  uint64_t number_ = 0;                  // number of the current file
   std::unique_ptr<storage::File> file_;
-  uint64_t written_ = 0;  // bytes of that file
-  std::string buffer_;    // follows them
+  uint64_t written_ = 0;  // bytes written to `file_`
+  std::string buffer_;    // bytes not yet written to `file_`
   absl::Status status_;
 };
 

@@ -26,8 +26,9 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::chrono::hours kKept(24);
-// A symbolic link in each run's directory, because several nodes can make that at once. Its text
-// has the directory's name, so what a user has renamed stays.
+// The name of the file that marks a run's directory as removable. The marker is a symbolic link,
+// because several nodes can safely create one at once. Its target includes the directory's name, so
+// a renamed directory is not removed.
 constexpr char kMarker[] = ".temporary";
 
 fs::path MarkerText(const fs::path& directory) {
@@ -71,12 +72,12 @@ bool IsOld(const fs::path& directory) {
   return !error && fs::file_time_type::clock::now() - changed > kKept;
 }
 
-// Takes the locks of all nodes' directories in `directory`; nullopt if any node still runs, or if
-// it cannot be found out: another node may be removing the same directories.
+// Locks all node directories in `directory`. Returns nullopt if a node is still running, or on an
+// error, as when another node is removing the same directories.
 std::optional<std::vector<std::unique_ptr<storage::Lock>>> LockNodes(const fs::path& directory) {
   std::vector<std::unique_ptr<storage::Lock>> locks;
   std::error_code error;
-  // Each test may have a subdirectory of its own.
+  // Search recursively, because each test may have its own subdirectory.
   fs::recursive_directory_iterator next(directory, error);
   for (; !error && next != fs::recursive_directory_iterator(); next.increment(error)) {
     std::error_code ignored;
@@ -89,7 +90,7 @@ std::optional<std::vector<std::unique_ptr<storage::Lock>>> LockNodes(const fs::p
   return locks;
 }
 
-// Returns false if it stays.
+// Removes `directory` if it belongs to an old, finished run. Returns whether it was removed.
 bool RemoveIfOver(const fs::path& directory, const ParentRun& present) {
   const std::optional<ParentRun> run = RunOf(directory.filename().string());
   if (!run || directory.filename() == NameOf(present)) return false;
@@ -100,7 +101,8 @@ bool RemoveIfOver(const fs::path& directory, const ParentRun& present) {
   return locks && fs::remove_all(directory, error) > 0 && !error;
 }
 
-// Runs that cannot be looked at stay.
+// Removes the directories of old runs, skipping unreadable ones. Returns a log message for each
+// removal.
 std::vector<std::string> RemoveOldRuns(const std::string& all_runs, const ParentRun& present) {
   std::vector<std::string> notices;
   std::error_code error;
@@ -113,7 +115,8 @@ std::vector<std::string> RemoveOldRuns(const std::string& all_runs, const Parent
   return notices;
 }
 
-// Makes sure that nobody else can have prepared the directory.
+// Creates `path` if it is missing, and checks that this user owns it and nobody else can write to
+// it.
 absl::Status MakeOwnDirectory(const std::string& path) {
   if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
     return absl::ErrnoToStatus(errno, absl::StrCat("cannot make the directory ", path));
@@ -168,7 +171,7 @@ absl::StatusOr<AutoDirectory> MakeAutoDirectory(const std::string& temp, const P
   for (const std::string& path : {all_runs, made.path}) {
     if (absl::Status status = MakeOwnDirectory(path); !status.ok()) return status;
   }
-  std::error_code ignored;  // without a marker the directory merely stays
+  std::error_code ignored;  // without the marker, the directory is just never cleaned up
   fs::create_symlink(MarkerText(made.path), fs::path(made.path) / kMarker, ignored);
   made.notices = RemoveOldRuns(all_runs, run);
   return made;

@@ -13,16 +13,15 @@
 
 namespace tidemark::stdio {
 
-// Identifies a run by the process that starts the nodes. The system reuses process ids, so the
-// process's start time is included; both begin anew after a reboot, so the boot id is, too.
+// Identifies a run by the parent process that starts the nodes. It includes that process's start
+// time because pids are reused, and the kernel's boot id because both repeat after a reboot.
 struct ParentRun {
   std::string boot_id;
   int64_t parent = 0;
   uint64_t parent_start = 0;  // in ticks since the boot
 };
 
-// The run that this process belongs to. FailedPrecondition if the system does not provide the
-// necessary information.
+// Returns the run of this process's parent, or FailedPrecondition if /proc lacks the information.
 absl::StatusOr<ParentRun> ThisRun();
 
 // The process's start time from the contents of /proc/<pid>/stat (the 22nd field).
@@ -34,10 +33,10 @@ struct AutoDirectory {
   std::vector<std::string> notices;  // for the operator: which old directories were removed
 };
 
-// Creates `TEMP/tidemark-<user id>/<run>` if it is missing, accessible for this user only. Removes
-// the directories of other runs if they carry its marker, the process that started them has ended,
-// no node uses them, and they are older than a day. Errors: FailedPrecondition (the path is
-// something else than a directory, or others can write to it), and those of the file system.
+// Creates `TEMP/tidemark-<user id>/<run>` if it is missing, accessible only to this user. Also
+// removes the directories that it made for finished runs, once they are unused and a day old.
+// Errors: FailedPrecondition (the path is not a directory, or others can write to it), or a file
+// system error.
 absl::StatusOr<AutoDirectory> MakeAutoDirectory(const std::string& temp, const ParentRun& run);
 
 }  // namespace tidemark::stdio

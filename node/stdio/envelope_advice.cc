@@ -10,7 +10,7 @@
 namespace tidemark::stdio {
 namespace {
 
-// The log would cut a longer request.
+// Longer requests are not quoted in the advice, because the log would truncate them.
 constexpr size_t kMaxShownRequest = 1'000;
 
 std::string_view StringMember(const json::JsonView& object, std::string_view name) {

@@ -1,4 +1,4 @@
-// Shows a user who has typed a bare request how to send it on stdin.
+// Advice for a user who typed a request on stdin without the src/dest/body envelope.
 #ifndef TIDEMARK_NODE_STDIO_ENVELOPE_ADVICE_H_
 #define TIDEMARK_NODE_STDIO_ENVELOPE_ADVICE_H_
 
@@ -8,8 +8,8 @@
 
 namespace tidemark::stdio {
 
-// Returns a warning that ends with the complete message, or nullopt if `line` is not a request
-// without an envelope. `node` is empty before init.
+// If `line` is a request without an envelope, returns a warning that shows the corrected message,
+// and otherwise nullopt. `node` is empty before init.
 std::optional<std::string> AdviseEnvelope(std::string_view line, std::string_view node);
 
 }  // namespace tidemark::stdio

@@ -10,13 +10,13 @@
 namespace tidemark::stdio {
 namespace {
 
-// This also limits how many requests are handled in one step and made durable by one fsync.
+// The size of one read(). It also bounds how many requests share one step and one fsync.
 constexpr size_t kChunkBytes = size_t{128} << 10;
 
 }  // namespace
 
 LineReader::State LineReader::Read(const TextStream::Handler& handler) {
-  // Not zeroed, so that a node that reads little takes little memory.
+  // The buffer is not zeroed, so that a node that reads little uses little memory.
   static thread_local const auto chunk = std::make_unique_for_overwrite<char[]>(kChunkBytes);
   ssize_t got = 0;
   do {

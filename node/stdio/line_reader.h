@@ -1,5 +1,4 @@
-// Reads the lines that are not empty from a file descriptor. A sender cannot make it use more than
-// a limited amount of memory.
+// Reads non-empty lines from a file descriptor, using bounded memory whatever the input.
 #ifndef TIDEMARK_NODE_STDIO_LINE_READER_H_
 #define TIDEMARK_NODE_STDIO_LINE_READER_H_
 
@@ -17,7 +16,7 @@ class LineReader {
   LineReader(int fd, size_t max_line_bytes, const LineSplitter::LimitOverride& limit_override)
       : fd_(fd), lines_(max_line_bytes, limit_override) {}
 
-  // See LineSplitter::set_max_bytes.
+  // Changes the limit on the length of lines (see LineSplitter::set_max_bytes).
   void set_max_line_bytes(size_t bytes) { lines_.set_max_bytes(bytes); }
 
   enum class State {

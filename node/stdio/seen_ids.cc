@@ -21,8 +21,7 @@ absl::StatusOr<std::unique_ptr<SeenIds>> SeenIds::Open(const std::string& path) 
   if (fd < 0) return fail("open");
   absl::Status status;
   void* mapped = MAP_FAILED;
-  // The file needs its place on the disk now: if the disk is full later, writing to the mapped
-  // memory ends the process with SIGBUS.
+  // Allocate the disk space up front: on a full disk, a write to the mapping would raise SIGBUS.
   errno = posix_fallocate(fd, 0, sizeof(Kept));
   if (errno != 0) {
     status = fail("make room for");

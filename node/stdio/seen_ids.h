@@ -1,8 +1,7 @@
-// Remembers the highest Maelstrom message id that a node has read. With `--data-dir auto` this
-// tells a restart within a test from the next test of the same process, because each test counts
-// its messages from the beginning. The value is in a memory-mapped file, so it survives if the
-// process is killed. It is never synced: after a crash of the machine, the test does not continue
-// anyway.
+// Remembers the highest Maelstrom message id that a node has read. Ids restart in each test, so
+// `--data-dir auto` uses this to distinguish a node restart within a test from the next test. The
+// value is in a memory-mapped file, so it survives if the process is killed. It is not synced,
+// because a machine crash ends the test anyway.
 #ifndef TIDEMARK_NODE_STDIO_SEEN_IDS_H_
 #define TIDEMARK_NODE_STDIO_SEEN_IDS_H_
 
@@ -24,10 +23,9 @@ class SeenIds {
   SeenIds(const SeenIds&) = delete;
   SeenIds& operator=(const SeenIds&) = delete;
 
-  // Returns the number of the test (1, 2, …) that an init with message id `id` belongs to; the
-  // cluster has `nodes` nodes. A new test has begun if `id` is not higher than all ids read by
-  // earlier processes, or if it is below 2 * `nodes`: each test begins with the inits of all nodes
-  // and their answers.
+  // Returns the number of the test (1, 2, …) that an init with message id `id` belongs to. Ids
+  // restart in each test, so a new test has begun if `id` is at most the highest id seen. The same
+  // holds if `id` < 2 * `nodes`, because a test begins with one init and one reply per node.
   uint64_t TestOf(uint64_t id, size_t nodes);
   // To be called for each message that is read.
   void Saw(uint64_t id);

@@ -29,23 +29,22 @@
 namespace tidemark::stdio {
 namespace {
 
-// The output is written when there is this much of it, which fills a pipe many times over. It is
-// written earlier whenever the node would wait.
+// The output is flushed at this size, which is several pipe buffers, and whenever the node would
+// block.
 constexpr size_t kFlushBytes = size_t{256} << 10;
 
-// The node takes at most this many requests in one step. A step takes much less time for each of
-// them than a step of its own would, but with more of them their memory no longer fits into the
-// caches.
+// The maximum number of requests per step. Batching makes each request much cheaper, but a larger
+// batch would not fit into the CPU caches.
 constexpr size_t kMaxInStep = 128;
 
-// Kinds of notices whose texts others determine (logging::Repetitions).
+// Rate-limiting keys (logging::Repetitions) for log messages whose text depends on outside input.
 constexpr std::string_view kRefused = "refused";
 constexpr std::string_view kMisdirected = "misdirected";
 constexpr std::string_view kTooEarly = "too early";
 constexpr std::string_view kFutureIndex = "future index";
 
-// Returns whether a node that is alone must finish all earlier writes before it is given this
-// request, so that the answer shows them. It orders linearizable reads itself.
+// Returns whether a single-node cluster must finish all earlier writes before it gets this request,
+// so that the reply reflects them. The server orders linearizable reads itself.
 bool NeedsFinishedWrites(const protocol::RequestBody& body) {
   return std::visit(Overloaded{[](const protocol::WriteRequest&) { return false; },
                                [](const protocol::ReadRequest&) { return false; },
@@ -105,7 +104,8 @@ host::ExitStatus StdioDriver::Loop() {
     const auto state = reader_.Read([this](const TextLine& line) { TakeLine(line); });
     if (state != LineReader::State::kOpen) return EndOfInput(state);
     StepPending();
-    // Even if all lines were refused: otherwise a flood of such lines would stop time.
+    // Check the deadline even if all lines were refused, or a flood of bad lines would starve the
+    // timers.
     PassDeadline();
   }
   return stopped_.value_or(host::kExitOk);
@@ -148,13 +148,14 @@ Time StdioDriver::Now() const {
 
 void StdioDriver::TakeLine(const TextLine& line) {
   if (stopped_) return;
-  // Empty lines are skipped without a word, but golden transcripts hold `status` to counting them.
+  // Count the skipped empty lines as rejected messages, because test transcripts expect that count
+  // in the `status` reply.
   rejected_ += line.number - std::exchange(last_line_, line.number) - 1;
   if (!line.problem.empty()) {
     ++rejected_;
     return Log(logging::Level::kWarning, Concat("refused a message: ", line.problem), kRefused);
   }
-  // A mark may begin a file. Later it is a fault of the sender, who is told so.
+  // Ignore a byte order mark only on the first line. On later lines it is reported as an error.
   const std::string_view text = line.number == 1 ? line.text : line.with_marks;
   wire::Incoming incoming = wire::Decode(text, line.truncated, gateway_);
   if (auto* const refused = std::get_if<wire::Refused>(&incoming.message);
@@ -187,9 +188,8 @@ void StdioDriver::Take(const std::string& dest, protocol::AdvanceRequest& advanc
 void StdioDriver::Take(const std::string& dest, protocol::ClientRequest& request) {
   if (node_ == nullptr) return Refuse(dest, request.from, NotInitialized());
   if (Misdirected(dest, &request.from)) return;
-  // Requests that are under way at the same time are concurrent, so a read may overtake an earlier
-  // write. If this node is alone, its writes do not wait for other nodes, so reads can wait for
-  // them.
+  // In a single-node cluster, finish the earlier writes first, so that a pipelined read does not
+  // overtake them.
   if (NeedsFinishedWrites(request.body) || HoldsMany()) FinishWrites();
   write_pending_ = write_pending_ || std::holds_alternative<protocol::WriteRequest>(request.body);
   pending_.emplace_back(std::move(request));
@@ -218,8 +218,8 @@ void StdioDriver::Take(const std::string& dest, wire::Refused& refused) {
   ++rejected_;
 }
 
-// Whether half of the open requests that a node accepts are there. A file of requests may contain
-// many more.
+// Returns whether the open requests have reached half of the node's limit, in number or in bytes.
+// The caller then finishes the writes first, so that a large input file does not exceed the limit.
 bool StdioDriver::HoldsMany() const {
   const server::Server& server = node_->server();
   const size_t open = server.open_requests().limited() + pending_.size();
@@ -230,8 +230,8 @@ bool StdioDriver::HoldsMany() const {
 size_t StdioDriver::LimitFor(std::string_view beginning) const {
   if (node_ == nullptr) return 0;
   if (!node_->server().raft().IsPeer(wire::SenderIn(beginning))) return 0;
-  // Messages before the first entry are short. That entry, or a snapshot, contains the cluster's
-  // limits.
+  // Use the cluster's limits if the node has received them, and otherwise its own. Until then, peer
+  // messages are short.
   const raft::Configuration* configuration = node_->server().raft().log().configuration();
   return MaxPeerLineBytes(configuration != nullptr ? configuration->limits
                                                    : options_.server.raft.limits);
@@ -255,10 +255,10 @@ void StdioDriver::RefuseMisdirected(const std::string& dest, const protocol::Cli
 
 void StdioDriver::Refuse(const std::string& dest, const protocol::ClientRef& to,
                          protocol::Error error) {
-  StepPending();  // answers come in the order of what they answer
+  StepPending();  // keep the replies in the order of the requests
   ++rejected_;
   const std::string& src = node_ != nullptr ? node_->server().node_id() : dest;
-  if (stopped_ || src.empty()) return;  // the answer would have no sender
+  if (stopped_ || src.empty()) return;  // without a node id, the reply would have no `src`
   Reply(src, {to, std::move(error)});
 }
 
@@ -309,7 +309,7 @@ void StdioDriver::AnswerInit(bool now_or_never) {
   held_init_.reset();
 }
 
-// Returns the directory that contains the node's. With --data-dir auto this depends on the test.
+// Returns the parent of the node's directory. With --data-dir auto, each test has its own.
 absl::StatusOr<std::string> StdioDriver::DataDirectory(const protocol::InitRequest& init) {
   if (!options_.auto_data_dir || !incoming_id_) return options_.start.directory;
   absl::StatusOr<std::unique_ptr<SeenIds>> ids = SeenIds::Open(
@@ -328,7 +328,7 @@ void StdioDriver::CannotStart(const protocol::InitRequest& init, const absl::Sta
   const std::string text(why.message());
   Log(logging::Level::kError, text);
   if (!storage::IsOtherCluster(why)) return Stop(host::ExitStatusOf(why));
-  // The request is wrong, and not the directory: another init may be right.
+  // The init request is at fault, not the directory, so keep running: another init may succeed.
   Refuse(init.node_id, init.from, {.code = protocol::ErrorCode::kMalformed, .text = text});
 }
 
@@ -462,7 +462,7 @@ void StdioDriver::Flush() {
     }
   }
   out_.clear();
-  // Do not keep the memory of a long answer for the short ones that follow.
+  // Release the memory after an unusually large reply.
   if (out_.capacity() > 4 * kFlushBytes) out_.shrink_to_fit();
 }
 

@@ -32,23 +32,21 @@ struct StdioOptions {
   wire::GatewayOptions gateway;
   bool stock_replies = false;
   host::StartOptions start;
-  // `start.directory` comes from MakeAutoDirectory. Each test that the parent process runs gets a
-  // subdirectory of its own; message ids tell tests apart (SeenIds).
+  // Whether `start.directory` comes from MakeAutoDirectory. If so, each test of the parent process
+  // gets its own subdirectory; SeenIds tells tests apart.
   bool auto_data_dir = false;
-  // If set, init is answered when the node is ready to serve (Server::ready), but no later than
-  // after this time. If the node already has a log, or if this is not set, init is answered at
-  // once.
+  // If set, the reply to init waits until Server::ready(), but at most for this long. If unset, or
+  // if the node already has a log, init is answered at once.
   std::optional<Duration> init_held;
 };
 
 class StdioDriver : private host::FrontEnd {
  public:
-  // `log` must outlive this object. Run finishes it.
+  // `log` must outlive this object. Run() calls its Finish().
   StdioDriver(const StdioOptions& options, int in_fd, int out_fd, logging::Log* log);
 
-  // Serves until the input ends, then answers everything that does not need other nodes, and
-  // returns. If the cluster has no other nodes, every request is answered, at the latest with a
-  // timeout.
+  // Serves until the input ends, then answers the requests that need no other node, and returns. In
+  // a single-node cluster on the real clock, every request is answered, at worst with a timeout.
   host::ExitStatus Run();
 
  private:
@@ -63,60 +61,63 @@ class StdioDriver : private host::FrontEnd {
   void Take(const std::string& dest, protocol::AdvanceRequest& advance);
   void Take(const std::string& dest, protocol::ClientRequest& request);
   void Take(const std::string& dest, server::PeerMessage& message);
-  // The gateway refuses `auth` on stdin.
+  // Unreachable: wire::Decode refuses `auth` on stdin.
   void Take(const std::string& dest, protocol::AuthRequest& auth);
   void Take(const std::string& dest, wire::Refused& refused);
-  // The limit for a line that begins with `beginning` and is too long for a client's message.
-  // Messages between nodes may be longer, because they contain clients' values and more.
+  // Returns the length limit for a line that starts with `beginning` and exceeds the limit for
+  // clients. Peer messages may be longer, because they wrap clients' values.
   size_t LimitFor(std::string_view beginning) const;
   bool HoldsMany() const;
-  // Refuses a message that is for another node, and returns true then. `from` is null for a peer's.
+  // If `dest` is another node, refuses the message and returns true. `from` is null for a peer
+  // message.
   bool Misdirected(const std::string& dest, const protocol::ClientRef* from);
   [[gnu::cold]] void RefuseMisdirected(const std::string& dest, const protocol::ClientRef* from);
 
   void StartNode(const protocol::InitRequest& init);
   void LetLevelRise();
-  // Answers init if it is time to, or (`now_or_never`) in any case.
+  // Sends the delayed reply to init if it is due, or unconditionally if `now_or_never`.
   void AnswerInit(bool now_or_never);
   absl::StatusOr<std::string> DataDirectory(const protocol::InitRequest& init);
   void CannotStart(const protocol::InitRequest& init, const absl::Status& why);
   void Refuse(const std::string& dest, const protocol::ClientRef& to, protocol::Error error);
   void StepPending();
   void Step(std::vector<server::Input>* inputs);
-  // Does what this front end has to do after the node has been given something.
+  // Updates the deadline, answers init if due, and stops if the node has failed.
   void AfterStep();
-  // Numbers the reply and prints it.
+  // Assigns the reply a msg_id and appends it to the output buffer.
   void Reply(const NodeId& src, const protocol::Reply& reply);
 
   void Emit(const server::Event& event) override;
   void Log(logging::Level level, std::string text) override { Log(level, text, {}); }
   void Send(server::PeerMessage message) override;
   void SendReply(protocol::Reply&& reply) override;
-  // Sets the limit for lines to that of the node's cluster.
+  // Switches to the cluster's limit on the line length.
   void AdoptLimits(const Limits& limits) override;
   bool open() const override { return !stopped_.has_value(); }
 
   void TakeFromDisk();
-  // Waits until the disk has done something or the next deadline has passed.
+  // Waits for a disk completion or the next deadline.
   void AwaitDisk();
-  // Whether this node is the only one in the cluster. What becomes of a request then depends on its
-  // own disk only.
+  // Returns whether this node is a majority by itself, so that its requests depend only on its own
+  // disk.
   bool Alone() const;
-  // If the node is alone: waits until all writes that can be completed have been answered.
+  // In a single-node cluster, waits until all writes that can complete have been answered.
   void FinishWrites();
   bool WritesGoOn() const;
-  // Waits until everything received is on disk, and everything that needs no further input is
+  // Waits until all received writes are on disk, and all requests that need no further input are
   // answered.
   void FinishAll();
   void ReportUnanswered();
-  // Returns sentences to append to a warning, if the user seems to run one node of several by hand.
-  // Otherwise, and after the first time, returns an empty text.
+  // Returns advice to append to a warning if the user seems to be running just one node of a larger
+  // cluster by hand. Returns it only once, and an empty string otherwise.
   std::string TakeAdviceToRunAlone();
-  // Users' transcripts quote the text of an error, so further advice goes to the log.
+  // Logs advice about `error`. The advice is not added to the error's text, which users' golden
+  // transcripts quote.
   void AdviseOn(const protocol::Error& error);
   void PassDeadline();
   void AdvanceTo(Time target);
-  // For `kind` see logging::Repetitions::Take. It must be given if others determine the text.
+  // `kind` groups messages for rate limiting (logging::Repetitions::Take). It is required if the
+  // text depends on outside input.
   void Log(logging::Level level, std::string text, std::string_view kind);
   void Flush();
   void Stop(host::ExitStatus status);
@@ -127,26 +128,26 @@ class StdioDriver : private host::FrontEnd {
   logging::Log* const log_;
   wire::GatewayOptions gateway_;
   LineReader reader_;
-  size_t last_line_ = 0;  // its number
+  size_t last_line_ = 0;  // number of the last input line
 
   std::unique_ptr<host::LocalNode> node_;  // null until init
   std::vector<server::Input> pending_;
   struct HeldInit {
     NodeId node;
     protocol::ClientRef from;
-    int64_t msg_id = 0;  // the msg_id of the answer
+    int64_t msg_id = 0;  // the msg_id reserved for init_ok
     Time until;
   };
-  std::optional<HeldInit> held_init_;    // init, if it is not answered yet
-  std::optional<uint64_t> incoming_id_;  // of the line being processed
+  std::optional<HeldInit> held_init_;    // the init request, until it is answered
+  std::optional<uint64_t> incoming_id_;  // Maelstrom id of the current line
   std::unique_ptr<SeenIds> seen_ids_;    // set with --data-dir auto, once there is a node
-  bool drained_ = false;           // the input has ended, and nobody waits for a change any more
-  bool write_pending_ = false;     // pending_ contains a write
-  bool may_advise_alone_ = false;  // the cluster is new, and none of its other nodes has spoken
+  bool drained_ = false;                 // the input has ended, and long polls were told to return
+  bool write_pending_ = false;           // pending_ contains a write
+  bool may_advise_alone_ = false;        // the cluster is new, and no peer message has arrived
   Time virtual_now_;
   Time deadline_ = Time::Never();
-  int64_t next_msg_id_ = 0;  // of the next reply
-  uint64_t rejected_ = 0;    // messages that were refused here, before the node had them
+  int64_t next_msg_id_ = 0;  // for the next reply
+  uint64_t rejected_ = 0;    // messages refused before they reached the node
   std::string out_;
   std::optional<host::ExitStatus> stopped_;
 };

@@ -1,5 +1,5 @@
-// How the driver finishes what is pending: after the start, before it answers a read, and at the
-// end of the input.
+// The StdioDriver methods that wait for pending work: after startup, before a read, and at the end
+// of the input.
 #include <cerrno>
 #include <cstring>
 #include <string>
@@ -10,14 +10,13 @@
 
 namespace tidemark::stdio {
 
-// Finishes everything that came before the end, even if reading has failed. `state` must not be
-// kOpen.
+// Finishes the requests read so far, even after a read error. `state` must not be kOpen.
 host::ExitStatus StdioDriver::EndOfInput(LineReader::State state) {
   TM_ASSERT(state != LineReader::State::kOpen);
   const int why = errno;
   StepPending();
   FinishAll();
-  // Those who wait for a change have seen all writes by now, and are told how far the log has come.
+  // All writes are finished, so end the long polls: each one returns the current log position.
   if (node_ != nullptr && node_->server().open_requests().watches > 0) {
     pending_.emplace_back(server::Draining{});
     StepPending();
@@ -34,9 +33,9 @@ host::ExitStatus StdioDriver::EndOfInput(LineReader::State state) {
 
 bool StdioDriver::Alone() const { return node_->server().raft().alone(); }
 
-// If the directory is of an older release, all members are taken to have been started with this
-// program. No hellos say so on stdin. A node that is alone raises the level before its first
-// request.
+// Lets a cluster with data from an older release raise its feature level (protocol version). stdin
+// has no handshake, so assume that all members run this release. A single node raises the level
+// before its first request.
 void StdioDriver::LetLevelRise() {
   const raft::Raft& raft = node_->server().raft();
   const raft::Level newest = options_.server.raft.newest_level;
@@ -58,10 +57,9 @@ void StdioDriver::FinishWrites() {
   while (!stopped_ && WritesGoOn()) AwaitDisk();
 }
 
-// Whether the open writes of a node that is alone can still make progress. If it leads, they are in
-// its log, or wait for an id or for disk space: the disk completes them, or they time out. If it
-// does not lead yet, the disk is busy writing its vote. A change that waits for other nodes is not
-// among them: the messages of these come on stdin, which nobody reads meanwhile.
+// Returns whether it is worth waiting for the open writes of a single-node cluster. That is so
+// while the disk is busy, or while the node leads and a real clock can time the writes out.
+// Membership changes that wait for other nodes do not count, because stdin is not read meanwhile.
 bool StdioDriver::WritesGoOn() const {
   if (node_->server().open_requests().writes == 0 || !Alone()) return false;
   return node_->disk_busy() || (node_->server().raft().leads() && !options_.gateway.virtual_clock);

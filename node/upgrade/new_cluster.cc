@@ -18,15 +18,16 @@
 
 namespace tidemark::upgrade {
 
-// The state is that of a cluster which was bootstrapped in term 1, and in which an earlier
-// incarnation of the first node has written the keys one by one.
+// Builds the state as if the cluster had bootstrapped in term 1, and the keys had then been written
+// one by one.
 NewCluster::NewCluster(const std::vector<NodeId>& names, const Limits& limits, Keys keys,
                        Index last, Random* random)
     : names_(names) {
   raft::Configuration& configuration = snapshot_.configuration;
   configuration.cluster = ClusterId(random->NextIdentity32());
   configuration.limits = limits;
-  // The highest level of a cluster on stdin. `serve` raises it by itself.
+  // Use the highest feature level that a node on stdin supports. `serve` raises the level
+  // automatically.
   configuration.level = raft::Level(3);
   std::vector<WantedMember> members;
   for (const NodeId& name : names) {
@@ -77,7 +78,7 @@ absl::Status NewCluster::WriteDirectory(storage::FileSystem* files, const std::s
       std::max(storage::Options().segment_bytes, storage::MinSegmentBytes(configuration().limits))};
   if (absl::Status written = WriteSnapshot(files, path); !written.ok()) return written;
   if (absl::Status made = storage::MakeLog(files, place); !made.ok()) return made;
-  // The log does not reach the snapshot, so opening it lets it begin after that.
+  // Open the empty log against the snapshot, which makes the log begin right after it.
   const absl::StatusOr<storage::FoundLog> found =
       storage::ReadLog(files, path, member.incarnation, snapshot_);
   if (!found.ok()) return found.status();

@@ -1,4 +1,4 @@
-// A new cluster that begins with given keys, and the directories of its nodes.
+// Builds a new cluster that starts with the given keys, and writes its nodes' directories.
 #ifndef TIDEMARK_NODE_UPGRADE_NEW_CLUSTER_H_
 #define TIDEMARK_NODE_UPGRADE_NEW_CLUSTER_H_
 
@@ -18,16 +18,15 @@ namespace tidemark::upgrade {
 
 class NewCluster {
  public:
-  // All of `names`, which are sorted, are voters. `keys` are within `limits`. The cluster's indexes
-  // go on after `last`, so that a `last_write_index` that a client has kept is not from the
-  // future.
+  // All `names` (sorted) become voters. `keys` must be within `limits`. Log indexes continue after
+  // `last`, so that a client's old `last_write_index` is not ahead of the new log.
   NewCluster(const std::vector<NodeId>& names, const Limits& limits, Keys keys, Index last,
              Random* random);
 
   const raft::Configuration& configuration() const { return snapshot_.configuration; }
 
-  // Fills the empty directory `path` for a member: a snapshot, and an empty log after it. The
-  // identity comes last. Everything is on disk when this returns.
+  // Writes a member's data into the empty directory `path`: a snapshot, an empty log, and last the
+  // identity file. Everything is synced on return.
   absl::Status WriteDirectory(storage::FileSystem* files, const std::string& path,
                               const Member& member);
 

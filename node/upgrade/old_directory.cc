@@ -35,7 +35,7 @@ constexpr size_t kMagicBytes = 8;
 constexpr size_t kChecksumBytes = 8;
 constexpr size_t kHeaderBytes = 88;
 constexpr uint64_t kMaxFileBytes = uint64_t{1} << 30;
-// Snapshots had a number of their own.
+// In format 2, snapshots have their own version number.
 constexpr uint32_t kSnapshotVersion = 1;
 
 absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path) {
@@ -48,7 +48,7 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path)
   return bytes;
 }
 
-// What stands between the magic and the checksum at the end, or nullopt if one of them is wrong.
+// Returns the bytes between the magic and the trailing checksum, or nullopt if either is wrong.
 std::optional<std::string_view> Unsealed(std::string_view bytes, std::string_view magic) {
   if (bytes.size() < kMagicBytes + kChecksumBytes || !bytes.starts_with(magic)) return std::nullopt;
   const size_t end = bytes.size() - kChecksumBytes;
@@ -58,7 +58,7 @@ std::optional<std::string_view> Unsealed(std::string_view bytes, std::string_vie
   return bytes.substr(kMagicBytes, end - kMagicBytes);
 }
 
-// Keeps the position, the cluster and the voters.
+// Decodes a format 2 snapshot header, keeping only the position, the cluster id and the voters.
 absl::StatusOr<raft::Snapshot> DecodeSnapshotHeader(std::string_view header) {
   ByteReader in(Unsealed(header, "TIDESNAP").value_or(""));
   if (in.U32("version") != kSnapshotVersion) return absl::DataLossError("its header is damaged");
@@ -77,8 +77,10 @@ absl::StatusOr<raft::Snapshot> DecodeSnapshotHeader(std::string_view header) {
 struct Segment {
   std::string path;
   storage::SegmentHeader header;
-  std::string bytes;        // header.size of them
-  uint64_t file_bytes = 0;  // may be less: that release filled a short last segment with zeros
+  std::string bytes;  // resized to header.size
+  // The file's actual size. It may be less than header.size: the old release padded a short last
+  // segment with zeros.
+  uint64_t file_bytes = 0;
 };
 
 absl::StatusOr<Segment> ReadSegment(FileSystem* files, const Node& node, uint64_t number) {
@@ -110,7 +112,8 @@ absl::StatusOr<Segment> ReadSegment(FileSystem* files, const Node& node, uint64_
   return segment;
 }
 
-// Whether the file ends within the record at `offset`, which was written after it got its name.
+// Returns whether the file ends in the middle of the record at `offset`. Records written before the
+// file got its final name (header.named_end) do not count.
 bool IsCutOff(const Segment& segment, uint64_t offset) {
   const uint64_t position = segment.header.start + offset;
   if (segment.file_bytes >= segment.header.size || position < segment.header.named_end)
@@ -120,12 +123,14 @@ bool IsCutOff(const Segment& segment, uint64_t offset) {
   return offset + (frame ? frame->RecordBytes() : storage::kFrameBytes) > segment.file_bytes;
 }
 
-// Which entries replace which has not changed, so today's RecordReplay is given their positions.
+// Reads a format 2 log. RecordReplay, given only the entries' positions, decides which entries were
+// overwritten: those rules have not changed.
 class LogReader {
  public:
   explicit LogReader(Node* node) : node_(node) {}
 
-  // `known_end`: where the next segment says that these records end.
+  // Reads the records of `segment`. `known_end` is where they end according to the next segment's
+  // header, if there is one.
   absl::Status Take(const Segment& segment, std::optional<uint64_t> known_end) {
     node_->segment_bytes = std::max(node_->segment_bytes, segment.header.size);
     absl::Status status = replay_.BeginSegment(segment.header.before, ClusterId());
@@ -183,14 +188,15 @@ class LogReader {
 
   Node* node_;
   storage::RecordReplay replay_;
-  std::map<Index, Entry> entries_;  // the last one that was written at each index
+  std::map<Index, Entry> entries_;  // the last entry written at each index
 };
 
 absl::Status ReadSegments(FileSystem* files, const Node& node, LogReader* log) {
   const absl::StatusOr<std::vector<uint64_t>> numbers = storage::ListSegments(files, node.path);
   if (!numbers.ok()) return numbers.status();
   if (numbers->empty()) return absl::DataLossError(Concat(node.path, " is damaged: it has no log"));
-  // Segments before a gap were being removed when the node stopped.
+  // Start after the last gap in the segment numbers. Earlier segments were being removed when the
+  // node stopped.
   uint64_t number = numbers->back();
   while (number > 0 && std::binary_search(numbers->begin(), numbers->end(), number - 1)) --number;
   absl::StatusOr<Segment> segment = ReadSegment(files, node, number);

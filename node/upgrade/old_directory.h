@@ -1,5 +1,5 @@
-// Reads a node's directory of format 2, and changes nothing in it. Frames of records and blocks of
-// snapshots are those of node/storage/README.md; headers and contents differ.
+// Reads a node's directory of format 2 without changing it. Record frames and snapshot blocks are
+// as in node/storage/README.md, but headers and contents differ.
 #ifndef TIDEMARK_NODE_UPGRADE_OLD_DIRECTORY_H_
 #define TIDEMARK_NODE_UPGRADE_OLD_DIRECTORY_H_
 
@@ -24,25 +24,25 @@ struct Identity {
 struct Node {
   std::string path;
   Identity identity;
-  Configuration configuration;  // the latest one; without voters if the node has none
+  Configuration configuration;  // the latest one; no voters if the node has none
   raft::LogPosition last;
   bool quarantined = false;
   bool torn = false;            // half-written records follow the last entry
-  uint64_t segment_bytes = 0;   // of the largest segment
+  uint64_t segment_bytes = 0;   // size of the largest segment
   uint64_t longest_record = 0;  // in bytes
-  std::string snapshot;         // its path; empty if there is none
-  std::vector<Entry> entries;   // after the snapshot
+  std::string snapshot;         // snapshot path; empty if there is none
+  std::vector<Entry> entries;   // the log entries after the snapshot
 };
 
-// Errors of all functions: DataLoss, which names file and offset, and those of the file system.
+// The functions below return DataLoss, with file and offset, or a file system error.
 
-// Returns nullopt if the directory's identity is of another format.
+// Reads the identity file in `path`. Returns nullopt if its format is not 2.
 absl::StatusOr<std::optional<Identity>> ReadIdentity(storage::FileSystem* files,
                                                      const std::string& path);
 // Reads the log, and the header of the snapshot.
 absl::StatusOr<Node> ReadNode(storage::FileSystem* files, const std::string& path,
                               Identity identity);
-// The keys that the node would have if all of its log were committed.
+// Returns the keys that the node would have if its whole log were committed.
 absl::StatusOr<Keys> ReadKeys(storage::FileSystem* files, const Node& node);
 
 }  // namespace tidemark::upgrade::old

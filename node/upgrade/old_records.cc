@@ -2,7 +2,7 @@
 
 #include <cstddef>
 
-// The elements of a braced list are evaluated in their order, which is that of the fields on disk.
+// The readers below rely on braced lists being evaluated left to right, in the on-disk field order.
 namespace tidemark::upgrade::old {
 namespace {
 

@@ -1,5 +1,5 @@
-// The records of a log of format 2, which release 2ea0cca wrote. They share no types with today's
-// commands, so that these can change.
+// The log records of format 2, as written by release 2ea0cca. They share no types with the current
+// commands, so that those can change freely.
 #ifndef TIDEMARK_NODE_UPGRADE_OLD_RECORDS_H_
 #define TIDEMARK_NODE_UPGRADE_OLD_RECORDS_H_
 
@@ -48,7 +48,7 @@ struct Fate {
   uint64_t writer = 0;
   uint64_t seq = 0;
 };
-// The order is part of the format, because an operation's hash begins with its place here.
+// Do not reorder: an operation's hash begins with its index in this variant.
 using Operation = std::variant<Write, Cas, Delete, Txn, OpenWriter, OpenClient, Fate>;
 
 struct Session {
@@ -59,7 +59,7 @@ struct Session {
 };
 
 struct Command {
-  bool of_client = false;  // the writer was opened by a client, not by a node
+  bool of_client = false;  // the write's id belongs to a client, not to a node
   std::optional<Session> session;
   uint64_t writer = 0;
   uint64_t seq = 0;
@@ -86,14 +86,14 @@ struct LogBase {
 struct Quarantine {
   bool holds = false;
 };
-// A term, a vote or the number of a writer. A new cluster needs none of them.
+// A record that a new cluster does not need, such as a term and vote.
 struct IgnoredRecord {};
 using Record = std::variant<Entry, LogBase, Quarantine, IgnoredRecord>;
 
-// Returns DataLoss, which names the field, if `bytes` are no record.
+// Decodes one record. Returns DataLoss, naming the field, if `bytes` is malformed.
 absl::StatusOr<Record> DecodeRecord(std::string_view bytes);
 
-// Snapshots contain these, too.
+// These two readers are public because snapshots contain their types too.
 Txn ReadTxn(ByteReader* in);
 OpenWriter ReadOpenWriter(ByteReader* in);
 

@@ -12,7 +12,7 @@ namespace tidemark::upgrade::old {
 namespace {
 
 enum class PartKind : uint8_t { kHead = 1, kWriter, kOutcome, kKey };
-// The results that contain texts.
+// The tags of the result types that contain text.
 constexpr uint8_t kTxnDone = 2;
 constexpr uint8_t kCasMismatch = 4;
 constexpr uint8_t kNotAList = 5;
@@ -62,7 +62,7 @@ size_t ReadResultBytes(ByteReader* in) {
 
 bool IsList(std::string_view value) { return value.starts_with('['); }
 
-// A missing key has an empty text.
+// Appends `element` to the JSON array `list`, which is an empty string for a missing key.
 void AppendTo(std::string* list, std::string_view element) {
   if (list->size() <= 2) {
     *list = "[";
@@ -81,7 +81,8 @@ absl::Status State::Restore(std::string* bytes) {
     const uint8_t kind = frame.U8("part");
     ByteReader part(frame.View("part"));
     if (!frame.ok()) break;
-    // A part's last fields may be of no interest here. Checksums have verified them.
+    // RestorePart() may leave a part's trailing fields unread. That is safe, because checksums have
+    // already verified them.
     RestorePart(kind, &part);
     if (!part.ok()) return part.Finish();
     taken += frame.taken();
@@ -148,7 +149,8 @@ bool State::Holds(const Session& session, uint64_t index) const {
 }
 
 void State::ApplyCommand(uint64_t index, const Command& command) {
-  // An opening has no id.
+  // An OpenWriter command registers a source of writes, and has no write id itself, so it skips
+  // deduplication.
   if (const auto* opening = std::get_if<OpenWriter>(&command.operation)) {
     return nodes_.OpenForNode(index, *opening);
   }
@@ -183,7 +185,7 @@ size_t State::Swap(const Cas& cas) {
 }
 
 size_t State::Transact(const Txn& txn) {
-  // Nothing is done if one of the appends would meet something else than a list.
+  // The whole transaction is a no-op if any append targets a value that is not a list.
   std::map<std::string_view, bool> wrote_a_list;
   for (const TxnOp& op : txn.ops) {
     if (op.kind == TxnOp::Kind::kWrite) wrote_a_list[op.key] = IsList(op.value);

@@ -1,5 +1,5 @@
-// The state machine of release 2ea0cca, as far as it decides which keys there are. Today's has
-// other rules, such as limits of sizes, so it would not come to the same keys.
+// The parts of release 2ea0cca's state machine that determine the keys. The current state machine
+// has different rules, such as size limits, so replaying on it could give different keys.
 #ifndef TIDEMARK_NODE_UPGRADE_OLD_STATE_H_
 #define TIDEMARK_NODE_UPGRADE_OLD_STATE_H_
 
@@ -18,16 +18,17 @@
 
 namespace tidemark::upgrade {
 
-// Keys and their values, as canonical texts.
+// Maps keys to values, both as canonical JSON.
 using Keys = std::map<std::string, std::string>;
 
 namespace old {
 
 class State {
  public:
-  // Takes the complete parts of a snapshot's state off the beginning of `bytes`. Errors: DataLoss.
+  // Loads the complete snapshot parts at the front of `bytes`, and erases them from it. Errors:
+  // DataLoss.
   absl::Status Restore(std::string* bytes);
-  // Entries come in their order, from the first one after the snapshot.
+  // Applies one entry. Call it in log order, starting right after the snapshot.
   void Apply(const Entry& entry);
 
   Keys TakeKeys() && { return std::move(keys_); }
@@ -44,7 +45,7 @@ class State {
   void BeginTerm(const raft::LogPosition& at, uint32_t stamp);
   bool Holds(const Session& session, uint64_t index) const;
   void ApplyCommand(uint64_t index, const Command& command);
-  // These return the Outcome::text_bytes of their result.
+  // These three apply an operation, and return the size of its result (Outcome::text_bytes).
   size_t Execute(uint64_t index, const Command& command);
   size_t Swap(const Cas& cas);
   size_t Transact(const Txn& txn);
@@ -54,7 +55,8 @@ class State {
   std::vector<TermRun> terms_;
   Writers nodes_{1024};
   Writers clients_{65'536};
-  // The writer whose outcomes come next in the snapshot.
+  // While loading a snapshot, these two fields identify the client or node whose stored write
+  // results are being read.
   bool restored_is_client_ = false;
   uint64_t restored_ = 0;
 };

@@ -7,8 +7,8 @@
 namespace tidemark::upgrade::old {
 namespace {
 
-constexpr size_t kMaxOutcomes = 65'536;                 // of one writer
-constexpr size_t kMaxOutcomeBytes = size_t{128} << 20;  // of all writers
+constexpr size_t kMaxOutcomes = 65'536;                 // per writer
+constexpr size_t kMaxOutcomeBytes = size_t{128} << 20;  // for all writers together
 
 size_t BytesOf(const Outcome& outcome) { return 160 + outcome.text_bytes; }
 
@@ -37,7 +37,7 @@ bool Writers::Admits(const Command& command, uint64_t operation_hash) {
   Writer& writer = found->second;
   const auto kept = writer.outcomes.find(command.seq);
   const bool is_known = kept != writer.outcomes.end();
-  // Another operation under a used id releases nothing.
+  // A different operation that reuses a sequence number is rejected without dropping any outcomes.
   if (is_known && kept->second.operation_hash.value_or(operation_hash) != operation_hash) {
     return false;
   }

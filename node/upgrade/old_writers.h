@@ -1,5 +1,5 @@
-// What release 2ea0cca remembered of its writers. That decided which commands of a log it executed:
-// none twice, none that was cancelled, and none whose writer was closed or forgotten.
+// The write deduplication of release 2ea0cca. A writer is a source of numbered writes. A logged
+// write is skipped if it is a duplicate or was cancelled, or if its writer was closed or evicted.
 #ifndef TIDEMARK_NODE_UPGRADE_OLD_WRITERS_H_
 #define TIDEMARK_NODE_UPGRADE_OLD_WRITERS_H_
 
@@ -12,7 +12,7 @@
 
 namespace tidemark::upgrade::old {
 
-// Of the result itself only the size matters here, because it decided what was forgotten.
+// The remembered result of a write. Only its size matters here, because sizes drive eviction.
 struct Outcome {
   std::optional<uint64_t> operation_hash;  // nullopt: the write was cancelled
   size_t text_bytes = 0;
@@ -21,26 +21,29 @@ struct Outcome {
 struct Writer {
   OpenWriter opened_as;
   bool closed = false;
-  std::optional<uint64_t> last_dropped;  // no seq up to this one is executed any more
-  std::map<uint64_t, Outcome> outcomes;  // by seq
+  // Writes with a sequence number up to this one are no longer executed.
+  std::optional<uint64_t> last_dropped;
+  std::map<uint64_t, Outcome> outcomes;  // keyed by sequence number
 
   bool Dropped(uint64_t seq) const { return last_dropped && seq <= *last_dropped; }
 };
 
-// The writers of nodes, or those of clients. Each has the index of its opening as its name.
+// Tracks the writers (sources of numbered writes) of either the nodes or the clients. A writer's
+// name is the index of the log entry that registered it.
 class Writers {
  public:
   explicit Writers(size_t max_writers) : max_writers_(max_writers) {}
 
   bool Has(uint64_t name) const { return writers_.contains(name); }
-  // `writer` has no outcomes yet.
+  // Adds `writer`, which must have no outcomes yet.
   void Add(uint64_t name, Writer writer);
-  // Closes the former writer of that incarnation, or does nothing if that has a higher number.
+  // Registers a node's new writer (a source of numbered writes), and closes the previous writer of
+  // that node and incarnation. Does nothing unless the new writer's number is higher.
   void OpenForNode(uint64_t name, const OpenWriter& opening);
-  // Whether the command is to be executed. Drops the outcomes that it releases.
+  // Returns whether to execute `command`. Also drops the outcomes below its `first_unanswered`.
   bool Admits(const Command& command, uint64_t operation_hash);
   void Remember(uint64_t name, uint64_t seq, const Outcome& outcome);
-  // If that write has not been executed, it never is.
+  // Prevents the write that `fate` names from executing, unless it already has.
   void Cancel(const Fate& fate);
 
  private:
@@ -49,7 +52,7 @@ class Writers {
 
   size_t max_writers_;
   std::map<uint64_t, Writer> writers_;
-  size_t bytes_ = 0;  // of all outcomes
+  size_t bytes_ = 0;  // total size of all outcomes
 };
 
 }  // namespace tidemark::upgrade::old

@@ -13,7 +13,8 @@
 namespace tidemark::upgrade {
 namespace {
 
-// A node without entries fits every cluster of its names.
+// Checks that all nodes belong to one cluster. A node with an empty log matches any cluster with
+// the same node ids.
 absl::Status CheckOneCluster(const std::vector<old::Node>& nodes) {
   for (const old::Node& a : nodes) {
     for (const old::Node& b : nodes) {
@@ -29,8 +30,8 @@ absl::Status CheckOneCluster(const std::vector<old::Node>& nodes) {
   return absl::OkStatus();
 }
 
-// An acknowledged write is on a majority of the voters. A node that has lost its data is none of
-// them any more, and the state of one under quarantine may be wrong.
+// Returns whether `nodes` overlap every majority of `voters`, and so hold all acknowledged writes.
+// Nodes that lost their data or are quarantined (their state may be wrong) do not count.
 bool MeetEveryMajority(const std::vector<old::Node>& nodes, const std::vector<Member>& voters) {
   size_t present = 0;
   for (const old::Node& node : nodes) {
@@ -98,19 +99,21 @@ absl::StatusOr<Limits> ChooseLimits(const old::Node& source, const Keys& keys,
   uint64_t longest_value = 0;
   for (const auto& [key, value] : keys) {
     longest_value = std::max<uint64_t>(longest_value, value.size());
-    // A list may have grown by appends.
+    // Estimate the longest request. Ignore a list's size: it may have grown by appends, without
+    // being sent in one line.
     const size_t sent = key.size() + (value.starts_with('[') ? 0 : value.size());
     longest_sent = std::max<uint64_t>(longest_sent, sent);
   }
   const Limits usual;
-  // That release did not record its --max-line-bytes, but sized its segments by it.
+  // The old release did not store its --max-line-bytes, so derive it from the segment size.
   const uint64_t old_line = storage::MaxLineBytesFor({.segment_bytes = source.segment_bytes});
   Limits limits;
   limits.line = options.max_line_bytes.value_or(
       longest_sent > usual.line ? std::clamp(old_line, usual.line, kMaxLimits.line) : usual.line);
   limits.key = options.max_key_bytes.value_or(std::max(usual.key, limits.line));
   limits.value = std::max(usual.value, limits.line);
-  // Lists had no limit. A long one can still grow.
+  // The old release had no size limit for lists, so the longest value may exceed the limit. If so,
+  // raise the limit enough for that value to grow.
   if (longest_value > limits.value) {
     limits.value = std::min(std::bit_ceil(2 * longest_value), kMaxLimits.value);
   }

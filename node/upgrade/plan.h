@@ -1,4 +1,4 @@
-// What an upgrade decides: whose log it takes, and which limits the new cluster has.
+// The decisions of an upgrade: which node's log to use, and the new cluster's limits.
 #ifndef TIDEMARK_NODE_UPGRADE_PLAN_H_
 #define TIDEMARK_NODE_UPGRADE_PLAN_H_
 
@@ -14,22 +14,24 @@
 namespace tidemark::upgrade {
 
 struct Options {
-  // Go on although the directories that are missing may have acknowledged writes that no other has.
+  // Continue even if the missing directories may hold the only copies of acknowledged writes.
   bool accept_loss = false;
-  // The new cluster's limits. Those that are not given are the usual ones, or what the data needs.
+  // The new cluster's limits. An unset limit gets the default, or more if the data needs it.
   std::optional<uint64_t> max_line_bytes;
   std::optional<uint64_t> max_key_bytes;
   std::optional<uint64_t> max_value_bytes;
   std::optional<uint64_t> max_answer_bytes;
 };
 
-// Returns the node with the most complete log: the one that an election would choose. `nodes` is
-// not empty. FailedPrecondition if they are not of one cluster, or too few to be sure.
+// Returns the node with the most up-to-date log, preferring nodes that are not quarantined. `nodes`
+// must not be empty. Returns FailedPrecondition if the nodes are from different clusters, or if
+// missing directories could mean data loss and `accept_loss` is not set.
 absl::StatusOr<const old::Node*> ChooseSource(const std::vector<old::Node>& nodes,
                                               const Options& options,
                                               std::vector<std::string>* warnings);
 
-// FailedPrecondition if a key or a value exceeds the limit that was given, or the highest one.
+// Returns the new cluster's limits, or FailedPrecondition if a key or value exceeds a given limit
+// or the highest possible one.
 absl::StatusOr<Limits> ChooseLimits(const old::Node& source, const Keys& keys,
                                     const Options& options);
 

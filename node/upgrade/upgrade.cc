@@ -28,7 +28,8 @@ absl::Status InTheWay(const std::string& path) {
   return Refusal(Concat(path, " is in the way: move it out of this directory, and try again"));
 }
 
-// Such a directory cannot be renamed, and what it contains may be on another disk for a reason.
+// Detects symbolic links and mount points. They cannot be moved aside, and their contents may be on
+// another disk for a reason.
 bool IsLinkOrMount(const std::string& path) {
   struct stat own {};
   struct stat above {};
@@ -36,7 +37,7 @@ bool IsLinkOrMount(const std::string& path) {
   return S_ISLNK(own.st_mode) || own.st_dev != above.st_dev;
 }
 
-// Says what to do about damage.
+// Appends advice to a DataLoss error.
 absl::Status Advised(const absl::Status& status) {
   if (!absl::IsDataLoss(status)) return status;
   return absl::DataLossError(Concat(std::string(status.message()),
@@ -79,7 +80,8 @@ class Run {
     return Concat(dir_, "/", storage::DirectoryName(id));
   }
 
-  // Excludes nodes and other upgrades. A copy may lack the lock's file, and does not get one.
+  // Locks the directory against nodes and other upgrades. Does not create the lock file, which a
+  // copied directory may lack.
   absl::Status Hold(const std::string& path) {
     const std::string file = path + "/lock";
     absl::StatusOr<std::unique_ptr<storage::Lock>> lock =
@@ -112,7 +114,7 @@ class Run {
       return absl::OkStatus();
     }
     const bool is_aside = path.ends_with(kUpgradedSuffix);
-    // No node's directory has a dot or a plus in its name, as lost+found has.
+    // Skip names with a dot or a plus, such as lost+found: node directories have neither.
     if (!is_aside && path.find_first_of(".+", dir_.size()) != std::string::npos) {
       return absl::OkStatus();
     }
@@ -123,7 +125,8 @@ class Run {
       current_.push_back(path);
       return storage::ReadIdentity(files_, path).status();
     }
-    // That release did not shorten long names.
+    // `place` is where the node's directory belongs. If that is a shortened name, accept another
+    // `path`: the old release did not shorten long names.
     const std::string place = PlaceOf((*identity)->owner.id);
     const bool is_shortened = place.find('~', dir_.size()) != std::string::npos;
     if (!is_aside && path != place && !is_shortened) {
@@ -135,7 +138,8 @@ class Run {
     return absl::OkStatus();
   }
 
-  // Directories that are aside count only if an interrupted run has moved them: it has left drafts.
+  // Locks and reads the old directories. Those already moved aside are included only if temporary
+  // directories (`drafts_`) show that an earlier run was interrupted.
   absl::StatusOr<std::vector<old::Node>> ReadNodes() {
     std::vector<Found> all = in_place_;
     if (!drafts_.empty()) all.insert(all.end(), aside_.begin(), aside_.end());
@@ -151,7 +155,7 @@ class Run {
     return nodes;
   }
 
-  // Notes what must be renamed, and checks that all names are free that will be needed.
+  // Plans the renames in `moves_`, and checks that all the target names are free.
   absl::Status PlanMoves(const std::vector<NodeId>& names) {
     for (const NodeId& id : names) {
       const std::string place = PlaceOf(id);
@@ -162,7 +166,8 @@ class Run {
         moves_.emplace_back(found->path, aside);
       } else if (files_->Exists(place)) {
         if (absl::Status empty = HoldEmpty(place); !empty.ok()) return empty;
-        // These come first: once no old directory is in its place, all places must be free.
+        // Move empty directories aside first. If the upgrade is interrupted after the last old
+        // directory has moved, the rerun expects nothing else to be in the way.
         moves_.emplace(moves_.begin(), place, aside);
       } else {
         continue;
@@ -186,7 +191,8 @@ class Run {
     return absl::OkStatus();
   }
 
-  // Somebody has emptied this node's directory, or its first start was interrupted.
+  // Locks a node's directory after checking that it has no data, as after a wipe or an interrupted
+  // first start.
   absl::Status HoldEmpty(const std::string& path) {
     if (std::find(current_.begin(), current_.end(), path) != current_.end()) {
       return Refusal(
@@ -235,14 +241,15 @@ class Run {
     return absl::OkStatus();
   }
 
-  // Removes only what an interrupted run can have written, and first what says that it is complete.
+  // Empties the temporary directory `draft`. Fails if it has files that no upgrade wrote. Removes
+  // the identity file first, because that marks the directory as complete.
   absl::Status Empty(const std::string& draft) {
     const absl::StatusOr<std::vector<std::string>> strays = storage::StrayNames(*files_, draft);
     if (!strays.ok()) return strays.status();
     if (!strays->empty()) return InTheWay(Concat(draft, "/", strays->front()));
     const absl::StatusOr<std::vector<std::string>> names = files_->List(draft);
     if (!names.ok()) return names.status();
-    for (const std::string& name : *names) {  // "identity" is the first in their order
+    for (const std::string& name : *names) {  // sorted, so "identity" comes first
       if (absl::Status gone = files_->Remove(Concat(draft, "/", name)); !gone.ok()) return gone;
     }
     return absl::OkStatus();
@@ -261,7 +268,7 @@ class Run {
     return files_->SyncDirectory(dir_);
   }
 
-  // Each rename is on disk before the next, because their order tells a later run what to do.
+  // Renames and syncs. The order of the renames must survive a crash, because a rerun relies on it.
   absl::Status Move(const std::string& from, const std::string& to) {
     const absl::Status moved = files_->Rename(from, to);
     return moved.ok() ? files_->SyncDirectory(dir_) : moved;
@@ -310,9 +317,9 @@ class Run {
   storage::FileSystem* const files_;
   const std::string dir_;
   Report* const report_;
-  std::vector<Found> in_place_;       // of format 2, where a node would look for them
-  std::vector<Found> aside_;          // of format 2, renamed by an upgrade
-  std::vector<std::string> current_;  // of today's format
+  std::vector<Found> in_place_;       // format 2 directories, not yet moved
+  std::vector<Found> aside_;          // format 2 directories, moved aside
+  std::vector<std::string> current_;  // directories in the current format
   std::vector<std::string> drafts_;
   std::vector<std::pair<std::string, std::string>> moves_;
   std::vector<std::unique_ptr<storage::Lock>> locks_;

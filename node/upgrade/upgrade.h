@@ -12,16 +12,16 @@
 
 namespace tidemark::upgrade {
 
-// For the operator, one line each.
+// Messages for the operator, one line each.
 struct Report {
   std::vector<std::string> done;
   std::vector<std::string> warnings;
 };
 
-// `dir` is the value of --data-dir. First all new directories are written as drafts, then all old
-// ones get another name, then the drafts get theirs. No old file is changed, and after an
-// interruption at any point the next call finishes the work. Errors say what to do;
-// storage::IsInUse recognizes that a node is running.
+// Upgrades the node directories in `dir`, the value of --data-dir. Writes all new directories under
+// temporary names, renames the old ones aside, then renames the new ones into place. No old file is
+// changed, and the next call finishes an interrupted upgrade. If a node is running,
+// storage::IsInUse() is true of the error.
 absl::Status Upgrade(storage::FileSystem* files, const std::string& dir, const Options& options,
                      Random* random, Report* report);
 

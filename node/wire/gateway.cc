@@ -64,10 +64,11 @@ Source SourceOf(const GatewayOptions& options) {
 }
 
 constexpr size_t kExcerptBytes = 120;
-// The slower parser, which finds better words for an error, reads no more than this.
+// The most bytes that are reparsed with the slower JSON parser to get a better error message.
 constexpr size_t kMaxDescribed = size_t{16} << 10;
 
-// The readable fields of a refused message, whose rest may be broken. `Value` is Json or JsonView.
+// Returns the string field `name` of a possibly malformed message, or "". `Value` is Json or
+// JsonView.
 
 template <typename Value>
 std::string StringIn(const Value& object, std::string_view name) {
@@ -75,7 +76,8 @@ std::string StringIn(const Value& object, std::string_view name) {
   return field != nullptr && field->is_string() ? std::string(field->string_value()) : "";
 }
 
-// Returns the body of `message`, which on a client's own connection may be the message itself.
+// Returns the `body` field of `message`, or null. A client with its own connection may omit the
+// envelope: if `type` or `msg_id` is at the top level instead, returns `message` itself.
 template <typename Value>
 const Value* BodyIn(const Value& message, const GatewayOptions& options) {
   const Value* const body = message.Find("body");
@@ -83,8 +85,8 @@ const Value* BodyIn(const Value& message, const GatewayOptions& options) {
   return message.Find("type") != nullptr || message.Find("msg_id") != nullptr ? &message : nullptr;
 }
 
-// Returns who gets the error about `message`. Replies are never answered, or two nodes would refuse
-// each other's messages for ever.
+// Returns the client to send an error about `message` to, if any. Replies are never answered, or
+// two nodes could exchange errors forever.
 template <typename Value>
 std::optional<ClientRef> Answerable(const Value& message, const GatewayOptions& options) {
   std::string src = StringIn(message, "src");
@@ -99,14 +101,14 @@ std::optional<ClientRef> Answerable(const Value& message, const GatewayOptions& 
   return ClientRef{std::move(src), *id};
 }
 
-// Users' golden transcripts quote the reply.
+// Rewords a JSON syntax error to the text of earlier releases, which users' test transcripts quote.
 void KeepReleasedWords(std::string* text) {
   constexpr std::string_view kLogged = "malformed JSON: invalid syntax";
   if (text->starts_with(kLogged))
     text->replace(0, kLogged.size(), "malformed JSON: this is no JSON");
 }
 
-// `message` contains what could be read.
+// Builds the refusal of `line`. `message` is the part of the line that could be parsed.
 template <typename Value>
 [[gnu::cold]] Incoming Refuse(const Value& message, std::string_view line, protocol::Error error,
                               const GatewayOptions& options) {
@@ -164,7 +166,7 @@ Message DecodeAsked(const RequestType& type, const Checked& body, std::string_vi
                     DecodeConnectionRequest(type, body, {std::string(src), msg_id}));
 }
 
-// On a client's own connection the names are known.
+// Returns the `src` or `dest` in `field`. Both are optional on a client's own connection.
 std::string_view NameIn(const Checked& field, const GatewayOptions& options) {
   return options.of_one_client && !field.present() ? "" : field.Text();
 }
@@ -209,7 +211,8 @@ bool IsFromPeer(const JsonView& message, const GatewayOptions& options) {
   return body != nullptr && !options.of_one_client && IsPeerMessage(StringIn(*body, "type"));
 }
 
-// The error may have come inside a number. What is left of that must not be used as the msg_id.
+// Strips a trailing number. A syntax error may have cut that number short, so it must not be used
+// as the msg_id.
 std::string_view WithoutLastNumber(std::string_view line) {
   size_t last = line.find_last_not_of("0123456789+-.eE");
   return last == std::string_view::npos ? "" : line.substr(0, last + 1);
@@ -226,14 +229,14 @@ void DropLastNumber(Json* partial) {
   }
 }
 
-// Explains what is wrong with a line. `number_end` is the end of the last number that could be
-// read.
+// Reparses `line` with the slower parser, to explain what is wrong. `number_end` is the end offset
+// of the last number that was scanned.
 Incoming DecodeUncertain(std::string_view line, size_t number_end, const GatewayOptions& options) {
   ParseError error;
   const absl::StatusOr<Json> json = ParseWithErrorMessage(line, kClientLimits, &error);
   if (json.ok()) return DecodeMessage(ViewsOf(*json).root(), line, options);
-  // If the error follows a number directly, the number may be incomplete: "01" and "0-" are not
-  // message 0.
+  // Drop a number that directly precedes the error, because it may be incomplete: "01" and "0-"
+  // must not be read as msg_id 0.
   const size_t whole = WithoutLastNumber(line.substr(0, error.offset)).size();
   if (number_end > whole && number_end <= error.offset) DropLastNumber(&error.partial);
   return Refuse(error.partial, line,
@@ -241,15 +244,16 @@ Incoming DecodeUncertain(std::string_view line, size_t number_end, const Gateway
                 options);
 }
 
-// Returns how much the slower parser would read: as a rule, up to the error.
+// Returns how many bytes of the malformed `line` must be reparsed for a detailed error message:
+// usually those up to the error.
 size_t BytesInWords(std::string_view line, const BrokenScan& broken) {
   TM_ASSERT(broken.offset <= line.size());
   const bool to_the_end = broken.what.empty() || line.starts_with(kByteOrderMark);
   return to_the_end ? line.size() : broken.offset;
 }
 
-// Says what our scanner knows. Lines beyond the limit were read because their `src` is a peer's
-// name.
+// Builds the error for malformed JSON without reparsing the line. Only a line whose `src` is a
+// peer's name can be above the size limit here.
 protocol::Error MalformedLate(const BrokenScan& broken, size_t size,
                               const GatewayOptions& options) {
   if (size > options.max_line_bytes) {
@@ -269,17 +273,16 @@ bool IsBlank(std::string_view line) {
   return line.find_first_not_of(" \t\r") == std::string_view::npos;
 }
 
-// Whatever is wrong with a line, to refuse it takes no longer than to take it. Otherwise a few long
-// lines would hold up all other messages, and with them the heartbeats.
+// Refusing a line must take no longer than accepting it. Otherwise a few long lines could delay all
+// other messages, including heartbeats.
 Incoming Decode(std::string_view line, bool truncated, const GatewayOptions& options) {
   BrokenScan broken;
   const std::optional<JsonScan> scan = ScanJson(line, kNestedLimits.max_depth, &broken);
   const JsonView& read = scan ? scan->root() : broken.read->root();
   const bool is_long = line.size() > options.max_line_bytes;
   const bool within_client_limits = scan && !is_long && scan->depth <= kClientLimits.max_depth;
-  // A longer line was read because its `src` is a peer's name. But a client can use that as well,
-  // so the type must be a peer's too: an entry with such a request could be too long for other
-  // nodes.
+  // A line above the client limits must have a peer message type. Checking `src` is not enough: a
+  // client could pose as a peer, and its request could make a log entry too long for other nodes.
   if (!truncated && (within_client_limits || (scan && IsFromPeer(read, options)))) {
     return DecodeMessage(read, line, options);
   }

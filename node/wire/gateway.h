@@ -1,5 +1,5 @@
-// The gateway: turns all lines from outside into messages. Messages that it returns are valid.
-// Others are refused with an error that names the field, what was expected and what was received.
+// The gateway parses and validates the lines from outside. It refuses an invalid line with an error
+// that names the field, what was expected and what was received.
 #ifndef TIDEMARK_NODE_WIRE_GATEWAY_H_
 #define TIDEMARK_NODE_WIRE_GATEWAY_H_
 
@@ -16,8 +16,9 @@
 
 namespace tidemark::wire {
 
-// A refused message. `from` is set if it can be answered: `src` and an integer msg_id were
-// readable, and it is not a reply. The error says what is wrong. `log` is the text for stderr.
+// A refused message. `from` is set if the sender can be answered: the message has an integer
+// msg_id, and is not a reply. On stdin it must also have a `src`, and not be a peer message. `log`
+// is the text for stderr.
 struct Refused {
   std::optional<protocol::ClientRef> from;
   protocol::Error error;
@@ -31,7 +32,7 @@ struct Incoming {
   std::variant<protocol::InitRequest, protocol::AdvanceRequest, protocol::AuthRequest,
                protocol::ClientRequest, server::PeerMessage, Refused>
       message;
-  bool bare = false;  // see ClientLine
+  bool bare = false;  // the line is a body without an envelope
 };
 
 struct GatewayOptions {
@@ -48,8 +49,8 @@ Incoming Decode(std::string_view line, bool truncated, const GatewayOptions& opt
 // Returns whether the line has nothing but white space.
 bool IsBlank(std::string_view line);
 
-// Returns the `src` of a line that begins like this, or an empty string if it is not readable. It
-// stands before the body, so no more than the first 4 KiB are read.
+// Returns the `src` of a line that starts with `beginning`, or an empty string if it is unreadable.
+// `src` precedes the body, so only the first 4 KiB are parsed.
 std::string SenderIn(std::string_view beginning);
 
 // A line from a client's own connection. It may lack `src` and `dest`, or be a bare body. Messages
@@ -58,12 +59,12 @@ struct ClientLine {
   std::string dest;  // empty if the line has none
   // In a request, from.client is the line's `src`, which may be empty.
   std::variant<protocol::AuthRequest, protocol::ClientRequest, Refused> message;
-  bool bare = false;  // it has no `body`, but the `type` or `msg_id` of one
+  bool bare = false;  // no envelope: `type` or `msg_id` is at the top level
 };
-// Does the same as Decode for such a line. REQUIRES: options.of_one_client.
+// Like Decode(), for a line from a client's own connection. REQUIRES: options.of_one_client.
 ClientLine DecodeClientLine(std::string_view line, bool truncated, const GatewayOptions& options);
 
-// The error about a message for `dest` that came to `node`.
+// Returns the error text for a message that is addressed to `dest` but arrived at `node`.
 std::string Misdirected(std::string_view node, std::string_view dest);
 
 }  // namespace tidemark::wire

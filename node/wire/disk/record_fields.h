@@ -1,5 +1,5 @@
-// The descriptions (common/base/described.h) of the records in a node's log. They define the number
-// of each record and the order of its fields.
+// Describe() functions (common/base/described.h) for the records in a node's log. They define each
+// record's type number and field order.
 #ifndef TIDEMARK_NODE_WIRE_DISK_RECORD_FIELDS_H_
 #define TIDEMARK_NODE_WIRE_DISK_RECORD_FIELDS_H_
 

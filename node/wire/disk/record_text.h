@@ -10,7 +10,7 @@ namespace tidemark::wire {
 
 // Adds the record to `object` as one member, whose name is the kind of the record.
 void AppendRecordText(const server::Record& record, json::ObjectWriter* object);
-// Adds the cluster, the level, the members and the limits, as an entry has them.
+// Adds the cluster id, feature level, members and limits to `object`, as in a configuration entry.
 void AppendConfigurationText(const raft::Configuration& configuration, json::ObjectWriter* object);
 
 }  // namespace tidemark::wire

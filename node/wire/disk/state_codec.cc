@@ -20,7 +20,7 @@ namespace tidemark::wire {
 namespace {
 
 constexpr size_t kKindBytes = 1;
-constexpr size_t kFrameBytes = kKindBytes + 4;  // with the length
+constexpr size_t kFrameBytes = kKindBytes + 4;  // kind plus length
 
 class PartWriter : public ByteFieldWriter<std::string> {
  public:
@@ -38,7 +38,7 @@ class PartReader : public ByteFieldReader {
  public:
   using ByteFieldReader::ByteFieldReader;
 
-  // A client's writer has neither the name nor the incarnation of a node.
+  // Allow an empty node name and incarnation, because a client's deduplication record has neither.
   void Name(std::string_view name, std::string& node) { NameOrNull(name, node); }
   template <typename Number>
   void Identity(std::string_view name, Number& identity) {
@@ -56,7 +56,7 @@ void SetLength(size_t at, size_t length, std::string* out) {
   for (size_t i = 0; i < 4; ++i) (*out)[at + i] = static_cast<char>(length >> (8 * i) & 0xFF);
 }
 
-// Returns the size of the part at the beginning of `bytes`. REQUIRES: `bytes` has kFrameBytes.
+// Returns the size of the part at the front of `bytes`. REQUIRES: bytes.size() >= kFrameBytes.
 size_t PartBytes(std::string_view bytes) {
   TM_ASSERT(bytes.size() >= kFrameBytes);
   return kFrameBytes + ByteReader(bytes.substr(kKindBytes)).U32("length");

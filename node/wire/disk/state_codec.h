@@ -1,5 +1,5 @@
-// The binary form of the parts of a state, for snapshots: one byte for the kind, four bytes for the
-// length of the rest, and the fields in the form of binary.h.
+// The binary form of the state machine's parts in snapshots: a one-byte kind, a four-byte length,
+// then the fields, encoded as in binary.h.
 #ifndef TIDEMARK_NODE_WIRE_DISK_STATE_CODEC_H_
 #define TIDEMARK_NODE_WIRE_DISK_STATE_CODEC_H_
 
@@ -17,35 +17,37 @@ namespace tidemark::wire {
 // Appends the part to `out`.
 void AppendStatePart(const kv::StatePart& part, std::string* out);
 
-// Decodes a state from pieces of any size, and passes on each part as soon as it is complete.
-// Memory is allocated for received bytes only, not for lengths that the data claims.
+// Decodes a snapshot's state from chunks of any size, and passes each part to a callback once it is
+// complete. Allocates memory only for received bytes, not for lengths that the data claims.
 class StateReader {
  public:
-  // `take` gets each part. Data that the part refers to is valid until `take` returns. An error of
-  // `take` ends the decoding.
+  // The callback for each decoded part. Views in the part are valid only during the call. Returning
+  // an error stops the decoding.
   using Take = std::function<absl::Status(const kv::StatePart&)>;
 
   explicit StateReader(Take take) : take_(std::move(take)) {}
 
-  // Decodes more bytes. Errors: DataLoss, with the field and the offset from the beginning, and the
-  // errors of `take`. After an error, every call returns it again.
+  // Decodes more bytes. Returns DataLoss, with the offset from the beginning, if a part is
+  // malformed or the callback fails. After an error, every call returns it again.
   absl::Status Feed(std::string_view bytes);
   // Call this at the end. Returns DataLoss if the last part is incomplete. kv::StateBuilder checks
   // whether the state is complete.
   absl::Status Finish();
-  // During `take`: whether the part refers to the bytes that Feed was given, and not to a copy.
+  // For use within the callback: whether the part's views point into the bytes passed to Feed(),
+  // rather than into a copy.
   bool refers_to_input() const { return begun_.empty(); }
 
  private:
-  // Passes on the complete parts at the beginning of `bytes`. Returns how many bytes they have.
+  // Decodes the complete parts at the front of `bytes`. Returns the number of bytes consumed.
   size_t TakeWhole(std::string_view bytes);
   void TakePart(std::string_view part);
-  // Appends the missing bytes to `begun_`, and passes the part on if it is complete.
+  // Moves bytes from `bytes` to the incomplete part in `begun_`, and decodes that part once it is
+  // complete.
   void Complete(std::string_view* bytes);
 
   Take take_;
   std::string begun_;    // an incomplete part
-  uint64_t offset_ = 0;  // of the first byte that was not passed on
+  uint64_t offset_ = 0;  // stream offset of the next part
   absl::Status status_;
 };
 

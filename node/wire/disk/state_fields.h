@@ -1,5 +1,5 @@
-// The descriptions (common/base/described.h) of the parts of a state in a snapshot. They define the
-// number of each part and the order of its fields.
+// Describe() functions (common/base/described.h) for the state machine's parts in a snapshot. They
+// define each part's type number and field order.
 #ifndef TIDEMARK_NODE_WIRE_DISK_STATE_FIELDS_H_
 #define TIDEMARK_NODE_WIRE_DISK_STATE_FIELDS_H_
 
@@ -50,7 +50,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Versions> versions) {
   }
 }
 
-// What is added here may be present only from level 2 on, since older releases read the others.
+// Older releases must be able to read snapshots of feature level 1, so write any new field only
+// from level 2 on.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, StateHead> head) {
   auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash, versions,
@@ -94,7 +95,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, KeyPart> part) {
   auto& [mod_index, ttl_ms, deadline_ms] = version;
   visit.View("key", key);
   visit.View("value", value);
-  // There are millions of keys, so the length of the part says which of these it has.
+  // There can be millions of keys, so the optional fields have no presence flags: the part's length
+  // shows which are present.
   if (!visit.GoesOn(version != KeyVersion())) return;
   visit.Count("mod_index", mod_index, 1, kAnyNumber);
   if (!visit.GoesOn(version.expires())) return;

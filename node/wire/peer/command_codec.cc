@@ -51,7 +51,8 @@ class CommandReader : public JsonFieldReader {
   }
 };
 
-// Only commands that clients can send have a session, and only their writes have ids from clients.
+// Decodes the fields `session` and `once` (the client chose the write's id), and refuses them on
+// operations that cannot have them.
 void DecodeClaims(const Checked& command, protocol::Command* decoded) {
   Checked once = command.Field("once");
   Checked session = command.Field("session");

@@ -1,5 +1,5 @@
-// Commands as JSON, for messages between nodes on stdin and stdout. Everywhere else commands are
-// the bytes of their entries.
+// Encodes commands as JSON, for peer messages on stdin and stdout, and for dumps. On disk and over
+// TCP, commands keep the binary form of log entries.
 #ifndef TIDEMARK_NODE_WIRE_PEER_COMMAND_CODEC_H_
 #define TIDEMARK_NODE_WIRE_PEER_COMMAND_CODEC_H_
 

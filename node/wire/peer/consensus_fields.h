@@ -1,5 +1,5 @@
-// The descriptions (common/base/described.h) of Raft's messages. They define names in JSON, numbers
-// in bytes, and the order of fields in both.
+// Describe() functions (common/base/described.h) for Raft's messages. They define the JSON names,
+// the binary type numbers, and the field order of both encodings.
 #ifndef TIDEMARK_NODE_WIRE_PEER_CONSENSUS_FIELDS_H_
 #define TIDEMARK_NODE_WIRE_PEER_CONSENSUS_FIELDS_H_
 
@@ -43,8 +43,8 @@ inline constexpr Cases<Ballot> kElectionBallots(LabelOf, Ballot::kBootstrap);
 
 // --- Parts --------------------------------------------------------------------------------------
 
-// The position of an entry, or zeros for the position before the first entry. `latest` is the
-// highest term that it may have.
+// Describes the position of an entry, or term and index 0 for the start of the log. `latest` is the
+// highest valid term.
 template <typename Visitor>
 void DescribePosition(Visitor& visit, std::string_view term_name, std::string_view index_name,
                       FieldRef<Visitor, LogPosition> position, Term latest) {
@@ -59,7 +59,7 @@ void DescribePosition(Visitor& visit, std::string_view term_name, std::string_vi
   }
 }
 
-// The position of an entry.
+// Like DescribePosition(), but the term and index must be at least 1.
 template <typename Visitor>
 void DescribeEntryPosition(Visitor& visit, std::string_view term_name, std::string_view index_name,
                            FieldRef<Visitor, LogPosition> position, Term latest) {
@@ -96,7 +96,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, RecentTerms> recent) {
   }
 }
 
-// A time or a duration.
+// Describes a time or a duration.
 template <typename Visitor>
 void DescribeMicroseconds(Visitor& visit, std::string_view name, FieldRef<Visitor, int64_t> us) {
   auto count = static_cast<uint64_t>(us);
@@ -138,7 +138,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, RemovedMembers> removed) {
   visit.List("members", removed.members, 1, kMaxRemoved);
 }
 
-// All fields of a configuration except its cluster.
+// Describes all fields of a configuration except its cluster id.
 template <typename Visitor>
 void DescribeRest(Visitor& visit, FieldRef<Visitor, Configuration> configuration) {
   constexpr uint64_t kHighestLevel = 1'000'000;
@@ -217,8 +217,8 @@ inline constexpr Alternatives<decltype(Entry::body)> kEntryBodies([](const auto*
 // The most entries in one message.
 inline constexpr size_t kMaxEntries = 100000;
 
-// What the position of a received entry is checked against: the entry before it, and the term of
-// the leader that sent it.
+// The context for validating a received entry's position: the previous entry, and the sending
+// leader's term.
 struct EntryPlace {
   LogPosition prev;
   Term latest;
@@ -234,7 +234,7 @@ void CheckPlace(Visitor& visit, LogPosition at, const EntryPlace& place) {
                at.term.value());
 }
 
-// `place` may be null.
+// Describes a log entry. If `place` is not null, validates the entry's position against it.
 template <typename Visitor>
 void DescribeEntry(Visitor& visit, FieldRef<Visitor, Entry> entry, const EntryPlace* place) {
   auto& [at, body] = entry;
@@ -466,7 +466,7 @@ inline constexpr Alternatives<Body> kConsensusMessages([](const auto* message) {
   return LabelOf(message);
 });
 
-// The whole message. The explorer hashes messages with this.
+// Describes a whole message. The state-space explorer uses this to hash messages.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Message> message) {
   auto& [header, body] = message;

@@ -37,7 +37,8 @@ uint8_t FirstVersionOfKind(uint8_t number) {
   return is_new ? 2 : 1;
 }
 
-// Without these fields the leader would answer another question.
+// Returns whether `body` is a forwarded read, or its reply, that uses fields of feature level 2. An
+// older protocol version would drop those fields, which would change the message's meaning.
 bool NeedsLevel2(const server::PeerBody& body) {
   if (const auto* const question = std::get_if<server::Question>(&body)) {
     const auto* const read = std::get_if<server::ForwardRead>(&question->ask);
@@ -67,7 +68,7 @@ uint64_t ChecksumOf(std::string_view frame) {
                               LittleEndian(frame.substr(0, kChecksumAt)));
 }
 
-// Fills in the head of the frame that is at the end of `out`.
+// Fills in the header of the frame that starts at `begin` and runs to the end of `out`.
 void Seal(size_t begin, uint8_t kind, uint8_t version, std::string* out) {
   const size_t length = out->size() - begin;
   TM_ASSERT(length <= std::numeric_limits<uint32_t>::max());
@@ -107,7 +108,7 @@ void AppendFrame(const server::PeerMessage& message, uint8_t version, std::strin
   TM_ASSERT(!message.header.from.id.empty());
   TM_ASSERT(!message.header.to.id.empty());
   const size_t begin = out->size();
-  // A string that grows would copy large values again.
+  // Reserve space for the entries, so that growing `out` does not copy large values again.
   const auto* const append =
       std::get_if<raft::AppendEntries>(std::get_if<raft::Body>(&message.body));
   if (append != nullptr) {
@@ -139,7 +140,8 @@ std::optional<std::string_view> NoteIn(std::string_view frame) {
 }
 
 bool CompressFrame(size_t begin, std::string* out) {
-  // Random text, such as base64, keeps three quarters of its size.
+  // Compress only if the frame shrinks to this percentage of its size. That excludes random text
+  // such as base64, which shrinks to 75 %.
   constexpr size_t kWorthPercent = 70;
   const std::string_view frame = std::string_view(*out).substr(begin);
   const auto version = static_cast<uint8_t>(frame[kLengthBytes + 1]);
@@ -162,7 +164,7 @@ absl::StatusOr<std::string> DecompressFrame(std::string_view frame, size_t max_b
     return absl::DataLossError("checksum: it is wrong in a compressed frame");
   }
   const std::string_view body = frame.substr(kBodyAt);
-  // The numbers for an unknown size and for an error are above any limit.
+  // zstd's codes for an unknown size and for an error are huge, so they fail the limit check too.
   const uint64_t length = ZSTD_getFrameContentSize(body.data(), body.size());
   if (length > max_bytes) return Wrong("length", Concat("at most ", max_bytes, " bytes"), length);
   std::string inner(length, '\0');

@@ -27,17 +27,17 @@ namespace tidemark::wire {
 inline constexpr uint8_t kOldestPeerVersion = 1;
 inline constexpr uint8_t kNewestPeerVersion = 4;
 
-// Returns the version from which on there is this kind of message, with the fields that it cannot
-// do without. Where a connection has an older one, the message is not sent.
+// Returns the oldest protocol version that can carry this message with its essential fields. The
+// message is not sent on a connection with an older version.
 uint8_t FirstVersionOf(const server::PeerBody& body);
 
 // Appends one frame, without the fields that `version` lacks. REQUIRES: a supported version that
 // has this kind of message; a frame of less than 4 GiB.
 void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* out);
 
-// Returns the length of the frame that `bytes` begins with, or zero if more bytes are needed.
-// InvalidArgument if no frame has this length, or if it is above `max_bytes`. Then the rest of the
-// connection cannot be read.
+// Returns the length of the frame at the front of `bytes`, or zero if more bytes are needed.
+// Returns InvalidArgument if the length is too small or above `max_bytes`; the connection is then
+// unusable.
 absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes);
 
 // Decodes one whole frame. DataLoss if the checksum is wrong, InvalidArgument if the message is
@@ -45,17 +45,18 @@ absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes);
 // is there.
 absl::StatusOr<server::PeerMessage> DecodeFrame(std::string_view frame);
 
-// A note is a frame from one front end to another, which the cores do not see (node/monitoring).
-// Its kind is 255, and its body is any text.
+// The first version with notes: frames that carry monitoring messages (node/monitoring), which Raft
+// and the server do not see. A note's kind is 255, and its body is arbitrary text.
 inline constexpr uint8_t kFirstVersionWithNotes = 3;
 void AppendNote(std::string_view text, uint8_t version, std::string* out);
-// Returns nullopt unless `frame` is an intact note. DecodeFrame refuses all notes.
+// Returns the text of `frame` if it is an intact note frame, and otherwise nullopt. DecodeFrame
+// refuses notes.
 std::optional<std::string_view> NoteIn(std::string_view frame);
 
 // A compressed frame has kind 254. Its body is another whole frame, compressed with zstd.
 inline constexpr uint8_t kFirstVersionWithCompression = 4;
-// Replaces the frame from `begin` to the end of `out`. Returns false, and changes nothing, if that
-// would save little.
+// Compresses the frame between `begin` and the end of `out`, in place. Returns false, and changes
+// nothing, if that would save little.
 bool CompressFrame(size_t begin, std::string* out);
 bool IsCompressed(std::string_view frame);
 // Returns the inner frame, or an error if that has more than `max_bytes`. REQUIRES:

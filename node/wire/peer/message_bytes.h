@@ -1,5 +1,5 @@
-// The binary form of messages between nodes: ByteFieldWriter and ByteFieldReader with entries,
-// commands and sessions. Records on disk have the same entries.
+// The binary encoding of peer messages: extends ByteFieldWriter and ByteFieldReader with entries,
+// commands and sessions. Records on disk encode entries the same way.
 #ifndef TIDEMARK_NODE_WIRE_PEER_MESSAGE_BYTES_H_
 #define TIDEMARK_NODE_WIRE_PEER_MESSAGE_BYTES_H_
 
@@ -22,13 +22,13 @@ namespace tidemark::wire {
 
 using EntryBodies = decltype(raft::Entry::body);
 
-// For bytes that have every field there is.
+// A pseudo-version that includes the fields of all versions.
 inline constexpr uint8_t kAllVersions = UINT8_MAX;
 
 template <typename Sink>
 class MessageByteWriter : public ByteFieldWriter<Sink> {
  public:
-  // Leaves out the fields of later versions than `version`.
+  // Omits the fields that were added after `version`.
   explicit MessageByteWriter(BasicByteWriter<Sink>* out, uint8_t version = kAllVersions)
       : ByteFieldWriter<Sink>(out), version_(version) {}
 
@@ -51,7 +51,7 @@ class MessageByteWriter : public ByteFieldWriter<Sink> {
                           [this](const auto& part) { Describe(*this, part); }},
                body);
   }
-  // A command contains its own length.
+  // No length prefix: an encoded command contains its own length.
   void Command(std::string_view /*name*/, const raft::Payload& command) {
     TM_ASSERT(!command.empty());
     this->out()->Raw(command.view());

@@ -29,7 +29,7 @@ const PeerKind* FindPeerKind(uint8_t number);
 
 CaseLabel LabelOfBody(const server::PeerBody& body);
 
-// Describes a message without its header and kind.
+// Visits the fields of a message, except its header and kind.
 template <typename Visitor>
 void DescribeBody(Visitor& visit, FieldRef<Visitor, server::PeerBody> body) {
   const auto describe = [&visit](auto& part) { Describe(visit, part); };

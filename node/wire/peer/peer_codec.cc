@@ -39,7 +39,8 @@ namespace {
 
 using EntryBodies = decltype(raft::Entry::body);
 
-// Adds what only messages between nodes contain. Their sender and receiver are outside the body.
+// Extends JsonFieldWriter with the field types of peer messages. Sender and receiver are written
+// outside the body.
 class Writer : public JsonFieldWriter {
  public:
   using JsonFieldWriter::JsonFieldWriter;
@@ -55,7 +56,7 @@ class Writer : public JsonFieldWriter {
     }
     out->append(entries.empty() ? "[]" : "]");
   }
-  // Writes an object whose name is the kind of the entry.
+  // Writes the entry's body as a JSON member named after the entry's kind.
   void EntryBody(const EntryBodies& body) {
     std::visit(Overloaded{[this](const raft::Payload& command) { Command("command", command); },
                           [this](const auto& part) { Object(LabelOf(&part).name, part); }},

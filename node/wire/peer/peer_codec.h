@@ -13,14 +13,14 @@ namespace tidemark::wire {
 
 bool IsPeerMessage(std::string_view type);
 
-// Reads the body of a message of this type. If that reports an error in the body, the result is
+// Decodes a peer message of the given type. If `body` reports an error afterwards, the result is
 // invalid.
 server::PeerMessage DecodePeerMessage(std::string_view type, const json::Checked& body,
                                       std::string src, std::string dest);
 // Appends the message as one line, without a newline.
 void AppendPeerMessage(const server::PeerMessage& message, std::string* out);
 
-// Writes an entry as it looks in messages.
+// Appends a log entry as JSON, in the form that peer messages use.
 void AppendEntry(const raft::Entry& entry, std::string* out);
 
 }  // namespace tidemark::wire

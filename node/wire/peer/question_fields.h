@@ -1,5 +1,5 @@
-// The descriptions (common/base/described.h) of forwarded requests and their answers. They define
-// names in JSON, numbers in bytes, and the order of fields in both.
+// Describe() functions (common/base/described.h) for forwarded requests and their replies. They
+// define the JSON names, the binary type numbers, and the field order of both encodings.
 #ifndef TIDEMARK_NODE_WIRE_PEER_QUESTION_FIELDS_H_
 #define TIDEMARK_NODE_WIRE_PEER_QUESTION_FIELDS_H_
 
@@ -87,7 +87,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Question> question) {
 
 // --- Answers ------------------------------------------------------------------------------------
 
-// These texts are the reasons that clients get.
+// Returns the number and name that peer messages use for a reason why the leader cannot accept a
+// write.
 constexpr CaseLabel LabelOf(Obstacle obstacle) {
   switch (obstacle) {
     case Obstacle::kDisk:
