@@ -15,7 +15,7 @@ namespace {
 // The pause before an endpoint is asked again doubles with each failure.
 constexpr Duration kFirstPause = Duration::Millis(20);
 constexpr Duration kMaxPause = Duration::Millis(1'000);
-// The next endpoint does not wait longer for a look-up or a connection.
+// If a DNS look-up or connection takes longer than this, the next endpoint is also tried.
 constexpr Duration kConnectTimeout = Duration::Millis(1'000);
 // If there are many endpoints, a call pauses after every kErrorsBeforePause errors. Otherwise it
 // would try all endpoints in quick succession, and multiply the load on a struggling cluster.
@@ -66,10 +66,9 @@ void Attempts::Add(size_t endpoint, Time now) {
 Time Attempts::EndOfShare(size_t sharers, Time now) const {
   const Time from = std::max(now, plan_.quiet_until);
   Duration share{(plan_.deadline - from).us / static_cast<int64_t>(sharers)};
-  // The remaining time is divided among the endpoints. When an endpoint has used up its share
-  // without answering, the call also tries the next endpoint. With many endpoints, the shares would
-  // be so short that a small delay would send the request to all of them. So a routed call raises
-  // the share to at least a fifth of its timeout.
+  // Raise an endpoint's share of the timeout to at least a fifth in a routed call. The next
+  // endpoint is tried when the share is used up, so with tiny shares a small delay would send the
+  // request to all endpoints.
   if (router_ != nullptr) share = std::max(share, FifthOfTimeout());
   return from + std::min(plan_.attempt_timeout, share);
 }
@@ -80,7 +79,7 @@ Time Attempts::NextTurn() const {
 }
 
 std::optional<size_t> Attempts::Next(Time now) {
-  // No endpoint is asked again before its answer is here.
+  // An endpoint is not retried while an attempt to it is pending.
   TM_ASSERT(asked_.size() + candidates_.size() <= plan_.endpoints.size());
   if (router_ != nullptr) FollowRouter(now);
   if (IsOver(now) || held_refusal_ || now < paused_until_) return std::nullopt;
@@ -103,8 +102,8 @@ Time Attempts::NextTime() const {
   const bool awaits_witnesses = follows_router_ && denial_ && !plan_.is_write && !asked_.empty() &&
                                 asked_.front().at >= denied_at_;
   if (awaits_witnesses && (held_refusal_ || candidates_.empty())) {
-    // Access was denied, and the read is waiting for other endpoints to confirm the denial.
-    // FollowRouter has stored the end of that wait in `next_turn_`.
+    // One endpoint denied access, and the read is waiting for other endpoints to confirm the
+    // denial. FollowRouter has stored the end of that wait in `next_turn_`.
     return std::min(next_turn_, plan_.deadline);
   }
   if (held_refusal_) return plan_.deadline;
@@ -178,7 +177,8 @@ void Attempts::OnReply(Reply reply, Time now) {
   result_.decided = certainty == Certainty::kDecided || (refused && !MayHaveEffect());
   result_.uncertain |= certainty == Certainty::kUnknown;
   const auto pause = IsError(reply.typed) ? ErrorIn(reply.typed)->retry_after_ms.value_or(0) : 0;
-  // An unknown outcome, or what a node lacks, says more than that this attempt had no effect.
+  // Keep an earlier reply that reports an unknown outcome or missing data. It is more informative
+  // than a reply that only says that this attempt had no effect.
   const bool says_less = !result_.decided && certainty != Certainty::kUnknown && result_.reply &&
                          (CertaintyOf(result_.reply->typed) == Certainty::kUnknown ||
                           IsLackOfOneNode(result_.reply->typed));
@@ -196,7 +196,7 @@ void Attempts::TakeLack(Reply reply, Time now) {
       plan_.history_timeout.us > 0 && ErrorIn(reply.typed)->reason == protocol::Reason::kCompacted;
   const bool is_first = !result_.reply || !IsLackOfOneNode(result_.reply->typed);
   result_.reply = std::move(reply);
-  plan_.repeat = waits;  // otherwise the caller is not to wait for endpoints that are down
+  plan_.repeat = waits;  // retry failed endpoints only if the call waits for missing history
   if (!waits || !is_first) return;
   plan_.deadline = std::max(plan_.deadline, now + plan_.history_timeout);
   for (const Candidate& again : std::exchange(given_up_, {})) candidates_.push_back(again);
@@ -205,7 +205,8 @@ void Attempts::TakeLack(Reply reply, Time now) {
 void Attempts::TakeHeldRefusal() {
   if (refusal_ && asked_.empty() && !MayHaveEffect()) held_refusal_ = std::exchange(refusal_, {});
   if (!held_refusal_ || result_.decided || !asked_.empty()) return;
-  // An earlier attempt of a write may have been sent since.
+  // Check again whether the write may take effect: an earlier attempt that was still connecting may
+  // have been sent after the refusal arrived.
   result_.decided = !MayHaveEffect();
   if (result_.decided) result_.reply = std::move(held_refusal_);
   held_refusal_.reset();
@@ -255,7 +256,7 @@ void Attempts::NoteError(const Reply& reply) {
 AttemptsResult Attempts::Finish(Time now, bool cancelled) {
   if (router_ != nullptr && !cancelled) NoteEnd(now);
   for (const Asked& asked : std::exchange(asked_, {})) {
-    // Without an answer to the attempt to connect, nothing was sent.
+    // An attempt that was still connecting has sent nothing, so it counts as unreachable.
     const auto kind = asked.sent ? Problem::Kind::kSilent : Problem::Kind::kUnreachable;
     AddProblem({asked.candidate.endpoint, kind, asked.sent ? "" : "no answer"});
     result_.uncertain |= asked.sent;

@@ -1,5 +1,5 @@
-// Decides which endpoints get a request, and when: the next one is asked if an endpoint fails, is
-// silent for too long, or cannot carry the request out. Does no I/O and has no clock.
+// Decides which endpoints get a request, and when. The next endpoint is tried if one fails, is
+// silent for too long, or cannot execute the request. Does no I/O and has no clock.
 #ifndef TIDEMARK_CLIENT_ATTEMPTS_H_
 #define TIDEMARK_CLIENT_ATTEMPTS_H_
 
@@ -17,28 +17,29 @@
 namespace tidemark::client {
 
 struct AttemptsPlan {
-  std::vector<size_t> endpoints;  // in the order in which they are asked
-  Time deadline;                  // for all endpoints together
-  // How long the endpoint that was asked last may be silent before the next one is asked as well.
-  // It is less if the remaining time would not be enough for all.
+  std::vector<size_t> endpoints;  // the endpoints to try, in order
+  Time deadline;                  // when the call gives up, for all endpoints together
+  // How long to wait for the latest attempt before also trying the next endpoint. The wait is
+  // shortened if the deadline would not leave time for every endpoint.
   Duration attempt_timeout;
-  // Whether to ask an endpoint again, after a pause, if it failed or could not do it.
+  // Whether to retry an endpoint, after a pause, if it failed or could not serve the request.
   bool repeat = false;
-  // Whether an attempt without an answer may still have an effect. If there is one, a refusal by
-  // another endpoint does not end the attempts.
+  // Whether the request is a write, so that an unanswered attempt may still take effect. While such
+  // an attempt exists, a refusal by another endpoint does not end the call.
   bool is_write = false;
-  // Whether all other endpoints are asked after `endpoints`, also those that are found meanwhile.
+  // Whether to try all other endpoints after `endpoints`, including those found during the call.
   bool then_all = false;
-  // The request asks nodes to wait until then, so their silence counts from there.
+  // For a long poll, the time until which nodes may delay their reply. Attempt timeouts do not
+  // start before then.
   Time quiet_until = {};
-  // When the deadline was set, if that was before the call's start. The reported time counts from
-  // here, so that a call that times out reports no less than its timeout.
+  // When the caller's timeout began, if that was before the call started. The call's duration is
+  // measured from this time, so that a call that times out reports at least its full timeout.
   Time made_at = Time::Never();
   // If true, the router decides which endpoints to try, and learns which ones fail. In addition, a
   // refusal from one endpoint does not end the call while an earlier attempt may still succeed.
   bool is_routed = false;
-  // If an endpoint no longer has the changes that the request asks for, the others are tried for
-  // this long. Zero: each is tried once.
+  // If an endpoint no longer has the changes that the request asks for, the other endpoints are
+  // tried for this long. If zero, each endpoint is tried once.
   Duration history_timeout = {};
   // Normally a call limits its parallel attempts while nodes are overloaded. If true, the call
   // ignores that limit. Meant for rare requests that cannot wait, such as the renewal of a lock.
@@ -47,9 +48,9 @@ struct AttemptsPlan {
 
 struct Reply {
   size_t endpoint = 0;
-  json::Json body;  // as it came, also with what only later releases know
+  json::Json body;  // the raw body, including fields that only later releases know
   protocol::Reply typed;
-  std::optional<json::Json> original = {};  // if `body` is a LineReceived::normalized
+  std::optional<json::Json> original = {};  // the body as received, if `body` was normalized
 
   const json::Json& as_sent() const { return original ? *original : body; }
 };
@@ -57,15 +58,15 @@ struct Reply {
 // Why an endpoint has not answered.
 struct Problem {
   enum class Kind {
-    kUnreachable,   // it never got the request
-    kDenied,        // it does not let this client in
+    kUnreachable,   // the endpoint never got the request
+    kDenied,        // the endpoint denies this client access
     kDisconnected,  // the connection ended after the request was sent
     kSilent,
-    kTooOld,  // its release does not know the request, so it did not get it
+    kTooOld,  // not sent, because the node's release does not support the request
   };
   size_t endpoint = 0;
   Kind kind = Kind::kSilent;
-  std::string detail;  // "Connection refused"; may be empty
+  std::string detail;  // the cause, such as "Connection refused"; may be empty
   bool operator==(const Problem&) const = default;
 };
 
@@ -77,16 +78,17 @@ struct AttemptError {
 };
 
 struct AttemptsResult {
-  // The reply that decides the request, or else the last one that says most about it.
+  // The reply that decided the call. If there is none, the most informative error reply (the
+  // latest, among equals).
   std::optional<Reply> reply;
   bool decided = false;
   bool cancelled = false;
   // Some attempt was sent, and it is not known whether it had or will have an effect.
   bool uncertain = false;
   int sent = 0;                   // number of attempts that were sent
-  std::vector<Problem> problems;  // of endpoints that have not answered; at most one for each
+  std::vector<Problem> problems;  // at most one for each endpoint that has not answered
   Duration took;
-  // The latest error of each endpoint and reason, except for errors that decide the request.
+  // The errors that did not decide the call. Only the latest is kept for each endpoint and reason.
   std::vector<AttemptError> errors = {};
 };
 
@@ -98,15 +100,15 @@ class Attempts {
 
   // Adds an endpoint that the call may try. REQUIRES: `endpoint` is new, or the plan is routed.
   void Add(size_t endpoint, Time now);
-  // Returns an endpoint to which the request must be sent now, or nullopt if none is left. To be
-  // called until it returns nullopt, after each of the following functions and at NextTime().
+  // Returns an endpoint to send the request to now, or nullopt. Call this until it returns nullopt,
+  // after each OnSent, OnReply or OnFailure, and at NextTime().
   std::optional<size_t> Next(Time now);
-  // The request has been sent to an endpoint that Next returned.
+  // Reports that the request was sent to an endpoint that Next returned.
   void OnSent(size_t endpoint);
   void OnReply(Reply reply, Time now);
-  // The endpoint will not answer. `problem` is Problem::kind; after kDenied and kTooOld it is not
-  // asked again. REQUIRES: the kind is not kSilent, and it is kDisconnected only if OnSent was
-  // called.
+  // Reports that an endpoint will not answer. After kDenied or kTooOld, the endpoint is not
+  // retried.
+  // REQUIRES: `problem.kind` is not kSilent, and is kDisconnected only if OnSent was called.
   void OnFailure(Problem problem, Time now);
 
   bool IsOver(Time now) const;
@@ -114,7 +116,7 @@ class Attempts {
   Time NextTime() const;
   // The endpoints whose replies are still awaited.
   std::vector<size_t> Awaited() const;
-  // Ends the attempts. REQUIRES: it has not been called before.
+  // Ends the attempts. REQUIRES: Finish has not been called before.
   AttemptsResult Finish(Time now, bool cancelled);
   // The endpoints that were too slow or returned an error during this call. The client should close
   // its connections to them and reconnect.
@@ -132,10 +134,10 @@ class Attempts {
     bool sent = false;
   };
 
-  // Returns until when an endpoint may stay silent, if `sharers` endpoints share the remaining
-  // time.
+  // Divides the time until the deadline among `sharers` endpoints, and returns when the current
+  // attempt's share ends. The share is at most `plan_.attempt_timeout`.
   Time EndOfShare(size_t sharers, Time now) const;
-  // When the next endpoint is asked. REQUIRES: some have been asked, and have not answered.
+  // Returns when to try the next endpoint. REQUIRES: an attempt is pending.
   Time NextTurn() const;
   std::vector<Asked>::iterator Find(size_t endpoint);
   Asked TakeAsked(size_t endpoint, Time now);
@@ -168,13 +170,16 @@ class Attempts {
   AttemptsPlan plan_;
   const Time begun_at_;
   std::vector<Candidate> candidates_;
-  std::vector<Candidate> given_up_;    // have failed, and the plan does not repeat
-  std::optional<Reply> held_refusal_;  // decides, unless an earlier attempt does
-  std::vector<Asked> asked_;  // have neither answered nor failed; the one asked last is the last
-  Time next_turn_;            // when the next endpoint is asked although others have not answered
+  // Endpoints that failed and are not retried, because `plan_.repeat` is false.
+  std::vector<Candidate> given_up_;
+  // A refusal that becomes the call's result, unless an earlier attempt that is still pending
+  // decides the call.
+  std::optional<Reply> held_refusal_;
+  std::vector<Asked> asked_;  // the pending attempts, oldest first
+  Time next_turn_;            // when to try the next endpoint even though attempts are pending
   AttemptsResult result_;
 
-  Router* const router_;  // null unless the plan is routed
+  Router* const router_;  // null unless `plan_.is_routed` is set
   const CallKind kind_;
   // Whether the call takes `candidates_` from the router. Most calls succeed at their first
   // endpoint, so a call asks the router only when it needs a second attempt.
@@ -183,9 +188,8 @@ class Attempts {
   // answer.
   std::optional<Reply> denial_;
   Time denied_at_;  // when access was first denied
-  // Set if one endpoint refuses a write while another attempt of the same write may still be
-  // applied. The refusal becomes the call's result if all other attempts turn out to have had no
-  // effect.
+  // One endpoint's refusal of a write, kept while another attempt of that write may still be
+  // applied. It becomes the call's result if all other attempts turn out to have had no effect.
   std::optional<Reply> refusal_;
   // The endpoints that returned an error, each with the start time of its first failed attempt.
   std::map<size_t, Time> suspects_;

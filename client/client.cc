@@ -17,7 +17,7 @@
 
 namespace tidemark::client {
 
-// The stale answers that a session of StaleIfError accepts, and those that it has got.
+// For a session from StaleIfError: the age limit for stale answers, and the greatest age seen.
 class StaleReads {
  public:
   explicit StaleReads(std::chrono::milliseconds max_age) : max_age_(max_age) {}
@@ -83,7 +83,7 @@ void StartRead(ClientImpl* client, Call call, std::chrono::milliseconds timeout,
 // Calls session->Start and waits for the result.
 template <typename Result, typename Request>
 Result StartAndWait(Session* session, Request request, std::chrono::milliseconds timeout) {
-  // Shared, because set_value may still use the promise when the result has been taken.
+  // The promise is shared, because set_value may still be using it after get() has returned.
   auto result = std::make_shared<std::promise<Result>>();
   session->Start(
       std::move(request), [result](Result value) { result->set_value(std::move(value)); }, timeout);
@@ -146,7 +146,7 @@ void Session::Start(const Changes& request, std::function<void(ChangesResult)> d
 void Session::StartGetMany(const BatchRead& request, std::function<void(BatchReadResult)> done,
                            std::chrono::milliseconds timeout) {
   ClientImpl::Callbacks callbacks = CallbacksFor(client_->words(), ToBatchReadResult, done);
-  if (request.keys.empty()) {  // which nodes refuse
+  if (request.keys.empty()) {  // report an empty batch as a success, not as an error
     callbacks.done = [done = std::move(done)](const CallResult&) { done(BatchReadOk{}); };
   }
   StartRead(client_, CallOf(request, state_.get()), timeout, state_, stale_, std::move(callbacks));
@@ -224,7 +224,8 @@ WatchResult Session::Watch(Changes request, std::chrono::milliseconds timeout) {
   if (!request.max_staleness) request.max_staleness = kWatchStaleness;
   Watcher watcher(*this, std::move(request), timeout);
   if (!watcher.since().empty()) return watcher;
-  // Otherwise "from now on" would begin anew with each node that is asked.
+  // Poll once to turn "from now on" into a fixed log position. Otherwise the watcher could miss
+  // changes when it switches nodes.
   ChangesResult first = watcher.Poll({});
   if (auto* failure = std::get_if<Failure>(&first)) return std::move(*failure);
   return watcher;
@@ -250,7 +251,6 @@ std::string Session::token() const {
 Scanner::Scanner(Session session, Scan request, std::chrono::milliseconds timeout)
     : session_(std::move(session)), request_(std::move(request)), timeout_(timeout) {}
 
-// The session takes in each page, so the next one is not older.
 ScanResult Scanner::Next() {
   TM_ASSERT(!done_);
   ScanResult result = session_.Call(request_, timeout_);

@@ -33,10 +33,11 @@ namespace tidemark::client {
 
 // Files in PEM format. Each new connection uses their latest usable contents.
 struct Tls {
-  std::string ca;                      // of the certificates that the nodes must show
-  std::string certificate;             // this client's own; may be empty
-  std::string key;                     // belongs to `certificate`
-  std::string key_password_file = {};  // its first line decrypts `key`, if that is encrypted
+  std::string ca;           // the CA that must have signed the nodes' certificates
+  std::string certificate;  // the client's certificate; may be empty
+  std::string key;          // the private key for `certificate`
+  // A file whose first line is the password for `key`, if that is encrypted.
+  std::string key_password_file = {};
 };
 
 struct Options {
@@ -45,36 +46,37 @@ struct Options {
   // first endpoint that works, unless a different Client::Route is chosen.
   std::vector<std::string> endpoints;
   std::optional<Tls> tls = {};
-  std::string token = {};  // ID.SECRET, if the nodes ask for one
-  // How long a call may take if it does not say. A node gives up after 10 s by default.
+  std::string token = {};  // the access token (format: ID.SECRET), if the nodes require one
+  // The default timeout of a call. For comparison, a node gives up after 10 s by default.
   std::chrono::milliseconds timeout{12'000};
   // Limits for the memory that calls in progress may use. Further calls fail at once.
   size_t max_calls = 10'000;
-  size_t max_request_bytes = size_t{64} << 20;  // of all requests together
-  size_t max_reply_bytes = size_t{16} << 20;    // of one reply
+  // Limits the total request size of all calls in progress.
+  size_t max_request_bytes = size_t{64} << 20;
+  size_t max_reply_bytes = size_t{16} << 20;  // limits the size of each reply
 };
 
 struct LockOptions {
   // The lock expires this long after its holder has died. At least 100 ms. Choose several times as
   // long as an election takes.
   std::chrono::milliseconds ttl{10'000};
-  // How long to wait while another holds the lock. Zero tries once; nullopt waits for ever.
+  // How long to wait while another client holds the lock. Zero tries once; nullopt waits forever.
   std::optional<std::chrono::milliseconds> max_wait = {};
-  // Is called once, in the lock's own thread, if the lock may have been lost before its release.
-  // It must not release the lock.
+  // Called once, in the lock's own thread, if the lock may have been lost before its release. The
+  // callback must not release the lock.
   std::function<void(const std::string& why)> on_lost = {};
 };
 
-// Follows or ends the wait for a lock. Both functions are called in the thread that waits.
+// Callbacks to monitor or cancel the wait for a lock. Both run in the waiting thread.
 struct LockWait {
-  // Is told, as text for people, why the lock cannot be acquired yet.
+  // Called with a human-readable reason why the lock cannot be acquired yet.
   std::function<void(const std::string& why)> on_blocked = {};
-  // Is polled. If it returns true, Lock finishes a write that is under way, and fails with
-  // kCancelled.
+  // Polled during the wait. If it returns true, Session::Lock finishes any write in progress and
+  // fails with kCancelled.
   std::function<bool()> is_cancelled = {};
 };
 
-// For Session::StaleIfError: any age will do, also an unknown one.
+// Makes Session::StaleIfError accept data of any age, even an unknown age.
 inline constexpr std::chrono::milliseconds kAnyAge = std::chrono::milliseconds::max();
 
 class ClientImpl;
@@ -87,7 +89,8 @@ class Watcher;
 using LockResult = std::variant<HeldLock, Failure>;
 using WatchResult = std::variant<Watcher, Failure>;
 
-// Remembers what it has seen, and never sees anything older. Copies are the same session.
+// A series of calls that never see older data than earlier calls saw. Copies of a Session share
+// their state.
 class Session {
  public:
   // Waits for the result, at most for `timeout`, or Options::timeout if that is zero. Must not be
@@ -100,44 +103,44 @@ class Session {
   ScanResult Call(const Scan& request, std::chrono::milliseconds timeout = {});
   ChangesResult Call(const Changes& request, std::chrono::milliseconds timeout = {});
 
-  // These wait as Call does. They are no overloads of it, because those would make a call such as
-  // Call({.key = "x"}) ambiguous.
+  // GetMany, Increment and Take block like Call. They are not overloads of Call, because that would
+  // make Call({.key = "x"}) ambiguous.
   BatchReadResult GetMany(const BatchRead& request, std::chrono::milliseconds timeout = {});
-  // Adds to an integer; a missing key counts as 0. The key gets `ttl` only if it has no lifetime.
+  // Adds `by` to an integer; a missing key counts as 0. Sets `ttl` only if the key has no TTL yet.
   IncrementResult Increment(Json key, int64_t by = 1,
                             std::optional<std::chrono::milliseconds> ttl = {},
                             std::chrono::milliseconds timeout = {});
-  // Deletes a key and returns its value. Of several callers, exactly one gets it.
+  // Deletes a key and returns its value. Among concurrent callers, exactly one gets the value.
   TakeResult Take(Json key, std::chrono::milliseconds timeout = {});
 
-  // These take several calls, and wait as Call does. `timeout` is that of each call.
+  // The following functions make several blocking calls. `timeout` applies to each call.
   //
-  // Goes through all pages of a scan.
+  // Returns a Scanner that iterates over all pages of a scan.
   Scanner Pages(Scan request, std::chrono::milliseconds timeout = {});
-  // Counts the keys of all pages.
+  // Counts the keys that the scan selects, across all pages.
   CountResult Count(Scan request, std::chrono::milliseconds timeout = {});
-  // Follows the changes since `request.since`, or those that are made after this has returned.
+  // Returns a Watcher for the changes after `request.since` or, if that is empty, from now on.
   WatchResult Watch(Changes request, std::chrono::milliseconds timeout = {});
-  // Reads a key, and writes what `function` makes of its value if the key has not changed
-  // meanwhile. Otherwise it begins again, until `timeout` has passed. The function gets nullopt for
-  // a missing key, and returns nullopt to write nothing. Without `ttl`, the key keeps what remains
-  // of its lifetime.
+  // Reads a key, applies `function` to its value, and writes the result if the key has not changed
+  // meanwhile. On a conflict, retries until `timeout` has passed. `function` gets nullopt for a
+  // missing key, and returns nullopt to write nothing. Without `ttl`, the key keeps its remaining
+  // TTL.
   UpdateResult Update(const Json& key,
                       const std::function<std::optional<Json>(std::optional<Json>)>& function,
                       std::optional<std::chrono::milliseconds> ttl = {},
                       std::chrono::milliseconds timeout = {});
-  // Deletes the keys with this prefix, which must not be empty. It goes page by page, so it is not
-  // atomic.
+  // Deletes the keys with this prefix, which must not be empty. The keys are deleted in batches, so
+  // the deletion is not atomic.
   DeletePrefixResult DeletePrefix(const std::string& prefix,
                                   std::chrono::milliseconds timeout = {});
-  // Waits until it has the lock, which is the key `name`. This session then sees all that earlier
-  // holders have written. After LockOptions::max_wait, the Failure has the reason "lock_held" if
-  // another holds the lock, and is kUnavailable if no node can tell.
+  // Waits to acquire the lock stored in the key `name`. This session then sees everything that
+  // earlier holders wrote. After LockOptions::max_wait, fails with the reason "lock_held" if
+  // another client holds the lock, or with kUnavailable if the cluster does not answer.
   LockResult Lock(std::string name, LockOptions options = {});
   LockResult Lock(std::string name, LockOptions options, LockWait wait);
 
-  // Work like Call, but return at once. `done` is called with the result, exactly once, in the
-  // client's own thread; it must not block, and may start further calls.
+  // The Start functions are asynchronous versions of Call. `done` is called with the result,
+  // exactly once, in the client's own thread; it must not block, and may start further calls.
   void Start(WriteRequest request, std::function<void(WriteResult)> done,
              std::chrono::milliseconds timeout = {});
   void Start(ReadRequest request, std::function<void(ReadResult)> done,
@@ -155,17 +158,17 @@ class Session {
   void StartGetMany(const BatchRead& request, std::function<void(BatchReadResult)> done,
                     std::chrono::milliseconds timeout = {});
 
-  // Returns the same session, but its reads and scans with a max_staleness above zero accept data
-  // up to `max_age` old while the cluster has no majority. They still show all that the session has
-  // seen.
+  // Returns a copy of this session that accepts data up to `max_age` old while the cluster has no
+  // majority. This affects only reads and scans with a max_staleness above zero. They still include
+  // everything that the session has seen.
   Session StaleIfError(std::chrono::milliseconds max_age) const;
-  // For what StaleIfError has returned, and its copies: the greatest age of the stale answers so
-  // far, or kAnyAge if one had an unknown age. nullopt if all answers were fresh.
+  // For a session from StaleIfError (and its copies), returns the greatest age of the stale answers
+  // so far, or kAnyAge if one had an unknown age. Returns nullopt if all answers were fresh.
   std::optional<std::chrono::milliseconds> stale_age() const;
 
-  // What the session has seen, as one word: "9f3a1c20:12:2:5be1c09a", or a longer one after calls
-  // that overlapped a change of the leader. Another process can continue from there, see
-  // Client::ContinueSession. Empty before the first reply.
+  // Returns the session token, a string such as "9f3a1c20:12:2:5be1c09a" that records what the
+  // session has seen. It is longer after calls that overlapped a leader change, and empty before
+  // the first reply. Another process can pass it to Client::ContinueSession.
   std::string token() const;
 
  private:
@@ -176,22 +179,25 @@ class Session {
 
   ClientImpl* client_;
   std::shared_ptr<SessionState> state_;
-  std::shared_ptr<StaleReads> stale_;  // null without StaleIfError
+  std::shared_ptr<StaleReads> stale_;  // null unless the session comes from StaleIfError
 };
 
-// A lock that a thread of its own renews until it is released. It must not outlive its Client.
+// An acquired lock, which a background thread renews until the lock is released. Must not outlive
+// its Client.
 class HeldLock {
  public:
   HeldLock(HeldLock&& other) noexcept;
   HeldLock& operator=(HeldLock&& other) noexcept;
   ~HeldLock();  // releases the lock
 
-  // Greater than that of every earlier holder. A renewal does not change it.
+  // Returns a number greater than the fencing token of every earlier holder. Renewals do not change
+  // it.
   uint64_t fencing_token() const;
-  // Whether another may have the lock by now. Once it is true, it stays so; also after Release.
+  // Returns whether another client may hold the lock by now. Once true, it stays true. It is also
+  // true after Release.
   bool lost() const;
-  // Deletes the key, or else it expires. Returns why the lock may have been lost before; empty if
-  // it was held until now. Only for one thread at a time.
+  // Deletes the lock's key; if that fails, the key expires. Returns why the lock may have been lost
+  // earlier, or an empty string if it was held until now. Not thread-safe.
   std::string Release();
 
  private:
@@ -201,13 +207,15 @@ class HeldLock {
   std::unique_ptr<LockHolder> holder_;
 };
 
-// The pages of a scan. No page shows an older state than the one before. For one thread at a time.
+// Iterates over the pages of a scan. No page shows an older state than the previous page. Not
+// thread-safe.
 class Scanner {
  public:
   bool done() const { return done_; }
-  // After a Failure, it asks for the same page again. REQUIRES: !done().
+  // Returns the next page. After a Failure, the next call retries the same page. REQUIRES: !done().
   ScanResult Next();
-  // The position of the first page. The changes since then bring a copy of all pages up to date.
+  // The log position of the first page. A client that has copied all pages can watch from this
+  // position to update its copy.
   const std::string& since() const { return since_; }
 
  private:
@@ -221,8 +229,8 @@ class Scanner {
   bool done_ = false;
 };
 
-// Gets each change once, in the order of the log, from whichever node answers. It leaves a node
-// that hangs or is cut off. For one thread at a time.
+// Delivers each change once, in log order, from whichever node answers. Switches nodes if one hangs
+// or is partitioned. Not thread-safe.
 class Watcher {
  public:
   // Waits for the next changes. The result is empty only if Changes::max_wait has passed.
@@ -230,7 +238,7 @@ class Watcher {
   // The reason "compacted" means that the nodes no longer have the changes, so scan again. Before
   // Next reports that reason, it waits up to one timeout for endpoints that have not answered.
   ChangesResult Next();
-  // The position after the last result, from which another watcher can go on.
+  // The log position after the last result, from which another watcher can resume.
   const std::string& since() const { return request_.since; }
 
  private:
@@ -247,42 +255,45 @@ class Client {
  public:
   // How the client chooses among its endpoints.
   enum class Route {
-    kOrdered,  // the first one that works; it returns to an earlier one when that is ready again
-    kNearest,  // one of those that are ready and answer fastest
+    kOrdered,  // the first working endpoint; switches back when an earlier one recovers
+    kNearest,  // one of the ready endpoints with the lowest latency
   };
   struct RouteInUse {
     std::string endpoint;  // as written in Options::endpoints
-    std::string reason;    // why the client went there: one of the words in docs/regions.md
+    std::string reason;    // why the client chose this endpoint; docs/regions.md lists the values
   };
 
-  // Connects when the first call needs it. If the options are wrong, each call fails and says why.
+  // Connects lazily, at the first call. If the options are invalid, each call fails and says why.
   explicit Client(Options options);
   // Takes the access token from a file unless `options` has one, and reads that file again whenever
   // a node refuses the token.
   Client(Options options, const std::string& token_file);
   Client(Options options, Route route);
   Client(Options options, const std::string& token_file, Route route);
-  // Takes its options from the variables that the command line reads, such as TIDEMARK_CONNECT.
-  // Without that one, it connects to `tidemark-node serve --dev` on this machine.
+  // Takes the options from the same environment variables as the command line. If TIDEMARK_CONNECT
+  // is unset, connects to `tidemark-node serve --dev` on this machine.
   Client();
-  // Ends calls in progress as if their time was over. Sessions must not be used any more, except by
-  // callbacks that start further calls: these fail, and are waited for, too. What is started when
-  // such a failure is told is ignored: it gets no result. Must not be called from a callback.
+  // Ends calls in progress as if they had timed out. Must not be called from a callback.
+  //
+  // From then on, only callbacks may use sessions. A call that they start fails, and the destructor
+  // waits for its callback. If that callback starts yet another call, that call is ignored.
   ~Client();
-  Client(Client&) = delete;  // with const, Client({}) would be ambiguous
+  // Not copyable. With a const parameter, Client({}) would be ambiguous.
+  Client(Client&) = delete;
   Client& operator=(const Client&) = delete;
 
   Session NewSession();
   // Continues another session from its token(). Returns nullopt if `token` is malformed.
   std::optional<Session> ContinueSession(std::string_view token);
 
-  // Where calls go first.
+  // Returns the endpoint that calls currently try first.
   RouteInUse route() const;
   // From now on, `on_change` is called whenever the client switches to another endpoint. It runs in
   // the client's own thread, and must not block.
   void OnRouteChange(std::function<void(const RouteInUse&)> on_change);
-  // From now on, warnings go to `on_warning` instead of stderr. The client warns if an endpoint
-  // belongs to another cluster. `on_warning` runs in the client's own thread, and must not block.
+  // From now on, warnings go to `on_warning` instead of stderr. With Route::kNearest, the client
+  // warns if an endpoint belongs to another cluster. `on_warning` runs in the client's own thread,
+  // and must not block.
   void OnWarning(std::function<void(const std::string&)> on_warning);
 
  private:
@@ -291,8 +302,8 @@ class Client {
 
 // --- Structured bindings ---
 
-// The members that a structured binding names: `auto [key, value] = write`. Further members do not
-// count, so that programs still compile when a struct gains one.
+// BoundMembers lists the members that a structured binding such as `auto [key, value] = write`
+// unpacks. The list is fixed, so that such programs still compile when a struct gains a member.
 constexpr auto BoundMembers(std::type_identity<Write>) {
   return std::tuple(&Write::key, &Write::value);
 }

@@ -21,9 +21,9 @@ namespace {
 
 // How long an endpoint may be silent before the next one is asked as well.
 constexpr Duration kTimeout = Duration::Millis(2'000);
-// Is as good as for ever. With more, times in microseconds would overflow.
+// Effectively infinite. Much longer timeouts would overflow times in microseconds.
 constexpr std::chrono::milliseconds kMaxTimeout = std::chrono::hours{24 * 365};
-// The least that the core adds to a request of a session.
+// The shortest text that ClientCore appends to a request that belongs to a session.
 constexpr std::string_view kEmptySession = R"(, "session": {})";
 
 }  // namespace
@@ -68,7 +68,8 @@ ClientImpl::~ClientImpl() {
   thread_.Stop();
 }
 
-// Ends all calls. Their callbacks may start others, which are refused in tasks of their own.
+// Cancels all calls, then calls `done`. The calls' callbacks may start new calls, which are refused
+// in later tasks.
 void ClientImpl::End(std::function<void()> done) {
   while (!pending_.empty()) {
     core_.Cancel(pending_.begin()->first, net::Now());
@@ -95,7 +96,8 @@ std::chrono::milliseconds ClientImpl::TimeFor(std::chrono::milliseconds timeout)
 
 void ClientImpl::Start(Call call, std::chrono::milliseconds timeout,
                        std::shared_ptr<SessionState> session, Callbacks callbacks) {
-  // Whoever starts a call whenever one has ended must not keep the client from ending.
+  // During destruction, ignore a call that is started by the callback of a refused call. Otherwise
+  // a callback that always starts a new call would block the destructor forever.
   if (IsInCallback() && refuses_for_good_) return;
   const size_t bytes = call.body.size() + (call.session != nullptr ? kEmptySession.size() : 0);
   ++unfinished_;
@@ -175,7 +177,7 @@ void ClientImpl::PublishRoute() {
   if (on_route_change_) on_route_change_(route());
 }
 
-// Events that come together are handled together.
+// Queues the event, so that events that arrive together are handled in one batch.
 void ClientImpl::OnEvent(Event event) {
   events_.push_back(std::move(event));
   if (events_.size() == 1) thread_.loop()->Post([this] { HandleEvents(); });
@@ -228,7 +230,8 @@ void ClientImpl::ReleaseValues(const std::function<void()>& done) {
         {[done](const CallResult&) { done(); }, [done](const Failure&) { done(); }});
 }
 
-// In a busy client, another write does it first.
+// Schedules an empty write that lets the cluster drop the deleted values in this client's last
+// reply. The write is delayed, because any ordinary write in the meantime makes it unnecessary.
 void ClientImpl::ReleaseValuesSoon() {
   if (std::exchange(releases_soon_, true)) return;
   thread_.loop()->RunAfter(Duration::Millis(100), [this] {

@@ -30,17 +30,17 @@ namespace tidemark::client {
 
 class ClientImpl {
  public:
-  // Exactly one of them is called, in the client's thread. When `done` is called, the session has
-  // taken in the reply.
+  // Exactly one of these callbacks is called, in the client's thread. The session is updated from
+  // the reply before `done` is called.
   struct Callbacks {
     std::function<void(const CallResult&)> done;
-    std::function<void(Failure)> refuse;  // the call cannot even begin
+    std::function<void(Failure)> refuse;  // called if the call cannot be started
   };
 
-  // If `options` is an error, each call fails with it. `token_file`: see Network::Create.
+  // If `options` is an error, each call fails with that error. `token_file` is reread whenever a
+  // node refuses the access token.
   ClientImpl(const absl::StatusOr<Options>& options, const std::string& token_file,
              Client::Route route);
-  // See Client::~Client.
   ~ClientImpl();
 
   // Starts a call. Overwrites every field of `call.plan` except `is_urgent`. A `timeout` of zero
@@ -49,12 +49,12 @@ class ClientImpl {
              Callbacks callbacks);
   // Returns how long a call with this timeout may take.
   std::chrono::milliseconds TimeFor(std::chrono::milliseconds timeout) const;
-  // To be read in the client's thread only.
+  // Returns the endpoints' names for error messages. Use only in the client's thread.
   const EndpointWords& words() const { return words_; }
   // Whether the calling thread is the client's own, which must not wait for calls.
   bool IsInCallback() const { return std::this_thread::get_id() == thread_id_; }
   LockTable* locks() { return &locks_; }
-  // See Client.
+  // These implement the Client methods of the same names.
   Client::RouteInUse route() const;
   void OnRouteChange(std::function<void(const Client::RouteInUse&)> on_change);
   void OnWarning(std::function<void(const std::string&)> on_warning);
@@ -66,7 +66,7 @@ class ClientImpl {
     Callbacks callbacks;
   };
 
-  // Returns why a further call cannot begin; the text is empty if it can.
+  // Returns why a new call must be refused. The Failure's text is empty if the call may start.
   Failure Refusal() const;
   void End(std::function<void()> done);
   void StartNow(Call call, Duration timeout, Pending pending);
@@ -74,7 +74,8 @@ class ClientImpl {
   void HandleEvents();
   void CarryOut();
   void Finish(const CallResult& result);
-  // Carries out a ReleaseCall.
+  // Sends an empty write, so that the cluster can drop this client's last reply and the deleted
+  // values in it.
   void ReleaseValues(const std::function<void()>& done);
   void ReleaseValuesSoon();
   void Release(size_t bytes);
@@ -82,10 +83,10 @@ class ClientImpl {
   void PublishRoute();
 
   const Options options_;
-  std::atomic<size_t> unfinished_ = 0;  // calls whose callbacks have not returned yet
-  std::atomic<size_t> calls_ = 0;       // those of them that were not refused
+  std::atomic<size_t> unfinished_ = 0;  // the number of calls whose callbacks have not returned yet
+  std::atomic<size_t> calls_ = 0;       // the number of calls in progress, excluding refused ones
   std::atomic<size_t> request_bytes_ = 0;
-  std::string problem_;  // why no call can be made; empty if there is no reason
+  std::string problem_;  // the configuration error that fails every call; empty if there is none
   std::atomic<std::thread::id> thread_id_;
   LockTable locks_;
   mutable Mutex mutex_;
@@ -93,17 +94,19 @@ class ClientImpl {
 
   net::IoThread thread_;
 
-  // For the client's thread only.
+  // Only the client's thread may use the following members.
   EndpointWords words_;
   ClientCore core_;
   Alarm alarm_;                       // rings when core_ has something to do
-  std::unique_ptr<Network> network_;  // null if there is a problem
+  std::unique_ptr<Network> network_;  // null if `problem_` is set
   std::map<uint64_t, Pending> pending_;
   std::vector<Event> events_;
   bool ends_ = false;              // the destructor has begun
-  bool refuses_for_good_ = false;  // a caller is being told so
+  bool refuses_for_good_ = false;  // a `refuse` callback is running during destruction
   bool releases_soon_ = false;
-  uint64_t successes_ = 0;  // of calls; without one, a release is not repeated
+  // Counts successful calls, so that ReleaseValuesSoon can tell whether any succeeded during its
+  // write.
+  uint64_t successes_ = 0;
   std::function<void(const Client::RouteInUse&)> on_route_change_;
   std::function<void(const std::string&)> on_warning_;
   size_t published_home_ = 0;

@@ -13,18 +13,18 @@
 namespace tidemark::client {
 namespace {
 
-// Writes with an unknown outcome that are remembered. The cluster keeps the outcomes of all writes
-// after the oldest of them.
+// The maximum number of writes with an unknown outcome that the client tracks. The limit exists
+// because the cluster must store the outcomes of the oldest such write and all later ones.
 constexpr size_t kMaxUnsettled = 1'000;
 
-// The cluster has forgotten the client id of a write that was sent only once: so it was not the
-// outcome of an earlier attempt that was forgotten, and the write had no effect.
+// Returns whether the cluster has forgotten the client id of a write that was sent only once. With
+// no earlier attempt that could have succeeded, such a write had no effect.
 bool IsClientIdForgotten(const AttemptsResult& result) {
   return result.sent == 1 && result.reply && IsForgotten(result.reply->typed);
 }
 
-// Another process writes under the same client id, as after both were resumed from one memory
-// snapshot. The write had no effect.
+// Returns whether the write was rejected because another process uses the same client id, as when
+// both were resumed from one memory snapshot. The write had no effect.
 bool IsClientIdShared(const AttemptsResult& result) {
   const protocol::Error* const error = result.reply ? ErrorIn(result.reply->typed) : nullptr;
   return error != nullptr && error->reason == protocol::Reason::kSeqReused;
@@ -37,20 +37,21 @@ bool HasDeletedValue(const protocol::Reply& reply) {
          });
 }
 
-// The endpoint that has just answered gets the next request first.
+// Makes `endpoint`, which has just answered, the first endpoint that `plan` tries.
 void BeginWith(size_t endpoint, AttemptsPlan* plan) {
   std::vector<size_t>& endpoints = plan->endpoints;
   if (plan->is_routed) endpoints = {endpoint};
   std::rotate(endpoints.begin(), std::ranges::find(endpoints, endpoint), endpoints.end());
 }
 
-// A position is a token, too. Only the request `changes` has one.
+// Returns whether `body` is a `changes` request with a `since` position, which is also a session
+// token.
 bool HasPosition(const std::string& body) {
   return body.find(R"("type": "changes")") != std::string::npos &&
          body.find(R"("since": )") != std::string::npos;
 }
 
-// Makes `token` the last member of the object at the end of `body`.
+// Appends `token` as the `session` field of the JSON object at the end of `body`.
 void AddSession(const std::optional<Token>& token, bool accepts_restored, std::string* body) {
   body->pop_back();
   if (accepts_restored && (token || HasPosition(*body))) *body += R"(, "accept_restored": true)";
@@ -84,7 +85,7 @@ uint64_t ClientCore::Start(Call call, Time now) {
     output_.results.push_back({.call = ++last_call_, .problem = std::move(call.problem)});
     return last_call_;
   }
-  // Send puts members before and after its own.
+  // The body must be a non-empty JSON object, because Send splices more fields into it.
   TM_ASSERT(call.body.size() > 2 && call.body.front() == '{' && call.body.back() == '}');
   TM_ASSERT(!call.compact || (!call.is_write && call.session == nullptr));
   if (call.awaits_history) call.plan.history_timeout = call.plan.deadline - now;
@@ -120,12 +121,12 @@ void ClientCore::Judge(Running* call, Time now) {
   BeginAttempts(call, /*is_write=*/false, now);
 }
 
-// The session does not take in these replies: its user has not seen them, and they may come from a
-// history that refuses the next token.
+// Handles a node's reply to the validation of one session token. The reply does not update the
+// session, because the user never sees it, and that node may still reject the next token.
 void ClientCore::TakeJudgement(Running* call, AttemptsResult result, Time now) {
   TM_ASSERT(call->validation);
   if (!result.decided || !HasSeenTheState(result.reply->typed)) {
-    result.uncertain = false;  // about the call's own request
+    result.uncertain = false;  // the call's actual request was not sent
     return Finish(call, std::move(result), now);
   }
   ForgetRequests(call);
@@ -202,7 +203,7 @@ void ClientCore::Ask(Running* call, size_t endpoint, Time now) {
   to.state == LinkState::kConnected ? Send(number, now) : Connect(endpoint);
 }
 
-// Does nothing unless the last connection has ended.
+// Opens a connection to `endpoint`, unless one is still open, opening or closing.
 void ClientCore::Connect(size_t endpoint) {
   LinkState& state = endpoints_.at(endpoint).state;
   if (state != LinkState::kDisconnected) return;
@@ -210,7 +211,8 @@ void ClientCore::Connect(size_t endpoint) {
   output_.to_connect.push_back(endpoint);
 }
 
-// If the endpoint is too old for the request, that attempt fails, and the call must be advanced.
+// Sends a request, or holds it until the node's status is known. If the node is too old for the
+// request, the attempt fails, and the caller must call Advance.
 void ClientCore::Send(uint64_t number, Time now) {
   Request& request = requests_.at(number);
   TM_ASSERT(!request.sent);
@@ -251,7 +253,8 @@ void ClientCore::AskStatus(size_t endpoint) {
       {endpoint, Concat("{\"msg_id\": ", number, R"(, "type": "status", "meta": true})")});
 }
 
-// A node that refuses to tell its status refuses the requests that wait for it.
+// Handles a node's reply to `status`, and releases the requests that waited for it. If the reply is
+// an error, those requests get that error as their reply.
 void ClientCore::TakeLevel(const Reply& reply, Time now) {
   Endpoint& endpoint = endpoints_.at(reply.endpoint);
   const auto* const status = std::get_if<protocol::StatusOk>(&reply.typed.body);
@@ -276,7 +279,7 @@ void ClientCore::TakeLevel(const Reply& reply, Time now) {
   }
 }
 
-// The request has ended, but its call goes on.
+// Forgets a request that has ended, and returns the call that the request belonged to.
 ClientCore::Running* ClientCore::TakeCallOf(uint64_t request) {
   Running& call = calls_.at(requests_.at(request).call);
   ForgetRequest(request);
@@ -337,7 +340,8 @@ void ClientCore::TakeClientId(Running* call, AttemptsResult result, Time now) {
   BeginWrite(call, now);
 }
 
-// Lets waiting writes go on once there is a client id, or one of them get it.
+// Resumes the writes that wait for a client id. If there is no id and no call is getting one, the
+// first waiting write requests it.
 void ClientCore::ContinueWrites(Time now) {
   while (!await_client_id_.empty() && (writer_.is_open() || !gets_client_id_)) {
     const uint64_t next = await_client_id_.extract(await_client_id_.begin()).value();
@@ -352,7 +356,8 @@ void ClientCore::Finish(Running* call, AttemptsResult result, Time now) {
   }
   if (call->write && !result.decided && result.uncertain && !call->call.only_releases) {
     LeaveUnsettled(*call, result.sent);
-    // That one attempt had no effect says nothing about the others.
+    // The write's outcome is unknown. So drop a reply that says "no effect", because that is true
+    // of only one attempt.
     if (result.reply && CertaintyOf(result.reply->typed) != Certainty::kUnknown) {
       result.reply.reset();
     }
@@ -429,7 +434,7 @@ void ClientCore::LeaveUnsettled(const Running& call, int sent) {
   UnsettledWrite write{call.number, call.begun_at, sent, {}};
   for (const uint64_t number : call.requests) {
     Request& request = requests_.at(number);
-    if (!request.sent) {  // and must not be sent later
+    if (!request.sent) {  // an unsent attempt must not be sent after its call has ended
       ForgetRequest(number);
       continue;
     }
@@ -440,14 +445,14 @@ void ClientCore::LeaveUnsettled(const Running& call, int sent) {
   if (unsettled_.size() > kMaxUnsettled) Settle(WriteId(unsettled_.begin()->first));
 }
 
-// The write remains unsettled, because its caller may not hear of the reply and ask for its fate.
-// The cluster must still know it then.
+// Handles a reply to a write whose call has already ended. The client keeps tracking the write, so
+// that the cluster keeps its outcome in case the user asks for it later.
 void ClientCore::TakeLateReply(const WriteId& id, Reply reply, Time now) {
   const UnsettledWrite& write = unsettled_.at(id);
   TM_ASSERT(now >= write.begun_at);
   const bool decided = CertaintyOf(reply.typed) == Certainty::kDecided;
-  // What became of one copy says nothing about the others, not even about those whose replies were
-  // lost.
+  // If the write was sent more than once, a non-final reply says nothing about the other attempts,
+  // so ignore it.
   if (!decided && write.sent > 1) return;
   output_.late_replies.push_back({write.call, id, std::move(reply), now - write.begun_at});
   if (decided) ForgetRequestsOf(id);
@@ -470,7 +475,7 @@ void ClientCore::ForgetRequests(Running* call) {
   for (const uint64_t request : std::exchange(call->requests, {})) ForgetRequest(request);
 }
 
-// Its reply, should it come, is ignored.
+// Forgets a request, so that a later reply to it is ignored.
 void ClientCore::ForgetRequest(uint64_t number) {
   const auto request = requests_.extract(number);
   if (request.empty()) return;

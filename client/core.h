@@ -1,6 +1,6 @@
-// All calls of a client that are in progress. Gives writes their ids and requests their tokens, and
-// sends requests to endpoints until they are decided. Does no I/O and has no clock: the caller
-// reports events, and carries out what TakeOutput returns.
+// Manages all of a client's calls in progress. Assigns ids to writes, adds session tokens to
+// requests, and sends each request to endpoints until it has a final result. Does no I/O and has no
+// clock: the caller reports events, and executes what TakeOutput returns.
 #ifndef TIDEMARK_CLIENT_CORE_H_
 #define TIDEMARK_CLIENT_CORE_H_
 
@@ -32,8 +32,8 @@ class Routing;
 
 // --- Events. Endpoints are numbered from 0. ---
 
-// Probes have a connection of their own, so that they do not measure the client's own queue. In
-// events and in ClientCore::Output, its number stands in place of the endpoint's.
+// Latency probes use a separate connection, so that they do not queue behind calls. Events and
+// ClientCore::Output identify that connection by this offset plus the endpoint's number.
 inline constexpr size_t kFirstProbeLink = size_t{1} << 30;
 inline size_t ProbeLinkOf(size_t endpoint) { return kFirstProbeLink + endpoint; }
 inline bool IsProbeLink(size_t link) { return link >= kFirstProbeLink; }
@@ -43,26 +43,29 @@ enum class LinkState { kDisconnected, kConnecting, kConnected, kDisconnecting };
 
 struct Connected {
   size_t endpoint = 0;
-  bool has_new_token = false;  // a new access token was read from the token file
+  // A new access token was read from the token file for this connection.
+  bool has_new_token = false;
 };
-// The connection has ended, or could not be established. Comes once for each Output::to_connect.
+// The connection has ended, or could not be established. Occurs once for each entry of
+// Output::to_connect.
 struct Disconnected {
   size_t endpoint = 0;
-  std::string detail;   // Problem::detail
-  bool denied = false;  // the endpoint does not let this client in
+  std::string detail;   // the cause, such as "Connection refused"; may be empty
+  bool denied = false;  // the endpoint denies this client access
   bool has_new_token = false;
 };
 struct LineReceived {
   size_t endpoint = 0;
   std::string line;  // without its newline
-  // If set, this is read in place of the line's body. The prompt sets it for plain nodes.
+  // If set, replaces the body parsed from `line`. The command line sets it to adapt the replies of
+  // other Maelstrom node programs.
   std::optional<json::Json> normalized = {};
 };
-// A host has turned out to have several addresses, or other ones. `endpoint` stands for one of them
-// from now on. It is a known endpoint, or has the next number.
+// Event: a host name has resolved to several addresses, or to new ones, and `endpoint` now refers
+// to one of them. `endpoint` is an existing number or the next unused one.
 struct Found {
   size_t endpoint = 0;
-  std::string name;  // for EndpointWords
+  std::string name;  // the endpoint's name in error messages
   size_t rank = 0;   // the host's position in the client's endpoint list
 };
 // The host name no longer resolves to this endpoint's address.
@@ -73,57 +76,60 @@ using Event = std::variant<Connected, Disconnected, LineReceived, Found, Lost>;
 
 // --- Calls ---
 
-// The level that has brought batch reads, stale_if_error_ms, and the operations of transactions
-// that add, delete and set lifetimes.
+// The feature level that introduced batch reads, stale_if_error_ms, and the transaction operations
+// that add, delete and set TTLs.
 inline constexpr uint32_t kBatchLevel = 3;
 
 struct Call {
-  std::string body;  // of the request, as request_text.h writes it
+  std::string body;  // the request's JSON body, from request_text.h
   AttemptsPlan plan;
-  bool is_write = false;  // it gets an id, and takes effect once however often it is sent
-  std::optional<WriteId> settles = {};  // the outcome of this write is known if the call succeeds
-  // The request sees all that this session has seen when the call starts, or is refused. The
-  // session takes in the reply before the call ends, and must live until then.
+  bool is_write = false;  // if true, the request gets an id so that resends take effect only once
+  // For a Fate request, the earlier write whose outcome the request asks for.
+  std::optional<WriteId> settles = {};
+  // The call's session, or null. It is updated from the reply, and must outlive the call. A node
+  // serves the request only from a state that includes all that the session had seen at the call's
+  // start.
   SessionState* session = nullptr;
-  bool shows_token = true;   // false: the session only takes in the reply
-  std::string problem = {};  // why no message can say this request; then it ends at once
-  // The request goes only to nodes that have said that they know this level. Others would ignore a
-  // part of it, such as the condition of a write.
+  bool shows_token = true;   // if false, the session's token is not sent, but is still updated
+  std::string problem = {};  // if not empty, why the request is invalid; the call fails at once
+  // The feature level that a node must report before it gets this request. An older node would
+  // ignore part of the request, such as a write's condition.
   uint32_t level = 0;
-  // How long nodes are asked to wait, all together: each gets what is left as `max_wait_ms`. This
-  // time is added to that of the plan.
+  // The total long-poll time, which is added to the plan's deadline. Each attempt sends the
+  // remaining time as `max_wait_ms`.
   Duration wait = {};
-  // The message has as few bytes and levels as possible: nothing but `msg_id` is added to `body`,
-  // without white space, and over TCP there is no envelope. REQUIRES: no write's id, no session.
+  // If true, the message is kept small and flat: only `msg_id` is added to `body`, without white
+  // space, and over TCP the {"body": ...} envelope is left out. REQUIRES: the call has no write id
+  // and no session.
   bool compact = false;
-  // It is a read or a scan with a max_staleness above zero. Only such a request gets
-  // `stale_if_error`, and only at nodes that know it. The others give fresh answers.
+  // Whether this is a read or scan with a max_staleness above zero. `stale_if_error` is sent only
+  // with such requests, and only to nodes that support it.
   bool is_bounded = false;
   std::optional<std::chrono::milliseconds> stale_if_error = {};
-  // The operations that a txn_ok repeats may be left out, which saves parsing them.
+  // If true, the list of operations in a txn_ok reply may be dropped, to save parsing it.
   bool ignores_operations = false;
-  bool only_releases = false;  // see ReleaseCall
-  // It is a read that a node serves by itself if it has what the session needs.
+  bool only_releases = false;  // the call is the empty write that ReleaseCall returns
+  // Whether this is a read that a follower serves locally once it has caught up with the session.
   bool is_token_read = false;
-  bool awaits_history = false;  // the plan's timeout is also its history_timeout
+  bool awaits_history = false;  // If true, the plan's history_timeout is set to the call's timeout.
   // Routed writes always wait until the router has chosen a cluster. If this is true, a routed call
   // waits for that choice even if it is not a write.
   bool awaits_cluster = false;
-  // If a write needs a client id, this endpoint of the plan is asked for the id first. The write
-  // itself keeps the plan's order.
+  // The endpoint to ask first if a write must obtain a client id. The write itself still tries the
+  // endpoints in the plan's order.
   std::optional<size_t> opens_at = {};
 };
 struct CallResult {
   uint64_t call = 0;
   AttemptsResult attempts;
-  // The id of a write. nullopt if it was not sent, because the cluster gave the client no id to
-  // write with; then `attempts` are those to get one.
+  // The id of a write. nullopt if the write was not sent because the client got no client id;
+  // `attempts` then describes the attempts to get one.
   std::optional<WriteId> write;
-  // The request was not sent, because no node has accepted the session's tokens; `attempts` are
-  // those to have them judged.
+  // True if the request was not sent because no node accepted the session's tokens; `attempts` then
+  // describes the attempts to validate them.
   bool validation = false;
-  std::string problem = {};  // that of the call
-  std::string once = {};     // the value of this member in the request of `write`
+  std::string problem = {};  // why the request is invalid; empty if it is valid
+  std::string once = {};     // the `once` field (id for deduplication) that was sent with `write`
 };
 // A reply about a write whose call had ended with an unknown outcome.
 struct LateReply {
@@ -148,20 +154,20 @@ class ClientCore {
     bool empty() const;
   };
 
-  // With `accepts_restored`, sessions go on in a cluster that was restored from a backup of theirs.
+  // With `accepts_restored`, sessions may continue in a cluster that was restored from a backup of
+  // their cluster.
   explicit ClientCore(size_t endpoints, bool accepts_restored = false);
   ~ClientCore();
 
-  // Allows plans that are routed. `seed` must differ from process to process.
+  // Enables calls whose endpoints the router chooses. `seed` must differ between processes.
   void UseRouting(Client::Route route, uint64_t seed);
-  // Null without UseRouting.
+  // Returns null unless UseRouting was called.
   const Routing* routing() const { return routing_.get(); }
   Routing* routing() { return routing_.get(); }
 
-  // There is one more endpoint from now on, with the next number. With routing, only a Found event
-  // may add one.
+  // Adds an endpoint with the next unused number. With routing, only a Found event may add one.
   void AddEndpoint() { endpoints_.emplace_back(); }
-  // Returns the number of the call, which its result will have.
+  // Starts a call and returns its number, which reappears in CallResult::call.
   uint64_t Start(Call call, Time now);
   // Ends a call now. Does nothing if it has ended already.
   void Cancel(uint64_t call, Time now);
@@ -169,24 +175,26 @@ class ClientCore {
   // Must be called at NextTime().
   void OnTime(Time now);
   Time NextTime() const;
-  // Returns what is to be done, in this order, since the last call. To be called after each of the
-  // functions above.
+  // Returns the actions queued since the last TakeOutput, to be executed in the order of Output's
+  // fields. Call this after Start, Cancel, Handle and OnTime.
   Output TakeOutput() { return std::exchange(output_, {}); }
 
   // The endpoints that a call in progress is waiting for.
   std::vector<size_t> AwaitedBy(uint64_t call) const;
   bool has_client_id() const { return writer_.is_open(); }
   bool CanReleaseValues() const { return writer_.CanReleaseValues(); }
-  // See Writer::Find.
+  // Forwards to Writer::Find.
   std::optional<WriteId> FindWrite(uint64_t writer, uint64_t seq) const {
     return writer_.Find(writer, seq);
   }
 
  private:
   enum class Stage {
-    kAwaitsRoute,     // the first probes are under way
-    kJudges,          // the session has several tokens, and a request takes one
-    kAwaitsClientId,  // another call is getting one
+    kAwaitsRoute,  // waits for the router's first latency probes
+    // Validates the session's several tokens, in order to reduce them to the single token that a
+    // request can carry.
+    kJudges,
+    kAwaitsClientId,  // waits while another call obtains a client id
     kGetsClientId,
     kSends,
   };
@@ -197,10 +205,12 @@ class ClientCore {
     Stage stage = Stage::kSends;
     std::optional<Attempts> attempts = {};
     std::optional<TokenValidation> validation = {};
-    std::optional<Token> token = {};  // goes with the request
+    std::optional<Token> token = {};  // the session token sent with the request
     std::optional<WriteId> write = {};
-    std::string once = {};  // of `write`; the same in each attempt, whatever the client id is then
-    bool has_new_client_id = false;  // the first client id had been forgotten
+    // The request's `once` field (its id for deduplication). It stays the same even if the client
+    // id changes.
+    std::string once = {};
+    bool has_new_client_id = false;  // the write was already retried with a new client id
     std::vector<uint64_t> requests = {};
     Time due = {};
   };
@@ -209,16 +219,18 @@ class ClientCore {
     size_t endpoint = 0;
     Time asked_at;
     bool sent = false;
-    std::optional<WriteId> unsettled = {};  // its call has ended
+    // The write's id, if its call ended with an unknown outcome.
+    std::optional<WriteId> unsettled = {};
   };
   struct Endpoint {
     LinkState state = LinkState::kDisconnected;
-    std::set<uint64_t> requests = {};  // not answered; not sent before there is a connection
-    std::string complaint = {};        // what it said that answers no request
-    // On this connection; the next one may lead to another release.
+    std::set<uint64_t> requests = {};  // unanswered requests, including those not yet sent
+    std::string complaint = {};        // describes the last message that was no valid reply
+    // The feature level that the node reported on this connection. Reset on disconnect, because the
+    // next connection may reach another release.
     std::optional<uint32_t> knows_level = {};
-    std::set<uint64_t> held = {};  // requests that wait until that is known
-    uint64_t asks_level = 0;       // the number of the `status` that is to tell it
+    std::set<uint64_t> held = {};  // requests that wait for the node's reply to `status`
+    uint64_t asks_level = 0;       // the msg_id of the pending `status` request, or 0
     ClusterId cluster = {};        // the cluster id in the node's reply to `status`
     std::string node = {};
     Time used_at = {};
@@ -232,8 +244,8 @@ class ClientCore {
   struct UnsettledWrite {
     uint64_t call = 0;
     Time begun_at;
-    int sent = 0;                 // number of copies
-    std::set<uint64_t> requests;  // may still be answered
+    int sent = 0;                 // how often the write was sent
+    std::set<uint64_t> requests;  // the attempts that may still be answered
   };
 
   void Route(Running* call, Time now);
@@ -288,9 +300,9 @@ class ClientCore {
   Writer writer_;
   std::map<uint64_t, Running> calls_;
   std::set<std::pair<Time, uint64_t>> schedule_;
-  std::optional<uint64_t> gets_client_id_;  // the call that does
+  std::optional<uint64_t> gets_client_id_;  // the call that is obtaining a client id
   std::set<uint64_t> await_client_id_;
-  std::map<uint64_t, Request> requests_;  // not answered
+  std::map<uint64_t, Request> requests_;  // unanswered requests, by msg_id
   std::map<WriteId, UnsettledWrite> unsettled_;
   uint64_t last_call_ = 0;
   uint64_t last_request_ = 0;

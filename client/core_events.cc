@@ -36,9 +36,8 @@ void ClientCore::On(const Connected& event, Time now) {
   TM_ASSERT(endpoint.state == LinkState::kConnecting);
   endpoint.state = LinkState::kConnected;
   endpoint.has_failed = false;
-  // The loop below is safe only if Send leaves `endpoint.requests` unchanged. Send removes a
-  // request only if the node is known to be too old for it, and on a new connection the node's
-  // feature level is still unknown.
+  // The node's feature level is unknown on a new connection, so Send cannot drop a request as
+  // unsupported. The loop below relies on that, because it iterates over `endpoint.requests`.
   TM_ASSERT(!endpoint.knows_level);
   for (const uint64_t number : endpoint.requests) Send(number, now);
   if (routing_ != nullptr) routing_->OnLookedUp(now);

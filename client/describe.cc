@@ -12,7 +12,7 @@ namespace {
 
 using Names = std::vector<std::string>;
 
-// The endpoints that have the same problem, by what is known about it.
+// Returns the names of the endpoints that have this kind of problem, grouped by Problem::detail.
 std::map<std::string, Names> WithProblem(Problem::Kind kind, const AttemptsResult& result,
                                          const EndpointWords& words) {
   std::map<std::string, Names> found;
@@ -48,8 +48,8 @@ class Phrases {
   std::string text_;
 };
 
-// An error begins with its cause. The rest, such as "nothing was done: try again", is about one
-// attempt, and would be wrong advice for a write whose outcome is unknown.
+// Returns the first part of an error text, which names the cause. The rest, such as "nothing was
+// done: try again", would be wrong advice for a write whose outcome is unknown.
 std::string CauseIn(const std::string& text) {
   size_t end = text.size();
   for (const char* advice : {"; ", ": nothing was done", ": ask an", " (an earlier try"})
@@ -57,8 +57,9 @@ std::string CauseIn(const std::string& text) {
   return text.substr(0, end);
 }
 
-// The last attempt may be a mere timeout, which would hide a cause such as a full disk. Each reason
-// is named once, and the reason of `shown`, which may be null, not at all.
+// Adds the attempts' errors to `phrases`, because a final timeout would hide a cause such as a full
+// disk. Adds each reason once. Skips the reason of `shown` (may be null), which the user already
+// sees.
 void AddErrors(const AttemptsResult& result, const protocol::Error* shown,
                const EndpointWords& words, Phrases* phrases) {
   if (result.decided) return;

@@ -1,4 +1,4 @@
-// Says in words why endpoints have not answered.
+// Builds error messages that explain why endpoints have not answered.
 #ifndef TIDEMARK_CLIENT_DESCRIBE_H_
 #define TIDEMARK_CLIENT_DESCRIBE_H_
 
@@ -11,16 +11,17 @@
 namespace tidemark::client {
 
 struct EndpointWords {
-  std::vector<std::string> names;  // by endpoint
+  std::vector<std::string> names;  // the endpoints' names, indexed by endpoint number
   std::string_view is_unreachable = "cannot be reached";
   std::string_view has_gone = "disconnected";
 };
 
 // Describes all endpoints that have not answered: "n2 and n3 have not answered within 300 ms, n1
-// disconnected before it answered (Connection reset by peer)". If no reply has decided the request,
-// also quotes the errors of the attempts. Empty if there is nothing to say.
+// disconnected before it answered (Connection reset by peer)". If there was no final reply, also
+// quotes the errors of the attempts. Empty if there is nothing to report.
 std::string DescribeProblems(const AttemptsResult& result, const EndpointWords& words);
-// The same, to be shown beside another endpoint's answer: "n1 disconnected, n2 did not answer".
+// A shorter form of DescribeProblems, to show beside another endpoint's answer: "n1 disconnected,
+// n2 did not answer".
 std::string SummarizeProblems(const AttemptsResult& result, const EndpointWords& words);
 
 }  // namespace tidemark::client

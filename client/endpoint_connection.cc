@@ -12,8 +12,8 @@
 namespace tidemark::client {
 namespace {
 
-// Returns what follows `name` in the beginning of a reply, up to a comma. Nodes write the type and
-// in_reply_to first.
+// Returns the text between `name` and the next comma, if `name` is near the start of a reply. Nodes
+// write `type` and `in_reply_to` first.
 std::string_view MemberIn(std::string_view beginning, std::string_view name) {
   const size_t at = beginning.substr(0, 200).find(name);
   if (at == std::string_view::npos) return "";
@@ -38,7 +38,8 @@ EndpointConnection::EndpointConnection(const net::IoContext& io, int fd,
 
 void EndpointConnection::Append(const std::string& body) {
   TM_ASSERT(ready_);
-  // See Call::compact. Other requests keep their envelope, which the earliest releases need.
+  // Send a compact request (Call::compact, no space after "msg_id":) as is. Wrap all others in
+  // {"body": ...}, which the earliest releases need.
   if (body.starts_with("{\"msg_id\":") && !body.starts_with("{\"msg_id\": ")) {
     has_sent_bare_ = true;
     return ConcatTo(out(), body, "\n");
@@ -67,8 +68,9 @@ void EndpointConnection::OnBytes(std::string_view bytes) {
   }
 }
 
-// Puts an error in the place of a reply that is too long, so that only its own call fails. A read
-// would get the same reply again. A write has taken effect, but nobody knows its results.
+// Replaces an oversized reply with an error, so that only its own call fails. A read fails for
+// good, because a retry would get the same reply. A write gets an indefinite error, because it took
+// effect but its results are lost.
 void EndpointConnection::OnLongLine(std::string_view beginning) {
   const std::string why =
       Concat("the reply is longer than max_reply_bytes, ", options_.max_reply_bytes);
@@ -82,7 +84,8 @@ void EndpointConnection::OnLongLine(std::string_view beginning) {
 }
 
 void EndpointConnection::OnLine(std::string_view line) {
-  // The calls of this connection are then repeated on the next one.
+  // If access is denied and a new token is available, close the connection, so that its calls are
+  // retried with that token.
   if (ready_ && IsErrorWith(line, "access_denied") && callbacks_.renew_token()) {
     return Close("the access token has changed");
   }
@@ -97,7 +100,8 @@ void EndpointConnection::OnLine(std::string_view line) {
     ready_ = true;
     return callbacks_.on_ready();
   }
-  // Without a number the reply is not about the token.
+  // The token counts as denied only if the error answers the auth request, and so has
+  // `in_reply_to`.
   denied_ = body->Find("in_reply_to") != nullptr;
   Close(StringOf(*body, "text"));
 }

@@ -1,4 +1,4 @@
-// A socket that is connected, or being connected, to a node's port for clients.
+// A client's connection to a node's client port, from the start of connecting until it closes.
 #ifndef TIDEMARK_CLIENT_ENDPOINT_CONNECTION_H_
 #define TIDEMARK_CLIENT_ENDPOINT_CONNECTION_H_
 
@@ -15,15 +15,15 @@
 namespace tidemark::client {
 
 struct ConnectionOptions {
-  std::string token;  // empty: do not authenticate
+  std::string token;  // the access token; if empty, the client does not authenticate
   size_t max_reply_bytes = 0;
-  // After this time the next address is tried. TCP, TLS and an access token take three round
-  // trips, of up to a second each.
+  // If connecting takes longer than this, the next address is tried. The TCP and TLS handshakes and
+  // the authentication take three round trips, of up to a second each.
   Duration connect_timeout = Duration::Millis(4'000);
-  // A connection ends if its node has more to read. Otherwise the requests of calls that have ended
-  // would pile up for a node that hangs.
+  // The connection is closed if more bytes than this are unsent. Otherwise the requests of ended
+  // calls would pile up for a node that hangs.
   size_t max_unsent_bytes = size_t{64} << 20;
-  std::string token_file = {};  // may have a newer token when `token` is refused
+  std::string token_file = {};  // reread for a newer token when `token` is refused
 };
 
 // Returns whether `line` is an error reply with this reason. Cheap for lines that are not errors.
@@ -32,19 +32,20 @@ bool IsErrorWith(std::string_view line, std::string_view reason);
 class EndpointConnection final : public net::Connection {
  public:
   struct Callbacks {
-    std::function<void()> on_ready;  // requests can be sent
+    std::function<void()> on_ready;  // called once requests can be sent
     std::function<void(std::string_view line)> on_line;
-    std::function<void(const std::string& reason)> on_closed;  // the last call
-    // Access was denied. Returns whether the next connection has another token.
+    std::function<void(const std::string& reason)> on_closed;  // no callback follows this one
+    // Called when access is denied. Returns whether a new access token is available for the next
+    // connection.
     std::function<bool()> renew_token;
   };
 
   EndpointConnection(const net::IoContext& io, int fd, std::unique_ptr<net::Transport> transport,
                      const ConnectionOptions& options, Callbacks callbacks);
 
-  // Whether the node has refused the token.
+  // Whether the node has refused the access token.
   bool denied() const { return denied_; }
-  // REQUIRES: on_ready was called. The caller must call Flush.
+  // Buffers a request, which is sent when the caller calls Flush. REQUIRES: on_ready was called.
   void Append(const std::string& body);
 
  private:
@@ -62,7 +63,8 @@ class EndpointConnection final : public net::Connection {
   Callbacks callbacks_;
   LineSplitter lines_;
   bool ready_ = false;
-  bool has_sent_bare_ = false;  // a body without an envelope, which gets such a reply
+  // A request was sent without the {"body": ...} envelope, so replies may lack it too.
+  bool has_sent_bare_ = false;
   bool denied_ = false;
 };
 

@@ -9,18 +9,20 @@
 namespace tidemark::client {
 namespace {
 
-// After this time, an endpoint uses its last address instead of waiting for the name server.
+// If a DNS look-up takes longer than this, the endpoint connects to its last known address.
 constexpr Duration kLookupTimeout = Duration::Millis(500);
-// If no endpoint has served a request for this long, the name may lead to other nodes by now.
+// If no request is served for this long, the host name is looked up again, in case the nodes have
+// moved.
 constexpr Duration kDoubtAfter = Duration::Millis(1'000);
-// For how long no request is served before a name's IP families are separated. A client with
-// several endpoints first tries those, and each dead address would delay that.
+// If no request is served for this long, a name's IPv4 and IPv6 addresses become separate
+// endpoints. A client with several endpoints uses the longer kSeparateAfter, because each dead
+// address would delay trying the others.
 constexpr Duration kSeparateSoleAfter = Duration::Millis(1'500);
 constexpr Duration kSeparateAfter = Duration::Millis(5'000);
 constexpr Duration kCheckServiceEvery = Duration::Millis(250);
 
-// Returns the addresses of each node: one of the family that has most, and perhaps one of the
-// other.
+// Pairs up IPv4 and IPv6 addresses, assuming that each pair leads to one node. An address without a
+// partner forms its own group.
 std::vector<std::vector<net::Endpoint>> ByNode(const std::vector<net::Endpoint>& found) {
   std::vector<net::Endpoint> max;
   std::vector<net::Endpoint> others;
@@ -46,7 +48,8 @@ std::vector<std::vector<net::Endpoint>> OneByOne(const std::vector<net::Endpoint
   return nodes;
 }
 
-// Error 11 is all that a removed node answers. Nodes write the code near the beginning.
+// Returns false if the reply is error 11 (unavailable), which a removed node returns for reads and
+// writes. Nodes write the code near the start of the line.
 bool Serves(std::string_view line) {
   return line.substr(0, 200).find("\"code\": 11,") == std::string_view::npos;
 }
@@ -107,9 +110,9 @@ void Host::NoteReply(std::string_view line) {
   has_doubt_ |= IsErrorWith(line, "token_other_cluster") || IsErrorWith(line, "access_denied");
 }
 
-// An address may accept connections and then close them or hang, as a port forwarder does. So the
-// other IP family comes first once every endpoint has failed. One endpoint does not change alone,
-// because its other address may belong to another node, which would then answer its probes.
+// Records a connection that ended without any reply, as can happen with a port forwarder. Once all
+// endpoints have failed like this, they switch between IPv4 and IPv6. They switch together, because
+// an endpoint's second address may belong to another endpoint's node.
 void Host::NoteDisconnection(size_t link) {
   context_->unserved.erase(link);
   const auto unanswered = unanswered_.extract(link);
@@ -144,10 +147,9 @@ void Host::CheckServiceLater() {
   });
 }
 
-// An endpoint has one connection. If its address drops packets, hangs or only reports errors, the
-// other address would wait until the call has timed out. Closing the connection would not do,
-// because its node may only be far or slow. So each address becomes an endpoint, for good, and
-// calls ask the next one while their first attempt stays open.
+// Permanently makes each IPv4 and IPv6 address its own endpoint. If one address hangs or only
+// returns errors, a call can then try the other in parallel. The first connection is not closed,
+// because its node may merely be slow.
 void Host::SeparateFamilies() {
   separates_families_ = true;
   Addresses all;
@@ -156,7 +158,7 @@ void Host::SeparateFamilies() {
     if (lost_.contains(endpoint) || addresses.empty()) continue;
     all.insert(all.end(), addresses.begin(), addresses.end());
     if (links_.at(endpoint)->is_idle()) continue;
-    // Assign lets an endpoint keep its first address.
+    // Put the connected address first, because Assign keeps an endpoint's first address.
     if (links_.at(endpoint)->KeepToAddress() == addresses.back()) std::ranges::reverse(addresses);
   }
   Assign(OneByOne(all));
@@ -200,7 +202,7 @@ void Host::Send(size_t link, const std::string& body) {
     links_.at(link)->Send(body);
   }
   if (!is_fresh_) LookUp();
-  // A node may hold such a request on purpose.
+  // A node may delay a request with `max_wait_ms` on purpose, so do not count it as unserved.
   if (std::string_view(body).substr(0, 200).find("\"max_wait_ms\"") == std::string_view::npos) {
     AwaitService(link);
   }
@@ -240,8 +242,9 @@ void Host::ExpireLater() {
   });
 }
 
-// An endpoint keeps its address as long as the name has it, or a connection for calls leads there.
-// Endpoints that have lost theirs get the new ones, so their number does not grow with each change.
+// Assigns freshly resolved addresses to endpoints. An endpoint keeps its address while DNS still
+// lists it or the endpoint's connection is in use. Endpoints that lost their address are reused for
+// new addresses, so that their number does not keep growing.
 void Host::Assign(std::vector<Addresses> nodes) {
   const bool several = nodes.size() > 1 || addresses_.size() > 1;
   const bool is_first = addresses_.size() == 1 && addresses_.begin()->second.empty();

@@ -1,6 +1,6 @@
-// A HOST:PORT of a client's options. Each of its addresses is an endpoint, so one name may stand
-// for all nodes. IPv4 and IPv6 addresses count as two ways to the same nodes, as those of localhost
-// are, until they leave requests unserved for long.
+// Resolves and connects to one HOST:PORT from a client's options. Each resolved address is an
+// endpoint, so one name may cover all nodes. At first, an IPv4 and an IPv6 address share one
+// endpoint (as for localhost). They are separated if no request is served for too long.
 #ifndef TIDEMARK_CLIENT_ENDPOINT_HOST_H_
 #define TIDEMARK_CLIENT_ENDPOINT_HOST_H_
 
@@ -23,27 +23,28 @@ namespace tidemark::client {
 
 class Host;
 
-// What the hosts of a client share.
+// State shared by all Host objects of a client.
 struct HostContext {
   net::IoContext io;
   const net::Tls* tls = nullptr;
   ConnectionOptions options;
   std::function<void(Event)> on_event;
   std::function<void(const net::Address&, net::EventLoop::ResolveCallback)> resolve;
-  std::vector<Host*> hosts = {};  // by endpoint
+  std::vector<Host*> hosts = {};  // the Host of each endpoint, indexed by endpoint number
   // Once a host's cached addresses are this old, the next request triggers a new DNS look-up.
   Duration max_age_of_addresses = Duration::Millis(50'000);
-  // How long requests may wait for a DNS look-up. They wait only if their connection's address may
-  // have been reassigned to another cluster or service.
+  // How long requests may wait for a DNS look-up. They wait only if the cached addresses are
+  // outdated, or if a node has rejected the client's id and so may belong to another cluster.
   Duration max_hold = Duration::Millis(250);
-  // By link with two addresses: for how long it has waited while no endpoint has served a request.
+  // How long each endpoint has waited since it sent a request, while no endpoint served any.
+  // Tracked only for endpoints with both an IPv4 and an IPv6 address.
   std::map<size_t, Duration> unserved = {};
 };
 
-// For the loop's thread only, which must have been stopped when the host is destroyed.
+// Use a Host only in the event loop's thread, and stop that thread before destroying the Host.
 class Host {
  public:
-  // Adds its first endpoint to `context`, which outlives it.
+  // Adds the host's first endpoint to `context`, which must outlive the host.
   Host(HostContext* context, net::Address address);
   ~Host();
 
@@ -74,26 +75,30 @@ class Host {
 
   HostContext* const context_;
   const net::Address address_;
-  // By endpoint. They are tried in turn, and are empty if the name has none for this endpoint.
+  // Each endpoint's addresses, which are tried in order. Empty if DNS gave none for the endpoint.
   std::map<size_t, Addresses> addresses_;
   std::map<size_t, std::unique_ptr<EndpointLink>> links_;
   std::map<size_t, uint64_t>
-      waiting_;             // by link: the number of the Connect that awaits the look-up
+      waiting_;  // connections that wait for DNS, each with the serial number of its Connect call
   std::set<size_t> lost_;   // endpoints whose address was removed from DNS
   std::set<size_t> sound_;  // links whose last connection attempt succeeded
-  // The requests (link and body) that are delayed until the look-up ends. See Confirm.
+  // The requests, each with its connection's number, that are delayed until a DNS look-up ends.
   std::vector<std::pair<size_t, std::string>> held_;
-  // The links whose connection has brought no message yet, each with the `turn_` of its start.
+  // The connections that have received no message yet. Each maps to the number of IPv4/IPv6
+  // switches (`turn_`) at the time it connected.
   std::map<size_t, uint64_t> unanswered_;
-  std::set<size_t> failed_;  // endpoints whose last connection in this turn brought no message
-  uint64_t turn_ = 0;        // while this is odd, the addresses of the other IP family come first
+  // Endpoints whose last connection received no message. Cleared at each IPv4/IPv6 switch.
+  std::set<size_t> failed_;
+  // Counts the switches between IPv4 and IPv6. While it is odd, each endpoint's addresses are tried
+  // in reverse order.
+  uint64_t turn_ = 0;
   uint64_t connects_ = 0;
-  uint64_t lookups_ = 0;  // the number of finished look-ups
+  uint64_t lookups_ = 0;  // the number of finished DNS look-ups
   bool is_fresh_ = false;
   bool is_outdated_ = false;  // the last look-up is older than twice max_age_of_addresses
   bool looks_up_ = false;
   bool confirms_ = false;
-  bool watches_ = false;  // whether any endpoint serves a request
+  bool watches_ = false;  // a timer is checking whether this host serves any request
   bool has_served_ = false;
   bool checks_service_ = false;
   bool separates_families_ = false;  // each address is an endpoint, whatever its IP family

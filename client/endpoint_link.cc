@@ -9,9 +9,8 @@
 namespace tidemark::client {
 namespace {
 
-// A connection is replaced if the other machine acknowledges nothing for two seconds. Otherwise TCP
-// would wait longer and longer before it sends again, up to many seconds after a partition has
-// healed.
+// A connection is replaced if the peer acknowledges nothing for two seconds. Otherwise TCP's
+// retransmission backoff could stall it for many seconds after a partition has healed.
 constexpr net::Liveness kLiveness{.idle = Duration::Millis(30'000),
                                   .unacknowledged = Duration::Millis(2'000)};
 
@@ -75,7 +74,7 @@ bool EndpointLink::RenewToken() {
 void EndpointLink::OnClosed(const net::Endpoint& to, const std::string& reason) {
   TM_ASSERT(connection_ != nullptr);
   const bool denied = connection_->denied();
-  // Its functions are still running.
+  // Destroy the connection in a later task, because its methods are still on the stack.
   io_.loop->Post([connection = std::exchange(connection_, nullptr)] {});
   if (denied && connecting_ && RenewToken()) {
     untried_.push_back(to);

@@ -17,19 +17,18 @@
 
 namespace tidemark::client {
 
-// For the loop's thread only, which must have been stopped when the link is destroyed.
+// Use a link only in the event loop's thread, and stop that thread before destroying the link.
 class EndpointLink {
  public:
-  // Called with the results of ConnectTo, and with what comes after that. The functions must not
-  // call the link.
+  // Callbacks for the result of ConnectTo and for later events. They must not call the link.
   struct Callbacks {
     std::function<void()> on_connected;
-    // See Disconnected.
+    // The parameters mean the same as the fields of the Disconnected event.
     std::function<void(const std::string& detail, bool denied)> on_disconnected;
     std::function<void(std::string_view line)> on_line;
   };
 
-  // `tls` may be null, and outlives the link.
+  // `tls` may be null, and must outlive the link.
   EndpointLink(const net::IoContext& io, net::Address address, const net::Tls* tls,
                ConnectionOptions options, Callbacks callbacks);
   EndpointLink(const EndpointLink&) = delete;
@@ -38,13 +37,13 @@ class EndpointLink {
   // Connects to the first of these addresses that answers. REQUIRES: the link is idle.
   void ConnectTo(std::vector<net::Endpoint> addresses);
   bool is_idle() const { return !connecting_ && connection_ == nullptr; }
-  // Returns the address that the link is using or trying, and gives up the others.
+  // Returns the address that the link is using or trying, and drops the untried addresses.
   // REQUIRES: the link is not idle.
   net::Endpoint KeepToAddress();
   void Disconnect();
   // Returns whether a new access token was read from the token file since this was last called.
   bool TakeHasNewToken() { return std::exchange(has_new_token_, false); }
-  // Sends the body of a request. It is lost if there is no connection.
+  // Sends the body of a request. The request is dropped if there is no connection.
   void Send(const std::string& body);
 
  private:
@@ -61,7 +60,7 @@ class EndpointLink {
   const Callbacks callbacks_;
   bool connecting_ = false;
   bool has_new_token_ = false;
-  std::vector<net::Endpoint> untried_;  // resolved addresses, the next one last
+  std::vector<net::Endpoint> untried_;  // the addresses still to try, in reverse order
   net::Endpoint to_;                    // the address of `connection_`
   std::shared_ptr<EndpointConnection> connection_;
   bool flushes_soon_ = false;

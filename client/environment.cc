@@ -38,8 +38,9 @@ bool NamesLocalHttpPort(const std::string& urls) {
   return false;
 }
 
-// Container runtimes mount secrets with mode 0644 or 0444, which the user cannot change. They
-// belong to root or are read-only, and Kubernetes links to them through "..data".
+// Returns whether the file looks like a secret that a container runtime mounted, with a mode (0644
+// or 0444) that the user cannot change. Such files belong to root, are on a read-only mount, or are
+// Kubernetes links through "..data".
 bool IsMountedSecret(const std::string& path, const struct stat& status) {
   if (status.st_uid == 0 && geteuid() != 0) return true;
   struct statvfs mount = {};
@@ -74,13 +75,14 @@ absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
   }
   for (const TextLine& line : TextLines(*text)) {
     const std::string_view token = Trimmed(line.text);
-    if (!token.starts_with('#')) return std::string(token);  // no id has a #
+    // Skip comments; no token starts with #.
+    if (!token.starts_with('#')) return std::string(token);
   }
   return absl::InvalidArgumentError(Concat("there is no token in ", path));
 }
 
 bool RereadAccessToken(const std::string& path, std::string* token) {
-  // A pipe can be read only once, and opening it again may block.
+  // Reread only regular files: a pipe can be read only once, and reopening it may block.
   struct stat status = {};
   if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return false;
   const absl::StatusOr<std::string> read = ReadAccessToken(path);

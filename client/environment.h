@@ -1,4 +1,4 @@
-// Finds the cluster of a program that names none.
+// Reads a client's default options from environment variables and token files.
 #ifndef TIDEMARK_CLIENT_ENVIRONMENT_H_
 #define TIDEMARK_CLIENT_ENVIRONMENT_H_
 
@@ -10,22 +10,23 @@
 
 namespace tidemark::client {
 
-// Returns where `serve --dev` listens on this machine. Returns InvalidArgument if TIDEMARK_URL
-// names another cluster, to which the packages for Python and JavaScript would write.
+// Returns the address on which `serve --dev` listens on this machine. Returns InvalidArgument if
+// TIDEMARK_URL (which the Python and JavaScript clients use) points elsewhere, because this client
+// would then write to a different cluster than they do.
 absl::StatusOr<std::string> LocalEndpoint();
 
-// Returns the access token in this file, or an empty one for an empty path.
+// Returns the access token in this file, or an empty string if `path` is empty.
 absl::StatusOr<std::string> ReadAccessToken(const std::string& path);
 
-// Returns whether the file now has another token than `token`, which it then replaces.
+// Rereads the token file into `*token`. Returns whether the token has changed.
 bool RereadAccessToken(const std::string& path, std::string* token);
 
 std::string TokenFileFromEnvironment();
-// Reads the variables that stand for the flags of the command line.
+// Reads the options from the environment variables that correspond to the command line's flags.
 absl::StatusOr<Options> OptionsFromEnvironment();
 absl::StatusOr<Client::Route> RouteFromEnvironment();
 
-// `source` is the flag or the variable that has this value.
+// Parses "ordered" or "nearest". `source` names the flag or variable in the error message.
 absl::StatusOr<Client::Route> ParseRoute(std::string_view source, const std::string& value);
 
 }  // namespace tidemark::client

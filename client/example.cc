@@ -17,7 +17,7 @@ int main(int argc, char** argv) {
     std::cerr << ErrorText(written) << '\n';
     return 1;
   }
-  // Another process could continue here. All it needs is the token.
+  // Print the session token, which is all that another process needs to continue the session.
   std::cout << "session " << session.token() << '\n';
   Client other({.endpoints = {argv[2]}});
   const ReadResult read = other.ContinueSession(session.token())->Call(RywRead{"greeting"});

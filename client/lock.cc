@@ -1,4 +1,4 @@
-// Session::Lock and HeldLock. A lock is a key with a lifetime, as in docs/locks.md.
+// Implements Session::Lock and HeldLock. A lock is a key with a TTL, see docs/locks.md.
 #include <unistd.h>
 
 #include <algorithm>
@@ -32,13 +32,15 @@ namespace {
 constexpr std::chrono::milliseconds kMinLockTtl{100};
 constexpr std::chrono::milliseconds kMaxLockTtl{protocol::kMaxTtlMs};
 constexpr Duration kOneSecond = Duration::Millis(1'000);
-// For the read that tells an outage from another holder when the wait is over.
+// After the wait for a lock has expired, a final read checks whether another client holds the lock
+// or the cluster is down. This is the timeout of that read.
 constexpr Duration kLastLookTime = Duration::Millis(3'000);
 constexpr int kMaxLateAttempts = 3;
 constexpr std::chrono::milliseconds kLockPause{50};
 constexpr char kKeyWasChanged[] = "its key was changed or deleted";
 
-// Tells people who holds the lock, and tells the holder that the key is its own.
+// Returns a unique value for a lock's key (host:pid:random). It shows people who holds the lock,
+// and lets the holder recognize its own key.
 Json NewHolderName() {
   char host[256] = {};
   gethostname(host, sizeof host - 1);
@@ -58,7 +60,7 @@ Failure CancelledWait() {
 
 }  // namespace
 
-// One acquisition of a lock. Between Acquire and Release, only its thread makes calls.
+// One acquisition of a lock. Between Acquire and Release, only the renewal thread sends requests.
 class LockHolder {
  public:
   LockHolder(const Session& session, std::string name, LockOptions options, LockWait wait)
@@ -69,7 +71,7 @@ class LockHolder {
         ttl_(Duration::Millis(options_.ttl.count())) {}
   ~LockHolder() { Release(); }
 
-  // Returns nullopt if it has the lock.
+  // Waits for the lock. Returns nullopt on success.
   std::optional<Failure> Acquire();
   std::string Release();
   uint64_t fencing_token() const { return fencing_token_; }
@@ -81,7 +83,7 @@ class LockHolder {
   }
 
  private:
-  // The result of a step that has not failed is whether it has found what it was after.
+  // The result of a step: a Failure, or a bool whose meaning each function documents.
   using Outcome = std::variant<bool, Failure>;
 
   std::optional<Failure> Contend(Outcome is_free, Time deadline);
@@ -107,9 +109,10 @@ class LockHolder {
 
   WriteResult CallUrgently(const WriteRequest& request, Time deadline);
   void KeepRenewing();
-  // Returns false if the lock is released or lost before this time.
+  // Sleeps until `time`. Returns false if the lock is released or lost by then.
   bool SleepUntil(Time time, MutexLock* lock) TM_REQUIRES(mutex_);
-  // Only nine tenths count, because this machine's clock may be slower than the leader's.
+  // Returns until when the lock is safely held. Only 90 % of the TTL counts, because this machine's
+  // clock may run slower than the leader's.
   Time TrustedUntil() const TM_REQUIRES(mutex_) { return sent_at_ + ttl_ / 10 * 9; }
   bool IsOver() TM_REQUIRES(mutex_);
   void Lose(const std::string& why) TM_REQUIRES(mutex_) {
@@ -120,18 +123,20 @@ class LockHolder {
   const Json key_;
   const Json value_ = NewHolderName();
   const LockOptions options_;
-  LockWait wait_;  // empty after Acquire
+  LockWait wait_;  // the user's callbacks for the wait; cleared when Acquire returns
   const Duration ttl_;
   const pid_t pid_ = getpid();
-  std::string rival_ = "another client holds it";  // as of the last read
+  std::string rival_ = "another client holds it";  // describes the current holder, for errors
   uint64_t fencing_token_ = 0;
-  uint64_t version_ = 0;            // of the key when it was last known to be ours; 0 if it is not
-  bool in_doubt_ = false;           // a write with an unknown outcome may have given it another one
+  // The lock key's mod_index (version) when the key was last known to be ours, or 0.
+  uint64_t version_ = 0;
+  // One of our writes has an unknown outcome, so `version_` may be outdated.
+  bool in_doubt_ = false;
   std::vector<WriteId> unsettled_;  // writes that may still take effect
 
   Mutex mutex_;
   std::condition_variable woken_;
-  Time sent_at_ TM_GUARDED_BY(mutex_);      // of the last successful write
+  Time sent_at_ TM_GUARDED_BY(mutex_);      // when the last successful write was sent
   std::string loss_ TM_GUARDED_BY(mutex_);  // why the lock may have been lost
   bool released_ TM_GUARDED_BY(mutex_) = false;
   std::thread thread_;
@@ -148,7 +153,8 @@ std::optional<Failure> LockHolder::Acquire() {
     if (has_turn) locks->EndTurn(key_.text());
     wait_ = {};
   };
-  // If the first request fails, the endpoints may be wrong, and waiting would hide that.
+  // Do not retry if the first request fails: the endpoints may be wrong, and waiting would hide
+  // that.
   const Outcome is_free = IsFree(Time::Never());
   if (const auto* failure = std::get_if<Failure>(&is_free)) return *failure;
   while (!has_turn && net::Now() < deadline && !IsCancelled()) {
@@ -156,7 +162,8 @@ std::optional<Failure> LockHolder::Acquire() {
   }
   if (std::optional<Failure> failure = Contend(is_free, deadline)) return failure;
   fencing_token_ = version_;
-  // Renewals must not advance the caller's session, whose reads would then wait for them.
+  // Renew in a separate session. Otherwise the caller's reads would wait for nodes to apply the
+  // renewals.
   auto own = std::make_shared<SessionState>();
   if (const std::optional<Seen> seen = session_.state_->seen()) own->TakeOver(*seen);
   session_ = Session(session_.client_, std::move(own));
@@ -165,7 +172,8 @@ std::optional<Failure> LockHolder::Acquire() {
   return std::nullopt;
 }
 
-// After the deadline, only a new answer from the cluster says that the lock is held.
+// Tries to acquire the lock until `deadline`, and returns nullopt on success. Reports "lock_held"
+// only if a request after the deadline confirms that another client holds the lock.
 std::optional<Failure> LockHolder::Contend(Outcome is_free, Time deadline) {
   for (int late_attempts = 0; late_attempts <= kMaxLateAttempts;) {
     if (IsCancelled()) return CancelledWait();
@@ -190,7 +198,7 @@ std::optional<Failure> LockHolder::Contend(Outcome is_free, Time deadline) {
                  NotAcquired("the cluster answers too slowly for its ttl")};
 }
 
-// True: the lock is held now.
+// Tries to create the lock's key. Returns true if the lock is now held.
 LockHolder::Outcome LockHolder::Create() {
   const Time sent_at = net::Now();
   {
@@ -199,13 +207,15 @@ LockHolder::Outcome LockHolder::Create() {
   }
   Outcome sent = Send(Write{key_, value_, 0, options_.ttl}, Time::Never());
   if (std::holds_alternative<Failure>(sent) || !std::get<bool>(sent)) return sent;
-  // A retry can report a success of long ago. Such a lock is given up and acquired again.
+  // A retried write can report a success from long ago, so the key may expire soon. If half the TTL
+  // has passed, return false, so that the caller acquires the lock again.
   if (net::Now() < sent_at + ttl_ / 2) return true;
   ReportBlocked("the cluster answers too slowly for its ttl");
   return false;
 }
 
-// Deletes a key that this client has left behind.
+// Returns whether the lock is free. First deletes the lock's key if an earlier attempt of this
+// client left it behind.
 LockHolder::Outcome LockHolder::IsFree(Time deadline) {
   CancelUnsettled(deadline);
   Outcome exists = Look(deadline);
@@ -219,10 +229,10 @@ LockHolder::Outcome LockHolder::IsFree(Time deadline) {
   return std::holds_alternative<Failure>(deleted) ? deleted : true;
 }
 
-// False: the time is over.
+// Waits until the lock is free. Returns false if `deadline` passes first.
 LockHolder::Outcome LockHolder::AwaitFree(Time deadline) {
   const auto soon = [deadline] { return std::max(deadline, net::Now() + kOneSecond); };
-  // The position comes before the read, so no release can fall between the two.
+  // Get the watch position before reading the key, so that no release is missed.
   Changes request{.key = key_, .keys_only = true, .max_staleness = std::chrono::milliseconds(0)};
   ChangesResult page = Ask<ChangesResult>(request, soon());
   if (const auto* failure = std::get_if<Failure>(&page)) return *failure;
@@ -242,7 +252,8 @@ LockHolder::Outcome LockHolder::AwaitFree(Time deadline) {
 
 // --- Calls ---
 
-// Only for reads, whose results nobody needs after a cancellation.
+// Sends a read, and stops waiting for it if the user cancels. Not for writes, whose results matter
+// even after a cancellation.
 template <typename Result>
 Result LockHolder::Ask(const auto& request, Time deadline) {
   if (!wait_.is_cancelled) return session_.Call(request, TimeUntil(deadline));
@@ -256,7 +267,8 @@ Result LockHolder::Ask(const auto& request, Time deadline) {
   return result.get();
 }
 
-// Otherwise a write that is late could create the key after a read has found none.
+// Cancels the writes with an unknown outcome. Otherwise a delayed write could create the key after
+// a read has found none.
 void LockHolder::CancelUnsettled(Time deadline) {
   while (!unsettled_.empty() && std::holds_alternative<FateOk>(
                                     session_.Call(Fate{unsettled_.back()}, TimeUntil(deadline)))) {
@@ -264,7 +276,7 @@ void LockHolder::CancelUnsettled(Time deadline) {
   }
 }
 
-// True: the key exists. Learns its version if it is ours.
+// Reads the lock's key, and returns whether it exists. Sets `version_` if the key is ours.
 LockHolder::Outcome LockHolder::Look(Time deadline) {
   const auto read = Ask<ReadResult>(ReadRequest(Read{.key = key_, .meta = true}), deadline);
   if (const auto* failure = std::get_if<Failure>(&read)) return *failure;
@@ -297,7 +309,7 @@ WriteResult LockHolder::CallUrgently(const WriteRequest& request, Time deadline)
   return result->get_future().get();
 }
 
-// False: the condition does not hold.
+// Sends a conditional write or delete. Returns false if the condition does not hold.
 LockHolder::Outcome LockHolder::Send(WriteRequest request, Time deadline) {
   const bool deletes = std::holds_alternative<Delete>(request);
   const WriteResult written = fencing_token_ == 0
@@ -323,7 +335,7 @@ LockHolder::Outcome LockHolder::Send(WriteRequest request, Time deadline) {
              " in time; if it has taken effect, the lock will expire")};
 }
 
-// Renews or deletes the key. False: it is not ours.
+// Renews or deletes the lock's key. Returns false if the key is not ours.
 LockHolder::Outcome LockHolder::SendIfOurs(bool deletes, Time deadline) {
   while (true) {
     if (version_ != 0) {
@@ -344,7 +356,8 @@ std::chrono::milliseconds LockHolder::TimeUntil(Time deadline) const {
 
 // --- Holding ---
 
-// No call lasts beyond TrustedUntil, so on_lost is not late.
+// Renews the lock until it is released or lost. Each request times out by TrustedUntil(), so that
+// on_lost is called in time.
 void LockHolder::KeepRenewing() {
   MutexLock lock(mutex_);
   for (Time next = sent_at_ + ttl_ / 3; SleepUntil(next, &lock);) {
@@ -370,7 +383,7 @@ void LockHolder::KeepRenewing() {
 
 bool LockHolder::SleepUntil(Time time, MutexLock* lock) {
   while (!IsOver() && net::Now() < time) {
-    // The clock of this wait stops while the machine is suspended.
+    // Wake at least once a second, because wait_for's clock stops while the machine is suspended.
     woken_.wait_for(*lock, std::chrono::microseconds(std::min(time - net::Now(), kOneSecond).us));
   }
   return !IsOver();
@@ -381,7 +394,8 @@ bool LockHolder::IsOver() {
   return released_ || !loss_.empty();
 }
 
-// Also after a failure of Acquire, which may have left the key.
+// Stops the renewals and deletes the key. Also needed after a failed Acquire, which may have
+// created the key.
 std::string LockHolder::Release() {
   if (is_in_forked_child()) return "it belongs to the parent of this process";
   {
@@ -427,7 +441,8 @@ HeldLock::HeldLock(std::unique_ptr<LockHolder> holder) : holder_(std::move(holde
 HeldLock::HeldLock(HeldLock&& other) noexcept = default;
 HeldLock& HeldLock::operator=(HeldLock&& other) noexcept = default;
 HeldLock::~HeldLock() {
-  // The child lacks the holder's thread, which the holder's destructor would wait for.
+  // In a forked child, leak the holder: its renewal thread does not exist there, so it cannot be
+  // joined.
   if (holder_ != nullptr && holder_->is_in_forked_child()) std::ignore = holder_.release();
 }
 

@@ -1,4 +1,4 @@
-// What the locks of one client share.
+// State shared by all locks of one client.
 #ifndef TIDEMARK_CLIENT_LOCK_TABLE_H_
 #define TIDEMARK_CLIENT_LOCK_TABLE_H_
 
@@ -14,11 +14,12 @@
 
 namespace tidemark::client {
 
-// For any thread.
+// A LockTable is thread-safe.
 class LockTable {
  public:
-  // Of the waiters for a lock, only one asks the cluster. Otherwise each release would cost a write
-  // for each of them. Returns whether the caller has become that one within `wait`.
+  // Lets only one thread of this client at a time try to acquire the lock `name`. Otherwise each
+  // release would cause one write per waiting thread. Returns true once it is the caller's turn, or
+  // false after `wait`.
   bool TakeTurn(const std::string& name, std::chrono::milliseconds wait) {
     MutexLock lock(mutex_);
     return turn_ended_.wait_for(lock, wait,
@@ -30,7 +31,8 @@ class LockTable {
     turn_ended_.notify_all();
   }
 
-  // A key with this value may exist although nobody holds it, so a later waiter may delete it.
+  // Records that a lock key with this value may still exist without a holder, so that a later
+  // waiter may delete the key.
   void Abandon(const std::string& value) {
     const MutexLock lock(mutex_);
     abandoned_.push_back(value);

@@ -36,7 +36,7 @@ absl::StatusOr<std::unique_ptr<Network>> Network::Create(const net::IoContext& i
   network->context_ = {io, network->tls_.get(), std::move(each), on_event,
                        std::bind_front(&net::EventLoop::Resolve, io.loop)};
   for (const std::string& endpoint : options.endpoints) {
-    // People write a space after the comma in a list of them.
+    // Trim the endpoint, because users often write a space after each comma in a list.
     absl::StatusOr<net::Address> address = net::ParseAddress(Trimmed(endpoint), net::kClientPort);
     if (!address.ok()) return address.status();
     network->hosts_.push_back(std::make_unique<Host>(&network->context_, *std::move(address)));

@@ -18,8 +18,8 @@
 
 namespace tidemark::client {
 
-// For the loop's thread only, except for Create. That thread must have been stopped when the
-// network is destroyed.
+// Except for Create, use a Network only in the event loop's thread. Stop that thread before
+// destroying the Network.
 class Network {
  public:
   // `on_event` must not call the network. Returns InvalidArgument if an endpoint or a file in
@@ -32,10 +32,11 @@ class Network {
 
   // Adds an endpoint with this address, which leads to a Found event.
   void Add(net::Address address);
-  // Leads to a Connected or a Disconnected event. REQUIRES: the last one has led to the latter.
-  // `link` is an endpoint, or its ProbeLinkOf.
+  // Starts connecting, which leads to a Connected or Disconnected event. `link` is an endpoint, or
+  // ProbeLinkOf(endpoint).
+  // REQUIRES: the link's previous connection, if any, has reported Disconnected.
   void Connect(size_t link) { HostOf(link).Connect(link); }
-  // Work as those of EndpointLink.
+  // Disconnect and Send work like the EndpointLink methods of the same names.
   void Disconnect(size_t link) { HostOf(link).Disconnect(link); }
   void Send(size_t link, const std::string& body) { HostOf(link).Send(link, body); }
 
@@ -43,7 +44,7 @@ class Network {
   explicit Network(std::unique_ptr<net::Tls> tls) : tls_(std::move(tls)) {}
   Host& HostOf(size_t link) { return *context_.hosts.at(EndpointOf(link)); }
 
-  const std::unique_ptr<net::Tls> tls_;  // may be null
+  const std::unique_ptr<net::Tls> tls_;  // null if the client does not use TLS
   HostContext context_;
   std::vector<std::unique_ptr<Host>> hosts_;
 };

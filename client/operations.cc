@@ -1,4 +1,4 @@
-// The functions of Session that are made of its reads, scans and writes.
+// The Session methods that are built on top of reads, scans and writes.
 #include <algorithm>
 #include <chrono>
 #include <random>
@@ -16,7 +16,7 @@
 namespace tidemark::client {
 namespace {
 
-// Passes on what is no success.
+// Applies `convert` to a successful write's result. Returns a Failure or Unsettled unchanged.
 template <typename Result>
 Result IfWritten(WriteResult written, const auto& convert) {
   return std::visit(Overloaded{[&](WriteOk& ok) -> Result { return convert(ok); },
@@ -29,7 +29,7 @@ Json FirstResultOf(const WriteOk& ok) {
   return ok.operations.empty() ? Json::Missing() : ok.operations.front().value;
 }
 
-// At random, so that those who have collided do not collide again.
+// Sleeps for a random backoff, so that conflicting clients do not collide again.
 void PauseAfterConflict(int conflicts) {
   thread_local std::minstd_rand random(std::random_device{}());
   const int max_us = 2'000 << std::min(conflicts, 6);
@@ -61,7 +61,8 @@ UpdateResult Session::Update(
     std::optional<std::chrono::milliseconds> ttl, std::chrono::milliseconds timeout) {
   const auto deadline = std::chrono::steady_clock::now() + client_->TimeFor(timeout);
   for (int conflicts = 0;; ++conflicts) {
-    // Linearizable, because the function may decline, and then no write checks the version.
+    // Use a linearizable read. If `function` decides to write nothing, no later check would notice
+    // a stale value.
     ReadResult read = Call(Read{.key = key, .meta = true}, timeout);
     if (auto* failure = std::get_if<Failure>(&read)) return std::move(*failure);
     auto& old = std::get<ReadOk>(read);
@@ -71,7 +72,8 @@ UpdateResult Session::Update(
     const Meta meta = old.meta.value_or(Meta{});
     Write write{key, *value, meta.mod_index, ttl};
     const std::chrono::milliseconds passed((net::Now() - read_at).ToMillis());
-    // A key that is due still exists, and a write cannot say that.
+    // Keep the remaining TTL, but at least 1 ms: an overdue key may still exist, and a write cannot
+    // set a TTL of zero.
     if (!ttl && meta.ttl) write.ttl = std::max(*meta.ttl - passed, std::chrono::milliseconds(1));
     WriteResult written = Call(std::move(write), timeout);
     const auto* const failure = std::get_if<Failure>(&written);

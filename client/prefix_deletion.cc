@@ -17,7 +17,8 @@ namespace {
 constexpr size_t kKeysPerPage = 10'000;
 constexpr size_t kKeysPerTxn = 2'000;
 
-// A single key needs no transaction, whose answer might have no room for its old value.
+// Returns a request that deletes `items`. A single key gets a plain Delete, because a transaction's
+// reply includes the old value, which may be too large.
 WriteRequest DeletionOf(std::span<const Item> items) {
   if (items.size() == 1) return Delete{items.front().key};
   Txn txn;
@@ -44,7 +45,7 @@ DeletePrefixResult DeleteByPages(const std::string& prefix,
   if (prefix.empty()) {
     return Failure{Failure::Kind::kInvalid, "the prefix is empty, which would delete all keys"};
   }
-  // With a bound of zero, each page has all keys whose writes were acknowledged.
+  // A max_staleness of zero makes each page include all acknowledged writes.
   Scan request{.prefix = prefix,
                .limit = kKeysPerPage,
                .keys_only = true,
@@ -68,7 +69,7 @@ DeletePrefixResult DeleteByPages(const std::string& prefix,
         deleted += DeletedBy(std::get<WriteOk>(written));
         values_are_remembered = count > 1;
       } else if (failure->reason == "too_large" && count > 1) {
-        batch = count / 2;  // the answer has the old values
+        batch = count / 2;  // the old values made the reply too large
         continue;
       } else if (failure->kind != Failure::Kind::kNoSuchKey) {
         return FailAfter(deleted, *failure);
@@ -78,7 +79,8 @@ DeletePrefixResult DeleteByPages(const std::string& prefix,
     }
     request.after = page.next;
   } while (request.after);
-  // See ReleaseCall. If this write fails, the keys are deleted all the same.
+  // The cluster keeps a client's last reply, which here contains the deleted values. An empty write
+  // lets the cluster drop that reply. If this write fails, no harm is done.
   if (values_are_remembered) write(Txn{});
   return DeletePrefixOk{deleted};
 }

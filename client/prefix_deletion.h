@@ -9,7 +9,8 @@
 
 namespace tidemark::client {
 
-// Works as Session::DeletePrefix. The two functions carry out a request in one session.
+// Implements Session::DeletePrefix. `scan` and `write` must send their requests in the same
+// session.
 DeletePrefixResult DeleteByPages(const std::string& prefix,
                                  const std::function<ScanResult(const Scan&)>& scan,
                                  const std::function<WriteResult(const WriteRequest&)>& write);

@@ -12,8 +12,8 @@ namespace {
 using protocol::ErrorCode;
 using protocol::Reason;
 
-// The access that a node grants, the requests that its release knows, and the voters that answer it
-// now are its own view. What the log has decided is the same at all nodes.
+// Returns kRefused for an error that depends on one node's view (its access rules, its release, or
+// the voters it reaches). Otherwise returns kDecided, because the log is the same at all nodes.
 Certainty DecidedUnless(bool is_of_one_node) {
   return is_of_one_node ? Certainty::kRefused : Certainty::kDecided;
 }
@@ -98,7 +98,7 @@ Certainty CertaintyOf(const protocol::Reply& reply) {
       return DecidedUnless(error->reason == Reason::kNoQuorum ||
                            error->reason == Reason::kTokenOtherCluster);
   }
-  return Certainty::kUnknown;  // a code of a later release
+  return Certainty::kUnknown;  // an error code from a later release
 }
 
 bool IsLackOfOneNode(const protocol::Reply& reply) {

@@ -1,4 +1,4 @@
-// What a reply says about its request.
+// Functions that inspect and classify replies.
 #ifndef TIDEMARK_CLIENT_REPLY_H_
 #define TIDEMARK_CLIENT_REPLY_H_
 
@@ -12,39 +12,43 @@
 
 namespace tidemark::client {
 
-// Returns nullopt if the line is no message with a body.
+// Parses a message and returns its `body` field, or nullopt if it is malformed or has none.
 std::optional<json::Json> BodyOfMessage(std::string_view line);
-// For messages that may be no reply to a call. A member of the wrong type counts as absent.
+// UintOf and StringOf read one field of an unvalidated body. A field of the wrong type counts as
+// absent.
 std::optional<uint64_t> UintOf(const json::Json& body, std::string_view member);
 std::string StringOf(const json::Json& body, std::string_view member);
 
-// Returns null if the reply is no error.
+// Returns the reply's error, or null if the reply is a success.
 const protocol::Error* ErrorIn(const protocol::Reply& reply);
 inline bool IsError(const protocol::Reply& reply) { return ErrorIn(reply) != nullptr; }
-// Empty if the reply is no error.
+// Returns the error's text, or an empty string if the reply is a success.
 std::string ErrorTextIn(const protocol::Reply& reply);
-// Returns where the write took effect that the reply is about; 0 if there is none.
+// Returns the log index of the write that the reply reports, or 0 if there is none.
 uint64_t CommitIndexIn(const protocol::Reply& reply);
-// Returns the mark of an answer that has relied on stale_if_error_ms.
+// If the reply contains stale data (which a request allows with stale_if_error_ms), returns how
+// stale it is. Otherwise returns nullopt.
 std::optional<protocol::Staleness> StalenessIn(const protocol::Reply& reply);
 
-// Returns true if the node refuses the session because it does not belong to the node's history.
+// Returns true if the node rejects the session token because the token is not part of the node's
+// history.
 bool IsVerdict(const protocol::Reply& reply);
-// Returns true if the node evaluated the request against its state, even if it only found that a
-// key or a precondition was missing. Only then may the reply's session be adopted.
+// Returns true if the node evaluated the request against its state, even if the result is a missing
+// key or a failed precondition. Only such a reply may update the client's session.
 bool HasSeenTheState(const protocol::Reply& reply);
 
 // What the reply to a write says about whether the write takes effect.
 enum class Certainty {
-  kDecided,   // it did, or it did not and never will; all nodes agree
-  kRefused,   // this node refuses it. Another one may have taken it, and may still carry it out
-  kNoEffect,  // this attempt had no effect; another one may have one
-  kUnknown,   // it may have taken effect, or may still do so
+  kDecided,   // the outcome is final, and the same at all nodes
+  kRefused,   // this node refuses the write, but another node may still execute it
+  kNoEffect,  // this attempt had no effect, but another attempt may have one
+  kUnknown,   // the write may have taken effect, or may still do so
 };
 Certainty CertaintyOf(const protocol::Reply& reply);
-// Returns true if this node lacks what a read needs, while another one may have it.
+// Returns true if this node lacks the data for a read (it lags or has compacted it), but another
+// node may have it.
 bool IsLackOfOneNode(const protocol::Reply& reply);
-// Returns true if this node cannot serve now, so that the next call had better go to another one.
+// Returns true if this node cannot serve requests now, so the next call should go to another node.
 bool IsFailureOfNode(const protocol::Reply& reply);
 // Returns true if the cluster has forgotten the outcome: no node can tell what became of the write.
 bool IsForgotten(const protocol::Reply& reply);

@@ -16,11 +16,11 @@
 namespace tidemark::client {
 namespace {
 
-// The level that has brought versions, expiry, scans, changes and bounds.
+// The feature level that introduced key versions, TTLs, scans, changes and staleness bounds.
 constexpr uint32_t kStoreLevel = 2;
 
 std::optional<Duration> DurationOf(std::optional<std::chrono::milliseconds> time) {
-  constexpr int64_t kMaxMs = INT64_MAX / 1000;  // the node refuses far less
+  constexpr int64_t kMaxMs = INT64_MAX / 1000;  // avoids overflow; nodes have lower limits
   if (!time) return std::nullopt;
   return Duration::Millis(std::clamp<int64_t>(time->count(), -kMaxMs, kMaxMs));
 }
@@ -94,7 +94,8 @@ protocol::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
   return Kind::kAdd;
 }
 
-// Turns the library's writes into the protocol's. `problem` is set if that cannot say one.
+// Converts the library's write requests to protocol operations. Sets `*problem` if a request is
+// invalid.
 struct ToOperation {
   std::string* problem;
 
@@ -129,7 +130,7 @@ struct ToOperation {
     return converted;
   }
   protocol::Operation operator()(const ChangeMember& change) const {
-    // To the protocol, 0 means that there is no condition.
+    // Reject 0, which the protocol would interpret as "no condition".
     if (change.changed_at == 0U) *problem = "changed_at must be at least 1";
     const MemberRole role = change.role == Role::kVoter ? MemberRole::kVoter : MemberRole::kLearner;
     return protocol::ChangeMember{ChangeOf(change.kind),
@@ -175,7 +176,8 @@ Call ScanCall(const Scan& scan, bool count_only, SessionState* session) {
           .is_bounded = IsBounded(scan)};
 }
 
-// A session's text will do, unless it has several tokens. Nodes judge a position as one token.
+// Parses the log position from which a watch starts. It has the format of a single session token;
+// several tokens are an error.
 std::optional<Token> PositionIn(const std::string& text, std::string* problem) {
   if (text.empty()) return std::nullopt;
   const absl::StatusOr<Seen> seen = ParseToken(text);
@@ -185,15 +187,16 @@ std::optional<Token> PositionIn(const std::string& text, std::string* problem) {
   return std::nullopt;
 }
 
-// A read at an explicit index sends no session; the session still takes in what its reply shows.
+// Returns whether the read names an explicit index. Such a read sends no session token, but its
+// reply still updates the session.
 bool IsByIndexAlone(const ReadRequest& request) {
   return std::visit(Overloaded{[](const Read&) { return false; },
                                [](const RywRead& read) { return read.index.has_value(); }},
                     request);
 }
 
-// For a request that has no last_write_index of its own. Without it, a cluster that has lost what
-// the session has seen beyond its token would answer with a clean token.
+// Adds `last_write_index` to `body` if the session has seen entries beyond its token's index. This
+// lets a cluster notice that it has lost those entries.
 void AddSeenIndex(const SessionState* session, std::string* body) {
   const std::optional<Seen> seen = session == nullptr ? std::nullopt : session->seen();
   if (!seen || seen->index == seen->tokens.back().index) return;
@@ -263,7 +266,7 @@ Call CountingCallOf(const Scan& request, SessionState* session) {
 }
 
 Call CallOf(const Changes& request, SessionState* session) {
-  constexpr Duration kMaxWait = Duration::Millis(60'000);  // after which a node answers anyway
+  constexpr Duration kMaxWait = Duration::Millis(60'000);  // the longest that a node holds a poll
   Call call{.session = session, .level = kStoreLevel};
   call.wait = std::clamp(DurationOf(request.max_wait).value_or(Duration{}), {}, kMaxWait);
   call.body = protocol::RequestText(

@@ -1,4 +1,4 @@
-// Writes requests as the bodies of messages, without `msg_id`, `once` and `session`.
+// Serializes requests as message bodies, without `msg_id`, `once` and `session`.
 #ifndef TIDEMARK_CLIENT_REQUEST_TEXT_H_
 #define TIDEMARK_CLIENT_REQUEST_TEXT_H_
 
@@ -12,37 +12,39 @@
 
 namespace tidemark::client {
 
-// How long one request of a watcher waits. Only after that, silence shows that its node hangs.
+// The duration of one long poll of a watcher. A hung node can be detected only after this time.
 inline constexpr std::chrono::milliseconds kWatchPoll{2'000};
-// Without a bound, a watcher would take a node that is cut off for a quiet cluster.
+// A watcher's default max_staleness. Without a bound, a partitioned node would look like a cluster
+// with no changes.
 inline constexpr std::chrono::milliseconds kWatchStaleness{5'000};
 
-// The key gets `ttl` only if it has no lifetime.
+// Returns a transaction that adds `by` to the key, and sets `ttl` only if the key has no TTL yet.
 Txn IncrementOf(Json key, int64_t by, std::optional<std::chrono::milliseconds> ttl);
 
-// Return calls of `session` that only lack their plan. With `wait`, a ChangeMember is answered when
-// it is carried out.
+// Each CallOf converts a request to a Call in `session`; the caller must fill in the call's plan.
+// With `wait`, the reply to a ChangeMember comes only when the change is complete.
 Call CallOf(const WriteRequest& request, SessionState* session, bool wait = false);
 Call CallOf(const ReadRequest& request, SessionState* session);
 Call CallOf(const Fate& request, SessionState* session);
 Call CallOf(const Scan& request, SessionState* session);
 Call CallOf(const BatchRead& request, SessionState* session);
 Call CallOf(const Changes& request, SessionState* session);
-// Counts the keys of a scan, or those of its first part.
+// Returns a call that counts the keys of a scan. A reply may cover only the first part of the
+// range.
 Call CountingCallOf(const Scan& request, SessionState* session);
 
-// The cluster remembers the reply of a write, with the values that it has deleted, until the same
-// client writes again. This call is such a write, and changes no key. If no deleted value is
-// remembered, it ends at once.
+// Returns an empty write that lets the cluster free memory: the cluster keeps a write's reply,
+// including deleted values, until the same client writes again. If no deleted value is kept, the
+// call ends at once.
 Call ReleaseCall();
 inline constexpr std::chrono::milliseconds kReleaseTimeout{2'000};
 
-// Nodes ignore a session in these.
+// TextOf serializes a request that needs no session.
 std::string TextOf(const ListMembers& request);
 std::string TextOf(const TransferLeader& request);
 
-// Returns the index that a node must have applied to serve a RywRead, as the node computes it; 0
-// for a Read, which needs whatever is committed.
+// Returns the log index that a node must have applied to serve a RywRead. Returns 0 for a
+// linearizable Read.
 uint64_t NeedOf(const ReadRequest& request, const SessionState& session);
 
 }  // namespace tidemark::client

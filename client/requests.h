@@ -17,12 +17,12 @@ namespace tidemark::client {
 // A JSON value. All keys and values of a cluster are JSON values.
 class Json {
  public:
-  Json() = default;  // null
+  Json() = default;  // the JSON value null
   Json(std::nullptr_t) {}
   Json(bool value) : text_(value ? "true" : "false") {}
   template <std::integral Integer>
   requires(!std::same_as<Integer, bool>) Json(Integer value) : text_(std::to_string(value)) {}
-  // 1 and 1.0 are different values in Tidemark. Parse("1.0") says which one is meant.
+  // Deleted because 1 and 1.0 are different values in Tidemark. Use Parse("1.0") instead.
   Json(double) = delete;
   // Strings must be UTF-8; the cluster refuses others.
   Json(const char* value) : Json(std::string_view(value)) {}
@@ -33,13 +33,14 @@ class Json {
   static std::optional<Json> Parse(std::string_view text);
   // REQUIRES: `text` is what text() returned for some value.
   static Json FromText(std::string text);
-  // The result of an Operation that has found its key missing. Otherwise it acts as null.
+  // Returns a marker for a missing key in a transaction's results. It behaves like null, except in
+  // is_missing() and ==.
   static Json Missing();
   bool is_missing() const { return is_missing_; }
 
   // The JSON text, without white space and with the keys of objects sorted.
   const std::string& text() const { return text_; }
-  // Return nullopt if the value is no string of UTF-8, or no integer of 64 bits.
+  // These return nullopt if the value is not a UTF-8 string or a 64-bit integer, respectively.
   std::optional<std::string> AsString() const;
   std::optional<int64_t> AsInteger() const;
 
@@ -55,9 +56,10 @@ class Json {
 struct Write {
   Json key;
   Json value;
-  // Writes only if this is the key's mod_index; 0: only if the key does not exist.
+  // If set, the write succeeds only if the key's mod_index equals this. 0 means that the key must
+  // not exist.
   std::optional<uint64_t> if_index = {};
-  // The key is deleted after this time, never earlier. A write without one ends the expiry.
+  // The key is deleted after this time, never earlier. A write without a TTL removes the key's TTL.
   std::optional<std::chrono::milliseconds> ttl = {};
   bool operator==(const Write&) const = default;
 };
@@ -71,17 +73,18 @@ struct Cas {
 };
 struct Delete {
   Json key;
-  std::optional<uint64_t> if_index = {};  // as that of Write
+  std::optional<uint64_t> if_index = {};  // a condition, like Write::if_index
   bool operator==(const Delete&) const = default;
 };
 struct Operation {
-  // "r" (read), "w" (write), "append", "add", "delete", "set_ttl" and "set_ttl_if_none" (in
-  // milliseconds), or "if_index": the condition that `value` is the key's mod_index before the
-  // transaction.
+  // The kind of operation: "r" (read), "w" (write), "append", "add", "delete", "set_ttl" or
+  // "set_ttl_if_none" (in milliseconds), or "if_index", which requires that `value` is the key's
+  // mod_index before the transaction.
   std::string f;
   Json key;
-  // Ignored if `f` is "r" or "delete". In a result, "add" has the sum, "delete" the old value, and
-  // the two for a TTL what remains of it. The last three have Json::Missing() for a missing key.
+  // The operand; ignored if `f` is "r" or "delete". In a result, holds the sum for "add", the old
+  // value for "delete", and the remaining TTL for the TTL operations. "delete" and the TTL
+  // operations yield Json::Missing() for a missing key.
   Json value;
   bool operator==(const Operation&) const = default;
 };
@@ -92,58 +95,61 @@ struct Txn {
 };
 
 enum class Role { kVoter, kLearner };  // a learner receives all data, but has no vote
-// Changes which nodes the cluster consists of. A success means that the cluster will make the
-// change; MembersOk::changing says whether it still does.
+// Changes the cluster's membership. Success means that the change was accepted; MembersOk::changing
+// tells whether it is still in progress.
 struct ChangeMember {
   enum class Kind { kAdd, kRemove, kReplace, kPromote, kDemote };
   Kind kind = Kind::kAdd;
   std::string node;
-  std::string by = {};  // of kReplace: the new node, which takes the place of `node`
-  // Where the other nodes and the clients reach the new node: HOST:PORT. May be empty if it runs
-  // and has connected to a member.
+  std::string by = {};  // only for kReplace: the new node that replaces `node`
+  // The new node's addresses (HOST:PORT) for peers and for clients. May be empty if the node is
+  // running and has connected to a member.
   std::string peer_address = {};
   std::string client_address = {};
-  Role role = Role::kVoter;  // of kAdd
-  // The change is refused if the members were changed after this: MembersOk::changed_at.
+  Role role = Role::kVoter;  // the new node's role; only for kAdd
+  // If set, the request is refused if the membership has changed since this MembersOk::changed_at.
   std::optional<uint64_t> changed_at = {};
-  bool force = false;  // also if too few of the other voters answer
+  bool force = false;  // make the change even if too few other voters answer
   bool operator==(const ChangeMember&) const = default;
 };
 using WriteRequest = std::variant<Write, Cas, Delete, Txn, ChangeMember>;
 
-// What a follower does that lacks something which a read must show. If a request does not say, it
-// does what it expects to be faster. A call that one refuses asks each other endpoint once.
+// What a follower does if it lags too far behind to serve a read. By default, it does what it
+// expects to be faster. If a follower refuses (kFail), the client tries each other endpoint once.
 enum class IfBehind { kWait, kRedirect, kFail };
 
 // A linearizable read.
 struct Read {
   Json key;
-  bool meta = false;  // fills ReadOk::meta
+  bool meta = false;  // if true, ReadOk::meta is filled in
   bool operator==(const Read&) const = default;
 };
-// Reads what the session has seen, or something newer. Any node may answer.
+// A read-your-writes read: returns what the session has seen, or something newer. Any node may
+// answer.
 struct RywRead {
   Json key;
   bool prefer_follower = true;
-  // How long a follower may wait for missing entries before it passes the read to the leader.
+  // How long a follower may wait for missing entries. It then passes the read to the leader or,
+  // with IfBehind::kWait, refuses it.
   std::optional<std::chrono::milliseconds> max_wait = {};
-  bool explain = false;  // fills ReadOk::explanation
-  // Reads at this log index instead, without the session's token.
+  bool explain = false;  // if true, ReadOk::explanation is filled in
+  // If set, the read must include this log index, and the session's token is not sent.
   std::optional<uint64_t> index = {};
-  bool meta = false;  // fills ReadOk::meta
-  // The answer also includes all writes that were acknowledged longer ago than this. With zero it
-  // is linearizable.
+  bool meta = false;  // if true, ReadOk::meta is filled in
+  // If set, the read also sees all writes that were acknowledged longer ago than this. Zero makes
+  // the read linearizable.
   std::optional<std::chrono::milliseconds> max_staleness = {};
   std::optional<IfBehind> if_behind = {};
   bool operator==(const RywRead&) const = default;
 };
 using ReadRequest = std::variant<Read, RywRead>;
 
-// Reads up to 1,000 keys from one state, which has all that the session has seen.
+// Reads up to 1,000 keys from one consistent state, which includes everything that the session has
+// seen.
 struct BatchRead {
   std::vector<Json> keys;
-  bool meta = false;  // fills Item::meta
-  // As those of RywRead.
+  bool meta = false;  // if true, Item::meta is filled in
+  // The following options mean the same as the fields of RywRead with the same names.
   bool prefer_follower = true;
   std::optional<std::chrono::milliseconds> max_wait = {};
   std::optional<std::chrono::milliseconds> max_staleness = {};
@@ -151,18 +157,18 @@ struct BatchRead {
   bool operator==(const BatchRead&) const = default;
 };
 
-// Reads a page of keys, from a state that has all that the session has seen. Strings come first, in
-// the order of their bytes. Without `prefix`, `start` and `end`, all keys are selected.
+// Reads a page of keys, from a state that includes everything that the session has seen. String
+// keys come first, in byte order. Without `prefix`, `start` and `end`, all keys are selected.
 struct Scan {
   std::optional<std::string> prefix = {};
-  std::optional<Json> start = {};  // inclusive; not together with `prefix`
-  std::optional<Json> end = {};    // exclusive; not together with `prefix`
-  std::optional<Json> after = {};  // ScanOk::next of the page before
-  uint64_t limit = 1'000;          // of one page; at most 100,000
+  std::optional<Json> start = {};  // the first key (inclusive); not allowed with `prefix`
+  std::optional<Json> end = {};    // the end key (exclusive); not allowed with `prefix`
+  std::optional<Json> after = {};  // to continue a scan: the previous page's ScanOk::next
+  uint64_t limit = 1'000;          // keys per page; at most 100,000
   bool reverse = false;
   bool keys_only = false;
-  bool meta = false;  // fills Item::meta
-  // As those of RywRead.
+  bool meta = false;  // if true, Item::meta is filled in
+  // The following options mean the same as the fields of RywRead with the same names.
   bool prefer_follower = true;
   std::optional<std::chrono::milliseconds> max_wait = {};
   std::optional<std::chrono::milliseconds> max_staleness = {};
@@ -170,17 +176,19 @@ struct Scan {
   bool operator==(const Scan&) const = default;
 };
 
-// Asks what has happened to `key`, to the keys with `prefix`, or to all keys.
+// Requests the changes to `key`, to the keys with `prefix`, or to all keys.
 struct Changes {
   std::optional<Json> key = {};
   std::optional<std::string> prefix = {};
-  std::string since = {};  // ChangesOk::since or ScanOk::since; empty: from now on
-  // How long to wait for the first change, in addition to the call's timeout. Without this, a call
-  // does not wait, and a Watcher waits for ever. A call waits for a minute at most.
+  // Where to start: a position from ChangesOk::since or ScanOk::since. Empty means "from now on".
+  std::string since = {};
+  // How long to wait for the first change, in addition to the call's timeout. A single call waits
+  // at most a minute, and by default not at all. A Watcher by default waits forever.
   std::optional<std::chrono::milliseconds> max_wait = {};
-  uint64_t limit = 1'000;  // of one result; a transaction is never split
+  // The maximum number of changes per result, except that a transaction is never split.
+  uint64_t limit = 1'000;
   bool keys_only = false;
-  // As those of RywRead. A Watcher has a bound of 5 s unless this says another one.
+  // These options work as in RywRead. For a Watcher, max_staleness defaults to 5 s.
   std::optional<std::chrono::milliseconds> max_staleness = {};
   std::optional<IfBehind> if_behind = {};
   bool operator==(const Changes&) const = default;
@@ -190,10 +198,10 @@ struct Changes {
 struct WriteId {
   uint64_t writer = 0;
   uint64_t seq = 0;
-  uint64_t tag = 0;  // proves that the cluster gave this id to its holder
+  uint64_t tag = 0;  // a hash keyed with the writer's secret, so that ids cannot be guessed
   auto operator<=>(const WriteId&) const = default;
 };
-// Asks what became of a write. If it has not taken effect yet, it never will.
+// Asks for the outcome of a write. If the write has not taken effect yet, this request cancels it.
 struct Fate {
   WriteId write;
   bool operator==(const Fate&) const = default;
@@ -203,7 +211,7 @@ struct Fate {
 struct ListMembers {
   bool operator==(const ListMembers&) const = default;
 };
-// Lets another node lead: `to`, or, if that is empty, any other voter.
+// Transfers the leadership to the node `to` or, if `to` is empty, to any other voter.
 struct TransferLeader {
   std::string to = {};
   bool operator==(const TransferLeader&) const = default;
@@ -213,18 +221,18 @@ struct TransferLeader {
 
 struct WriteOk {
   uint64_t commit_index = 0;          // the log index of the write
-  std::vector<Operation> operations;  // of a Txn, with the values that it read
+  std::vector<Operation> operations;  // only for a Txn: the operations with their results
 };
 struct Meta {
   uint64_t mod_index = 0;                        // the log index of the key's last change
-  std::optional<std::chrono::milliseconds> ttl;  // what remains, if the key expires
+  std::optional<std::chrono::milliseconds> ttl;  // the remaining TTL, if the key has one
   bool operator==(const Meta&) const = default;
 };
 struct ReadOk {
   std::optional<Json> value;      // nullopt: the key does not exist
   std::string served_by;          // the node that answered a RywRead
   std::string explanation;        // a JSON object, see docs/protocol.md#explain
-  std::optional<Meta> meta = {};  // if it was asked for; a missing key has mod_index 0
+  std::optional<Meta> meta = {};  // set if the read asked for it; a missing key has mod_index 0
 };
 struct Item {
   Json key;
@@ -236,19 +244,19 @@ struct ScanOk {
   std::vector<Item> items;
   std::optional<Json> next;  // Scan::after for the next page; nullopt if this is the last
   uint64_t index = 0;        // the log index of the state that the page shows
-  std::string since;         // the same as a position, for Changes::since
+  std::string since;         // `index` as a position to pass as Changes::since
   std::string served_by;
 };
 struct BatchReadOk {
   std::vector<Item> items;  // one for each key, in the order of the request
-  // As those of ScanOk.
+  // These fields mean the same as in ScanOk.
   uint64_t index = 0;
   std::string since;
   std::string served_by;
 };
-// Of Increment, Take and Update.
+// The results of Session::Increment, Take and Update.
 struct IncrementOk {
-  int64_t value = 0;  // the sum
+  int64_t value = 0;  // the key's value after the increment
   uint64_t commit_index = 0;
 };
 struct TakeOk {
@@ -256,36 +264,37 @@ struct TakeOk {
   uint64_t commit_index = 0;
 };
 struct UpdateOk {
-  std::optional<Json> value;  // what was written; nullopt if the function has declined
-  uint64_t commit_index = 0;  // 0 in that case
+  std::optional<Json> value;  // the value written; nullopt if the callback returned nullopt
+  uint64_t commit_index = 0;  // 0 if nothing was written
 };
 struct DeletePrefixOk {
-  uint64_t count = 0;  // of deleted keys
+  uint64_t count = 0;  // the number of deleted keys
 };
 struct CountOk {
   uint64_t count = 0;
-  bool at_one_index = true;  // false: it was counted in parts, between which the state has changed
+  bool at_one_index = true;  // false if the state changed between the pages of the count
 };
 struct Change {
   enum class Kind { kWrite, kDelete, kExpire };
-  uint64_t index = 0;  // the changes of one transaction have the same
+  uint64_t index = 0;  // the log index; shared by all changes of one transaction
   Kind kind = Kind::kWrite;
   Json key;
-  // Of kWrite. nullopt for Changes::keys_only, and if the transaction is too large for a reply.
+  // The new value, only for kWrite. nullopt with Changes::keys_only, or if the transaction is too
+  // large for a reply.
   std::optional<Json> value = {};
   bool operator==(const Change&) const = default;
 };
 struct ChangesOk {
   std::vector<Change> changes;  // in the order of the log
-  std::string since;            // where to go on, at any node
-  bool complete = false;        // the node knows no further changes
+  std::string since;            // the position to resume from, at any node
+  bool complete = false;        // true if the node has no further changes
   std::string served_by;
 };
 struct FateOk {
   enum class Outcome {
     kCommitted,  // the write took effect, at `commit_index`
-    kRefused,    // it was evaluated and refused
-    kCancelled,  // it had no effect and never will
+    kRefused,    // the write was evaluated and refused
+    kCancelled,  // the write had no effect and never will
     kUnknown,    // the cluster does not remember; read the key to find out
   };
   Outcome outcome = Outcome::kUnknown;
@@ -294,16 +303,16 @@ struct FateOk {
 
 struct Member {
   std::string node;
-  std::optional<Role> role;    // nullopt: it is no member yet
-  std::optional<Role> wanted;  // nullopt: it is to leave
+  std::optional<Role> role;    // nullopt if the node is not a member yet
+  std::optional<Role> wanted;  // the target role; nullopt if the node is being removed
   std::string peer_address;
   std::string client_address;
 };
 struct MembersOk {
   std::vector<Member> members;
   std::string leader;       // empty if the node that answered knows none
-  uint64_t changed_at = 0;  // the log index of the last change
-  bool changing = false;    // some role is not yet what is wanted
+  uint64_t changed_at = 0;  // the log index of the last membership change
+  bool changing = false;    // the requested membership is not fully in effect yet
 };
 struct TransferOk {
   std::string leader;
@@ -312,31 +321,34 @@ struct TransferOk {
 // The request had no effect and never will, unless `may_still_happen` is true.
 struct Failure {
   enum class Kind {
-    kUnavailable,      // no node could be reached, or none could do it in time; try again later
-    kNoSuchKey,        // for Cas and Delete; a read of a missing key succeeds
-    kConditionFailed,  // Cas found another value, an append found something that is no list, or the
-                       // members cannot be changed like this; or `reason` says what else
-    kHistoryLost,      // the session has seen something that this cluster does not have
-    kInvalid,          // the request is malformed or too large, or the value for max_reply_bytes
-    kAccessDenied,     // the token or the certificate does not allow it
-    kCancelled,        // somebody asked for the fate of this write before it took effect
-    kMisconfigured,    // Options are wrong
+    kUnavailable,  // no node could be reached or serve the request in time; retry later
+    kNoSuchKey,    // for Cas and Delete; a read of a missing key succeeds
+    // A Cas found another value, an append found a non-list, or the membership change is not
+    // allowed; see `reason` for other causes.
+    kConditionFailed,
+    kHistoryLost,  // the session has seen something that this cluster does not have
+    // The request is malformed or too large, the cluster's data limit is reached, or the reply
+    // exceeds max_reply_bytes.
+    kInvalid,
+    kAccessDenied,   // the access token or certificate forbids it, or the node does not support it
+    kCancelled,      // a Fate request cancelled this write, or the wait for a lock was cancelled
+    kMisconfigured,  // the client's Options are invalid
   };
   Kind kind = Kind::kUnavailable;
-  std::string text;  // says what happened and what can be done, for people
-  // A node may have carried out this TransferLeader or Fate, or may still do so. Never true for
-  // other requests.
+  std::string text;  // a human-readable description, with advice
+  // True if a failed TransferLeader or Fate request may have taken effect, or may still do so.
+  // Always false for other requests.
   bool may_still_happen = false;
-  // The node's word for it (docs/errors.md), such as "index_mismatch", "compacted" or "stale". May
-  // be empty.
+  // The node's machine-readable error reason (docs/errors.md), such as "index_mismatch",
+  // "compacted" or "stale". May be empty.
   std::string reason = {};
-  // Of "index_mismatch": the key whose condition does not hold, and its mod_index; 0 if it is
-  // missing.
+  // The key that caused the error, if the node names one. For "index_mismatch", `mod_index` is that
+  // key's actual mod_index (0 if the key is missing).
   std::optional<Json> key = {};
   std::optional<uint64_t> mod_index = {};
 };
-// It is unknown whether the write took effect, and it may still do so. Only writes end like this.
-// Session::Call(Fate{write}) settles it.
+// The result of a write that may have taken effect, or may still do so. Session::Call(Fate{write})
+// determines the outcome.
 struct Unsettled {
   WriteId write;
   std::string text;
@@ -344,7 +356,7 @@ struct Unsettled {
 
 // DeletePrefix has failed, but it has deleted some keys or may still do so. It can be repeated.
 struct PartlyDeleted {
-  uint64_t count = 0;  // at least this many
+  uint64_t count = 0;  // a lower bound on the number of deleted keys
   std::string text;
 };
 

@@ -20,7 +20,8 @@ namespace {
 Failure::Kind KindOf(const protocol::Reply& reply) {
   using Code = protocol::ErrorCode;
   const protocol::Error* const error = ErrorIn(reply);
-  if (error == nullptr) return Failure::Kind::kUnavailable;  // it answers another request
+  // Not an error, but a reply of an unexpected type.
+  if (error == nullptr) return Failure::Kind::kUnavailable;
   if (IsVerdict(reply)) return Failure::Kind::kHistoryLost;
   switch (error->code) {
     case Code::kNotSupported:
@@ -32,7 +33,8 @@ Failure::Kind KindOf(const protocol::Reply& reply) {
     case Code::kKeyMissing:
       return Failure::Kind::kNoSuchKey;
     case Code::kPreconditionFailed:
-      // A caller that meets a failed condition reads and tries again, which would not help here.
+      // A full store is not reported as kConditionFailed, because callers would reread and retry in
+      // vain.
       if (error->reason == protocol::Reason::kDataFull) return Failure::Kind::kInvalid;
       return error->reason == protocol::Reason::kTooLarge ? Failure::Kind::kInvalid
                                                           : Failure::Kind::kConditionFailed;
@@ -40,10 +42,10 @@ Failure::Kind KindOf(const protocol::Reply& reply) {
     case Code::kIndefinite:
       break;
   }
-  return Failure::Kind::kUnavailable;  // also what only later releases know
+  return Failure::Kind::kUnavailable;  // includes error codes from later releases
 }
 
-// What the reply says, or why there is none; and which endpoints failed before.
+// Returns the reply's error text, or why there is no reply, along with the endpoints that failed.
 std::string TextOf(const AttemptsResult& result, const EndpointWords& words) {
   if (!result.reply) return DescribeProblems(result, words);
   const std::string problems = SummarizeProblems(result, words);
@@ -115,7 +117,7 @@ Change::Kind HappeningOf(protocol::Change::Kind kind) {
   return Change::Kind::kWrite;
 }
 
-// Returns the reply that has decided the request, if it is of this type; otherwise null.
+// Returns the body of the call's final reply if it has the type `Body`; otherwise null.
 template <typename Body>
 const Body* Answer(const AttemptsResult& attempts) {
   TM_ASSERT(!attempts.decided || attempts.reply);
@@ -226,7 +228,7 @@ FateResult ToFateResult(const CallResult& result, const EndpointWords& words) {
     return FateOk{OutcomeOf(ok->fate.kind), ok->fate.commit_index};
   }
   Failure failure = ToFailure(attempts, words, "; ask again");
-  failure.may_still_happen = attempts.uncertain;  // and cancel the write
+  failure.may_still_happen = attempts.uncertain;  // the request may still cancel the write
   return failure;
 }
 

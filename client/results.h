@@ -1,4 +1,4 @@
-// Turns the results of calls into what the library returns, with texts for people.
+// Converts a CallResult to the library's public result types, with human-readable error texts.
 #ifndef TIDEMARK_CLIENT_RESULTS_H_
 #define TIDEMARK_CLIENT_RESULTS_H_
 
@@ -21,7 +21,7 @@ ScanResult ToScanResult(const CallResult& result, const EndpointWords& words);
 BatchReadResult ToBatchReadResult(const CallResult& result, const EndpointWords& words);
 ChangesResult ToChangesResult(const CallResult& result, const EndpointWords& words);
 
-// One part of a count. `next` and `index` are as those of ScanOk.
+// One page of a count. `next` and `index` mean the same as in ScanOk.
 struct Counted {
   uint64_t count = 0;
   std::optional<Json> next;

@@ -12,8 +12,9 @@ bool Contains(const std::vector<Token>& tokens, const Token& token) {
   return std::find(tokens.begin(), tokens.end(), token) != tokens.end();
 }
 
-// Whether one cluster may honour both tokens, or know that one of them is lost. A restore skips
-// 2^32 indexes. MaySucceed would miss a lost token, which lies less than that before the new ones.
+// Returns whether the tokens may come from the same cluster, or from a cluster and a copy restored
+// from its backup. A restore skips 2^32 indexes, so such tokens differ in the upper 32 index bits.
+// Unlike MaySucceed, this also accepts a token that was issued after the backup.
 bool MayBeRelated(const Token& a, const Token& b) {
   return a.cluster == b.cluster || a.index >> 32 != b.index >> 32;
 }
@@ -35,7 +36,9 @@ void SessionState::Known::Add(const Seen& seen) {
   if (seen.index > index()) last_write_index = seen.index;
 }
 
-// Merge relies on the index being larger: two processes cannot give up two tokens for each other.
+// Drops the token `proved` if the newer token `by` may replace it. Only a larger index can replace
+// a token. Otherwise two processes that share a session could each drop the other's token, and
+// Merge would lose both.
 void SessionState::Known::GiveUp(const Token& proved, const Token& by, bool accepts_restored) {
   if (MaySucceed(by, proved) && (accepts_restored || by.cluster == proved.cluster)) {
     std::erase(tokens, proved);
@@ -75,7 +78,8 @@ void SessionState::MergeValidated(const std::vector<Token>& tokens, bool accepts
   for (const Token& token : tokens) known_.GiveUp(token, tokens.back(), accepts_restored);
 }
 
-// Puts aside what is known of the clusters that are foreign to `other`, and brings back the rest.
+// Keeps only the tokens of clusters that may be related to the tokens in `other`. The rest move to
+// `aside_`, and related tokens that were set aside earlier come back.
 void SessionState::TurnTo(const Seen& other) {
   if (known_.tokens.empty()) return;
   aside_[known_.tokens.back().cluster].last_write_index = known_.last_write_index;

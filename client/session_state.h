@@ -14,38 +14,39 @@
 
 namespace tidemark::client {
 
-// A session token identifies a committed log entry, and covers all earlier entries of the same
-// history. A token is dropped only when a newer token is known to cover it, so a session may hold
-// several tokens. Only Reset and SetIndex ever lower what a session has seen. Thread-safe.
+// Holds a session's tokens. Each token identifies a committed log entry, and stands for the log up
+// to that entry. There may be several, because a token is dropped only once a newer one is known to
+// include it. Within one cluster, only Reset and SetIndex move the session back. Thread-safe.
 class SessionState {
  public:
   // The largest commit_index of all replies so far, or a larger index from SetIndex or from another
-  // session. Each ryw_read sends this index.
+  // session. A ryw_read sends this index by default.
   uint64_t last_write_index() const;
   // The index that a node must have applied to serve a read of this session.
   uint64_t index() const;
-  // All tokens and the index, from which another session can continue; nullopt if there is no token
-  // yet.
+  // Returns the tokens and index from which another session can continue; nullopt if there is no
+  // token yet.
   std::optional<Seen> seen() const;
 
-  // Updates the session from a reply. Replies may come in any order, because the session never
-  // moves back. A refusal changes nothing, so that the session does not adopt the history of a
-  // cluster that refused it. `sent` is the token that the request carried; the reply's token
-  // replaces `sent`. A token of another cluster replaces `sent` only if `accepts_restored` is set,
-  // which means that the request accepted a cluster restored from a backup.
+  // Updates the session from a reply; replies may come in any order. The reply's token replaces
+  // `sent`, the token in the request. If the two tokens are from different clusters, as after a
+  // restore from a backup, that also requires `accepts_restored`.
+  //
+  // A refusal changes nothing, so that the session does not adopt the history of a cluster that
+  // refused it.
   void Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
                bool accepts_restored = false);
-  // Adds `tokens`, which are ordered by index and which nodes have confirmed to belong to one
-  // history. The last token replaces the others.
+  // Adds the last of `tokens` to the session, in place of the earlier ones. REQUIRES: `tokens` is
+  // ordered by index, and nodes have confirmed that all belong to one history.
   void MergeValidated(const std::vector<Token>& tokens, bool accepts_restored = false);
 
-  // Adds what another session has seen. This session's tokens from clusters unrelated to `other`
-  // are set aside, and come back when a later TakeOver brings a token of their cluster. Returns
-  // false if `other` adds nothing.
+  // Adds what another session has seen, and returns false if that is nothing new. Tokens of
+  // clusters unrelated to `other` are stored separately, until a later TakeOver brings a token of
+  // their cluster.
   bool TakeOver(const Seen& other);
-  // Merges the progress of another process that shares this session. Both started from `common`,
-  // and the other process has now seen `other`. A token of `common` that either process has dropped
-  // is covered by a newer token, and stays dropped.
+  // Merges in `other`, the state of another process that shares this session. `common` is the state
+  // from which both processes started. A token of `common` that either process has replaced stays
+  // dropped.
   // REQUIRES: neither process has reset the session since `common`.
   void Merge(const Seen& other, const std::optional<Seen>& common);
   // Resets the session to an index without a token. That is enough for reading one's own writes,
@@ -68,7 +69,8 @@ class SessionState {
 
   mutable Mutex mutex_;
   Known known_ TM_GUARDED_BY(mutex_);
-  std::map<uint32_t, Known> aside_ TM_GUARDED_BY(mutex_);  // by cluster
+  // The tokens of other clusters that TakeOver has set aside, by cluster id.
+  std::map<uint32_t, Known> aside_ TM_GUARDED_BY(mutex_);
 };
 
 }  // namespace tidemark::client

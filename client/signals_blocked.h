@@ -1,4 +1,5 @@
-// Signals are for the program's own threads, so the library starts its threads with all blocked.
+// The library starts its threads with all signals blocked, so that signals reach the application's
+// threads.
 #ifndef TIDEMARK_CLIENT_SIGNALS_BLOCKED_H_
 #define TIDEMARK_CLIENT_SIGNALS_BLOCKED_H_
 
@@ -8,8 +9,8 @@
 
 namespace tidemark::client {
 
-// Blocks all signals in this thread while it lives. A thread that is started meanwhile inherits
-// that.
+// Blocks all signals in the current thread for this object's lifetime. Threads started meanwhile
+// inherit the mask.
 class SignalsBlocked {
  public:
   SignalsBlocked() {

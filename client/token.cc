@@ -24,7 +24,7 @@ absl::StatusOr<Seen> ParseOne(std::string_view text) {
   return Seen(*token, up_to);
 }
 
-// Parses tokens that follow their number, each after a plus sign.
+// Parses the form COUNT+TOKEN+TOKEN...
 absl::StatusOr<Seen> ParseSeveral(std::string_view text) {
   std::vector<Token> tokens;
   uint64_t index = 0;
@@ -69,8 +69,8 @@ Seen::Seen(std::vector<Token> proofs, uint64_t up_to) {
   index = std::max(tokens.back().index, up_to);
 }
 
-// The number of tokens and the second index are not at the end, so that a text that was cut off is
-// never a valid one that has seen less.
+// Formats the tokens so that a truncated text never parses as a valid, older session. That is why
+// neither the token count nor the highest seen index comes last.
 std::string ToText(const Seen& seen) {
   std::string newest = TextOfOne(seen.tokens.back(), seen.index);
   if (seen.tokens.size() == 1) return newest;

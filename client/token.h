@@ -1,5 +1,5 @@
-// Session tokens as text. A token says what a session has seen, in a form that any
-// node can check.
+// Converts session tokens to and from text. A token records what a session has seen, in a form that
+// any node can check.
 #ifndef TIDEMARK_CLIENT_TOKEN_H_
 #define TIDEMARK_CLIENT_TOKEN_H_
 
@@ -16,36 +16,38 @@
 
 namespace tidemark::client {
 
-// The largest index that nodes accept. JSON readers that use doubles could not keep larger ones
-// exactly.
+// The largest index that nodes accept. JSON parsers that use doubles cannot represent larger
+// integers exactly.
 inline constexpr uint64_t kMaxIndex = (uint64_t{1} << 53) - 1;
 
 using Token = protocol::Session;
 
-// Whether both name entries that one leader has appended in one term. Its log is a single line, so
-// the token with the larger index then proves the other one, too.
+// Returns whether both tokens name entries that one leader appended in one term. If so, the token
+// with the larger index covers the other token.
 bool AreOfOneTerm(const Token& a, const Token& b);
 
-// Whether a session that goes on can have given up `earlier` for `later`: that is a newer token of
-// the same cluster, or may be of one that was restored from it.
+// Returns whether `later` may have replaced `earlier` in a session: `later` is a newer token of the
+// same cluster, or may come from a cluster restored from its backup.
 bool MaySucceed(const Token& later, const Token& earlier);
 
-// What a session has seen, for another one that continues it.
+// The tokens and highest index that a session has seen, from which another session can continue.
 struct Seen {
   Seen(const Token& proof, uint64_t up_to = 0)
       : tokens({proof}), index(std::max(proof.index, up_to)) {}
-  // Keeps the newest proof of each term. REQUIRES: there is one.
+  // Keeps only the newest token of each term. REQUIRES: `proofs` is not empty.
   explicit Seen(std::vector<Token> proofs, uint64_t up_to = 0);
 
-  // Ordered by index. There are several until a node has judged that they belong to one history.
+  // Ordered by index. A session holds several tokens until a node confirms that they belong to one
+  // history.
   std::vector<Token> tokens;
-  uint64_t index = 0;  // the session has seen everything up to here; the tokens may prove less
+  uint64_t index = 0;  // the highest log index seen; may exceed the tokens' indexes
   bool operator==(const Seen&) const = default;
 };
 
-// Returns, for example, "9f3a1c20:12:2:5be1c09a": cluster, index, term and stamp. If the session
-// has seen more than its token proves, the text is "9f3a1c20:12-15:2:5be1c09a". Several tokens
-// follow their number: "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee".
+// Returns, for example, "9f3a1c20:12:2:5be1c09a": cluster, index, term and the term's random stamp.
+// If the session has seen a higher index than its token's, the text is "9f3a1c20:12-15:2:5be1c09a".
+// Several tokens are joined by "+", after their count:
+// "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee".
 std::string ToText(const Seen& seen);
 // Parses exactly what ToText writes. Errors: InvalidArgument, which says what is wrong.
 absl::StatusOr<Seen> ParseToken(std::string_view text);

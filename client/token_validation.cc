@@ -12,9 +12,10 @@ TokenValidation::TokenValidation(std::vector<Token> tokens)
   TM_ASSERT(tokens_.size() > 1);
 }
 
-// A ryw_read needs no quorum. Its index keeps a node that lags from answering with a state that
-// says nothing about the newer tokens. The index of another cluster's token is left out: a restored
-// cluster would take it for something that the session has seen of its parent.
+// Returns a ryw_read that validates the next token without needing a quorum. Its last_write_index
+// is the highest index among the tokens of the same cluster, so that a lagging node catches up
+// first. Tokens of other clusters are left out, because a restored cluster would misinterpret their
+// indexes.
 std::string TokenValidation::NextBody() const {
   uint64_t index = 0;
   for (const Token& one : tokens_) {
@@ -25,7 +26,8 @@ std::string TokenValidation::NextBody() const {
 
 void TokenValidation::Accepted(const Token& witness) {
   const Token accepted = NextToken();
-  // A restore may lie between two terms, so what was accepted in another one counts no more.
+  // If the term has changed, validate all tokens again, because the cluster may have been restored
+  // from a backup in between.
   if (witness_ && !AreOfOneTerm(*witness_, witness)) unjudged_ = tokens_;
   witness_ = witness;
   std::erase_if(unjudged_,

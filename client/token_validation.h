@@ -1,5 +1,5 @@
-// Finds out whether the tokens of a session belong to one history, by showing them to nodes one at
-// a time. If they do, the newest one stands for all (docs/internals/sessions.md, Several tokens).
+// Checks whether a session's tokens belong to one history, by sending them to nodes one at a time.
+// If they do, the newest token replaces the others (docs/internals/sessions.md, Several tokens).
 #ifndef TIDEMARK_CLIENT_TOKEN_VALIDATION_H_
 #define TIDEMARK_CLIENT_TOKEN_VALIDATION_H_
 
@@ -13,7 +13,7 @@ namespace tidemark::client {
 
 class TokenValidation {
  public:
-  // REQUIRES: there are several tokens, ordered as those of Seen.
+  // REQUIRES: `tokens` has at least two elements, ordered by index.
   explicit TokenValidation(std::vector<Token> tokens);
 
   const std::vector<Token>& tokens() const { return tokens_; }
@@ -22,13 +22,15 @@ class TokenValidation {
   // !is_done().
   std::string NextBody() const;
   const Token& NextToken() const { return unjudged_.at(0); }
-  // A node has accepted NextToken(), and has answered with `witness`.
+  // Reports that a node has accepted NextToken(). `witness` is the token in the node's reply.
   void Accepted(const Token& witness);
 
  private:
   std::vector<Token> tokens_;
-  std::optional<Token> witness_;  // of the last reply
-  std::vector<Token> unjudged_;   // not known to be in the log of witness_'s term
+  std::optional<Token> witness_;  // the session token in the last reply
+  // The tokens that still need validation. Reset to all tokens if the term changes between two
+  // replies.
+  std::vector<Token> unjudged_;
 };
 
 }  // namespace tidemark::client

@@ -55,7 +55,8 @@ WriteId Writer::Begin() {
 }
 
 void Writer::Settle(const WriteId& id) {
-  // After a restore, a later client id may have the same number.
+  // Compare the whole id, including its tag, because after a restore a new client id may reuse an
+  // old number.
   if (Find(client_, id.seq) == id) unanswered_.erase(id.seq);
 }
 

@@ -1,5 +1,5 @@
-// The client id under which a client's writes get their ids. A write that is sent twice with the
-// same id takes effect once (docs/protocol.md, Writes that happen once).
+// Assigns ids to a client's writes, under a client id from the cluster. A write that is sent twice
+// with the same id takes effect once (docs/protocol.md, Writes that happen once).
 #ifndef TIDEMARK_CLIENT_WRITER_H_
 #define TIDEMARK_CLIENT_WRITER_H_
 
@@ -14,41 +14,46 @@
 
 namespace tidemark::client {
 
-// Parses exactly 16 lower-case hexadecimal digits, as messages carry tags and keys.
+// Parses exactly 16 lower-case hexadecimal digits, the wire format of write tags and client keys.
 std::optional<uint64_t> ParseHex16(std::string_view text);
 
 class Writer {
  public:
   bool is_open() const { return client_ != 0; }
-  // Starts to use a client id that the cluster has assigned. `client` is at least 1, and `key` is
-  // the secret that belongs to it. Writes of earlier client ids no longer count as unanswered.
+  // Starts to use the client id `client` (at least 1) that the cluster has assigned, with its
+  // secret `key`. Stops tracking the unanswered writes of the previous id.
   void Open(uint64_t client, uint64_t key);
-  // Stops using this client id, if it is in use.
+  // Stops using the client id `client`. Does nothing unless it is the current id.
   void Close(uint64_t client);
 
-  // Returns a new id. REQUIRES: is_open().
+  // Returns the id for a new write. REQUIRES: is_open().
   WriteId Begin();
   // Must be called when the outcome of a write is known, or will never be known.
   void Settle(const WriteId& id);
-  // Appends the value of the request's member `once`. REQUIRES: the id was returned by Begin after
-  // the last Open, and is not settled.
+  // Appends the JSON value of the request's `once` field, which identifies the write. REQUIRES:
+  // Begin returned `id` after the last Open, and `id` is not settled.
   void AppendOnce(const WriteId& id, std::string* out) const;
-  // Returns the id of a write whose tag is not known, if it belongs to this or an earlier client
-  // id; nullopt otherwise.
+  // Returns the full WriteId, including its tag, if `writer` is the current or a recent client id;
+  // otherwise nullopt.
   std::optional<WriteId> Find(uint64_t writer, uint64_t seq) const;
 
-  // A write has succeeded. `has_deleted`: its outcome contains a value that it has deleted.
+  // Reports that a write has succeeded. `has_deleted` is true if its reply contains a deleted
+  // value.
   void NoteSuccess(const WriteId& id, bool has_deleted);
-  // Whether the cluster remembers deleted values that it would forget at the next write.
+  // Returns whether another write would let the cluster free the deleted values that it stores as
+  // part of an earlier reply.
   bool CanReleaseValues() const;
 
  private:
-  uint64_t client_ = 0;  // 0: no client id
+  uint64_t client_ = 0;  // the current client id, or 0 if there is none
   uint64_t last_seq_ = 0;
   std::set<uint64_t> unanswered_;
-  uint64_t deleting_seq_ = 0;   // the last write whose outcome has deleted values, or 0
-  uint64_t releasing_seq_ = 0;  // the first write that lets the cluster forget that outcome, or 0
-  std::map<uint64_t, uint64_t> keys_;  // of the last client ids
+  // Sequence number of the last write whose reply contains deleted values, or 0.
+  uint64_t deleting_seq_ = 0;
+  // The cluster stores the deleted values in the reply to write `deleting_seq_`. This is the
+  // sequence number of the first write that lets it free them, or 0.
+  uint64_t releasing_seq_ = 0;
+  std::map<uint64_t, uint64_t> keys_;  // the secret key of each recent client id
 };
 
 }  // namespace tidemark::client

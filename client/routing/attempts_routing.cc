@@ -72,8 +72,8 @@ void Attempts::FollowRouter(Time now) {
   limit_wait_for_witnesses();
 }
 
-// Limits parallel attempts (hedges) while nodes are overloaded, because each extra attempt makes
-// their queues longer.
+// Decides whether the next attempt may start. Parallel attempts (hedges) are limited while nodes
+// are overloaded, because each extra attempt makes their queues longer.
 bool Attempts::TakeRoutedTurn(Time now) {
   // A hedge is an extra attempt that starts while an earlier attempt is still unanswered. The
   // router limits only the first hedge of each call. If it limited later hedges too, a call whose
@@ -116,10 +116,9 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
 
 // Reports a failed connection to the router.
 //
-// A connection can fail because the node rejects the access token. Unless the router considers
-// that rejection final, the call goes on to the remaining endpoints, because several nodes may have
-// an outdated tokens file. This differs from "access denied" replies to a request, where the call
-// gives up after the second one at the latest.
+// If the node rejected the access token, the call still tries the remaining endpoints, because
+// several nodes may have an outdated tokens file. It stops if the router considers the rejection
+// final.
 void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
   const size_t endpoint = asked.candidate.endpoint;
   if (kind == Problem::Kind::kTooOld) return;
@@ -148,9 +147,8 @@ bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   return true;
 }
 
-// Returns whether the call was denied access and is now asking other endpoints only to confirm the
-// denial. This is never true of a write after one of its attempts has ended with an unknown
-// outcome. Such a write keeps retrying in order to learn its result.
+// Returns whether the call was denied access, and now only asks other endpoints to confirm the
+// denial. False for a write with an unknown outcome, which keeps retrying to learn its result.
 bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && result_.uncertain); }
 
 // After one endpoint has denied access, the call asks other endpoints to confirm the denial.
@@ -161,10 +159,8 @@ bool Attempts::GivesUpOn(size_t unreachable, Time now) const {
          (!router_->HasAccepted(unreachable, kind_) || now >= denied_at_ + kAwaitWitness);
 }
 
-// When a call ends without a final answer, reports its overdue attempts to the router, newest
-// first. The order matters. The oldest attempt usually went to the router's current endpoint, so
-// that report makes the router switch. By then, the router must know which other endpoints to
-// avoid.
+// Reports the overdue attempts of an unanswered call to the router, newest first. Reporting the
+// oldest usually makes the router switch endpoints, and by then it must know which others to avoid.
 void Attempts::NoteEnd(Time now) {
   if (result_.decided) return;
   for (auto open = asked_.rbegin(); open != asked_.rend(); ++open) {

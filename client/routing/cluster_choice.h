@@ -13,7 +13,7 @@ namespace tidemark::client {
 
 class ClusterChoice {
  public:
-  ClusterId cluster() const { return cluster_; }  // zero if there is no choice yet
+  ClusterId cluster() const { return cluster_; }  // the chosen cluster; zero if none yet
   // Whether the client has committed to a cluster. Until then, writes wait, and cluster() is the
   // one that most endpoints have reported so far. Only endpoints that know a leader are counted.
   bool is_agreed() const { return is_agreed_; }
@@ -23,9 +23,9 @@ class ClusterChoice {
   void Add(size_t at, size_t rank) { voices_[at] = {.rank = rank}; }
   void Remove(size_t at);
   void Agree() { is_agreed_ = true; }
-  // Each endpoint has a vote on which cluster the client uses. This lets `at` outvote all endpoints
-  // added later, so that the client stays with the cluster it already uses. Call this when a client
-  // whose only endpoint is `at` is about to get a second endpoint.
+  // Makes the cluster of endpoint `at` win over those of all endpoints added later, so that the
+  // client stays with the cluster it already uses. Call this before a client with the single
+  // endpoint `at` gets a second one.
   void MakeFounder(size_t at);
   // To be called at the start of each round of probes.
   void Round();

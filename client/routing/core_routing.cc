@@ -82,9 +82,9 @@ bool ClientCore::IsForeign(const Running& call, size_t endpoint) const {
   return KeepsToCluster(call, endpoint) && cluster && cluster != routing_->router().cluster();
 }
 
-// Returns whether the client must ask for the node's cluster id before sending the call. Even a
-// node that has already reported a different cluster is asked again, because its id can change: a
-// replica gets a new cluster id when its upstream is restored from a backup.
+// Returns whether the client must ask for the node's cluster id before sending the call. A node of
+// another cluster is asked again, because a replica's cluster id changes when its upstream is
+// restored from a backup.
 bool ClientCore::MustIdentify(const Running& call, size_t endpoint, Time now) const {
   if (endpoints_.at(endpoint).knows_level) return IsForeign(call, endpoint);
   const Router& router = routing_->router();

@@ -25,7 +25,8 @@ inline constexpr Duration kStaleHandicap = Duration::Millis(60'000);
 inline Duration Plus(Duration a, Duration b) { return std::min(Duration{a.us + b.us}, kEndless); }
 inline Duration WithMargin(Duration time) { return Plus(time, kMargin); }
 
-// An endpoint may accept an access token for one kind of call and refuse it for another kind.
+// The kinds of call are tracked separately, because an endpoint may accept an access token for one
+// kind and refuse it for another. kOpen requests a client id.
 enum class CallKind { kRead, kWrite, kOpen };
 
 struct ProbeAnswer {
@@ -43,7 +44,7 @@ struct ProbeAnswer {
 };
 
 // An exponential backoff timer. Begin starts a wait that lasts `least`. But if the previous wait
-// ended less than a minute ago, the new wait is twice as long as that wait, up to 32 s.
+// ended less than a minute ago, the duration doubles each time, up to 32 s.
 class Backoff {
  public:
   explicit Backoff(Duration least) : least_(least) {}

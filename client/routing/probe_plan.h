@@ -41,8 +41,8 @@ class ProbePlan {
   const bool is_nearest_;
   std::map<size_t, const Evidence*> watched_;
   Time connect_at_ = kLongAgo;
-  // ChooseVisit alternates between two goals. True if its last goal was to find an endpoint that is
-  // better than the current one.
+  // Toggled by each ChooseVisit call. If true, that call prefers an endpoint that may be better
+  // than the current one.
   bool wants_better_ = false;
   std::map<size_t, Time> probed_at_;
   // For each unready endpoint, the delay before the client reopens its probe connection.

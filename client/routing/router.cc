@@ -353,8 +353,8 @@ void Router::Handicap(Duration handicap, Time now) {
   if (HasBetter(now)) Choose(Reason::kUnready, Watched(now), now);
 }
 
-// Called when the current endpoint forwards most reads to another node. Switches endpoints, unless
-// reading from every other endpoint would be noticeably slower than the forwarded reads.
+// Leaves the current endpoint, which forwards most reads to another node. Switches only if some
+// other endpoint is about as fast as the forwarded reads, or faster.
 void Router::LeaveForwarder(Duration fastest_forwarded, Time now) {
   Endpoints others = Usable(now);
   std::erase(others, &Home());
@@ -366,7 +366,9 @@ void Router::LeaveForwarder(Duration fastest_forwarded, Time now) {
   Choose(Reason::kForwards, std::move(others), now);
 }
 
-// Reads across the link may be what keeps a nearer endpoint from catching up.
+// Handles slow reads at the current endpoint by switching to a nearer endpoint, even though that
+// one lags. The lag may be caused by this client's own reads, which congest the link to the distant
+// endpoint.
 void Router::LeaveCongestedLink(Time now) {
   Endpoints lagging = Own();
   std::erase_if(lagging, [&](const Evidence* other) {

@@ -1,5 +1,6 @@
-// Chooses the endpoint to which a client sends its calls, its home. Does no I/O; time and
-// randomness are inputs. All clients have the same rules, see docs/internals/clients.md.
+// Chooses the endpoint to which a client sends its calls, called its home. Does no I/O; time and
+// randomness are inputs. The clients in all languages follow the same rules, see
+// docs/internals/clients.md.
 #ifndef TIDEMARK_CLIENT_ROUTING_ROUTER_H_
 #define TIDEMARK_CLIENT_ROUTING_ROUTER_H_
 
@@ -21,7 +22,7 @@ namespace tidemark::client {
 // ignores such reports.
 class Router {
  public:
-  // Why the home is where it is.
+  // Why the router chose the current endpoint.
   enum class Reason {
     kFirst,
     kNearest,
@@ -35,8 +36,9 @@ class Router {
   };
   enum class Failure {
     kBroken,  // the connection has ended, or could not be made
-    kSlow,    // still unanswered when a later attempt succeeded or the call timed out
-    kError,   // the endpoint returned an error, and another endpoint then served the call
+    // The attempt was still unanswered when a later attempt succeeded or the call timed out.
+    kSlow,
+    kError,  // the endpoint returned an error, and another endpoint then served the call
   };
 
   // `count` is the number of hosts in the client's list. Each host starts with one endpoint. If
@@ -93,7 +95,7 @@ class Router {
   void Measured(size_t at, Duration round_trip);
   // Records a probe's result. Returns the endpoints whose probe connections should be closed.
   std::vector<size_t> Probed(size_t at, const ProbeAnswer& answer, Time now);
-  // The first call has waited long enough for probes.
+  // Makes the initial choice of an endpoint, once the first call has waited long enough for probes.
   void Settle(Time now);
 
   // --- Calls ---
@@ -106,7 +108,7 @@ class Router {
   // Whether a call that is still waiting for the endpoint `at` may also try another endpoint.
   bool AllowHedge(size_t at, Time now);
   void Failed(size_t at, Time asked_at, Failure failure, Time now);
-  // This endpoint has served a call that another one had failed.
+  // Reports that the endpoint `at` has served a call after another endpoint failed it.
   void Rescued(size_t at, Time now);
   void Wrote(Time now) { wrote_at_ = now; }
   // Reports that this endpoint has sent a reply that is marked as stale.
@@ -185,12 +187,10 @@ class Router {
   Time overloaded_until_ = kLongAgo;
   Time hedge_at_ = kLongAgo;
   double chance_;  // base probability of leaving a slow endpoint at its next probe
-  // Whether the client switched to the current endpoint after a random decision to leave a slow
-  // endpoint. See ConsiderFleeing.
+  // Whether the client's last switch was made to leave a slow endpoint (ConsiderFleeing).
   bool has_fled_ = false;
-  // If the network path to a distant endpoint is congested, the client switches to a nearby
-  // endpoint even though that endpoint lags. This timer then keeps the client from leaving again
-  // because of the lag.
+  // While this timer runs, the client stays with a nearby endpoint although it lags. The timer
+  // starts when the client switches there to avoid a congested path to a distant endpoint.
   Backoff staying_{Duration::Millis(2'000)};
   Samples samples_;
   // How long each recent sampled read waited for the node to catch up. A wait shorter than
@@ -199,7 +199,7 @@ class Router {
   std::map<CallKind, Time> denied_twice_at_;
 };
 
-// Returns the word that users see.
+// Returns the name of `reason` that users see.
 std::string_view NameOf(Router::Reason reason);
 
 }  // namespace tidemark::client

@@ -15,13 +15,16 @@ namespace {
 constexpr Duration kMaxFirstWait = Duration::Millis(1'000);
 constexpr char kStatusProbe[] = R"("type": "status")";
 
-// What /readyz reads. With the index, a lazy replica answers without catching up.
+// Returns the JSON fields of the read that tests whether a node is ready, as /readyz does. The read
+// requires only the index that the node has already applied, so that a lazily updated replica need
+// not catch up.
 std::string ReadProbe(uint64_t applied_index) {
   return Concat(R"("type": "ryw_read", "key": "", "last_write_index": )", applied_index,
                 R"(, "max_staleness_ms": 1000, "if_behind": "wait")");
 }
 
-// Until all members are upgraded, they refuse the bound, and serve other reads.
+// Returns whether the reply to a probe's read shows a ready node. kLevelTooLow counts as ready:
+// until all members are upgraded, nodes refuse the staleness bound but serve other reads.
 bool ShowsReadiness(const protocol::Reply& reply) {
   return !IsFailureOfNode(reply) || ErrorIn(reply)->reason == protocol::Reason::kLevelTooLow;
 }
@@ -33,8 +36,8 @@ const protocol::Served* ServedIn(const protocol::Reply& reply) {
   return error != nullptr && error->served ? &*error->served : nullptr;
 }
 
-// A probe first sends `status` and then a read. Returns the probe's result after the first step.
-// The node counts as unready until it has also served the read.
+// Converts the reply to `status`, a probe's first step, to a preliminary result. The node counts as
+// unready until it has also served the probe's read.
 ProbeAnswer AnswerOf(const protocol::StatusOk& status) {
   return {.health = ProbeAnswer::Health::kUnready,
           .cluster = status.cluster,
@@ -157,9 +160,8 @@ void Routing::Send(size_t endpoint, Probe::Step step, const std::string& members
       {ProbeLinkOf(endpoint), Concat(R"({"msg_id": )", ++probe.request, ", ", members, "}")});
 }
 
-// Sends the probe once its connection is open, even if the probe has already timed out. The router
-// closes only connections that it knows about, and it learns about them from probe results. Without
-// the probe, this connection would stay open forever.
+// Sends the probe once its connection is open, even if the probe has timed out. The router closes a
+// probe connection only after a result, so this one would otherwise stay open forever.
 void Routing::On(const Connected& event, Time now, ClientCore::Output* out) {
   const size_t endpoint = EndpointOf(event.endpoint);
   probes_.at(endpoint).link = LinkState::kConnected;
@@ -196,7 +198,8 @@ void Routing::TakeStatus(size_t endpoint, const protocol::Reply& reply, Time now
   probe.answer = AnswerOf(status != nullptr ? *status : protocol::StatusOk());
   probe.answer.round_trip = now - probe.since;
   if (status != nullptr) probe.node = status->node.id;
-  // A replica that has no copy yet would forward the read.
+  // A node that has applied nothing is not ready. A replica in that state would just forward the
+  // read.
   if (status == nullptr || status->applied_index.value() == 0) {
     return Conclude(endpoint, /*is_ready=*/false, now, out);
   }
@@ -235,7 +238,8 @@ void Routing::SettleIfDue(Time now) {
   if (now < settle_at_ && (awaits_lookup_ || !std::ranges::all_of(probes_, is_idle))) return;
   settle_at_ = Time::Never();
   awaits_lookup_ = false;
-  // In an outage, the reads of all probes wait. The nearest node that answers is the best then.
+  // If no node is ready, as in an outage, the probes' reads all hang. In that case, pick the
+  // nearest node by the round-trip times of the probes' `status` requests.
   for (size_t endpoint = 0; endpoint < probes_.size() && !has_found_ready_; ++endpoint) {
     const Probe& probe = probes_[endpoint];
     if (probe.step == Probe::Step::kReads) router_.Measured(endpoint, probe.answer.round_trip);

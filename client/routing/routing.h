@@ -1,5 +1,5 @@
-// A client's router, with the probes that inform it. Only calls start probes, so an idle client
-// sends nothing. Does no I/O and has no clock.
+// Combines a client's Router with the probes that measure the endpoints. Only calls trigger probes,
+// so an idle client sends nothing. Does no I/O and has no clock.
 #ifndef TIDEMARK_CLIENT_ROUTING_ROUTING_H_
 #define TIDEMARK_CLIENT_ROUTING_ROUTING_H_
 
@@ -17,7 +17,8 @@
 
 namespace tidemark::client {
 
-// Functions with `out` add to it what is to be done on the links of probes.
+// Methods with an `out` parameter append to it the connects, disconnects and messages for probe
+// connections.
 class Routing {
  public:
   Routing(size_t endpoints, Client::Route route, uint64_t seed);
@@ -43,11 +44,12 @@ class Routing {
   std::vector<std::string> TakeWarnings(const EndpointWords& words);
 
   void OnFound(const Found& found, Time now, ClientCore::Output* out);
-  // A call with this timeout begins.
+  // Reports that a call with this timeout is starting.
   void OnCall(Duration timeout, bool awaits_cluster, Time now, ClientCore::Output* out);
   // Starts the probes that are due.
   void StartProbes(Time now, ClientCore::Output* out);
-  // A connection for calls was made or has failed, so its host has been looked up.
+  // Reports that a host's DNS look-up is done. The caller infers that when a connection opens or
+  // fails.
   void OnLookedUp(Time now);
   // Reports the reply to a request sent at `sent_at`. `node` is the name of the node that received
   // the request, or empty if that is unknown.
@@ -55,7 +57,7 @@ class Routing {
                Time now);
   void OnStatus(size_t endpoint, const protocol::StatusOk& status, Time now);
 
-  // REQUIRE: the event is about the link of a probe.
+  // REQUIRES: `event` belongs to a probe connection.
   void On(const Connected& event, Time now, ClientCore::Output* out);
   void On(const Disconnected& event, Time now, ClientCore::Output* out);
   void On(const LineReceived& event, Time now, ClientCore::Output* out);
@@ -64,16 +66,16 @@ class Routing {
   Time NextTime() const;
 
  private:
-  // A probe has two requests. `status` is timed, because every node answers it by itself and at
-  // once. The bounded read that follows tells whether the node is ready, but it may wait for the
-  // leader, and a replica with a prefix forwards it.
+  // A probe sends two requests. `status` measures the round trip, because every node answers it
+  // locally and at once. A read with a staleness bound then tests whether the node is ready. That
+  // read is not timed, because it may wait for the leader or be forwarded.
   struct Probe {
     enum class Step { kIdle, kConnects, kAsksStatus, kReads };
     Step step = Step::kIdle;
     LinkState link = LinkState::kDisconnected;
-    Time since;  // of the step
+    Time since;  // when the current step began
     Time deadline;
-    uint64_t request = 0;  // the id of the last request
+    uint64_t request = 0;  // the msg_id of the probe's last request
     ProbeAnswer answer;    // what the current probe has found so far
     std::string node;
     // Delays reconnecting after the access token was refused, because each try costs a handshake.
@@ -91,10 +93,11 @@ class Routing {
   const bool wants_nearest_;
   Random random_;
   Router router_;
-  std::vector<Probe> probes_;  // by endpoint
+  std::vector<Probe> probes_;  // indexed by endpoint number
   bool awaits_lookup_;
   bool has_found_ready_ = false;
-  Time settle_at_ = Time::Never();  // only while a call is held
+  // When calls stop waiting for the first probe results. Never() if no call is waiting.
+  Time settle_at_ = Time::Never();
   // When the router must stop waiting for probes and choose a cluster. Never() unless a call, such
   // as a write, is waiting for that choice.
   Time agree_at_ = Time::Never();
