@@ -1,4 +1,4 @@
-// Carries out calls for the commands of the shell.
+// Runs requests to the cluster, with retries, on behalf of the shell's commands.
 #ifndef TIDEMARK_CLIENT_CLI_CALLER_H_
 #define TIDEMARK_CLIENT_CLI_CALLER_H_
 
@@ -26,16 +26,17 @@ class Caller {
             .made_at = now};
   }
   virtual uint64_t Start(client::Call call) = 0;
-  // Waits for the end of a call. If the user interrupts, the call is cancelled. To be called once
-  // for each call.
+  // Waits for a call to finish, and cancels it if the user interrupts. Call this once per call.
   virtual client::CallResult Await(uint64_t call) = 0;
   client::CallResult Run(client::Call call) { return Await(Start(std::move(call))); }
-  // Returns false if the user interrupts before this time.
+  // Waits until `time`. Returns false if the user interrupts first.
   virtual bool PauseUntil(Time time) = 0;
 
-  // Replies about writes whose calls had ended with an unknown outcome.
+  // Returns the replies that arrived for writes whose calls had already ended with an unknown
+  // outcome.
   virtual std::vector<client::LateReply> TakeLateReplies() = 0;
-  // Returns the id of a write of this client; nullopt if the write belongs to another one.
+  // Returns the full id of one of this client's writes, or nullopt if the write is another
+  // client's.
   virtual std::optional<client::WriteId> FindWrite(uint64_t writer, uint64_t seq) const = 0;
 };
 

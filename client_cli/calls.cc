@@ -6,7 +6,7 @@
 namespace tidemark::cli {
 
 uint64_t Calls::Start(client::Call call) {
-  Work();  // a node may have ended since the last call
+  Work();  // a node may have exited since the last call
   const uint64_t number = core_.Start(std::move(call), Now());
   CarryOut();
   return number;
@@ -55,7 +55,9 @@ bool Calls::Work() {
     core_.Handle(event, Now());
     CarryOut();
   }
-  const Time now = Now();  // with a second reading, a call could end unreported
+  // Read the clock once. With two readings, a call could time out in OnTime although `due` is
+  // false.
+  const Time now = Now();
   const bool due = core_.NextTime() <= now;
   core_.OnTime(now);
   CarryOut();

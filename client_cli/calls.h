@@ -22,20 +22,20 @@ class Calls final : public Background {
   Calls(NodeLinks* nodes, size_t count)
       : nodes_(nodes), core_(count, /*accepts_restored=*/nodes->is_remote()) {}
 
-  // Sees each request that is sent and each line that is received, except the router's probes.
+  // A callback for each request sent and each line received, except the router's health probes.
   using Tracer = std::function<void(size_t endpoint, bool is_request, std::string_view json)>;
   void set_tracer(Tracer tracer) { tracer_ = std::move(tracer); }
 
-  // There is one more node from now on.
+  // Adds an endpoint for a new node.
   void AddNode() { core_.AddEndpoint(); }
   uint64_t Start(client::Call call);
-  // No answer is taken in before all have started.
+  // Starts all the calls before processing any reply.
   std::vector<uint64_t> StartAll(std::vector<client::Call> calls);
   void Cancel(uint64_t call);
   bool HasEnded(uint64_t call) const { return results_.contains(call); }
-  // Returns Time::Never() while a connection is being made.
+  // Returns the time at which the endpoint connected, or Time::Never() if it is not connected.
   Time ConnectedAt(size_t endpoint) const;
-  // Returns nullopt as long as the call is in progress. Each result is returned once.
+  // Returns a finished call's result, only once. Returns nullopt while the call is in progress.
   std::optional<client::CallResult> TakeResult(uint64_t call);
   std::vector<client::LateReply> TakeLateReplies() { return std::exchange(late_replies_, {}); }
   NodeLinks* nodes() { return nodes_; }

@@ -51,7 +51,7 @@ void Warn(const absl::Status& status) {
 absl::Status BeginSession(const Flags& flags, SessionFile* file, client::SessionState* session) {
   absl::Status loaded = file->Begin(session);
   if (!loaded.ok() || flags.session.empty()) return loaded;
-  // After the file's session, which may be of a foreign cluster, so that the user's one counts.
+  // Apply --session after the file, so that it wins if the file is from another cluster.
   const absl::StatusOr<client::Seen> seen = client::ParseToken(flags.session);
   if (seen.ok()) session->TakeOver(*seen);
   return seen.status();
@@ -80,7 +80,8 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   }
   if (!flags_.session.empty()) KeepSession();
   if (client::Routing* const routing = calls_.core().routing()) {
-    // These have not told their names, and the first command is not to wait for them again.
+    // Mark the endpoints that did not answer at startup as failed, so the first command does not
+    // wait for them.
     const Time now = calls_.Now();
     for (size_t i = 0; i < cluster->first(); ++i) {
       routing->router().Failed(i, now, client::Router::Failure::kBroken, now);
@@ -105,8 +106,8 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   if (flags_.timeout_ms) options.change_timeout = Duration::Millis(*flags_.timeout_ms);
   options.request_timeout = request_timeout;
   options.on_late_answer = [this] { KeepSession(); };
-  // Whoever reads an answer may start another client at once. If this fails, the attempt at the end
-  // of the command says so.
+  // Save the session before printing a reply, because a program that reads the output may start
+  // another client at once. The save at the end of the command reports any error.
   options.on_answer = [this] { session_file_.Save(&session_).IgnoreError(); };
   Shell shell(options, &session_, cluster, &caller_);
   if (options.mode != Mode::kRemote) {
@@ -115,7 +116,8 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   }
   const int status = flags_.command.empty() ? RunInput(&shell) : RunCommand(&shell);
   if (status != kOk || session_kept_) return status;
-  // kFailed would tell a script that it can repeat the command.
+  // The session could not be saved. If a command has changed the cluster, do not return kFailed,
+  // which would tell a script that a retry is safe.
   return shell.has_changed() ? kUnknown : kFailed;
 }
 
@@ -162,7 +164,7 @@ void Conversation::Converse(LineSource* input, Shell* shell) {
     const Input next = input->Next(shell);
     if (next.kind == Input::Kind::kEnd) return;
     if (next.kind == Input::Kind::kLine) {
-      Warn(session_file_.Load(&session_));  // others may have gone on
+      Warn(session_file_.Load(&session_));  // other clients may have advanced the session
       const bool goes_on = shell->Execute(next.line, input);
       KeepSession();
       const bool failed = shell->status() != kOk || !session_kept_;

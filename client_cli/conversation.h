@@ -1,4 +1,4 @@
-// Carries out a user's commands on a cluster, from the first to the last.
+// Runs a user's sequence of commands against a cluster.
 #ifndef TIDEMARK_CLIENT_CLI_CONVERSATION_H_
 #define TIDEMARK_CLIENT_CLI_CONVERSATION_H_
 
@@ -23,12 +23,12 @@ class Conversation {
   // `count`: number of nodes.
   Conversation(const Flags& flags, NodeLinks* nodes, size_t count, Signals* signals);
 
-  // A user types at a prompt, and reads text.
+  // Whether a user types the commands at a terminal prompt.
   bool is_interactive() const { return interactive_; }
   WaitingCaller* caller() { return &caller_; }
 
-  // Carries out the commands and returns the client's exit status. A cluster on this machine is
-  // made to elect a leader first. `resumed`: it has data of an earlier start.
+  // Runs the commands and returns the client's exit status. For a local cluster, first waits for a
+  // leader. `resumed` means that the cluster has data from an earlier run.
   int Run(ClusterControl* cluster, Duration timeout, std::optional<Duration> request_timeout,
           bool resumed);
 
@@ -37,7 +37,7 @@ class Conversation {
   void Converse(LineSource* input, Shell* shell);
   int RunCommand(Shell* shell);
   int RunInput(Shell* shell);
-  // If that fails, the client does not end with kOk.
+  // Saves the session to the session file. If that fails, the exit status is not kOk.
   void KeepSession();
 
   const Flags& flags_;
@@ -50,10 +50,10 @@ class Conversation {
   WaitingCaller caller_;
 };
 
-// Continues the sessions that the user has named. Returns an error if one cannot be used.
+// Loads `session` from --session-file and --session. Returns an error if either is unusable.
 absl::Status BeginSession(const Flags& flags, SessionFile* file, client::SessionState* session);
 
-// Reports why the client cannot begin. Returns `status`.
+// Prints why the client cannot start. Returns `status`.
 int CannotStart(std::string_view why, ExitStatus status = kUnreachable);
 
 }  // namespace tidemark::cli

@@ -14,7 +14,8 @@
 namespace tidemark::cli {
 namespace {
 
-// Looks at the kernel's tables, so that a server which the user has not named gets no connection.
+// Reads /proc/net instead of connecting, to avoid contacting a server that the user did not
+// specify.
 bool IsDefaultPortInUse() {
   std::string port = ":";
   AppendHex(net::kClientPort, 4, &port);
@@ -26,9 +27,9 @@ bool IsDefaultPortInUse() {
     while (std::getline(table, line)) {
       std::string number, local, remote, state;
       std::istringstream(line) >> number >> local >> remote >> state;
-      if (state != "0A") break;  // sockets that listen come first
+      if (state != "0A") break;  // 0A means LISTEN, and those sockets come first
       if (!local.ends_with(port)) continue;
-      // 127.0.0.1, or all addresses.
+      // Match sockets bound to 127.0.0.1 or to the wildcard address.
       if (local.starts_with("0100007F") || local.find_first_not_of('0') == local.find(':')) {
         return true;
       }

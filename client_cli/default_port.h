@@ -1,13 +1,13 @@
-// Tells a user who has named no cluster whether a node runs on this machine.
+// Hints about a node on this machine's default port, for a user who did not specify a cluster.
 #ifndef TIDEMARK_CLIENT_CLI_DEFAULT_PORT_H_
 #define TIDEMARK_CLIENT_CLI_DEFAULT_PORT_H_
 
 namespace tidemark::cli {
 
-// Says on stderr that the session's data will be thrown away.
+// Warns on stderr that the temporary cluster's data will be discarded.
 void WarnOfTemporaryCluster();
 
-// For a command that has failed at the default port: says how to start a node, unless one listens.
+// Explains how to start a node, unless something already listens on the default port.
 void AdviseIfNoNodeListens();
 
 }  // namespace tidemark::cli

@@ -1,10 +1,10 @@
-// How the client ends. `client_cli --help` explains the numbers.
+// The client's exit statuses, which `client_cli --help` explains.
 #ifndef TIDEMARK_CLIENT_CLI_EXIT_STATUS_H_
 #define TIDEMARK_CLIENT_CLI_EXIT_STATUS_H_
 
 namespace tidemark::cli {
 
-// After several commands, the highest status counts.
+// After several commands, the client exits with the highest status.
 enum ExitStatus : int {
   kOk = 0,
   kFailed = 1,          // a command failed
@@ -13,7 +13,7 @@ enum ExitStatus : int {
   kUnknown = 4,         // a command may have taken effect or may still do so, or its result is lost
   kForeignBackups = 5,  // only with `backup --fail-on-foreign`
   kFailedAfterBackup = 6,  // `backup --keep` has added its backup, so it should not be retried
-  kSignalled = 128,        // plus the signal's number
+  kSignalled = 128,        // after a signal, the status is this plus the signal's number
 };
 
 }  // namespace tidemark::cli

@@ -51,7 +51,7 @@ Everyday options:
 `$0 --help` lists all options, and `$0 help` all commands.
 )";
 
-// The name of the program stands between these two.
+// The help's footer has the program's name between kBeforeName and kFooter.
 constexpr char kBeforeName[] =
     "With a command after the flags, the client executes it and exits:\n";
 constexpr char kFooter[] =
@@ -88,7 +88,7 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
                   "Use a running cluster, whose nodes listen for clients at these addresses. If "
                   "one fails, the client uses the next")
       ->delimiter(',')
-      ->allow_extra_args(false)  // a command may follow
+      ->allow_extra_args(false)  // the words after the addresses are a command
       ->type_name("HOST:PORT,…")
       ->envname("TIDEMARK_CONNECT")
       ->group(group);
@@ -213,7 +213,7 @@ void DescribeScripts(CLI::App* app, Flags* flags) {
       ->group(group);
 }
 
-// Names the commands that are not only for the prompt or for a temporary cluster.
+// Lists the commands for --help, except those that need the prompt or a local cluster.
 std::string ListOfCommands() {
   return ListCommands([](const CommandHelp& command) {
     const bool is_of_prompt =
@@ -232,14 +232,15 @@ void Describe(CLI::App* app, Flags* flags) {
   app->prefix_command();
   app->footer(Concat(ListOfCommands(), kBeforeName, NameOf(Program::kClient), kFooter));
   app->set_version_flag("--version", Concat("tidemark ", protocol::kVersion));
-  // A group stands where its first option does, so that of --help is at the top.
+  // The help prints groups in the order of their first options. This group includes --help, so it
+  // is printed first.
   for (const char* name :
        {"--help", "--connect", "-c", "--nodes", "--session", "--json", "--trace", "--version"}) {
     app->get_option(name)->group("Common options");
   }
 }
 
-// Without a CA the client would not use TLS at all, and would send its token unencrypted.
+// Rejects --cert or --key without --ca, since the client would then send its token without TLS.
 void CheckCertificate(const Flags& flags) {
   if (!flags.ca.empty() || (flags.cert.empty() && flags.key.empty())) return;
   Refuse(std::string(flags.cert.empty() ? "--key" : "--cert") +
@@ -247,13 +248,14 @@ void CheckCertificate(const Flags& flags) {
          "not encrypted");
 }
 
-// The words of a command may look like flags.
+// Rejects a flag written as `--name=` without a value. Skips the command's words, which may look
+// like flags.
 void CheckValues(int argc, const char* const* argv, size_t command_words) {
   const std::string wrong = MissingValue(argc - static_cast<int>(command_words), argv);
   if (!wrong.empty()) Refuse(wrong);
 }
 
-// Returns the command line with all flags before the command.
+// Returns the command line with trailing flags moved in front of the command.
 std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
   std::vector<std::string> line(argv, argv + argc);
   CLI::App app;
@@ -263,7 +265,7 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError&) {
-    return line;  // the next parse reports it
+    return line;  // the caller parses the line again and reports the error
   }
   const std::vector<std::string> command = app.remaining();
   std::vector<Word> words;
@@ -272,7 +274,8 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
   const std::vector<std::string> behind =
       TakeTrailingOptions(&words, [&app](const std::string& name) -> std::optional<size_t> {
         const CLI::Option* const option = app.get_option_no_throw(name);
-        // These would end the client with status 0, and the command would not be carried out.
+        // Do not move --help or --version, which would exit with status 0 without running the
+        // command.
         const bool ends = option == app.get_help_ptr() || option == app.get_version_ptr();
         if (option == nullptr || ends) return std::nullopt;
         return option->get_items_expected_max() == 0 ? 0 : 1;
@@ -285,7 +288,8 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
 }
 
 void ConnectByDefault(const CLI::App& app, Flags* flags) {
-  // Whoever gives one of these does not mean the node that runs here.
+  // These flags configure a cluster that the client starts itself. Reject them here, instead of
+  // silently connecting to the node that already runs on this machine.
   for (const char* flag : {"--nodes", "--delay-ms", "--node", "--log", "--replayable"}) {
     const bool verifies_backup =
         std::string_view(flag) == "--node" && flags->command.front() == "backup";
@@ -310,7 +314,7 @@ bool AsksForHelp(const std::vector<std::string>& command) {
   return parsed.ok() && std::holds_alternative<Help>(*parsed);
 }
 
-// Takes the command out of the remaining words. Throws if the flags contradict each other.
+// Sets `flags->command` from the remaining arguments. Throws if the flags conflict.
 void Finish(const CLI::App& app, Flags* flags) {
   flags->command = app.remaining();
   const std::string first = flags->command.empty() ? "" : flags->command.front();

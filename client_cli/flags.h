@@ -12,14 +12,15 @@
 
 namespace tidemark::cli {
 
-// Of a new cluster on this machine.
+// The default size of a new local cluster.
 inline constexpr int kDefaultNodes = 3;
 inline constexpr int kMaxFounders = 7;
 
 struct Flags {
-  // A cluster that runs already.
-  std::vector<std::string> connect;  // empty: start one on this machine
-  bool connects_by_default = false;  // the user has named no cluster for a single command
+  // Options for connecting to a running cluster.
+  std::vector<std::string> connect;  // empty: start a local cluster
+  // A single command was given without --connect, so it uses the local port.
+  bool connects_by_default = false;
   client::Client::Route route = client::Client::Route::kOrdered;
   std::string ca;
   std::string cert;
@@ -27,7 +28,7 @@ struct Flags {
   std::string key_password_file;
   std::string token_file;
 
-  // A cluster on this machine.
+  // Options for a local cluster that the client starts.
   std::optional<int> nodes;
   std::string data_dir;
   int64_t delay_ms = 1;
@@ -45,24 +46,24 @@ struct Flags {
   bool stop_on_error = false;
   bool fail_on_missing = false;
 
-  // If both are empty, commands come from stdin.
-  std::vector<std::string> command;  // one command, in words
-  std::vector<std::string> scripts;  // of -c
-  bool explains_command = false;     // `command` is COMMAND --help
+  // If `command` and `scripts` are both empty, commands come from stdin.
+  std::vector<std::string> command;  // a single command to run, split into words
+  std::vector<std::string> scripts;  // the values of -c
+  bool explains_command = false;     // whether the user typed `COMMAND --help`
 };
 
-// This command needs no cluster.
+// Whether the command is `backup check`, which needs no cluster.
 inline bool IsBackupCheck(const std::vector<std::string>& command) {
   return command.size() > 1 && command[0] == "backup" && command[1] == "check";
 }
 
-// This command needs no shell.
+// Whether the command is `lock`, which runs without the Shell class.
 inline bool IsLock(const std::vector<std::string>& command) {
   return !command.empty() && command[0] == "lock";
 }
 
-// Reads the command line. If the client is not to go on, because the user has asked for help or has
-// made a mistake, this prints what there is to say, sets `*exit_status` and returns nothing.
+// Parses the command line. After --help, --version or a usage error, prints the message, sets
+// `*exit_status` and returns nullopt.
 std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status);
 
 }  // namespace tidemark::cli

@@ -1,4 +1,4 @@
-// The client: opens a session with a cluster that runs already, or with one that it starts.
+// The command-line client. It connects to a running cluster, or starts a local one.
 #include <unistd.h>
 
 #include <cstdio>
@@ -27,7 +27,7 @@ int main(int argc, char** argv) {
   tidemark::BeginProgram(name);
   tidemark::ReturnToTypingFolder();
   int status = 0;
-  // It needs no cluster.
+  // Handle the `help` command here, since it needs no cluster.
   const bool asks_for_help =
       (argc == 2 || argc == 3) && FindCommand(argv[1]) == FindCommand("help");
   const char* const connect = std::getenv("TIDEMARK_CONNECT");

@@ -20,13 +20,15 @@ class NodeLinks {
   virtual ~NodeLinks() = default;
 
   virtual Time Now() const = 0;
-  // See Background.
+  // AddTo appends the descriptors that the event loop should poll. NextDue returns the time at
+  // which work is next due.
   virtual void AddTo(std::vector<pollfd>* fds) const = 0;
   virtual Time NextDue() const = 0;
 
-  // Whether others run the nodes. Then there may be more of them, and they may have been restored.
+  // Whether the nodes were started by someone else. If so, more may exist, and they may have been
+  // restored from a backup.
   virtual bool is_remote() const { return false; }
-  // Adds an endpoint, which leads to a Found event. REQUIRES: is_remote().
+  // Adds an endpoint, which TakeEvents later reports as client::Found. REQUIRES: is_remote().
   virtual void AddAddress(net::Address /*address*/) {}
 
   // Does the work that is due, and returns the events since the last call.
@@ -34,7 +36,7 @@ class NodeLinks {
   // Connects to the endpoint, which leads to a Connected or a Disconnected event.
   virtual void Connect(size_t endpoint) = 0;
   virtual void Disconnect(size_t endpoint) = 0;
-  // Sends requests, in this order. One is lost if its connection has ended.
+  // Sends the requests in order. A request is dropped if its connection is closed.
   virtual void Send(std::vector<client::ClientCore::Message> messages) = 0;
 };
 

@@ -31,11 +31,11 @@ bool IsDevice(const std::string& path) {
   return std::filesystem::is_character_file(path, error);
 }
 
-// Returns nullopt if the session has begun anew and has seen nothing yet: the file has an empty
-// line then. Returns NotFound if there is no file, or one that nobody has written to.
+// Returns nullopt if the file has an empty line, which marks a session that was reset. Returns
+// NotFound if the file is missing or empty.
 absl::StatusOr<std::optional<Seen>> ReadSession(const std::string& path) {
   std::error_code error;
-  if (std::filesystem::is_fifo(path, error)) {  // to open one can take for ever
+  if (std::filesystem::is_fifo(path, error)) {  // opening a pipe can block forever
     return absl::InvalidArgumentError(Concat(path, " is a pipe, which cannot keep a session"));
   }
   const absl::StatusOr<std::string> bytes = ReadWholeFile(path);
@@ -51,9 +51,8 @@ absl::StatusOr<std::optional<Seen>> ReadSession(const std::string& path) {
   return absl::InvalidArgumentError(Concat(path, " has no session: ", MessageOf(seen.status())));
 }
 
-// Returns false if the session has begun anew between `before` and `after`. In one that goes on,
-// the index never falls, and a token is given up only for a newer one of its cluster, or of one
-// that was restored from it.
+// Returns false if the session was reset between `before` and `after`. A reset shows as a lower
+// index, or as an old token that has no successor in `after`.
 bool Continues(const std::optional<Seen>& before, const std::optional<Seen>& after) {
   if (!before) return true;
   if (!after || after->index < before->index) return false;
@@ -64,7 +63,7 @@ bool Continues(const std::optional<Seen>& before, const std::optional<Seen>& aft
   });
 }
 
-// A script saves its session after each command, and is not to wait for the disk each time.
+// Writes without fsync, because a script saves its session after every command.
 absl::Status WriteSession(const std::string& path, const std::optional<Seen>& seen) {
   AtomicFile file(path, 0644);
   file.Write((seen ? client::ToText(*seen) : "") + "\n");
@@ -83,12 +82,11 @@ absl::Status CannotWrite(const std::string& path) {
   return absl::ErrnoToStatus(errno, Concat("cannot write ", path));
 }
 
-// While it exists, no other client replaces the file, which is created if necessary.
+// Locks the file against other clients until destruction. Creates the file if necessary.
 class FileLock {
  public:
   explicit FileLock(const std::string& path) {
-    // While this client waited, another one may have put a new file in the place of the one that
-    // was opened.
+    // Retry if another client replaced the file while this one waited for the lock.
     do {
       Release();
       fd_ = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
@@ -112,7 +110,7 @@ class FileLock {
 
 }  // namespace
 
-// The file is read and written again and again, so `-` cannot mean a stream here.
+// Treats `-` as a file name and not as a stream, because the file is read and written repeatedly.
 SessionFile::SessionFile(std::string path)
     : path_(path == "-"      ? "./-"
             : IsDevice(path) ? ""
@@ -128,7 +126,7 @@ absl::Status SessionFile::Begin(client::SessionState* session) {
 absl::Status SessionFile::Load(client::SessionState* session) {
   if (path_.empty()) return absl::OkStatus();
   const absl::StatusOr<std::optional<Seen>> there = ReadSession(path_);
-  // If somebody has deleted the file, this session goes on, and Save writes it to a new one.
+  // If the file was deleted, keep the session. Save recreates the file.
   if (absl::IsNotFound(there.status())) {
     known_.reset();
     return absl::OkStatus();
@@ -149,11 +147,12 @@ absl::Status SessionFile::Save(client::SessionState* session) {
   const FileLock lock(path_);
   if (!lock.holds()) return CannotWrite(path_);
   absl::StatusOr<std::optional<Seen>> there = ReadSession(path_);
-  // Somebody has deleted the file, and the lock has created another one.
+  // The file was deleted, and FileLock has created an empty one.
   if (absl::IsNotFound(there.status())) there = known_;
   if (!there.ok()) return there.status();
   if (session->seen()) {
-    if (!Continues(known_, *there)) return absl::OkStatus();  // the next Load follows
+    // Another client reset the session; the next Load adopts that.
+    if (!Continues(known_, *there)) return absl::OkStatus();
     if (*there && Continues(known_, session->seen())) session->Merge(**there, known_);
   }
   const std::optional<Seen> own = session->seen();

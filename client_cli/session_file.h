@@ -13,19 +13,18 @@ namespace tidemark::cli {
 
 class SessionFile {
  public:
-  // If `path` is empty or a device, like /dev/null, nothing is kept.
+  // If `path` is empty or a device such as /dev/null, the session is not saved.
   explicit SessionFile(std::string path);
 
-  // To be called first. Does what Load does, and fails if the file cannot be written.
+  // Loads the file's tokens into `session`, and fails if the file is not writable. Call this first.
   absl::Status Begin(client::SessionState* session);
-  // Makes the session continue from the tokens in the file, too. If another client has
-  // begun the session anew, this one does, too. Errors: InvalidArgument if the file contains
-  // something else or is a pipe, and the system's.
+  // Merges the file's tokens into `session`. If another client has reset the session, resets
+  // `session` too. Errors: InvalidArgument if the file has other content or is a pipe, and I/O
+  // errors.
   absl::Status Load(client::SessionState* session);
-  // Writes the session's tokens to the file. If the session has begun anew and has no token yet,
-  // the file has none either. If another client has written to the file, the session takes that
-  // over first, so that it loses nothing. If another one has begun the session anew, the file stays
-  // as it is. The file is replaced as a whole. Errors: as for Load.
+  // Atomically replaces the file with the session's tokens, after merging in any that another
+  // client has saved. If this session was reset and has no token, clears the file. If another
+  // client has reset the session, leaves the file unchanged. Errors: as for Load.
   absl::Status Save(client::SessionState* session);
 
  private:

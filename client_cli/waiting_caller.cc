@@ -38,7 +38,7 @@ client::CallResult WaitingCaller::Await(uint64_t call) {
 }
 
 bool WaitingCaller::WaitForEnd(uint64_t call, const Limit& limit) {
-  calls_->Work();  // the answer may be here already, although the limit has passed
+  calls_->Work();  // collect a reply that has already arrived, even if `limit` has passed
   while (!HasEnded(call) && Now() < limit()) {
     const Pump::Woken woken = pump_->Wait(-1, limit());
     if (woken == Pump::Woken::kInterrupted || woken == Pump::Woken::kEnding) return false;

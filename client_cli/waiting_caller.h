@@ -17,7 +17,7 @@ namespace tidemark::cli {
 
 using OnSlowCall = std::function<void(const std::vector<size_t>& endpoints)>;
 
-// Replaces a callback for slow calls as long as this object lives.
+// Replaces the slow-call callback for the lifetime of this object.
 class [[nodiscard]] SlowCallScope {
  public:
   SlowCallScope(OnSlowCall* callback, OnSlowCall replacement)
@@ -35,29 +35,29 @@ class WaitingCaller final : public Caller {
  public:
   WaitingCaller(Calls* calls, Pump* pump) : calls_(calls), pump_(pump) {}
 
-  // Sets a callback that is called once for each call that takes longer than a second, with the
-  // endpoints that it is waiting for. It is called from within Await, and may itself carry out
-  // calls. These are cancelled when the slow call ends.
+  // Sets a callback that runs once for each call that takes over a second. It receives the
+  // endpoints that the call is waiting for.
+  // The callback runs inside Await. It may make its own calls, which are cancelled when the slow
+  // call ends.
   void set_on_slow(OnSlowCall on_slow) { on_slow_ = std::move(on_slow); }
   SlowCallScope ReplaceOnSlow(OnSlowCall on_slow) { return {&on_slow_, std::move(on_slow)}; }
-  // For a command that asks nodes to wait, or shows its own progress: no call is reported as slow.
+  // Suppresses slow-call reports, for commands that long-poll or show their own progress.
   SlowCallScope ExpectSlowCalls() {
     return ReplaceOnSlow([](const std::vector<size_t>&) {});
   }
 
-  // For that callback: waits up to this time, and returns whether the slow call is still awaited.
+  // Waits until `time` at most, and returns whether the slow call is still pending. Use only in the
+  // slow-call callback.
   bool IsStillSlowAt(Time time);
 
-  // There is one more node from now on.
+  // Adds an endpoint for a new node.
   void AddNode() { calls_->AddNode(); }
 
-  // See NodeLinks.
   bool is_remote() const { return calls_->nodes()->is_remote(); }
   void AddAddress(net::Address address) { calls_->nodes()->AddAddress(std::move(address)); }
 
   bool has_client_id() const { return calls_->core().has_client_id(); }
 
-  // See Calls.
   void set_tracer(Calls::Tracer tracer) { calls_->set_tracer(std::move(tracer)); }
   std::vector<uint64_t> StartAll(std::vector<client::Call> calls) {
     return calls_->StartAll(std::move(calls));
@@ -65,20 +65,21 @@ class WaitingCaller final : public Caller {
   bool HasEnded(uint64_t call) const { return calls_->HasEnded(call); }
   Time ConnectedAt(size_t endpoint) const { return calls_->ConnectedAt(endpoint); }
 
-  // Returns a time, which may change with each event.
+  // A function that returns a deadline. It is called again after each event, so the deadline can
+  // move.
   using Limit = std::function<Time()>;
-  // Waits until the call has ended, but not beyond `limit`. Returns false if the user interrupts.
-  // The call must still be awaited.
+  // Waits until the call ends or `limit` passes. Returns false if the user interrupts. Await must
+  // still be called.
   bool WaitForEnd(uint64_t call, const Limit& limit);
   // Like Await, but the call times out at `limit`, and is not reported as slow.
   client::CallResult AwaitUntil(uint64_t call, const Limit& limit);
 
-  // Null for a cluster on this machine.
+  // Returns the endpoint routing, or null for a local cluster.
   client::Routing* routing() const { return calls_->core().routing(); }
 
-  // Ends a call now. It must still be awaited.
+  // Cancels a call. Await must still be called for it.
   void Cancel(uint64_t call) { calls_->Cancel(call); }
-  // Lets the calls go on until `fd` is readable. Returns false if the user interrupts before.
+  // Waits until `fd` is readable, while calls keep running. Returns false if the user interrupts.
   bool AwaitReadable(int fd) { return WaitFor(fd, Time::Never()); }
 
   Time Now() const override { return calls_->Now(); }
@@ -97,8 +98,8 @@ class WaitingCaller final : public Caller {
   Calls* const calls_;
   Pump* const pump_;
   OnSlowCall on_slow_;
-  std::optional<uint64_t> slow_call_;  // while on_slow_ runs
-  // A signal came while on_slow_ ran. It ends the wait from which on_slow_ was called.
+  std::optional<uint64_t> slow_call_;  // set while on_slow_ runs
+  // Whether a signal arrived while the `on_slow_` callback ran. If so, Await cancels the slow call.
   bool interrupted_ = false;
 };
 

@@ -1,8 +1,8 @@
-// Says how many large requests of a similar size a command keeps in flight.
+// Decides how many large requests of similar size a command keeps in flight.
 //
-// The window has as many requests as are answered in twice the time of the fastest one. So it
-// doubles with each round trip until a long link is full, and on a thin link or at a busy node only
-// one request waits.
+// The window is sized so that a request takes twice as long as the fastest one so far. On a
+// high-latency link, it doubles each round trip until the link is full. On a low-bandwidth link or
+// at a busy node, only one request waits in a queue.
 #ifndef TIDEMARK_CLIENT_CLI_WINDOW_H_
 #define TIDEMARK_CLIENT_CLI_WINDOW_H_
 
@@ -15,12 +15,13 @@ namespace tidemark::cli {
 
 class Window {
  public:
-  // `timeout` is that of one request, which waiting behind others must not use up.
+  // `timeout` is the per-request timeout. The window aims to keep each request below half of it.
   Window(size_t max_size, Duration timeout) : max_size_(max_size), timeout_(timeout) {}
 
   size_t size() const { return size_; }
 
-  // `in_flight` is the number of open requests just after this one was sent.
+  // Adapts the window to a reply. `in_flight` is the number of outstanding requests just after this
+  // one was sent.
   void OnAnswer(Duration took, size_t in_flight) {
     took = std::max(took, Duration{1});
     fastest_ = std::min(fastest_, took);

@@ -37,7 +37,7 @@ std::vector<std::string> ArgumentsOf(const CheckBackup& command, std::vector<std
   return words;
 }
 
-// Returns the one line that the node prints.
+// Runs the node binary's `check-backup`, and returns the JSON line that it prints.
 absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string& node,
                                    const std::string& compared_directory = "") {
   const absl::StatusOr<std::vector<std::string>> program = FindNodeCommand(node);

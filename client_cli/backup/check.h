@@ -1,4 +1,5 @@
-// `backup check`. The node's program reads the file, so that the client need not know its format.
+// Implements `backup check`. It runs the node binary on the file, so the client need not know the
+// format.
 #ifndef TIDEMARK_CLIENT_CLI_BACKUP_CHECK_H_
 #define TIDEMARK_CLIENT_CLI_BACKUP_CHECK_H_
 
@@ -13,16 +14,18 @@
 
 namespace tidemark::cli {
 
-// The names of the backups in a directory, by how they relate to one backup.
+// The backup files in a directory, classified by comparison with one reference backup.
 struct OtherBackups {
-  protocol::Session compared_with;   // what that backup covers
-  std::vector<std::string> covered;  // its history contains theirs; the oldest comes first
+  // The log position of the backup to which the others were compared.
+  protocol::Session compared_with;
+  // Backups whose history is contained in the one at `compared_with`, oldest first.
+  std::vector<std::string> covered;
   std::vector<std::string> foreign;
-  std::vector<std::string> damaged;  // or unreadable
+  std::vector<std::string> damaged;  // corrupt or unreadable backups
 };
 
-// Verifies the backup in `file` and those in `directory`. Fails if `file` is unusable.
-// `node` is the value of --node, here and below.
+// Verifies the backup in `file`, and compares those in `directory` with it. Fails if `file` is
+// unusable. `node` is the node binary (--node).
 absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::string& directory,
                                             const std::string& node);
 

@@ -7,8 +7,8 @@
 namespace tidemark::cli {
 namespace {
 
-// Their answers have 8 MiB. A node reads only a few requests of a connection at a time, and no more
-// while its answers are not sent, so the others cost it nothing.
+// The most backup chunks requested at once (8 MiB of replies). Queued requests cost a node nothing,
+// because it reads only a few at a time, and pauses until its replies are sent.
 constexpr size_t kMaxPiecesInFlight = 32;
 
 }  // namespace
@@ -23,11 +23,11 @@ FurtherPieces::FurtherPieces(WaitingCaller* caller, size_t source, uint64_t file
       window_(kMaxPiecesInFlight, timeout) {}
 
 client::AttemptsResult FurtherPieces::Fetch(const protocol::BackupRequest& request) {
-  // The protocol does not promise that all pieces have the same size.
+  // Discard the prefetched chunks if their offset is wrong: chunk sizes may vary.
   if (!asked_.empty() && asked_.front().offset != request.offset) CancelAll();
   if (asked_.empty()) Ask(request);
-  // The node drops the file when it has sent the last piece, so that one is not asked for ahead.
-  // Otherwise the pieces that a broken connection has lost could not be fetched again.
+  // Do not prefetch the last chunk. The node drops the backup file after sending that chunk, so
+  // earlier chunks lost on a broken connection could not be fetched again.
   while (asked_.size() < window_.size() && asked_.back().offset + 2 * piece_bytes_ < file_bytes_) {
     Ask({request.checksum, asked_.back().offset + piece_bytes_});
   }
@@ -40,7 +40,8 @@ client::AttemptsResult FurtherPieces::Fetch(const protocol::BackupRequest& reque
   return attempts;
 }
 
-// The call has no deadline: it may wait behind other pieces, or for the reader of a pipe.
+// Requests a chunk. The call has no deadline, since it may wait behind other chunks, or while the
+// backup is written to a slow pipe.
 void FurtherPieces::Ask(const protocol::BackupRequest& request) {
   client::Call call{.body = protocol::RequestText(request),
                     .plan = {.endpoints = {source_},

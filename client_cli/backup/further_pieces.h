@@ -1,4 +1,4 @@
-// Fetches the pieces of a backup that follow the first one, several at a time.
+// Downloads a backup's remaining chunks after the first, several at a time.
 #ifndef TIDEMARK_CLIENT_CLI_BACKUP_FURTHER_PIECES_H_
 #define TIDEMARK_CLIENT_CLI_BACKUP_FURTHER_PIECES_H_
 
@@ -16,22 +16,22 @@ namespace tidemark::cli {
 
 class FurtherPieces {
  public:
-  // Only `source`, which has sent the first piece, has the file. Each piece may take `timeout`,
-  // counted from the one before it.
+  // `source` is the endpoint that sent the first chunk, and the only one that has the file.
+  // `timeout` applies to each chunk, counted from the previous one.
   FurtherPieces(WaitingCaller* caller, size_t source, uint64_t file_bytes, uint64_t piece_bytes,
                 Duration timeout);
   ~FurtherPieces() { CancelAll(); }
   FurtherPieces(const FurtherPieces&) = delete;
   FurtherPieces& operator=(const FurtherPieces&) = delete;
 
-  // Returns the answer to `request`, and asks for the pieces that follow it meanwhile.
+  // Returns the reply to `request`, and prefetches the following chunks.
   client::AttemptsResult Fetch(const protocol::BackupRequest& request);
 
  private:
   struct Asked {
     uint64_t offset = 0;
     uint64_t call = 0;
-    size_t in_flight = 0;  // see Window
+    size_t in_flight = 0;  // requests in flight just after this one was sent
   };
 
   void Ask(const protocol::BackupRequest& request);

@@ -1,4 +1,4 @@
-// The directory of `backup DIR --keep N`.
+// Manages the backup directory of `backup DIR --keep N`.
 #ifndef TIDEMARK_CLIENT_CLI_BACKUP_ROTATION_H_
 #define TIDEMARK_CLIENT_CLI_BACKUP_ROTATION_H_
 
@@ -13,10 +13,10 @@
 
 namespace tidemark::cli {
 
-// One run. Its functions are to be called in this order.
+// One run of `backup --keep`. Call the functions in the order of their declaration.
 class BackupRotation {
  public:
-  // `node` is the value of --node.
+  // `node` is the node binary (--node), which verifies the backups.
   BackupRotation(const std::string& directory, uint64_t keep, std::string node);
   ~BackupRotation();
   BackupRotation(const BackupRotation&) = delete;
@@ -24,22 +24,23 @@ class BackupRotation {
 
   // Creates the directory if it is missing.
   absl::Status Open();
-  // Returns false while another run uses the directory. Otherwise removes the drafts of killed
-  // runs.
+  // Locks the directory and removes temporary files left by killed runs. Returns false if another
+  // run holds the lock.
   bool TryLock();
-  // Where the new backup is to be written. No restore chooses a file of this name.
+  // The temporary path for the new backup. A restore never picks a file with this name.
   const std::string& draft() const { return draft_; }
-  // For a full volume. Finds the newest backup whose history the cluster contains, and removes the
-  // oldest backups that it covers, so that `keep` verified ones remain.
+  // Frees space on a full volume. Finds the newest backup whose history the cluster still contains.
+  // Then removes the oldest backups that it supersedes, until `keep` verified ones remain.
   absl::Status PruneEarly(const std::function<bool(const protocol::Session&)>& cluster_contains);
-  // Verifies the draft, gives it its final name, syncs that, and returns its path.
+  // Verifies the new backup, renames it to its final name, syncs the directory, and returns the
+  // path.
   absl::StatusOr<std::string> Publish(const protocol::Session& covers);
-  // Removes the oldest covered backups, so that `keep` remain with the new one.
+  // Removes the oldest superseded backups, so that `keep` remain including the new one.
   absl::Status Prune() { return RemoveOldest(keep_ - 1); }
 
   uint64_t pruned() const { return pruned_; }
   const OtherBackups& others() const { return others_; }
-  // In Prometheus' text format. `bytes` is the size of the new backup.
+  // Returns metrics in Prometheus' text format. `bytes` is the size of the new backup.
   std::string Metrics(uint64_t bytes) const;
 
  private:

@@ -33,7 +33,7 @@
 namespace tidemark::cli {
 namespace {
 
-// For the first piece, which comes when the node has written its snapshot.
+// The timeout for a backup's first chunk, which arrives only after the node has written a snapshot.
 constexpr Duration kSnapshotTimeout = Duration::Millis(600'000);
 
 constexpr char kNoBackup[] = "no backup was made";
@@ -68,7 +68,8 @@ void FinishRotation(const RotateBackups& command, const protocol::BackupOk& back
                     BackupRotation* rotation, Printer* out) {
   const absl::StatusOr<std::string> path = rotation->Publish(backup.covers);
   if (!path.ok()) return out->Fail("bad_backup", path.status());
-  // Each retry would push one more old backup out.
+  // Use a distinct exit status, so that scripts do not retry: each retry would prune another old
+  // backup.
   const auto fail_after_backup = [out](const absl::Status& status) {
     out->RaiseExitStatus(kFailedAfterBackup);
     out->Fail("cannot_write", status);
@@ -95,16 +96,16 @@ void FinishRotation(const RotateBackups& command, const protocol::BackupOk& back
   }
 }
 
-// Reports a failure, and returns nullopt then. If `out_of_space` is given, the error of a full
-// volume goes there instead.
+// Downloads a backup to `path`. On failure, prints the error and returns nullopt. If `out_of_space`
+// is given, a disk-full error is stored there instead of printed.
 std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
                                                  const ShellOptions& options, const Sender& sender,
                                                  client::SessionState* session,
                                                  ReplyPrinter* replies,
                                                  absl::Status* out_of_space = nullptr) {
   Printer* const out = replies->out();
-  // The request `backup` takes no session, so a read has it judged. Otherwise the backup of another
-  // cluster, or of one that has lost data, would replace a good one.
+  // A `backup` request carries no session token, so validate the session with a read first.
+  // Otherwise a backup of the wrong cluster, or of one that lost data, could replace a good backup.
   std::optional<uint32_t> cluster;
   const auto note_cluster = [&cluster](const ScanPage& page, client::Scan*) {
     cluster = page.ok.since.cluster;
@@ -127,14 +128,15 @@ std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
     client::Call call = sender.PlannedRead({.body = protocol::RequestText(pieces.request())},
                                            options.change_timeout.value_or(kSnapshotTimeout));
     call.plan.attempt_timeout = options.timeout;
-    call.level = 2;  // passes over nodes of earlier releases
+    call.level = 2;  // the feature level that backups need; older nodes are skipped
     return sender.RunAtMember(std::move(call));
   };
   std::optional<FurtherPieces> further;
   std::optional<ProgressBar> bar;
   protocol::BackupOk last;
   while (file.status().ok() && !pieces.complete()) {
-    // If the file is slower than the link, no piece has to be waited for.
+    // Check for Ctrl-C here. Fetch notices it only while waiting, and never waits if writing the
+    // file is slower than the network.
     if (further && !sender.caller()->PauseUntil(sender.Now())) {
       bar.reset();
       replies->ReportFailure("interrupted", Concat("interrupted; ", kNoBackup), std::nullopt);
@@ -189,7 +191,7 @@ std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
   return last;
 }
 
-// Returns true only if a linearizable read has confirmed it.
+// Returns true only if a linearizable read confirms that the cluster contains `history`.
 bool ClusterContains(const protocol::Session& history, const Sender& sender) {
   client::SessionState session;
   session.TakeOver(history);

@@ -1,5 +1,4 @@
-// `backup`: takes a backup, keeps a directory of backups, or checks one. Its parts are in
-// client_cli/backup.
+// The `backup` command: takes, rotates or checks backups. Its helpers are in client_cli/backup.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_BACKUP_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_BACKUP_H_
 

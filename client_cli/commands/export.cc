@@ -33,10 +33,10 @@
 namespace tidemark::cli {
 namespace {
 
-// An export may write a byte as \u007f.
+// The factor 6 allows for an export that escapes each byte, as in \u007f.
 constexpr size_t kMaxObjectBytes = 6 * (kMaxLimits.key + kMaxLimits.value);
 
-// Returns 0 if that is not known.
+// Returns the file's size, or 0 if it is unknown.
 uint64_t BytesOfFile(int fd) {
   struct stat file = {};
   return fstat(fd, &file) == 0 && S_ISREG(file.st_mode) ? static_cast<uint64_t>(file.st_size) : 0;
@@ -55,7 +55,7 @@ void ImportFrom(int fd, const ShellOptions& options, WaitingCaller* caller, Impo
   std::vector<char> bytes(size_t{1} << 16);
   const SlowCallScope quiet = caller->ExpectSlowCalls();
   for (uint64_t done = 0; !importer->failed();) {
-    // What a slow writer has sent so far must not wait for its next line.
+    // If the input pauses, write the keys read so far instead of waiting for more.
     if (IsPausing(fd)) importer->Finish();
     importer->SendIfDue();
     if (importer->failed()) break;
@@ -87,14 +87,14 @@ void ImportFrom(int fd, const ShellOptions& options, WaitingCaller* caller, Impo
 void RunExport(const Export& command, const ShellOptions& options, const Sender& sender,
                client::SessionState* session, ReplyPrinter* replies) {
   Printer* const out = replies->out();
-  // Without a file, the lines are the command's result, among those of other commands.
+  // Without a file, the export shares stdout with the results of other commands.
   const std::string path = command.file.empty() ? "-" : command.file;
   const bool may_write =
       command.file.empty() ? out->ShareStdout() : out->ClaimOutput(path, /*is_backup=*/false);
   if (!may_write) return;
   AtomicFile file(path, 0600);  // values may be secrets
   if (!file.status().ok()) return out->Fail("cannot_write", file.status());
-  // With a bound of zero, each page has all writes that were acknowledged.
+  // A staleness bound of zero makes each page include all acknowledged writes.
   const client::Scan scan{.prefix = command.prefix,
                           .limit = 10'000,
                           .meta = true,

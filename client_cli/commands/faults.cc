@@ -18,7 +18,7 @@
 namespace tidemark::cli {
 namespace {
 
-// Returns what may surprise a user who has just held this endpoint's node; may be empty.
+// Returns a warning if the `hold` command targets the leader or blocks all writes; otherwise empty.
 std::string RemarkOnHold(size_t endpoint, const NodeFinder& finder, const ClusterControl& cluster) {
   const std::optional<MemberViews> views = finder.AskForViews({endpoint});
   if (!views || views->empty()) return "";
@@ -59,7 +59,8 @@ void RunRestart(const Restart& restart, const NodeKind& kind, const NodeFinder& 
   const std::optional<size_t> endpoint = finder.FindByNameOrRole(restart.node);
   if (!endpoint) return;
   const std::string node = sender->nodes()[*endpoint];
-  // After `kill follower`, the same word names another node, which the user hardly means.
+  // Reject "leader" or "follower" as the target while a node is down. After `kill follower`,
+  // `restart follower` would pick a different node.
   const bool is_role = node != restart.node;
   for (const std::string& other : sender->nodes()) {
     if (!is_role || cluster->Runs(other)) continue;

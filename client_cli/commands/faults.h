@@ -1,5 +1,5 @@
-// The faults of a cluster that the client has started itself: `kill`, `restart`, `partition`,
-// `lag`, `hold` and `heal`.
+// Fault-injection commands for a local cluster: `kill`, `restart`, `partition`, `lag`, `hold` and
+// `heal`.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_FAULTS_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_FAULTS_H_
 

@@ -22,7 +22,8 @@
 namespace tidemark::cli {
 namespace {
 
-// The nodes go on working meanwhile, and a signal ends the wait. An empty `path` means stdin.
+// Reads a file, or stdin if `path` is empty. The nodes keep running meanwhile, and a signal cancels
+// the read.
 absl::StatusOr<std::string> ReadValue(const std::string& path, WaitingCaller* caller) {
   const int fd =
       path.empty() ? STDIN_FILENO : open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);

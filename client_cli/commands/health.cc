@@ -17,7 +17,7 @@
 namespace tidemark::cli {
 namespace {
 
-// Returns an empty text if the node has looked at its state, or has told its status.
+// Returns why the node did not serve the read, or an empty string if it did.
 std::string WhyUnanswered(const client::AttemptsResult& attempts,
                           const client::EndpointWords& words) {
   if (!attempts.reply) return client::DescribeProblems(attempts, words);

@@ -1,4 +1,4 @@
-// `health` and `replicas`, which ask all members, also those that are not among the endpoints.
+// The `health` and `replicas` commands. They query all members, even those not given as endpoints.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_HEALTH_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_HEALTH_H_
 

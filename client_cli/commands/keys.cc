@@ -115,7 +115,8 @@ void RunDeletePrefix(const DeleteKeys& command, const Sender& sender, client::Se
     call = sender.Planned(std::move(call),
                           answered ? sender.EndpointsFrom(*answered) : sender.Endpoints(),
                           sender.timeout());
-    call.plan.repeat = answered.has_value();  // an election does not end what has begun
+    // Once the deletion has begun, retry through elections.
+    call.plan.repeat = answered.has_value();
     client::CallResult result = sender.caller()->Run(std::move(call));
     if (result.attempts.decided) answered = result.attempts.reply->endpoint;
     last = result.attempts;

@@ -19,8 +19,8 @@
 namespace tidemark::cli {
 namespace {
 
-// Starts the node that `change` adds, if it is the client's to start. Returns false if that is not
-// possible, which is reported.
+// In a local cluster, starts the node that `change` adds. On failure, prints the error and returns
+// false.
 bool StartNewNode(const client::ChangeMember& change, WaitingCaller* caller,
                   ClusterControl* cluster, Printer* out) {
   using Kind = client::ChangeMember::Kind;
@@ -36,7 +36,8 @@ bool StartNewNode(const client::ChangeMember& change, WaitingCaller* caller,
 // Returns whether the cluster has accepted the change.
 bool SendChange(const client::ChangeMember& change, const Sender& sender, const NodeFinder& finder,
                 ClusterControl* cluster, WriteSender* writes, Printer* out) {
-  // The role may pass to another node at any moment, and these changes are hard to undo.
+  // Require a node name: a role can move to another node at any time, and these changes are hard to
+  // undo.
   if (change.kind != client::ChangeMember::Kind::kAdd && finder.IsRole(change.node)) {
     out->Fail("unknown_node", Concat("a change of the members needs a node's name, not \"",
                                      change.node, "\": `members` shows the names"));
@@ -47,8 +48,8 @@ bool SendChange(const client::ChangeMember& change, const Sender& sender, const 
   return true;
 }
 
-// Reports a failure, and returns nullopt then.
-// After a linearizable read, a node knows every change that was accepted before.
+// Returns the members, after a linearizable read has brought the node up to date. On failure,
+// prints the error and returns nullopt.
 std::optional<protocol::MembersOk> CurrentMembers(const Sender& sender, ReplyPrinter* replies) {
   client::Call read = sender.CallFor(kReadOfNoKey);
   read.plan.repeat = true;
@@ -87,14 +88,15 @@ void AwaitMembers(AwaitedMembers awaited, const ShellOptions& options, const Sen
         out->PrintNote(Concat("waiting for ", waited.ToMillis() / 1000, " s: ", to_do));
       });
   const MembersWait::Result result = wait.Await(awaited, sender.Endpoints());
-  // After a write, other programs get its token alone.
+  // In bare output, a change prints only its session token, so omit the member list.
   const bool reported = awaited.change && out->format() == OutputFormat::kBare;
   switch (result.end) {
     case MembersWait::End::kComplete:
       if (!result.members || reported) return;
       return replies->ReportReply({sender.nodes()[result.members->endpoint]}, *result.members);
     case MembersWait::End::kFailed:
-      // A change that was accepted goes on, although nobody tells this client how far it is.
+      // Report the membership change as unfinished, not as failed. The cluster has accepted it and
+      // continues with it, although the client could not follow its progress.
       if (awaited.change && !result.undone)
         return ReportUnfinished("change_failed", result, replies);
       return out->Fail("change_failed", result.text);
@@ -166,7 +168,7 @@ void RunTransfer(const Transfer& transfer, const Sender& sender, const NodeFinde
                  ReplyPrinter* replies) {
   std::string to = transfer.to;
   if (to == "follower" && finder.IsRole(to)) {
-    to.clear();  // the leader knows best which follower can take over
+    to.clear();  // let the leader pick the follower
   } else if (finder.IsRole(to)) {
     const std::optional<size_t> leader = finder.FindByRole(to);
     if (!leader) return;

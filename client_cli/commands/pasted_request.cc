@@ -24,12 +24,14 @@ void RunPasted(const Pasted& request, const NodeKind& kind, const Sender& sender
   client::Call call = sender.PlannedRead(CallOfPasted(request, session));
   if (sender.cluster().IsHeld(sender.nodes()[*node]) && IsWriteWithoutId(request) &&
       !kind.is_plain()) {
-    // A held node cannot number the write itself (see WhereToOpen), so the client does.
+    // Have the client assign the write's deduplication id. The node cannot assign one while the
+    // `hold` command withholds log entries from it.
     call.is_write = true;
     call.opens_at = finder.WhereToOpen(*node);
     call.plan.endpoints = sender.EndpointsFrom(*node);
   } else if (!OnlyReads(request) || !request.node.empty()) {
-    // A write has no id here, so it must not go to a second node.
+    // Use only one node. Either the user has named that node, or the request may change data, and a
+    // retry elsewhere could apply it twice.
     call.plan.endpoints = {*node};
     call.plan.then_all = call.plan.is_routed = false;
   }
@@ -40,7 +42,8 @@ void RunPasted(const Pasted& request, const NodeKind& kind, const Sender& sender
   if (needs_id && !result.write)
     return replies->out()->RaiseExitStatus(delivery->ReportNotSent(result));
   const client::AttemptsResult& attempts = result.attempts;
-  // Also if the request had a token of its own: the next `get` must show what it has written.
+  // Advance the session even if the request had its own token, so that the next `get` sees its
+  // write.
   if (attempts.decided) session->Observe(attempts.reply->typed, std::nullopt);
   if (OnlyReads(request)) return replies->Report(attempts, need);
   replies->ReportChange(attempts, "the request may still take effect");

@@ -1,4 +1,4 @@
-// A request that the user has pasted as JSON.
+// Sends a request that the user has entered as raw JSON.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_PASTED_REQUEST_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_PASTED_REQUEST_H_
 

@@ -21,7 +21,7 @@
 
 namespace tidemark::cli {
 
-// `writes` gives the write an id, repeats it at other nodes if necessary, and prints its outcome.
+// `writes` gives the write an id, retries it at other nodes if necessary, and prints its outcome.
 void RunWrite(const client::WriteRequest& request, WriteSender* writes) { writes->Send(request); }
 
 void RunRead(const client::ReadRequest& request, client::SessionState* session, ReadSender* reads,
@@ -29,13 +29,13 @@ void RunRead(const client::ReadRequest& request, client::SessionState* session, 
   if (const absl::Status valid = reads->Check(request); !valid.ok()) {
     return replies->out()->Fail("syntax", valid);
   }
-  // Compute `need` before sending, because the reply advances the session.
+  // Compute the read's minimum log index before sending, because the reply advances the session.
   const uint64_t need = client::NeedOf(request, *session);
   replies->Report(reads->Send(request, session), need);
 }
 
-// Asks for the outcome of a write. Nodes reveal the outcome only to a client that knows the tag in
-// the write's id, so the command fails at once if the tag is unknown.
+// Asks for the outcome of a write. Nodes answer only if the request includes the write's tag, which
+// is part of its id. So the command fails at once if the tag is unknown.
 void RunFate(const Fate& fate, const Sender& sender, client::SessionState* session,
              ReplyPrinter* replies) {
   std::optional<client::WriteId> write = sender.caller()->FindWrite(fate.writer, fate.seq);

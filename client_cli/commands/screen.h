@@ -1,4 +1,4 @@
-// `help` and `clear`, which ask no node.
+// The `help` and `clear` commands, which send no requests.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SCREEN_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_SCREEN_H_
 

@@ -84,12 +84,12 @@ void RunUse(const Use& use, const NodeFinder& finder, Sender* sender, Printer* o
   }
   sender->Use(*endpoint);
   WaitingCaller* const caller = sender->caller();
-  // Lets the caller notice connections that have ended since the last command.
+  // Pause briefly to notice connections that have closed since the last command.
   if (caller->is_remote()) caller->PauseUntil(caller->Now() + Duration::Millis(1));
   const auto is_unconnected = [&] {
     return caller->is_remote() && caller->ConnectedAt(*endpoint) == Time::Never();
   };
-  // The client connects only when it has a request. The node may come back, so `use` succeeds.
+  // Send a request to test the connection. `use` succeeds either way, since the node may come back.
   const bool is_unreachable =
       is_unconnected() && finder.AskForViews({*endpoint}) && is_unconnected();
   out->Print(

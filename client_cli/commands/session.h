@@ -1,4 +1,4 @@
-// `session` and `use`: what the session has seen, and which node it asks.
+// The `session` and `use` commands, which show or set the session token and the current node.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SESSION_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_SESSION_H_
 

@@ -26,8 +26,7 @@ NodeStatus ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts,
   const std::string node = cluster->nodes()[endpoint];
   if (attempts.reply) {
     const auto* status = ReplyAs<protocol::StatusOk>(attempts);
-    if (status == nullptr)
-      out->RaiseExitStatus(kFailed);  // for example, this program has no access
+    if (status == nullptr) out->RaiseExitStatus(kFailed);  // for example, access was denied
     if (status == nullptr || status->node.id.empty()) return {node, attempts.reply->typed, ""};
     cluster->SetName(endpoint, status->node.id);
     return {status->node.id, attempts.reply->typed, ""};
@@ -37,9 +36,8 @@ NodeStatus ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts,
   return {node, std::nullopt, client::DescribeProblems(attempts, cluster->words())};
 }
 
-// Returns a row for each member that has none. `rows` are those of all endpoints.
-// Those members are not asked: a script that looks at one node must not wait for others, or fail
-// with them.
+// Returns a row for each member that is missing from `rows`. Those members are not queried, so that
+// a script that checks one node does not wait for or fail with the others.
 std::vector<NodeStatus> OtherMembers(const std::vector<NodeStatus>& rows, const Sender& sender) {
   std::vector<Probe> probes;
   std::optional<size_t> newest;
@@ -90,7 +88,8 @@ void RunStatus(const ShowStatus& status, const Sender& sender, const NodeFinder&
     }
     const client::AttemptsResult attempts = sender.caller()->Await(calls[i]).attempts;
     const NodeStatus& row = rows.emplace_back(ToNodeStatus(endpoints[i], attempts, cluster, out));
-    if (status.node.empty()) endpoints = sender.EndpointsFrom(0);  // more may have been found
+    // More endpoints may have been discovered.
+    if (status.node.empty()) endpoints = sender.EndpointsFrom(0);
     if (out->format() != OutputFormat::kJson) continue;
     out->PrintLine(attempts.reply
                        ? attempts.reply->as_sent().Spaced()
@@ -99,7 +98,7 @@ void RunStatus(const ShowStatus& status, const Sender& sender, const NodeFinder&
   }
   const std::vector<NodeStatus> others =
       status.node.empty() ? OtherMembers(rows, sender) : std::vector<NodeStatus>();
-  if (out->format() == OutputFormat::kJson) {  // programs count on one line for each endpoint
+  if (out->format() == OutputFormat::kJson) {  // scripts expect exactly one line per endpoint
     for (const NodeStatus& other : others)
       out->PrintNote(Concat(other.node, " is ", other.instead));
     return;

@@ -1,4 +1,4 @@
-// `status` and `ping`: what the endpoints say about themselves.
+// The `status` and `ping` commands.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_STATUS_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_STATUS_H_
 

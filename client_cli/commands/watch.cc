@@ -26,7 +26,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Whether the same request may succeed later.
+// Whether the failure is transient, so that a retry may succeed.
 bool IsPassing(const client::AttemptsResult& attempts) {
   if (!attempts.reply) return ReasonOf(attempts) != "denied" && ReasonOf(attempts) != "too_old";
   const protocol::Error* const error = client::ErrorIn(attempts.reply->typed);
@@ -42,7 +42,8 @@ bool RefusesAToken(const client::AttemptsResult& attempts) {
                               error->reason == protocol::Reason::kTokenFromFuture);
 }
 
-// Unlike other reads, this one leaves the node in use.
+// Requests the next changes. Fails over to other nodes, even where a normal read would stay at the
+// current node.
 client::AttemptsResult PollChanges(const client::Changes& request, std::optional<size_t> answered,
                                    const ShellOptions& options, const Sender& sender,
                                    client::SessionState* session) {
@@ -52,7 +53,9 @@ client::AttemptsResult PollChanges(const client::Changes& request, std::optional
                                      options.timeout);
   call.plan.attempt_timeout = kSilence;
   call.plan.repeat = answered.has_value();
-  call.awaits_history = options.mode == Mode::kRemote;  // local nodes do not return by themselves
+  // If a node has compacted the requested changes, wait for an unreachable node that may still have
+  // them. Do not wait in a local cluster, whose nodes do not restart by themselves.
+  call.awaits_history = options.mode == Mode::kRemote;
   return sender.Run(std::move(call));
 }
 
@@ -78,7 +81,8 @@ void PrintChanges(const std::vector<protocol::Change>& changes, const json::Json
 void ReportRefusedToken(const client::AttemptsResult& attempts, const Sender& sender,
                         client::SessionState* session, ReplyPrinter* replies) {
   Printer* const out = replies->out();
-  // It is the position that was refused if the session alone is accepted.
+  // The node rejected either the session token or the --since position. Read with only the session
+  // token: if that succeeds, --since was at fault.
   const auto stop = [](const ScanPage&, client::Scan*) { return false; };
   // Any access token may read an empty range.
   const client::Scan nothing{.start = 0, .end = 0};
@@ -96,10 +100,11 @@ void ReportRefusedToken(const client::AttemptsResult& attempts, const Sender& se
   }
 }
 
-// Returns whether the user may want to go on from `request->since`.
+// Prints changes until the watch ends. Returns whether the watch can be resumed from
+// `request->since`.
 //
-// The first request does not wait. It fixes the position, which "from now on" would not do across a
-// failover.
+// The first request does not long-poll. It only fetches a start position, so that a failover cannot
+// skip changes.
 bool FollowChanges(const WatchKeys& watch, client::Changes* request, const ShellOptions& options,
                    const Sender& sender, client::SessionState* session, ReplyPrinter* replies,
                    const std::function<void()>& print_events) {
@@ -117,7 +122,7 @@ bool FollowChanges(const WatchKeys& watch, client::Changes* request, const Shell
     const client::AttemptsResult attempts =
         PollChanges(*request, answered, options, sender, session);
     if (attempts.cancelled && answered) {
-      if (options.terminal) out->PrintLine("");  // the cursor stands after the echoed ^C
+      if (options.terminal) out->PrintLine("");  // the cursor is after the echoed ^C
       break;
     }
     const auto* const ok = ReplyAs<protocol::ChangesOk>(attempts);
@@ -149,7 +154,7 @@ bool FollowChanges(const WatchKeys& watch, client::Changes* request, const Shell
     PrintChanges(ok->page.changes, attempts.reply->body, out);
     print_events();
   }
-  if (troubled) out->RaiseExitStatus(kFailed);  // the last changes may be missing
+  if (troubled) out->RaiseExitStatus(kFailed);  // the last poll failed, so changes may be missing
   return answered && StdoutHasReader();
 }
 
@@ -159,7 +164,8 @@ void RunWatch(const WatchKeys& watch, const ShellOptions& options, const Sender&
               client::SessionState* session, ReplyPrinter* replies,
               const std::function<void()>& print_events) {
   client::Changes request = watch.changes;
-  if (!request.max_staleness) {  // far nodes need more, and the user waits longer for them
+  // Scale the default staleness bound with the timeout, since a long timeout implies distant nodes.
+  if (!request.max_staleness) {
     request.max_staleness =
         std::max(client::kWatchStaleness, milliseconds(options.timeout.ToMillis() / 2));
   }

@@ -12,8 +12,7 @@
 
 namespace tidemark::cli {
 
-// `print_events` is called between requests, so that the user learns of late answers and of nodes
-// that have ended.
+// `print_events` is called between requests, to show late replies and node exits.
 void RunWatch(const WatchKeys& watch, const ShellOptions& options, const Sender& sender,
               client::SessionState* session, ReplyPrinter* replies,
               const std::function<void()>& print_events);

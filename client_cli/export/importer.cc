@@ -19,15 +19,19 @@
 namespace tidemark::cli {
 namespace {
 
-// Enough to share the syncs of the disks, and far below what a node lets a client have open.
+// The most unbatched writes in flight: enough to share disk syncs, yet far below a node's limit per
+// client.
 constexpr size_t kMaxPending = 512;
 constexpr size_t kMaxPendingBytes = size_t{2} << 20;
 
-constexpr size_t kMaxBatchKeys = 5'000;  // with their lifetimes, all that a txn may have
-constexpr size_t kMaxReadKeys = 1'000;   // all that a batch_read may have
+// The most keys per transaction. With a TTL for each key, this reaches a node's limit on operations
+// per transaction.
+constexpr size_t kMaxBatchKeys = 5'000;
+constexpr size_t kMaxReadKeys = 1'000;  // the limit of a batch_read
 constexpr size_t kMinBatchBytes = 4'096;
 constexpr Duration kMaxCollecting = Duration::Millis(100);
-// If a transaction takes less, a second one would only make the node's other clients wait longer.
+// Send several transactions at once only if one takes at least this long. Pipelining faster ones
+// would just delay other clients.
 constexpr Duration kLongLink = Duration::Millis(150);
 
 bool KeyExists(const client::WriteResult& written) {
@@ -53,7 +57,7 @@ void Importer::Take(const KeyText& object) {
       collected_.bytes() + bytes > max_batch_bytes_) {
     SendBatch();
   }
-  // Large values gain more from being under way together than from sharing a transaction.
+  // Write large values singly, since they gain more from concurrency than from batching.
   if (bytes > max_batch_bytes_ / 4) {
     SendBatch();
     AwaitBatches();
@@ -84,7 +88,8 @@ void Importer::Finish() {
 
 void Importer::SendBatch() {
   if (collected_.empty()) return;
-  // Transactions that are under way together have no order, and the last object of a key must win.
+  // Concurrent transactions are unordered, so wait for any that shares a key: the last value must
+  // win.
   const auto conflicts = [this](const SentBatch& one) {
     return one.keys.SharesAKeyWith(collected_);
   };
@@ -106,15 +111,17 @@ void Importer::SendBatch() {
   }
   client::Call call = keys.ToCall(session_);
   call.plan = Plan();
-  // A cluster that is being upgraded would refuse it until the time is over.
+  // Send batches with TTLs without retries, until one such batch has succeeded. A cluster in the
+  // middle of an upgrade would reject every retry until the timeout.
   const bool is_trial = keys.has_lifetimes() && !has_set_lifetimes_;
   if (is_trial) call.plan.repeat = false;
   sent_.push_back(
       {caller_->Start(std::move(call)), std::move(keys), is_trial, sent_.size() + 1, repeats});
 }
 
-// The import fails unless some node has answered. A refusal does no harm, for example because the
-// values are too large for one reply: the writes have their conditions anyway.
+// Reads the keys, and counts those that already exist as skipped. Fails the import if no node
+// answers. If a node rejects the read, the import continues, because each write checks that its key
+// is absent anyway.
 client::BatchReadResult Importer::ReadKeys(std::vector<client::Json> keys, const Place& first) {
   const client::BatchRead read{.keys = std::move(keys),
                                .max_staleness = std::chrono::milliseconds(0)};
@@ -134,7 +141,7 @@ client::BatchReadResult Importer::ReadKeys(std::vector<client::Json> keys, const
   return found;
 }
 
-// Returns nullopt if the keys could not be read.
+// Returns the keys that do not exist yet, or nullopt if the read failed.
 std::optional<KeyBatch> Importer::MissingOf(const KeyBatch& keys, size_t* repeats) {
   std::vector<client::Json> names;
   names.reserve(keys.size());
@@ -145,7 +152,8 @@ std::optional<KeyBatch> Importer::MissingOf(const KeyBatch& keys, size_t* repeat
   const auto* const ok = std::get_if<client::BatchReadOk>(&found);
   if (ok == nullptr || ok->items.size() != keys.size()) return std::nullopt;
   KeyBatch missing;
-  // Conditions see the state before their transaction, so they would let a second write through.
+  // Drop duplicate keys. A transaction checks "key is absent" before any of its writes, so the
+  // second write would overwrite the first.
   std::unordered_set<std::string_view> taken;
   for (size_t i = 0; i < keys.size(); ++i) {
     if (ok->items[i].value) continue;
@@ -160,7 +168,7 @@ std::optional<KeyBatch> Importer::MissingOf(const KeyBatch& keys, size_t* repeat
 
 void Importer::WriteSingly(const KeyBatch& keys) {
   for (size_t i = 0; i < keys.size(); ++i) StartWrite(keys.place(i), keys.write(i));
-  AwaitWrites();  // whether later keys count as imported after a failure depends on these
+  AwaitWrites();  // wait, so that a failure here is known before later keys are counted
 }
 
 void Importer::AwaitBatches() {
@@ -184,7 +192,8 @@ void Importer::AwaitOldestBatch() {
     if (unknown) unknown_ += keys.size();
     FailWrite(keys.place(0), attempts);
   } else if (failed()) {
-    Fail({keys.place(0), failure_.reason, failure_.text});  // nothing more is sent after Stop
+    // The import has already failed, so do not retry this batch's keys one by one.
+    Fail({keys.place(0), failure_.reason, failure_.text});
   } else {
     LearnFrom(attempts);
     WriteSingly(keys);
@@ -192,7 +201,7 @@ void Importer::AwaitOldestBatch() {
   if (!failed()) kept_ += oldest.repeats;
 }
 
-// So that later transactions are not refused for the same reason.
+// Shrinks or disables batches, so that later transactions are not rejected for the same reason.
 void Importer::LearnFrom(const client::AttemptsResult& refusal) {
   const protocol::Error* const error = ReplyAs<protocol::Error>(refusal);
   if (error != nullptr && error->limit) {
@@ -206,7 +215,8 @@ void Importer::LearnFrom(const client::AttemptsResult& refusal) {
 // --- Single writes ---
 
 void Importer::StartWrite(const Place& place, client::Write write) {
-  // Writes that are under way together have no order, and the last object of a key must win.
+  // Concurrent writes are unordered, so wait for any write of the same key: the last value must
+  // win.
   while (pending_.size() >= kMaxPending || pending_bytes_ >= kMaxPendingBytes ||
          pending_keys_.contains(write.key.text())) {
     AwaitOldest();
@@ -219,7 +229,7 @@ void Importer::StartWrite(const Place& place, client::Write write) {
   pending_keys_.insert(write.key.text());
   pending_bytes_ += bytes;
   pending_.push_back({caller_->Start(std::move(call)), place, std::move(write), bytes});
-  // The first write shows whether the cluster takes any, and which node does.
+  // Wait for the first write, to learn whether writes work and which node accepts them.
   if (!has_begun_) AwaitOldest();
 }
 
@@ -231,7 +241,7 @@ client::AttemptsPlan Importer::Plan() const {
   client::AttemptsPlan plan = caller_->PlanFor(endpoints_, timeout_);
   plan.then_all = true;
   plan.is_routed = is_routed_ && !has_begun_;
-  plan.repeat = has_begun_;  // an election does not end an import that has begun
+  plan.repeat = has_begun_;  // once the import has begun, retry through elections
   return plan;
 }
 
@@ -252,7 +262,7 @@ void Importer::AwaitOldest() {
 }
 
 void Importer::WriteAlone(const client::Write& write, const Place& place) {
-  if (if_missing_) {  // a key that exists is kept even if its new value fits into no request
+  if (if_missing_) {  // check first, so an existing key is kept even if its new value is too large
     const uint64_t kept_before = kept_;
     ReadKeys({write.key}, place);
     if (failed() || kept_ > kept_before) return;

@@ -1,11 +1,11 @@
-// Writes the keys of an import, and knows how far it has got.
+// Writes the keys of an import, and tracks its progress.
 //
-// Keys go in transactions, and the next one is collected meanwhile. Over a long link, several are
-// under way together. A key that is too large for that has a write of its own, and so has each key
-// of a transaction that was refused: the failure is then that of one line.
+// Keys are batched into transactions, and the next batch is collected while one is in flight. On a
+// high-latency link, several are in flight at once. Large values are written singly. So are the
+// keys of a rejected transaction, to find the failing line.
 //
-// With --if-missing, every write has the condition that its key is missing. One key that exists
-// would fail a whole transaction, so a read first takes such keys out of it.
+// With --if-missing, each write requires that its key is absent. One existing key would fail a
+// whole transaction, so a read first filters out such keys.
 #ifndef TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
 #define TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
 
@@ -41,37 +41,40 @@ class Importer {
         if_missing_(if_missing),
         window_(kMaxSentBatches, timeout) {}
 
-  // If true, the client's router chooses the endpoint for the first write.
+  // If true, the client's router chooses the endpoint until the first request succeeds.
   void set_routed(bool is_routed) { is_routed_ = is_routed; }
-  // Does nothing if the import has failed.
+  // Parses one input object and queues its write. Does nothing if the import has failed.
   void Take(const KeyText& object);
-  // Sends the keys that were taken, if they have waited long for others.
+  // Sends the current batch if it has been collecting keys for too long.
   void SendIfDue();
-  // No further object can be read, and those that were not sent yet are dropped.
+  // Fails the import because no more input can be read. Unsent keys are dropped.
   void Stop(std::string reason, std::string why);
-  // Writes all keys that were taken, and waits for that. More may be taken afterwards.
+  // Writes all queued keys and waits for the results. Take may be called again afterwards.
   void Finish();
 
   bool failed() const { return failure_.place.number != 0; }
   uint64_t imported() const { return before_ + after_; }
-  uint64_t kept() const { return kept_; }  // objects that were left out because their key exists
+  uint64_t kept() const { return kept_; }  // objects skipped because their key exists
   ExitStatus status() const;
-  // These require that it has failed, and is finished.
+  // failed_line() and reason() require that the import has failed and Finish was called.
   size_t failed_line() const { return failure_.place.line; }
   const std::string& reason() const { return failure_.reason; }
-  // Says where it has failed and why, and which keys are imported.
+  // Describes where and why the import failed, and which keys were imported.
   std::string Describe() const;
 
  private:
-  static constexpr size_t kMaxSentBatches = 4;  // as many bytes as single writes have under way
+  // The most transactions in flight. When full, they total about as many bytes as the limit for
+  // unbatched writes in flight.
+  static constexpr size_t kMaxSentBatches = 4;
 
   using Place = KeyPlace;
   struct SentBatch {
     uint64_t call = 0;
     KeyBatch keys;
-    bool is_trial = false;  // it has lifetimes, and no such transaction has succeeded before
-    size_t in_flight = 0;   // see Window
-    size_t repeats = 0;     // objects that were left out because `keys` has their key
+    // Whether the batch has TTLs, and was sent before any batch with TTLs had succeeded.
+    bool is_trial = false;
+    size_t in_flight = 0;  // batches in flight just after this one was sent
+    size_t repeats = 0;    // objects skipped as duplicates of a key in `keys`
   };
   struct Pending {
     uint64_t call = 0;
@@ -112,20 +115,21 @@ class Importer {
   const bool if_missing_;
   Window window_;
   bool is_routed_ = false;
-  bool has_begun_ = false;  // some endpoint has answered
-  // Half of what a cluster with the default limits takes. 0: transactions do not work.
+  bool has_begun_ = false;  // whether a key was written or looked up successfully
+  // The size limit of one transaction, initially half of a cluster's default limit. 0 means that
+  // transactions cannot be used.
   size_t max_batch_bytes_ = size_t{1} << 19;
-  bool has_set_lifetimes_ = false;  // in a transaction
+  bool has_set_lifetimes_ = false;  // whether a transaction with TTLs has succeeded
   KeyBatch collected_;
   Time collected_since_;
-  std::deque<SentBatch> sent_;  // share no key with each other, or with `pending_`
+  std::deque<SentBatch> sent_;  // in flight; no key is in two batches, or also in `pending_`
   std::deque<Pending> pending_;
   std::set<std::string> pending_keys_;
   size_t pending_bytes_ = 0;
   Place last_;
-  Failure failure_;       // of the first object that has one
-  uint64_t before_ = 0;   // writes of earlier objects
-  uint64_t after_ = 0;    // writes of later objects, which were under way by then
+  Failure failure_;       // the earliest failure in input order
+  uint64_t before_ = 0;   // keys written; after a failure, only those before the failed object
+  uint64_t after_ = 0;    // keys after the failed object that were written anyway
   uint64_t unknown_ = 0;  // writes that may have taken effect
   uint64_t kept_ = 0;
   bool unreachable_ = false;

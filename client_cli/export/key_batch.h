@@ -14,16 +14,16 @@
 
 namespace tidemark::cli {
 
-// Where an object stands in its file.
+// The position of an object in the import file.
 struct KeyPlace {
-  size_t number = 0;  // of the object, from 1
+  size_t number = 0;  // the object's number, from 1
   size_t line = 0;
-  size_t item = 0;  // see KeyText
+  size_t item = 0;  // its position in a JSON array, from 1; 0 if there is no array
 };
 
 class KeyBatch {
  public:
-  // At most what `write` adds to the request or to its answer.
+  // Returns an upper bound on the bytes that `write` adds to the request or the reply.
   static size_t BytesOf(const client::Write& write);
 
   // REQUIRES: either all writes have an if_index of 0, or none has an if_index.
@@ -38,13 +38,13 @@ class KeyBatch {
   std::string_view key(size_t i) const { return TextOf(keys_[i]); }
   bool SharesAKeyWith(const KeyBatch& other) const;
 
-  // The call only lacks its plan.
+  // Builds the call for this transaction. The caller must set its `plan`.
   client::Call ToCall(client::SessionState* session) const;
 
  private:
   struct Key {
     KeyPlace place;
-    size_t at = 0;  // of its text in `operations_`, where a comma and the value follow
+    size_t at = 0;  // the key's offset in `operations_`; a comma and the value follow the key
     size_t key_bytes = 0;
     size_t value_bytes = 0;
     int64_t ttl_ms = 0;  // 0: none
@@ -54,7 +54,7 @@ class KeyBatch {
     return std::string_view(operations_).substr(key.at, key.key_bytes);
   }
 
-  std::string operations_;  // as in the request
+  std::string operations_;  // the operations as JSON text, ready for the request
   std::vector<Key> keys_;
   size_t bytes_ = 0;
   bool has_lifetimes_ = false;

@@ -24,7 +24,7 @@ absl::Status NoKeyLine(std::string_view why) {
       Concat(why, R"( (import reads objects like {"key": …, "value": …}))"));
 }
 
-// Returns 0 unless it is a possible lifetime. Many tools write a whole number as 300000.0 or 3e5.
+// Returns the TTL in ms, or 0 if it is invalid. Accepts 300000.0 and 3e5, which many tools write.
 uint64_t LifetimeIn(const json::Json& ttl) {
   double ms = 0;
   if (!ttl.is_number() || !absl::SimpleAtod(ttl.number_text(), &ms)) return 0;
@@ -32,9 +32,11 @@ uint64_t LifetimeIn(const json::Json& ttl) {
   return possible ? static_cast<uint64_t>(ms) : 0;
 }
 
-// Reads the usual line without building a tree. Returns nullopt for all others, also for good ones.
+// Fast path: parses a typical line without building a tree. Returns nullopt for any other line,
+// even a valid one.
 std::optional<client::Write> ScanKeyLine(std::string_view line) {
-  constexpr size_t kMaxBytes = size_t{1} << 20;  // the scanner reserves eight times as much
+  // The longest line for the fast path. ScanJson reserves eight times the line's size in memory.
+  constexpr size_t kMaxBytes = size_t{1} << 20;
   if (line.size() > kMaxBytes) return std::nullopt;
   const std::optional<json::JsonScan> scan = json::ScanJson(line, json::kNestedLimits.max_depth);
   if (!scan) return std::nullopt;
@@ -56,7 +58,7 @@ std::optional<client::Write> ScanKeyLine(std::string_view line) {
 
 std::string ToKeyLine(const protocol::PageItem& item) {
   std::string line = Concat(R"({"key": )", Shown(item.key), R"(, "value": )", Shown(item.value));
-  // A key that is due still exists, and a write cannot say that.
+  // An expired key may still exist with a TTL of 0, which a write rejects, so export at least 1.
   if (item.meta && item.meta->ttl_ms) {
     ConcatTo(&line, R"(, "ttl_ms": )", std::max<uint64_t>(*item.meta->ttl_ms, 1));
   }
@@ -70,7 +72,8 @@ absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
   if (!json.ok()) return NoKeyLine(WhyNotJson(line, error));
   if (!json->is_object()) return NoKeyLine("not an object");
   for (const auto& [name, unused] : json->members()) {
-    // The cluster gives out versions itself. Any other field may be a lifetime that is misspelled.
+    // Ignore versions, which the cluster assigns. Reject unknown fields, which may be a misspelled
+    // TTL.
     constexpr std::string_view kKnown[] = {"key", "value", "ttl_ms", "mod_index", "mod_stamp"};
     if (std::find(std::begin(kKnown), std::end(kKnown), name) != std::end(kKnown)) continue;
     if (const std::string tool = OtherToolOf(*json); !tool.empty()) {

@@ -1,4 +1,4 @@
-// A key as a line of an export: {"key": "a", "value": 1, "ttl_ms": 500}.
+// Formats and parses the lines of an export, such as {"key": "a", "value": 1, "ttl_ms": 500}.
 #ifndef TIDEMARK_CLIENT_CLI_EXPORT_KEY_LINE_H_
 #define TIDEMARK_CLIENT_CLI_EXPORT_KEY_LINE_H_
 
@@ -11,9 +11,9 @@
 
 namespace tidemark::cli {
 
-// The line has no newline.
+// Returns the export line for `item`, without a newline.
 std::string ToKeyLine(const protocol::PageItem& item);
-// The object may also have several lines. Errors: InvalidArgument, which says what is wrong.
+// Parses one object, which may span several lines. Errors: InvalidArgument, with the cause.
 absl::StatusOr<client::Write> ParseKeyLine(std::string_view line);
 
 }  // namespace tidemark::cli

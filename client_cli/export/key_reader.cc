@@ -13,7 +13,7 @@ bool IsJsonSpace(char c) { return c == ' ' || c == '\t' || IsLineEnd(c); }
 
 void KeyReader::Take(std::string_view bytes, const Handler& handler) {
   for (size_t at = 0; at < bytes.size(); ++at) {
-    if (state_ == State::kString) {  // most bytes are in strings, and mean nothing here
+    if (state_ == State::kString) {  // fast path: copy ordinary string bytes in bulk
       const size_t begin = at;
       while (at + 1 < bytes.size() && IsPlainInString(bytes[at])) ++at;
       text_.append(bytes, begin, at - begin);
@@ -37,7 +37,7 @@ void KeyReader::End(const Handler& handler) {
 }
 
 void KeyReader::TakeBetween(char c) {
-  constexpr char kRecordSeparator = '\x1E';  // of `jq --seq`
+  constexpr char kRecordSeparator = '\x1E';  // written by `jq --seq`
   if (IsJsonSpace(c) || c == ',' || c == kRecordSeparator) return;
   if (c == (in_array_ ? ']' : '[')) {
     in_array_ = !in_array_;
@@ -51,7 +51,7 @@ void KeyReader::TakeBetween(char c) {
   first_line_ = line_;
 }
 
-// A broken object ends as soon as that is certain. Otherwise it would swallow the rest of the file.
+// Ends a malformed object as early as possible, so that it does not consume the rest of the file.
 bool KeyReader::TakeWithin(char c) {
   text_ += c;
   switch (state_) {
@@ -66,7 +66,8 @@ bool KeyReader::TakeWithin(char c) {
       state_ = State::kString;
       return IsLineEnd(c);
     case State::kOther:
-      if (text_ == "\xEF\xBB\xBF") state_ = State::kBetween;  // after `cat a b`, also further down
+      // Skip a BOM, even mid-file after `cat a b`.
+      if (text_ == "\xEF\xBB\xBF") state_ = State::kBetween;
       return text_.size() >= kFormatBytes || (c == '\n' && text_.find('\0') == std::string::npos);
   }
   if (IsJsonSpace(c)) return false;

@@ -1,5 +1,5 @@
-// Finds the objects of an import in bytes that arrive in parts. They may stand one on each line, be
-// indented over several lines, or be the items of an array. ParseKeyLine judges each of them.
+// Splits a streamed import into JSON objects, for ParseKeyLine. Objects may be one per line, span
+// several lines, or be items of an array.
 #ifndef TIDEMARK_CLIENT_CLI_EXPORT_KEY_READER_H_
 #define TIDEMARK_CLIENT_CLI_EXPORT_KEY_READER_H_
 
@@ -11,15 +11,16 @@
 namespace tidemark::cli {
 
 struct KeyText {
-  std::string_view text;     // an object, or the beginning of what stands in its place
-  size_t line = 0;           // in which it begins, from 1
-  size_t item = 0;           // in its array, from 1; 0 if it is in none
-  std::string_view problem;  // if not empty, the message to show instead
+  std::string_view text;     // an object, or the start of whatever was found instead
+  size_t line = 0;           // the line on which the text begins, from 1
+  size_t item = 0;           // the position in the enclosing array, from 1; 0 if there is none
+  std::string_view problem;  // if not empty, an error to report instead of parsing `text`
 };
 
 class KeyReader {
  public:
-  // The text is valid during the call. What follows a text that is not JSON has no meaning.
+  // Receives each object. The text is valid only during the call. After a text that is not JSON,
+  // later calls are meaningless.
   using Handler = std::function<void(const KeyText&)>;
 
   explicit KeyReader(size_t max_object_bytes) : max_object_bytes_(max_object_bytes) {}
@@ -34,11 +35,11 @@ class KeyReader {
     kObject,
     kString,
     kEscape,
-    kOther,  // no object: enough of it is collected to tell what it is
+    kOther,  // not an object; collect enough of it to identify its format
   };
 
   void TakeBetween(char c);
-  // Returns whether the text ends with `c`.
+  // Appends `c` to the current text, and returns whether that text is complete.
   bool TakeWithin(char c);
   void Emit(const Handler& handler, std::string_view problem = "");
 
@@ -49,9 +50,9 @@ class KeyReader {
   char last_token_ = 0;  // the last byte of the object outside strings and white space
   char last_byte_ = 0;
   size_t line_ = 1;
-  size_t first_line_ = 1;  // of `text_`
+  size_t first_line_ = 1;  // the line on which `text_` begins
   bool in_array_ = false;
-  size_t items_ = 0;  // of that array so far
+  size_t items_ = 0;  // items seen so far in the current array
 };
 
 }  // namespace tidemark::cli

@@ -18,7 +18,8 @@
 namespace tidemark::cli {
 namespace {
 
-constexpr size_t kMaxAppends = 9'999;  // with its condition, all that a txn may have
+// A transaction's operation limit, minus one for the condition.
+constexpr size_t kMaxAppends = 9'999;
 constexpr size_t kShortestMessageId = sizeof(R"("msg_id":1,)") - 1;
 
 const protocol::Error* RefusalIn(const client::AttemptsResult& attempts) {
@@ -77,7 +78,8 @@ class LargeWrite {
     call.plan.is_write = true;
     attempts_ = caller_->Run(std::move(call)).attempts;
     if (Exceeds(attempts_, Limit::kLine)) {
-      // The line also has the message's id, and perhaps an envelope.
+      // The node's limit on request size also counts the message id and any envelope, so leave a
+      // margin.
       const size_t limit = RefusalIn(attempts_)->limit->bytes - kShortestMessageId;
       max_bytes_ = std::min({max_bytes_, limit, bytes - std::min(bytes, margin_)});
       if (bytes <= limit) margin_ *= 2;
@@ -91,7 +93,8 @@ class LargeWrite {
                   write_.if_index ? R"(,"if_index":0)" : "", "}");
   }
 
-  // An append would remove a lifetime. For the same reason, a list with one has never grown.
+  // Splits a list value into `items_`. Returns false for other values, and for a list with a TTL,
+  // because appending the items would remove the TTL.
   bool SplitList() {
     if (write_.ttl || !write_.value.text().starts_with('[')) return false;
     const absl::StatusOr<json::Json> list =
@@ -115,13 +118,16 @@ class LargeWrite {
       const bool long_answer = Exceeds(attempts_, Limit::kAnswer);
       if ((!long_answer && !Exceeds(attempts_, Limit::kLine)) || !guarded) return false;
       if (long_answer) max_appends = std::max<size_t>(count / 2, 1);
-      guarded = count > 1;  // a single item may leave no room for the condition
-      if (!guarded && write_.if_index) return false;  // another client's write must never lose
+      // If even one item was too large, retry without the `if_index` condition to save bytes.
+      guarded = count > 1;
+      // With --if-missing, never append unconditionally: another client may have written the key.
+      if (!guarded && write_.if_index) return false;
     }
     return true;
   }
 
-  // Writes as many items as fit, since those that once came in one write may not fit an append.
+  // Writes the beginning of the list, with as many items as fit. An item that is too large to
+  // append later may still fit in this write.
   bool WriteBeginning() {
     while (true) {
       std::string list = "[";
@@ -132,7 +138,7 @@ class LargeWrite {
         if (around + list.size() + comma.size() + items_[count].size() > max_bytes_) break;
         ConcatTo(&list, comma, items_[count]);
       }
-      // The old value stays if the list cannot be completed.
+      // Fail before overwriting the old value if any remaining item is too large to append.
       const std::string condition = write_.if_index ? ConditionOf(client::kMaxIndex) : "";
       const size_t append = TxnOf(condition + AppendOf("")).size();
       for (size_t i = count; i < items_.size(); ++i) {
@@ -146,7 +152,8 @@ class LargeWrite {
     }
   }
 
-  // The condition keeps the rest from being appended to what another client has written meanwhile.
+  // Builds a transaction that appends the next items. With `guarded`, it fails if another client
+  // has changed the key.
   std::string Appends(bool guarded, size_t max_count, size_t* count) const {
     std::string ops = guarded ? ConditionOf(index_) : "";
     ops += AppendOf(items_[done_]);
@@ -181,11 +188,12 @@ class LargeWrite {
   size_t endpoint_ = 0;
   bool has_sent_ = false;
   client::AttemptsResult attempts_;
-  size_t max_bytes_ = kMaxLimits.line;  // of a body, as far as refusals have shown
-  size_t margin_ = 1;                   // by which the next refusal lowers that
+  size_t max_bytes_ = kMaxLimits.line;  // the largest request body, lowered after each rejection
+  // When a request is rejected as too large, the next one is at least this many bytes smaller.
+  size_t margin_ = 1;
   std::vector<std::string> items_;
-  size_t done_ = 0;     // of these are written
-  uint64_t index_ = 0;  // of the last part
+  size_t done_ = 0;     // how many of `items_` are written
+  uint64_t index_ = 0;  // the commit index of the last part written
 };
 
 }  // namespace

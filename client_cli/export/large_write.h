@@ -1,9 +1,9 @@
-// Writes a value that a cluster can store, but that does not fit into an ordinary request: one that
-// came over HTTP, where only key and value count, or a list that has grown by appends.
+// Writes a value that a cluster can store, but that is too large for an ordinary request. Such a
+// value was written over HTTP, which has less overhead, or is a list grown by appends.
 //
 // The requests are compact (client::Call::compact), and a list that is still too long is written in
-// parts. There is no room for a write's id, so no request is ever sent twice. There is none for the
-// session either, so a read before has the session judged, and a read afterwards advances it.
+// parts. The requests have no space for a write id, so they are never retried. They have no session
+// token either, so a read beforehand validates the session, and a read afterwards advances it.
 #ifndef TIDEMARK_CLIENT_CLI_EXPORT_LARGE_WRITE_H_
 #define TIDEMARK_CLIENT_CLI_EXPORT_LARGE_WRITE_H_
 
@@ -19,16 +19,18 @@ namespace tidemark::cli {
 struct LargeWriteResult {
   bool ok = false;
   bool uncertain = false;                // after a failure: the key may have changed
-  client::AttemptsResult attempts = {};  // of the last request
-  std::string remark = {};               // after a failure: what the key has now; may be empty
-  bool too_large = false;                // for any cluster, so nothing was sent
-  bool exists = false;                   // the write's condition has kept the key as it was
+  client::AttemptsResult attempts = {};  // the result of the last request
+  std::string remark = {};               // after a failure: describes the key's state; may be empty
+  bool too_large = false;                // too large for any cluster, so nothing was sent
+  bool exists = false;  // the key already existed, so the conditional write left it unchanged
 };
 
-// Whether the node has refused a request for its length or depth, without an effect.
+// Whether the node rejected the request, with no effect, as too long or as malformed (which may
+// mean nested too deeply).
 bool NeedsLargeWrite(const client::AttemptsResult& attempts);
 
-// Each request may take `plan.attempt_timeout`. REQUIRES: an if_index is 0.
+// Performs the oversized write. Each request may take up to `plan.attempt_timeout`. REQUIRES:
+// `write.if_index` is unset or 0.
 LargeWriteResult WriteLarge(const client::Write& write, const client::AttemptsPlan& plan,
                             Caller* caller, client::SessionState* session);
 

@@ -50,7 +50,7 @@ std::string_view OtherTextFormat(std::string_view line) {
                                 : "this looks like a table (CSV or TSV)";
 }
 
-// `rest` begins with the token that the parser has refused.
+// Explains non-JSON syntax, such as NaN, at the start of `rest`. Empty if none is recognized.
 std::string OtherDialect(std::string_view rest) {
   if (BeginsWithAny(rest, {"NaN", "nan", "Infinity", "-Infinity", "inf", "-inf"})) {
     return "JSON has no NaN and no Infinity: write null or a string";
@@ -62,8 +62,8 @@ std::string OtherDialect(std::string_view rest) {
   return pasted.empty() ? "" : Concat("JSON does not allow ", pasted, " here");
 }
 
-// jq decodes bytes that are not UTF-8 to U+FFFD, so `text` encodes its result again to compare.
-// The result is one array, so that jq prints nothing if it stops.
+// Returns advice with a jq command. The command re-encodes each decoded value to detect invalid
+// UTF-8, which jq turns into U+FFFD. It outputs one array, so that jq prints nothing on failure.
 std::string JqAdvice(std::string_view format, std::string_view rows) {
   return Concat(
       "this is ", format,
@@ -82,7 +82,7 @@ std::string WhyNotJson(std::string_view text, const json::ParseError& error) {
   };
   const bool is_object = text.starts_with('{');
   size_t at = is_object ? std::min(error.offset, text.size()) : 0;
-  // The parser may have read the first letters of a word.
+  // Back up to the start of the word, since the parser may have consumed its first letters.
   while (at > 0 &&
          (absl::ascii_isalpha(static_cast<unsigned char>(text[at - 1])) || text[at - 1] == '-')) {
     --at;

@@ -1,4 +1,4 @@
-// Says what a user has given to `import` in place of an export.
+// Identifies other file formats given to `import`, for error messages.
 #ifndef TIDEMARK_CLIENT_CLI_EXPORT_OTHER_FORMATS_H_
 #define TIDEMARK_CLIENT_CLI_EXPORT_OTHER_FORMATS_H_
 
@@ -9,12 +9,12 @@
 
 namespace tidemark::cli {
 
-// For a text that the parser has refused with `error`.
+// Explains why `text`, which the parser rejected with `error`, is not JSON.
 std::string WhyNotJson(std::string_view text, const json::ParseError& error);
 
-// For an object with unknown fields. Returns an empty string unless it is another tool's format.
+// Returns advice if `object` is another tool's output, such as etcd's; otherwise an empty string.
 std::string OtherToolOf(const json::Json& object);
-// For the same. Returns an empty text if the object is one row, and so does not map keys to values.
+// Returns advice on converting a key-to-value map. Empty if `object` has a "key" or "value" field.
 std::string_view AdviceForMap(const json::Json& object);
 
 }  // namespace tidemark::cli

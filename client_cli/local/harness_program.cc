@@ -64,7 +64,8 @@ absl::Status DrawSession(std::string_view session, const std::string& node,
                          const std::string& path) {
   const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
   if (!dir.ok()) return dir.status();
-  // `path` may mean something else in another process, as /dev/stdout does.
+  // Use a temporary file, because a `path` such as /dev/stdout means something else in the child
+  // process.
   const std::string drawn = Concat(dir->path(), "/page");
   const auto started =
       StartHarness({{"draw-session", "--", node, drawn}, Concat(dir->path(), "/harness.stderr")});

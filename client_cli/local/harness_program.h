@@ -1,5 +1,5 @@
-// Has the harness do what needs the language of transcripts. It runs as a program of its own, so
-// that the client can be built without it.
+// Runs the test harness to escape session transcripts and to draw them as diagrams. The harness is
+// a separate program, so that the client builds without it.
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_HARNESS_PROGRAM_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_HARNESS_PROGRAM_H_
 
@@ -12,13 +12,13 @@
 
 namespace tidemark::cli {
 
-// Errors: NotFound, which says how to get the harness.
+// Returns the harness binary's path. Errors: NotFound, with advice on how to get it.
 absl::StatusOr<std::string> FindHarness();
-// Whether the harness is there, or the user could install it.
+// Whether the harness is installed, or the user could install it.
 bool CanGetHarness();
 
-// Makes a transcript of a session, piece by piece: strings that look like patterns are written so
-// that they stand for themselves, and a status is left open for the fields of later releases.
+// Escapes a session's lines for a transcript, so that strings that look like patterns match
+// literally. Also lets each status reply match the version and extra fields of later releases.
 class SessionQuoter {
  public:
   // Each of `lines` ends with a newline. The first call starts the harness.
@@ -28,7 +28,7 @@ class SessionQuoter {
   std::unique_ptr<cluster::Process> harness_;
 };
 
-// Plays `session` again with the program `node`, and writes a page for a browser to `path`.
+// Replays `session` with the binary `node`, and writes an HTML diagram to `path`.
 absl::Status DrawSession(std::string_view session, const std::string& node,
                          const std::string& path);
 

@@ -74,7 +74,7 @@ absl::StatusOr<bool> KeptCluster::Has(const std::string& name) const {
   return absl::UnavailableError(Concat("cannot look into ", dir_, ": ", error.message()));
 }
 
-// `restart --wipe` would remove it.
+// Fails if `name` already exists in the folder, because `restart --wipe` would delete it.
 absl::Status KeptCluster::CheckUnused(const std::string& name) const {
   if (const absl::StatusOr<bool> used = Has(name); !used.value_or(false)) return used.status();
   return absl::FailedPreconditionError(

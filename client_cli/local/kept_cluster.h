@@ -1,5 +1,5 @@
-// The folder in which a cluster on this machine stays from one start of the client to the next.
-// Each node has a folder in it, and the file cluster.json says which nodes there are.
+// The --data-dir folder, which preserves a local cluster between runs of the client. It has one
+// subfolder per node, and cluster.json lists the nodes.
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_KEPT_CLUSTER_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_KEPT_CLUSTER_H_
 
@@ -18,16 +18,15 @@ std::vector<std::string> NodeNames(int count);
 
 class KeptCluster {
  public:
-  // Opens the cluster in `dir`, or begins one. `founders` is the number of nodes that the user has
-  // asked for. Errors: FailedPrecondition if the folder has another cluster or other data, and the
-  // system's.
+  // Opens the cluster in `dir`, or creates one. `founders` is the value of --nodes. Errors:
+  // FailedPrecondition if the folder has a different cluster or other data, and I/O errors.
   static absl::StatusOr<KeptCluster> Open(const std::string& dir, std::optional<int> founders);
 
   bool is_new() const { return is_new_; }
-  // A node must be told the same founders at each start.
+  // The number of initial nodes, which must be the same at every start.
   int founders() const { return founders_; }
   const std::vector<std::string>& joined() const { return joined_; }
-  // To be called before a node is started that is no founder. Errors: as Open.
+  // Records a node added after bootstrap. Call this before starting the node. Errors: as for Open.
   absl::Status Join(const std::string& node);
 
  private:

@@ -19,7 +19,7 @@ namespace tidemark::cli {
 
 class LocalCluster final : public ClusterControl {
  public:
-  // `program`: that of the nodes. `log_dir`: where their stderr goes. `kept` may be null.
+  // `program` is the node command. `log_dir` receives the nodes' stderr. `kept` may be null.
   LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTranscript* transcript,
                std::vector<std::string> names, std::string program, std::string log_dir,
                KeptCluster* kept);
@@ -55,7 +55,8 @@ class LocalCluster final : public ClusterControl {
   std::string WhatWipingDid() const;
   // The number of voters that were not wiped.
   size_t Counted() const;
-  // Returns "; no majority runs any more …"; empty if a majority runs, or no node at all.
+  // Returns a warning if stopped voters leave no running majority, not counting wiped nodes.
+  // Returns an empty string otherwise, and if no voter runs.
   std::string WithoutMajority() const;
 
   cluster::World* const world_;
@@ -64,9 +65,9 @@ class LocalCluster final : public ClusterControl {
   KeptCluster* const kept_;
   const std::string program_;
   const std::string log_dir_;
-  std::set<std::string> voters_;  // as they will be when all changes are made
+  std::set<std::string> voters_;  // the voters once all accepted membership changes complete
   std::set<std::string> wiped_;
-  // Nodes that were removed, and whether each is to vote again. They join only once they are wiped.
+  // Maps each removed node to whether it was re-added as a voter. It can rejoin only after a wipe.
   std::map<std::string, bool> removed_;
 };
 

@@ -36,7 +36,8 @@ void LocalNodes::AllowPlainNodes() {
       [this](const cluster::Link& link, std::string_view line) { OnPeerMessage(link, line); });
 }
 
-// Plain nodes do not tell their roles, but only a leader sends entries.
+// Warns if the `hold` command targets the leader, where it has no effect. Non-Tidemark nodes report
+// no role, so a node that sends log entries is taken to be the leader.
 void LocalNodes::OnPeerMessage(const cluster::Link& link, std::string_view line) {
   const auto& [from, to] = link;
   if (are_tidemark_ || !watched_holds_.contains(from)) return;
@@ -109,13 +110,13 @@ Duration LocalNodes::LagOf(const std::string& name) const {
 
 void LocalNodes::SetDelay(const std::string& from, const std::string& to) {
   const Duration delay{delay_.us + LagOf(from).us + LagOf(to).us};
-  Inject(cluster::Delay{delay, {from, to}}).IgnoreError();  // only faults of processes can fail
+  Inject(cluster::Delay{delay, {from, to}}).IgnoreError();  // setting a delay cannot fail
 }
 
 void LocalNodes::Heal() {
   Inject(cluster::Heal{}).IgnoreError();
   if (!std::exchange(lags_, {}).empty()) Inject(cluster::Delay{delay_}).IgnoreError();
-  pace_->GoOn();  // held entries arrive before the next request
+  pace_->GoOn();  // deliver the withheld entries before the next request
 }
 
 Time LocalNodes::NextDue() const { return events_.empty() ? pace_->NextDue() : Now(); }
@@ -131,7 +132,8 @@ void LocalNodes::OnLine(const cluster::Line& line) {
   if (line.to != kClientName) return;
   const Heading reply = HeadingOf(line.text, "in_reply_to");
   are_tidemark_ |= reply.type == "open_ok" || reply.type == "status_ok" || reply.type == "scan_ok";
-  // As in Maelstrom, the leader of another program may answer a forwarded request directly.
+  // Find the endpoint by the request's id, not by the sender: as in Maelstrom, a non-Tidemark
+  // leader may answer a forwarded request directly.
   const auto asked = asked_.extract(reply.id);
   const size_t endpoint = asked ? asked.mapped().endpoint : EndpointOf(line.node);
   if (!connected_[endpoint]) return;
@@ -195,7 +197,7 @@ void LocalNodes::SendOne(size_t endpoint, const std::string& body) {
   Heading request = HeadingOf(line, "msg_id");
   asked_[request.id] = {endpoint, std::move(request.type)};
   if (plain_replies_) plain_replies_->OnRequest(client::BodyOfMessage(line).value_or(json::Json()));
-  // If the node ends now, its exit is reported soon.
+  // Ignore errors: if the node has just exited, that is reported separately.
   static_cast<void>(world_->Send(names_[endpoint], line));
 }
 

@@ -27,7 +27,7 @@ inline constexpr char kClientName[] = "c1";
 
 class LocalNodes final : public NodeLinks {
  public:
-  // Endpoint i is the node names[i]. `delay` is that of the network.
+  // Endpoint i is the node names[i]. `delay` is the simulated network delay.
   LocalNodes(cluster::World* world, Pace* pace, std::vector<std::string> names, Duration delay,
              SessionTranscript* transcript)
       : world_(world),
@@ -38,30 +38,32 @@ class LocalNodes final : public NodeLinks {
         connected_(names_.size()) {}
   ~LocalNodes() override { world_->network().set_tap(nullptr); }
 
-  // The nodes may be of another program than Tidemark.
+  // Allows nodes that run a program other than Tidemark.
   void AllowPlainNodes();
 
-  // Carries out the fault, and notes it in the transcript. A restarted node gets its init.
+  // Injects the fault and records it in the transcript. Sends `init` to a restarted node.
   absl::Status Inject(const cluster::Fault& fault);
   absl::Status Kill(const std::string& name) { return Inject(cluster::Kill{name}); }
   absl::Status Restart(const std::string& name, cluster::World::Data data) {
     return Inject(cluster::Restart{name, data == cluster::World::Data::kWipe});
   }
-  // Starts a node that is to join the cluster. It is the next endpoint, even if it does not start.
+  // Starts a node that will join the cluster. It becomes the next endpoint, even if it fails to
+  // start.
   absl::Status StartNew(const std::string& name);
-  // Messages between this node and the others take this much longer.
+  // Adds `lag` to the delay of messages between this node and the others.
   void Lag(const std::string& name, Duration lag);
   Duration LagOf(const std::string& name) const;
-  // Ends the partition, all lags and all holds.
+  // Undoes all `partition`, `lag` and `hold` faults.
   void Heal();
-  // Takes what the nodes have said and done. TakeEvents returns it later.
+  // Collects the nodes' output and exits, and queues them for TakeEvents.
   void Hear();
-  // Returns the nodes that have ended without being killed, since the last call.
+  // Returns the nodes that have exited without being killed since the last call.
   std::vector<cluster::Exit> TakeExits() { return std::exchange(exits_, {}); }
-  // Returns why replies were ignored or holds had no effect since the last call, one line each.
+  // Returns the warnings since the last call, about ignored replies or an ineffective `hold`.
   std::vector<std::string> TakeComplaints() { return std::exchange(complaints_, {}); }
   void BeginCommand() { first_of_command_ = asked_.empty() ? 0 : asked_.rbegin()->first + 1; }
-  // See ClusterControl::UnansweredRequests. An empty `name` stands for all nodes.
+  // Describes the current command's unanswered requests to node `name`. An empty `name` means all
+  // nodes.
   std::string Unanswered(const std::string& name = "") const;
 
   Time Now() const override { return pace_->Now(); }
@@ -92,11 +94,12 @@ class LocalNodes final : public NodeLinks {
   std::map<std::string, Duration> lags_;
   std::vector<std::string> names_;
   std::vector<bool> connected_;       // by endpoint
-  std::map<int64_t, Request> asked_;  // the unanswered ones, by their msg_id, which grows
-  int64_t first_of_command_ = 0;      // lower ones belong to earlier commands
-  bool are_tidemark_ = false;         // a node has served a request that only Tidemark's nodes know
-  std::optional<PlainReplies> plain_replies_;  // as long as the nodes may be plain ones
-  std::set<std::string> watched_holds_;        // held nodes that were not reported to lead
+  std::map<int64_t, Request> asked_;  // unanswered requests by msg_id, which increases
+  int64_t first_of_command_ = 0;      // requests with a lower msg_id belong to earlier commands
+  bool are_tidemark_ = false;         // whether a node has served a Tidemark-specific request
+  std::optional<PlainReplies> plain_replies_;  // set while the nodes may run another program
+  // The targets of the `hold` command that have not yet caused a warning that they are the leader.
+  std::set<std::string> watched_holds_;
   std::vector<std::string> complaints_;
   std::vector<client::Event> events_;
   std::vector<cluster::Exit> exits_;

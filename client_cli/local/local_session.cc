@@ -35,7 +35,7 @@
 namespace tidemark::cli {
 namespace {
 
-// Includes the last log lines of the nodes, which say why they stopped.
+// Describes a failed start, including each node's last log line.
 std::string DescribeFailure(const absl::Status& status, const cluster::WorldOptions& options) {
   std::string text = Concat("the cluster could not start: ", MessageOf(status));
   for (const std::string& node : options.names) {
@@ -69,7 +69,7 @@ void Greet(const Flags& flags, const std::vector<std::string>& nodes, bool resum
   std::fflush(stdout);
 }
 
-// The session with a cluster that runs, from its first command to its last.
+// Runs the user's commands against the started cluster, and returns the exit status.
 int Converse(const Flags& flags, const Timing& timing, bool resumed, LocalNodes* nodes,
              LocalCluster* cluster, Signals* signals) {
   if (!flags.node.empty()) nodes->AllowPlainNodes();
@@ -79,15 +79,16 @@ int Converse(const Flags& flags, const Timing& timing, bool resumed, LocalNodes*
   return conversation.Run(cluster, timeout, timing.request_timeout, resumed);
 }
 
-// With a status from 3 to 10, Tidemark's node reports trouble with its data or its machine. It must
-// not go on without a data directory then.
+// Whether the node may have exited because it did not know its arguments. Exit statuses 3 to 10 are
+// excluded: they mean that a Tidemark node has a data or machine error, so it must not be restarted
+// without its data directory.
 bool MayHaveRefusedArguments(const cluster::Seen& seen) {
   const auto* const exit = std::get_if<cluster::Exit>(&seen);
   return exit != nullptr && exit->status.signal == 0 &&
          (exit->status.code < 3 || exit->status.code > 10);
 }
 
-// `kept` may be null.
+// Runs the session with nodes on real clocks. `kept` is null without --data-dir.
 int RunInRealTime(const Flags& flags, const std::vector<std::string>& program,
                   cluster::WorldOptions options, const Timing& timing, KeptCluster* kept) {
   Signals signals;
@@ -118,7 +119,7 @@ int RunInRealTime(const Flags& flags, const std::vector<std::string>& program,
                        options.stderr_dir, kept);
   for (const std::string& node : kept == nullptr ? std::vector<std::string>() : kept->joined()) {
     if (const absl::Status status = cluster.StartNew(node); !status.ok()) {
-      PrintError(MessageOf(status));  // the others may be a majority
+      PrintError(MessageOf(status));  // continue, since the other nodes may form a majority
     }
   }
   return Converse(flags, timing, kept != nullptr && !kept->is_new(), &nodes, &cluster, &signals);
@@ -128,7 +129,8 @@ int RunReplayable(const Flags& flags, const std::vector<std::string>& program,
                   cluster::WorldOptions options, const Timing& timing) {
   Signals signals;
   options.seed = std::random_device()();
-  // A transcript can set a delay only when the nodes have been started.
+  // Start the nodes with a 1 ms message delay, and apply the requested delay later. A transcript
+  // cannot set the delay before the nodes have started.
   const Duration delay = std::exchange(options.delay, Duration::Millis(1));
   cluster::VirtualWorld world(options);
   if (absl::Status status = world.StartAndInit(options.names); !status.ok()) {
@@ -138,7 +140,7 @@ int RunReplayable(const Flags& flags, const std::vector<std::string>& program,
         Concat(DescribeFailure(status, options), may_lack_clock ? HowToRecordWithoutClock() : ""));
   }
   world.Inject(cluster::Delay{delay}).IgnoreError();
-  // The user need not find out at the end of the session.
+  // Report a missing harness now, rather than at the end of the session.
   if (const absl::StatusOr<std::string> harness = FindHarness(); !harness.ok()) {
     PrintError(MessageOf(harness.status()));
   }

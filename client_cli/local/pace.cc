@@ -6,7 +6,7 @@
 namespace tidemark::cli {
 namespace {
 
-// If the client could not work for longer, the nodes do not make up for it.
+// If the client stalls, virtual time catches up by at most this much.
 constexpr Duration kMaxBehind = Duration::Millis(1000);
 
 Time RealTime() {
@@ -17,7 +17,7 @@ Time RealTime() {
 }  // namespace
 
 void RealPace::GoOn() {
-  // A process that ends is no error here: its end is reported by TakeSeen, as its output is.
+  // Ignore the error for an exited process: TakeSeen reports the exit.
   static_cast<void>(world_->Poll(Duration{0}));
 }
 
@@ -33,7 +33,7 @@ void VirtualPace::GoOn() {
   ahead_ = RealTime() - now;
   const Duration span = std::max(Duration{0}, Time{now.us - now.us % 1000} - world_->Now());
   if (span == Duration{0} && world_->NextEvent() > world_->Now()) return;
-  // Nodes that stray are killed, so there are no errors.
+  // Poll cannot fail here, because a node that stops following the virtual clock is killed instead.
   static_cast<void>(world_->Poll(span));
   if (world_->seen().empty()) transcript_->Pass();
 }

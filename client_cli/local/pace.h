@@ -1,4 +1,4 @@
-// How time passes for a cluster that the client has started on this machine.
+// Advances time, real or virtual, for a local cluster.
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_PACE_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_PACE_H_
 
@@ -18,14 +18,15 @@ class Pace {
   virtual ~Pace() = default;
 
   virtual Time Now() const = 0;
-  // See Background.
+  // AddTo appends the descriptors that the event loop should poll. NextDue returns the time at
+  // which GoOn next has work.
   virtual void AddTo(std::vector<pollfd>* fds) const = 0;
   virtual Time NextDue() const = 0;
-  // Does what is due. What the nodes say then can be taken from the world.
+  // Runs the events that are due. The nodes' output is then available from the cluster::World.
   virtual void GoOn() = 0;
 };
 
-// The nodes have clocks of their own.
+// Runs the nodes in real time, with their own clocks.
 class RealPace final : public Pace {
  public:
   explicit RealPace(cluster::RealWorld* world) : world_(world) {}
@@ -39,23 +40,24 @@ class RealPace final : public Pace {
   cluster::RealWorld* const world_;
 };
 
-// The nodes' time is virtual and keeps pace with the real one, so that a transcript of the session
-// replays exactly. If the client was stopped or busy for long, their time has stood still too.
+// Runs the nodes in virtual time that follows real time, so that a transcript replays exactly.
+// Virtual time pauses if the client is stopped or busy for long.
 class VirtualPace final : public Pace {
  public:
   VirtualPace(cluster::VirtualWorld* world, SessionTranscript* transcript);
 
   Time Now() const override;
-  // Nodes speak only when their time goes on.
+  // Adds nothing, since nodes produce output only when their virtual time advances.
   void AddTo(std::vector<pollfd>* /*fds*/) const override {}
   Time NextDue() const override { return world_->NextEvent(); }
-  // Stops when a node says something, so that the client can react to it at that time.
+  // Advances time, but stops at a node's first output, so that the client reacts at that virtual
+  // time.
   void GoOn() override;
 
  private:
   cluster::VirtualWorld* const world_;
   SessionTranscript* const transcript_;
-  Duration ahead_;  // by how much the real clock is ahead of the nodes'
+  Duration ahead_;  // how far the real clock is ahead of the virtual clock
 };
 
 }  // namespace tidemark::cli

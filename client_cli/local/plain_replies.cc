@@ -37,10 +37,14 @@ std::optional<json::Json> PlainReplies::Normalize(json::Json body) {
   return body;
 }
 
-// 0 is how Go says "not set", but an empty follower says it too. A false alarm is worse than a
-// miss, so the node counts as empty only before any write, or if it lacks a written key.
+// Whether an applied index of 0 in the reply is real. A node written in Go may print 0 for an unset
+// field, which would cause a false warning of a stale read.
+// The 0 counts as real if the reply has no value, and either nothing was written yet or the key
+// should exist.
 bool PlainReplies::MeansIndexZero(const Request& read, const json::Json& reply) const {
-  if (reply.Find("proved_index") != nullptr) return true;  // the read is judged by that index
+  // Keep an applied index of 0 if the reply has a `proved_index`, because the check for stale reads
+  // then uses that index.
+  if (reply.Find("proved_index") != nullptr) return true;
   return !cluster::HasValue(reply) && (!has_written_ || written_keys_.contains(read.key));
 }
 

@@ -1,5 +1,5 @@
-// Turns the replies of plain nodes into the form that the client library reads. The library is
-// strict, but a plain node prints whatever its JSON library makes of a field that was never set.
+// Normalizes replies from non-Tidemark nodes for the strict client library. Such nodes may print
+// arbitrary defaults for unset fields.
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_PLAIN_REPLIES_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_PLAIN_REPLIES_H_
 
@@ -16,7 +16,8 @@ namespace tidemark::cli {
 class PlainReplies {
  public:
   void OnRequest(const json::Json& body);
-  // Returns nullopt for a type of reply that only Tidemark's nodes have.
+  // Returns the reply in the form that the client library reads. Returns nullopt unless its type is
+  // read_ok, ryw_read_ok, write_ok, cas_ok, delete_ok or error.
   std::optional<json::Json> Normalize(json::Json body);
 
  private:
@@ -29,7 +30,7 @@ class PlainReplies {
 
   std::map<uint64_t, Request> unanswered_;  // by msg_id
   bool has_written_ = false;
-  std::set<std::string> written_keys_;  // those that must have a value now
+  std::set<std::string> written_keys_;  // keys that must currently have a value
 };
 
 }  // namespace tidemark::cli

@@ -35,8 +35,8 @@ class CaptureWriter {
       json::Json message = MessageIn(line);
       json::Json* const body = MutableMember(&message, "body");
       const json::Json* const src = message.Find("src");
-      // A node must get the same bytes again, and --match=bytes takes captures only in this
-      // spelling.
+      // Skip a line that would change when serialized again. A replay must send the same bytes, and
+      // --match=bytes accepts variables only in the Spaced format.
       if (body == nullptr || src == nullptr || message.Spaced() != lines_[line]) continue;
       if (*src != json::Json::String(kClientName)) {
         NoteReply(line, *body);
@@ -51,7 +51,7 @@ class CaptureWriter {
  private:
   struct Source {
     size_t line = 0;
-    std::string capture = {};  // empty until a request uses the value
+    std::string capture = {};  // the variable's name; empty until a request uses the value
   };
 
   json::Json MessageIn(size_t line) const {
@@ -64,16 +64,17 @@ class CaptureWriter {
         sources_[{field, value->Canonical()}] = {line};
     };
     const json::Json* const type = body.Find("type");
-    // A node's status has a commit_index too, which belongs to no write.
+    // Skip status replies, whose commit_index belongs to no write.
     if (type != nullptr && *type == json::Json::String("status_ok")) return;
-    // A typed language may print 0 in every reply.
+    // Ignore an index of 0, which nodes in typed languages may print in every reply.
     const json::Json* const index = body.Find("commit_index");
     if (index != nullptr && index->is_number() && index->AsInt64() > 0) note("commit_index");
     if (type != nullptr && *type == json::Json::String("open_ok")) {
       note("client");
       note("key");
     }
-    // Reads repeat the token of a write. After an edit, only the write's own is sure to cover it.
+    // Capture a session token from the first reply that has it. Later reads repeat a write's token,
+    // but in an edited transcript they may return an older one.
     if (const json::Json* const token = body.Find("session"))
       sources_.try_emplace({"session", token->Canonical()}, Source{line});
   }
@@ -88,8 +89,7 @@ class CaptureWriter {
     Use("key", "client_key", MutableMember(once, "key"));
   }
 
-  // If an earlier reply has had `value` in `field`, replaces both by a capture. `value` may be
-  // null.
+  // If an earlier reply had `value` in `field`, replaces both with a variable. `value` may be null.
   void Use(const std::string& field, const std::string& stem, json::Json* value) {
     const auto found =
         value == nullptr ? sources_.end() : sources_.find({field, value->Canonical()});
@@ -106,7 +106,7 @@ class CaptureWriter {
 
   std::vector<std::string> lines_;
   std::map<std::pair<std::string, std::string>, Source> sources_;  // by field and value
-  std::map<std::string, int> counts_;                              // of the captures, by stem
+  std::map<std::string, int> counts_;  // the number of variables per name prefix
 };
 
 }  // namespace

@@ -1,6 +1,6 @@
-// Replaces the indexes, session tokens and client ids in a recorded session with captures. A
-// request then still sends what an earlier reply has given, after the user has inserted a write
-// above both.
+// Replaces the indexes, session tokens and client ids in a recorded session with variables
+// ("captures"). The transcript then still replays if the user inserts a write, which changes those
+// values.
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_SESSION_CAPTURES_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_SESSION_CAPTURES_H_
 
@@ -9,8 +9,8 @@
 
 namespace tidemark::cli {
 
-// Captures only the values that a later request uses, because a replay warns of an unused capture.
-// The lines of `transcript` end with a newline.
+// Creates variables only for values that a later request uses, because a replay warns about unused
+// ones. Each line of `transcript` ends with a newline.
 std::string WithCaptures(std::string_view transcript);
 
 }  // namespace tidemark::cli

@@ -24,8 +24,8 @@
 namespace tidemark::cli {
 namespace {
 
-constexpr Duration kTick = Duration::Millis(1);  // also the delay of messages at first
-// A replay waits for a message for 60 s.
+constexpr Duration kTick = Duration::Millis(1);  // also the initial message delay
+// A longer gap needs an explicit `advance_ms`, because a replay waits only 60 s for a message.
 constexpr Duration kLongWait = Duration::Millis(50'000);
 
 std::string ExitLine(const cluster::Exit& exit) {
@@ -88,8 +88,8 @@ void SessionTranscript::Hear(const cluster::Line& line) {
   if (id) std::erase(open_[line.node], *id);
 }
 
-// Nobody knows when exactly somebody else has killed a node. It was after its last word, and before
-// it would have spoken again.
+// Records a node's exit. The exact time of an external SIGKILL is unknown, so it is placed just
+// before it was noticed.
 void SessionTranscript::Hear(const cluster::Exit& exit) {
   if (exit.status.signal == SIGKILL) {
     const Time before = std::max(written_, exit.at - kTick);
@@ -121,7 +121,7 @@ absl::Status SessionTranscript::RecordTo(const std::string& path) {
   if (!forgotten_.empty()) return absl::FailedPreconditionError(forgotten_);
   const absl::StatusOr<std::string> text = quote_(text_);
   if (!text.ok()) return text.status();
-  // No AtomicFile, because the transcript is of use while it grows.
+  // Do not use AtomicFile, because the transcript is useful while it grows.
   const int fd = OpenOutput(path, O_CREAT | O_EXCL, 0666);
   if (fd >= 0) file_.reset(fdopen(fd, "w"));
   if (fd >= 0 && file_ == nullptr) close(fd);
@@ -142,7 +142,7 @@ void SessionTranscript::Finish() {
   file_.reset();
 }
 
-// The user may have moved or replaced the file during the session.
+// Whether `path_` still names the open file, which the user may have moved or replaced.
 bool SessionTranscript::IsFileAtPath() const {
   struct stat written = {}, named = {};
   return file_ != nullptr && !DescriptorNamed(path_, STDOUT_FILENO) &&
@@ -150,7 +150,7 @@ bool SessionTranscript::IsFileAtPath() const {
          written.st_dev == named.st_dev && written.st_ino == named.st_ino;
 }
 
-// Reads the file, because text_ is not quoted, and is forgotten in a long session.
+// Rereads the file, because text_ is unescaped, and is discarded in a long session.
 void SessionTranscript::AddCaptures() {
   const absl::StatusOr<std::string> text = ReadWholeFile(path_);
   const absl::Status status =

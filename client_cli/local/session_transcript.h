@@ -1,6 +1,6 @@
-// Writes down a session with a cluster that the client has started, as a transcript
-// (docs/transcripts.md). Its nodes run in virtual time, so the transcript replays exactly. That
-// needs the whole session: each answer depends on everything before it.
+// Records a session with a local cluster as a transcript (docs/transcripts.md). The nodes run in
+// virtual time, so it replays exactly. The whole session is recorded, since each reply depends on
+// all earlier events.
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_SESSION_TRANSCRIPT_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_SESSION_TRANSCRIPT_H_
 
@@ -24,45 +24,45 @@ namespace tidemark::cli {
 
 class SessionTranscript {
  public:
-  // See SessionQuoter::Quote.
+  // A function that escapes lines for a transcript, such as SessionQuoter::Quote.
   using Quote = std::function<absl::StatusOr<std::string>(std::string_view lines)>;
 
-  // `args` are those of each node. If a session is longer than `max_bytes`, only what RecordTo has
-  // begun goes on.
+  // `args` are each node's arguments. Beyond `max_bytes`, the in-memory text is dropped, and only a
+  // recording started by RecordTo continues.
   SessionTranscript(std::vector<std::string> args, Quote quote, size_t max_bytes = size_t{64} << 20)
       : args_(std::move(args)), quote_(std::move(quote)), max_bytes_(max_bytes) {}
 
-  // To be called first. `seed` is that of the world, and `delay` what its network has from now on.
+  // Call this first. `seed` is the simulation's seed, and `delay` the network delay from now on.
   void Begin(const std::vector<std::string>& nodes, uint64_t seed, Duration delay);
 
-  // To be called for everything that happens, in its order. `now` is the time of the world.
+  // Call the following functions for each event, in order. `now` is the virtual time.
   //
-  // The user has typed this. It is written above what it causes, if it causes anything.
+  // Type records a command line, as a note above the first event that it causes, if any.
   void Type(std::string_view command) { typed_ = command; }
   void Direct(Time now, std::string_view directive);
-  // A node is started that the cluster did not have.
+  // Records the start of a new node.
   void Start(Time now, const std::string& node);
-  // `line` was sent to `node`.
+  // Records that `line` was sent to `node`.
   void Send(Time now, const std::string& node, std::string_view line);
   void Hear(const cluster::Seen& seen);
-  // Everything that was due has happened, and no node has said anything to the client.
+  // Records that time has advanced without any output from a node to the client.
   void Pass() { passed_ = true; }
 
-  // Also writes the session to a new file, from its beginning to its end. Errors: AlreadyExists if
-  // there is such a file, FailedPrecondition if the session is recorded already or was forgotten,
-  // and what `quote` or the system reports.
+  // Starts writing the whole session, including its past, to a new file. Errors: AlreadyExists if
+  // the file exists, FailedPrecondition if already recording or after Forget, and errors from
+  // `quote` or I/O.
   absl::Status RecordTo(const std::string& path);
-  // To be called at the end of the session: completes the file, and adds captures to it
-  // (session_captures.h). A stream keeps its numbers, because it cannot be rewritten.
+  // Completes the file at the end of the session, and replaces its indexes and tokens with
+  // variables (session_captures.h). A stream cannot be rewritten, so it keeps its values.
   void Finish();
-  // Returns why the file is incomplete or lacks its captures, once; otherwise an empty text.
+  // Returns and clears the last error in writing the file. Empty if there is none.
   std::string TakeFailure() { return std::exchange(failure_, ""); }
   bool failed() const { return failed_; }
 
-  // From now on there is nothing to record or to return, for this reason.
+  // Discards the in-memory text. RecordTo and Text then fail with the message `why`.
   void Forget(std::string why);
 
-  // The session so far, not quoted. Errors: FailedPrecondition if it was forgotten.
+  // Returns the session so far, unescaped. Errors: FailedPrecondition after Forget.
   absl::StatusOr<std::string> Text() const;
 
  private:
@@ -79,20 +79,20 @@ class SessionTranscript {
   bool IsFileAtPath() const;
   void AddCaptures();
   void GiveUp(std::string_view why);
-  // Says which requests have no answer, as a transcript must at its end.
+  // Returns the lines that list unanswered requests, which a transcript needs at its end.
   std::string Unanswered() const;
 
   const std::vector<std::string> args_;
   const Quote quote_;
   const size_t max_bytes_;
   std::string text_;
-  std::string forgotten_;  // why there is no text
+  std::string forgotten_;  // why `text_` was discarded; empty if it was not
   std::string typed_;
-  // When the last line happened, and whether everything else has happened that was due then.
+  // The virtual time of the last line. `passed_` says whether Pass was called since then.
   Time written_;
   bool passed_ = false;
-  std::map<std::string, std::vector<int64_t>> open_;  // the numbers of requests, by node
-  std::string path_;                                  // empty: not recorded
+  std::map<std::string, std::vector<int64_t>> open_;  // the ids of unanswered requests, by node
+  std::string path_;                                  // the file opened by RecordTo; may be empty
   std::unique_ptr<std::FILE, Close> file_;
   std::string failure_;
   bool failed_ = false;

@@ -1,5 +1,4 @@
-// Chooses timeouts for a cluster with slow messages, so that no node gives up before an answer can
-// arrive.
+// Scales timeouts to the message delay, so that no node times out before a reply can arrive.
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_TIMING_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_TIMING_H_
 
@@ -11,14 +10,14 @@
 namespace tidemark::cli {
 
 struct Timing {
-  Duration request_timeout;        // of the nodes
-  Duration timeout;                // how long the client waits for an answer: a little longer
+  Duration request_timeout;        // the nodes' request timeout
+  Duration timeout;                // the client's timeout, a little longer than the nodes'
   std::vector<std::string> flags;  // for the nodes; empty if their defaults are enough
 };
 
-// `delay` is the time that a message takes from one node to another. An election takes two rounds
-// of messages and fits several times into an election timeout; a bootstrap with an election and a
-// write fits into a request timeout.
+// Returns the timeouts for a message delay of `delay` between nodes. The election timeout allows
+// for several elections of two message rounds each. The request timeout allows for a bootstrap, an
+// election and a write.
 Timing TimingFor(Duration delay);
 
 }  // namespace tidemark::cli

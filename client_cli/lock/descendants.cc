@@ -19,8 +19,8 @@ namespace tidemark::cli {
 namespace {
 
 struct ProcessIds {
-  pid_t parent = 0;  // as /proc counts
-  // From the namespace of /proc down to that of the process. Empty if the process has gone.
+  pid_t parent = 0;  // in the pid namespace of /proc
+  // The process's pid in each namespace, from that of /proc inwards. Empty if the process is gone.
   std::vector<pid_t> own;
 };
 
@@ -62,7 +62,8 @@ bool CanFindDescendants() {
 std::vector<pid_t> Descendants(const std::set<pid_t>& skipped) {
   const std::vector<pid_t> self = ReadProcessIds("self").own;
   if (self.empty()) return {};
-  // After `unshare --pid`, /proc may still be that of the outer namespace.
+  // Find this process's namespace depth: after `unshare --pid`, /proc may belong to an outer
+  // namespace.
   const size_t depth = self.size() - 1;
   auto children = ProcessesByParent();
   std::vector<pid_t> found;
@@ -71,7 +72,7 @@ std::vector<pid_t> Descendants(const std::set<pid_t>& skipped) {
     parents.pop_back();
     if (family.empty()) continue;
     for (const ProcessIds& child : family.mapped()) {
-      // A process that is just being reaped shows the id 0, which kill takes for our own group.
+      // A process being reaped shows pid 0. Skip it, since kill(0) would signal our own group.
       const pid_t pid = child.own.size() > depth ? child.own[depth] : 0;
       if (pid <= 0 || child.own.front() <= 0 || skipped.contains(pid)) continue;
       found.push_back(pid);
@@ -87,7 +88,7 @@ bool ReapChildren() {
   }
 }
 
-// In rounds, because a process may fork between the search and the signal.
+// Repeats until no child is left, because a process may fork between the search and the signal.
 void KillDescendants() {
   for (int pause_ms = 1; ReapChildren(); pause_ms = std::min(pause_ms * 2, 500)) {
     for (const pid_t pid : Descendants()) kill(pid, SIGKILL);

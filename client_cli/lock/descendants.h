@@ -1,4 +1,5 @@
-// Finds and ends the descendants of this process. It must be a subreaper, so that none can escape.
+// Finds and kills this process's descendants. The process must be a subreaper, so that none
+// escapes.
 #ifndef TIDEMARK_CLIENT_CLI_LOCK_DESCENDANTS_H_
 #define TIDEMARK_CLIENT_CLI_LOCK_DESCENDANTS_H_
 
@@ -11,11 +12,11 @@ namespace tidemark::cli {
 
 // Whether /proc shows this process. Otherwise no descendant is found.
 bool CanFindDescendants();
-// Parents come before their children. Leaves out the processes in `skipped`, and all below them.
+// Returns the descendants, parents first. Omits the processes in `skipped` and their subtrees.
 std::vector<pid_t> Descendants(const std::set<pid_t>& skipped = {});
 // Reaps the children that have ended, and returns whether any is left.
 bool ReapChildren();
-// Returns when none is left, which takes long if one belongs to another user.
+// Kills all descendants and waits for them, which takes long if one belongs to another user.
 void KillDescendants();
 
 }  // namespace tidemark::cli

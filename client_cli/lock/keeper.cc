@@ -19,7 +19,8 @@ namespace tidemark::cli {
 namespace {
 
 constexpr int kForwarded[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
-constexpr int kForwardMark = 0x746d6c6b;  // the value of a signal from Keeper::Forward
+// The sigqueue value that marks signals from Keeper::Forward.
+constexpr int kForwardMark = 0x746d6c6b;
 
 void WriteRecord(int fd, const auto& record) {
   [[maybe_unused]] const ssize_t written = write(fd, &record, sizeof record);
@@ -58,7 +59,9 @@ sigset_t SignalSetOf(int number) {
   return set;
 }
 
-// Linux signals the newest member of a group first, so the relay has the signal before its parent.
+// Forwards each signal that the parent reports, and adds whether it was sent to the whole process
+// group. If so, the signal is already pending here, because Linux signals a group's newest member
+// first.
 [[noreturn]] void RunRelay(int from_parent, int to_keeper) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   for (const int number : {SIGTSTP, SIGTTIN, SIGTTOU}) signal(number, SIG_IGN);
@@ -76,7 +79,8 @@ sigset_t SignalSetOf(int number) {
   _exit(0);
 }
 
-// Process 1 has to reap the orphans of others too.
+// Forwards signals until `keeper` exits. Reaps any child, because as pid 1 this process inherits
+// orphans.
 void PassSignalsOnUntilEndOf(pid_t keeper, int signals, int to_relay) {
   while (true) {
     signalfd_siginfo info;
@@ -139,7 +143,7 @@ int Keeper::Run(const std::function<LockExit(const Keeper&)>& body) {
   if (exit.signal != 0) {
     const sigset_t fatal = SignalSetOf(exit.signal);
     sigprocmask(SIG_UNBLOCK, &fatal, nullptr);
-    raise(exit.signal);  // has no effect on process 1
+    raise(exit.signal);  // has no effect if this process is pid 1
   }
   return exit.status;
 }
@@ -168,7 +172,7 @@ void Keeper::Exit(LockExit exit) const {
 
 void Keeper::Forward(pid_t descendant, int number) {
   sigqueue(descendant, number, {.sival_int = kForwardMark});
-  kill(descendant, SIGCONT);  // a stopped process would not act on it
+  kill(descendant, SIGCONT);  // a stopped process would not handle the signal
 }
 
 }  // namespace tidemark::cli

@@ -1,11 +1,11 @@
-// The processes of `lock`.
+// The processes of the `lock` command.
 //
-// The command stays in the caller's process group, so the terminal treats it as it does without a
-// lock. The process that the user has started only passes signals on, and has two children:
+// The user's command stays in the caller's process group, so the terminal treats it as usual. The
+// top process only forwards signals, and has two children:
 // - The keeper holds the lock, and is the command's parent. It leaves the caller's session, so it
-//   renews the lock of a job that is stopped, and cleans up after one that is killed.
-// - The relay stays in the group, and so can tell the keeper whether the command has got a signal
-//   already. Many programs take a second SIGINT as the order to skip their cleanup.
+//   can renew the lock of a stopped job, and clean up after a killed one.
+// - The relay stays in the group, so it can tell the keeper whether the command has already
+//   received a signal. Many programs skip their cleanup on a second SIGINT.
 #ifndef TIDEMARK_CLIENT_CLI_LOCK_KEEPER_H_
 #define TIDEMARK_CLIENT_CLI_LOCK_KEEPER_H_
 
@@ -17,30 +17,34 @@
 namespace tidemark::cli {
 
 struct CaughtSignal {
-  // Who has got it from its sender.
+  // Which processes have already received the signal.
   enum class Reach { kOnlyUs, kProcessGroup, kAllDescendants };
-  int number = 0;  // SIGKILL: the process that the user has started is gone
+  int number = 0;  // SIGKILL means that the top `lock` process or its relay child has died
   Reach reach = Reach::kOnlyUs;
 };
 
-// How the process that the user has started ends.
+// How the top `lock` process exits.
 struct LockExit {
   int status = 0;
-  int signal = 0;  // it dies of this one if it can. Only then does Ctrl-C end a shell's loop
+  // If nonzero, the process kills itself with this signal, so that Ctrl-C also ends a calling
+  // shell's loop.
+  int signal = 0;
 };
 
 class Keeper {
  public:
-  // Calls `body` in the keeper, and returns the exit status. REQUIRES: there is no other thread.
+  // Runs `body` in a forked process, and returns the exit status. REQUIRES: there is no other
+  // thread.
   static int Run(const std::function<LockExit(const Keeper&)>& body);
 
-  // Waits for a signal. Also returns when a child has ended, and after Wake.
+  // Waits for a signal. Returns nullopt on timeout, when a child has ended, or after Wake.
   std::optional<CaughtSignal> Wait(int timeout_ms) const;
-  // These two are for any thread.
+  // Wake and Exit may be called from any thread.
   static void Wake();
   [[noreturn]] void Exit(LockExit exit) const;
 
-  // Sends a signal that goes to all descendants, so a `lock` among them does not pass it on.
+  // Sends a signal, marked as going to all descendants, so that a nested `lock` does not forward it
+  // again.
   static void Forward(pid_t descendant, int number);
   // The signal mask with which the user has started us.
   const sigset_t& original_mask() const { return original_mask_; }
@@ -54,7 +58,7 @@ class Keeper {
   int to_parent_ = -1;
 };
 
-// Returns the result of a system call, or ends the program if that is negative.
+// Returns the result of a system call, or throws if it is negative.
 int OrThrow(int result, const char* what);
 
 struct Pipe {

@@ -35,12 +35,13 @@ ExitStatus ExitStatusOf(const client::Failure& failure) {
   return failure.kind == client::Failure::Kind::kUnavailable ? kUnreachable : kFailed;
 }
 
-// A lock counts as lost a tenth of its TTL before it can expire. Half of that is the command's.
+// Returns the delay between SIGTERM and SIGKILL. The client treats the lock as lost when a tenth of
+// its TTL remains. The command gets at most half of that remainder to exit.
 std::chrono::milliseconds GraceFor(std::chrono::milliseconds ttl) {
   return std::min(ttl / 20, std::chrono::milliseconds(5'000));
 }
 
-// A thread that takes the signals until the lock is acquired, and says why that takes long.
+// A thread that handles signals until the lock is acquired, and prints why the wait is long.
 class WaitMonitor {
  public:
   WaitMonitor(const Keeper& keeper, const std::string& name)
@@ -55,7 +56,7 @@ class WaitMonitor {
             [this] { return signal_ != 0; }};
   }
 
-  // Returns how to exit if a signal has come.
+  // Stops the thread. Returns how to exit if a signal has arrived.
   std::optional<LockExit> Stop() {
     stops_ = true;
     Keeper::Wake();
@@ -66,7 +67,8 @@ class WaitMonitor {
  private:
   using Clock = std::chrono::steady_clock;
   static constexpr std::chrono::seconds kQuietTime{1};
-  // For the cluster's first answer, and for taking back a write after a signal.
+  // How long to wait for the cluster's first reply, and for undoing the lock's write after a
+  // signal.
   static constexpr std::chrono::seconds kPatience{3};
   static constexpr int kPollMs = 200;
 
@@ -152,7 +154,8 @@ LockExit ConnectAndRun(const Flags& flags, const LockAndRun& command, const Prin
   }
   const std::optional<client::Seen> before = state.seen();
   client::Client client(*options, flags.token_file, flags.route);
-  // Clients that the command starts with the same file then see what earlier holders have written.
+  // Save the session, so that clients started by the command see the writes of earlier lock
+  // holders.
   const auto keep_session = [&](const std::string& token) {
     const absl::StatusOr<client::Seen> seen = client::ParseToken(token);
     if (!seen.ok()) return seen.status();

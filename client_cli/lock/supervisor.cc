@@ -22,13 +22,13 @@
 namespace tidemark::cli {
 namespace {
 
-// No event tells that the machine was suspended, or that a process has become a daemon.
+// Polling is needed, because no event reports a machine suspend or a process becoming a daemon.
 constexpr int kSupervisePollMs = 100;
-// As in a shell.
+// The exit statuses that a shell uses when it cannot run a command.
 constexpr int kCannotExecute = 126;
 constexpr int kNotFound = 127;
 
-// Returns an errno, or 0.
+// Starts the job's process. Returns an errno, or 0 on success.
 int Spawn(const Job& job, const sigset_t& mask, pid_t* pid) {
   std::vector<char*> words;
   for (const std::string& word : job.words) words.push_back(const_cast<char*>(word.c_str()));
@@ -48,18 +48,20 @@ int Spawn(const Job& job, const sigset_t& mask, pid_t* pid) {
   int error = 0;
   if (*pid == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    // Until the keeper has left the group, a signal to the group could stop or kill it.
+    // Wait until the parent has left this process group, so that a signal to the group cannot stop
+    // or kill the parent.
     close(start.write_end);
     if (read(start.read_end, &error, 1) != 0 || getppid() != keeper) _exit(kCannotExecute);
-    signal(SIGXFSZ, SIG_DFL);  // which our programs ignore
+    signal(SIGXFSZ, SIG_DFL);  // undo the inherited SIG_IGN
     sigprocmask(SIG_SETMASK, &mask, nullptr);
     execvpe(words.front(), words.data(), variables.data());
     error = errno;
     [[maybe_unused]] const ssize_t written = write(errors.write_end, &error, sizeof error);
     _exit(kCannotExecute);
   }
-  signal(SIGTSTP, SIG_IGN);  // `fg` would not reach us any more
-  // With only a new group, Ctrl-Z would stop the command even where no shell can resume it.
+  signal(SIGTSTP, SIG_IGN);  // after setsid, `fg` could not resume this process
+  // Move to a new session, not just a new process group. Otherwise Ctrl-Z would stop the command
+  // even if no shell could resume it.
   setsid();
   if (job.must_end()) kill(*pid, SIGKILL);
   for (const int fd : {start.read_end, start.write_end, errors.write_end}) close(fd);
@@ -100,7 +102,7 @@ class Supervisor {
   }
 
  private:
-  // Returns whether a child is left.
+  // Reaps exited children, and returns whether any child is left.
   bool Reap() {
     while (true) {
       int status = 0;
@@ -117,7 +119,9 @@ class Supervisor {
     return {kSignalled + FatalSignal(), FatalSignal() == SIGINT ? SIGINT : 0};
   }
 
-  // A child that has ended since Reap still counts, so a fork during the search hides nothing.
+  // Whether the command has exited normally and uninterrupted, and all remaining descendants are in
+  // other sessions. A child that forks and exits during this check cannot cause a wrong `true`,
+  // because it stays listed until it is reaped.
   bool OnlyDaemonsAreLeft() const {
     if (!status_ || is_interrupted_ || FatalSignal() != 0) return false;
     const std::vector<pid_t> left = Descendants();
@@ -142,12 +146,14 @@ class Supervisor {
     }
   }
 
-  // A script may have started a step between the search and the signal that has ended it.
+  // If the last signal killed the command, sends it to the descendants that have not received it. A
+  // script may have started a process just after the signal was forwarded.
   void SignalMissedOrphans() {
     if (FatalSignal() != 0 && FatalSignal() == last_.number) SignalRest();
   }
 
-  // A shell lets its background jobs ignore Ctrl-C, and the user would wonder why nothing happens.
+  // Lists processes that outlive an interrupted command, such as background jobs that ignore
+  // Ctrl-C.
   void ReportSurvivors() {
     constexpr int kQuietPolls = 1'000 / kSupervisePollMs;
     if (!status_ || (!is_interrupted_ && FatalSignal() == 0) || ++polls_after_end_ != kQuietPolls)
@@ -157,15 +163,15 @@ class Supervisor {
     if (!pids.empty()) PrintError("keeping the lock until these processes have ended:" + pids);
   }
 
-  // The caller's, which Spawn leaves.
+  // The original process group and session, which this process leaves in Spawn.
   const pid_t group_ = getpgrp();
   const pid_t session_ = getsid(0);
   pid_t command_ = 0;
-  std::optional<int> status_;  // of the command, from waitpid
+  std::optional<int> status_;  // the command's status from waitpid, once it has exited
   bool is_interrupted_ = false;
   int64_t polls_after_end_ = 0;
   CaughtSignal last_;
-  std::set<pid_t> signalled_;  // those that have got `last_`
+  std::set<pid_t> signalled_;  // the processes that have received the signal `last_`
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
-// Runs a command as a child of the keeper, and passes signals on to all its descendants.
+// Runs a command as a child of the lock-holding process, and forwards signals to all its
+// descendants.
 #ifndef TIDEMARK_CLIENT_CLI_LOCK_SUPERVISOR_H_
 #define TIDEMARK_CLIENT_CLI_LOCK_SUPERVISOR_H_
 
@@ -14,18 +15,18 @@ namespace tidemark::cli {
 struct Job {
   std::vector<std::string> words;
   std::vector<std::string> variables;  // NAME=VALUE, in addition to the environment
-  std::function<bool()> must_end;      // is asked after Keeper::Wake, and several times a second
-  std::chrono::milliseconds grace;     // between SIGTERM and SIGKILL
+  std::function<bool()> must_end;      // polled after Keeper::Wake, and several times a second
+  std::chrono::milliseconds grace;     // the delay between SIGTERM and SIGKILL
 };
 
 struct JobResult {
-  LockExit exit = {};        // its status is as a shell reports it
-  bool was_ended = false;    // because of Job::must_end
-  std::string problem = {};  // why it could not be started
+  LockExit exit = {};        // the status follows the shell's conventions
+  bool was_ended = false;    // whether the job was killed because of Job::must_end
+  std::string problem = {};  // why the job could not start; empty if it started
 };
 
-// Waits until the command and its descendants have ended. Only a command that ends by itself may
-// leave a daemon behind, which is a process in a new session.
+// Runs the job, and waits for it and its descendants. If the command exits normally and was not
+// interrupted, does not wait for daemons (processes in another session).
 JobResult Supervise(const Job& job, const Keeper& keeper);
 
 }  // namespace tidemark::cli

@@ -12,7 +12,7 @@ namespace {
 
 using protocol::Reason;
 
-// These take the place of the node's advice, which is written for programs.
+// Advice that replaces the node's own, which is written for programs.
 constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
     {Reason::kTokenLostHistory,
      "the cluster has lost data that this session has seen; `session reset` continues with the "
@@ -40,17 +40,19 @@ std::string_view WithoutAdvice(std::string_view text) {
   return text;
 }
 
-// Returns an empty text if the client knows no better advice than the node.
+// Returns the client's own advice for `error`, or an empty string to keep the node's advice.
 std::string OwnAdvice(const protocol::Error& error, const Asked& asked) {
-  // The end of the node's text says why the change may still be made.
+  // Keep the node's text, which explains why the change may still happen.
   if (error.reason == Reason::kNoQuorum && error.code == protocol::ErrorCode::kIndefinite)
     return "";
-  // A node of `serve` names the command itself, and knows whether its memory allows more data.
+  // Keep the node's advice if it already names the `limit` command, since the node knows its free
+  // memory.
   if (error.reason == Reason::kDataFull &&
       error.text.find(protocol::phrases::kLimitCommand) != std::string::npos) {
     return "";
   }
-  // The user has typed this index, so a new session would not help.
+  // Do not advise a session reset if the rejected index is above the session's own. The user must
+  // have typed that index.
   if (error.reason == Reason::kTokenFromFuture && error.need > Index(asked.session_index)) {
     return Concat("this session has seen index ", asked.session_index);
   }
@@ -82,7 +84,8 @@ std::string OwnAdvice(const protocol::Error& error, const Asked& asked) {
 
 std::string WithAdvice(const protocol::Error& error, const Asked& asked) {
   const std::string advice = OwnAdvice(error, asked);
-  // What a node advises about the unknown outcome of `open` does not concern the user's write.
+  // Drop the node's advice if the client has its own. Also drop it if a request for a client id had
+  // an unknown outcome, since the user would think that it refers to the write.
   const bool replaces =
       !advice.empty() || (asked.opening && error.code == protocol::ErrorCode::kIndefinite);
   return Concat(replaces ? WithoutAdvice(error.text) : std::string_view(error.text),

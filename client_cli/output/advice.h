@@ -10,12 +10,11 @@
 
 namespace tidemark::cli {
 
-// Returns the text of `error` with one piece of advice: the client's if it knows a command that
-// helps here, and otherwise the node's.
+// Returns the text of `error` with advice: the client's own if it has any, otherwise the node's.
 std::string WithAdvice(const protocol::Error& error, const Asked& asked);
 
-// Returns the command that asks for the outcome of a write. It has the tag, because this client may
-// end now, and another one does not know it.
+// Returns the `fate` command that asks for a write's outcome. It includes the tag, so that it also
+// works in another client.
 std::string FateCommand(uint64_t writer, uint64_t seq, uint64_t tag);
 
 }  // namespace tidemark::cli

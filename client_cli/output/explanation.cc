@@ -9,7 +9,7 @@
 namespace tidemark::cli {
 namespace {
 
-// Returns whether the node has waited or redirected although it expected the other to be faster.
+// Whether the node chose the option (wait or redirect) that it estimated to be slower.
 bool OverrulesEstimates(const protocol::Explanation& explain) {
   using Decision = protocol::Explanation::Decision;
   if (!explain.expected_wait || !explain.expected_redirect) return false;

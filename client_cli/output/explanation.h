@@ -11,7 +11,7 @@ namespace tidemark::cli {
 
 // Returns indented lines for the user, without a newline at the end.
 std::string RenderExplanation(const protocol::Explanation& explain, const Asked& asked = {});
-// The same for a read replica, which has a copy and an upstream in place of a log and a leader.
+// Like RenderExplanation, but for a read replica, which has no log or leader.
 std::string RenderReplicaExplanation(const protocol::Explanation& explain);
 
 }  // namespace tidemark::cli

@@ -26,7 +26,8 @@ bool IsReplica(const Probe& probe) {
   return probe.status && probe.status->role == protocol::Role::kReplica;
 }
 
-// Returns zero if the endpoint has no data. A member that has restarted may know of no commit yet.
+// Returns the id of the cluster whose data the node holds, or zero if unknown. For a restarted
+// member, returns the id even before the node sees a commit.
 ClusterId ClusterOfData(const Probe& probe) {
   if (!probe.status) return {};
   const bool is_member = !IsReplica(probe) && !probe.status->unlisted;
@@ -47,7 +48,8 @@ std::string ClusterName(ClusterId cluster) {
   return name;
 }
 
-// Only the error of a read shows a fence. A replica may just pass on the error of its upstream.
+// Returns the node's fence, which shows only in the error of the probing read. A read replica is
+// never fenced, but may relay that error from its upstream.
 std::optional<Health::Fence> FenceOf(const Probe& probe) {
   constexpr std::string_view kPhrase = protocol::phrases::kForcedCluster;
   const size_t phrase = probe.problem.rfind(kPhrase);
@@ -56,7 +58,8 @@ std::optional<Health::Fence> FenceOf(const Probe& probe) {
   return Health::Fence{ClusterName(probe.status->cluster), OneLine(rest.substr(0, rest.find(' ')))};
 }
 
-// A status says more than a read that was not answered.
+// Returns why the node is not ready, or an empty string. Prefers the node's status to a failed
+// read's error.
 std::string ProblemOf(const Probe& probe, const Probe* informed) {
   if (!probe.status) return probe.problem.empty() ? "it has not told its status" : probe.problem;
   const protocol::StatusOk& status = *probe.status;
@@ -86,7 +89,8 @@ std::string RoleOf(const Health::Node& node) {
   return node.is_replica ? "replica" : RenderRole(node.role);
 }
 
-// Whether no member is known to be ready, but one that has denied access may be.
+// Whether the cluster's health is unknown: no member is known to be ready, and some member has
+// denied this client access.
 bool IsUnknown(const Health& health) {
   return !health.serves && std::ranges::any_of(health.nodes, [&](const Health::Node& node) {
     return node.is_unknown && (node.role || health.voters == 0);
@@ -146,8 +150,8 @@ std::string WaysOut(const Health::Fence& fence) {
                 fence.successor, " and then restart those of cluster ", fence.replaced, ".\n");
 }
 
-// Returns an empty text if the data is far from its limit. The state stays "healthy", because the
-// remedy is to restart the nodes with more memory, and scripts for that wait for this state.
+// Returns a warning if the data is near its size limit. The cluster is still reported as "healthy",
+// because a script that restarts each node with more memory waits for "healthy" in between.
 std::string DataWarning(const Health& health) {
   constexpr uint64_t kLargeWrite = uint64_t{1} << 20;
   const uint64_t limit = health.max_data_bytes;
@@ -160,8 +164,8 @@ std::string DataWarning(const Health& health) {
 
 constexpr int64_t kSecondsOfDay = 86'400;
 
-// The rule of the alert TidemarkCertificateExpires. Short-lived certificates are usually renewed
-// when a third of their lifetime is left.
+// Uses the same rule as the alert TidemarkCertificateExpires. Short-lived certificates are usually
+// renewed with a third of their lifetime left.
 bool ExpiresSoon(const protocol::CertificateStatus& certificate) {
   return certificate.remaining_seconds < 21 * kSecondsOfDay &&
          certificate.remaining_seconds <= certificate.lifetime_seconds / 4;
@@ -178,7 +182,8 @@ std::string WhenItExpires(int64_t remaining_seconds) {
 
 std::vector<std::string> CertificateWarnings(const std::vector<Probe>& probes) {
   std::vector<std::string> warnings;
-  std::set<std::string> known;  // several endpoints may lead to one node
+  // Avoids duplicate warnings, since several endpoints may lead to one node.
+  std::set<std::string> known;
   for (const Probe& probe : probes) {
     if (!probe.status) continue;
     for (const protocol::CertificateStatus& certificate : probe.status->certificates) {
@@ -198,7 +203,8 @@ bool CannotReturn(const Probe* probe) {
                              &protocol::CertificateStatus::blocks_start);
 }
 
-// Whether the member of this name runs on another machine. Two endpoints may also lead to one node.
+// Whether the probed node was replaced, so that another machine now has its name in the cluster. A
+// second endpoint of the same node does not count as another machine.
 bool IsReplaced(const Probe& probe, const std::vector<Probe>& probes, const Probe* informed) {
   if (informed == nullptr || !probe.status) return false;
   const auto& members = informed->members->members;
@@ -209,7 +215,8 @@ bool IsReplaced(const Probe& probe, const std::vector<Probe>& probes, const Prob
          (current->status && current->status->node != probe.status->node);
 }
 
-// The clients of a sidecar often have no credentials for the members, or no route to them.
+// Infers health from a read replica if no node has reported its status, as is common behind a
+// sidecar.
 // REQUIRES: `health` has a node for each member, and no others.
 void JudgeThroughReplica(const std::vector<Probe>& probes, const Probe& informed, Health* health) {
   const auto serves = [&](const Probe& one) {
@@ -222,7 +229,7 @@ void JudgeThroughReplica(const std::vector<Probe>& probes, const Probe& informed
   std::vector<const Probe*> members;
   members.reserve(health->nodes.size());
   for (const auto& member : informed.members->members) members.push_back(ProbeOf(member, probes));
-  // If some members refuse this client, there is a route, and a silent one is probably down.
+  // If some member rejects this client, the network works, so a silent member is probably down.
   const bool has_route =
       std::ranges::any_of(members, [](const Probe* one) { return one != nullptr && one->refuses; });
   for (size_t i = 0; i < members.size(); ++i) {
@@ -231,8 +238,9 @@ void JudgeThroughReplica(const std::vector<Probe>& probes, const Probe& informed
   }
 }
 
-// Only the operator knows which cluster is wanted. The lists of members overlap, since a successor
-// takes over the names and addresses, so the rows are those of the endpoints.
+// Fills in `health` if the probed nodes belong to several clusters. Prefers none of them, since
+// only the operator can choose. Lists the probed nodes instead of the members, because two clusters
+// may use the same names and addresses.
 void JudgeSeveralClusters(const std::vector<Probe>& probes, Health* health) {
   std::set<std::tuple<ClusterId, std::string, Incarnation>> listed;
   for (const Probe& probe : probes) {
@@ -295,7 +303,8 @@ bool IsFormerMachine(const Probe& probe, const protocol::MemberState& member) {
 
 const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes) {
   const Probe* const informed = NewestMembersView(probes);
-  // A replaced machine that returns still has the member's name, but no leader talks to it.
+  // Rank the probes so that the member's current machine wins. A replaced machine may come back
+  // under the same name, but no leader contacts it.
   const auto rank = [&](const Probe& one) {
     return std::tuple(!IsFormerMachine(one, member), one.status.has_value(),
                       one.status && !one.status->leader.empty(),
@@ -303,7 +312,8 @@ const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Prob
   };
   const Probe* best = nullptr;
   for (const Probe& probe : probes) {
-    if (IsReplica(probe) || IsOfAnotherCluster(probe, informed)) continue;  // may have any name
+    // Skip read replicas and nodes of other clusters, whose names may match the member's by chance.
+    if (IsReplica(probe) || IsOfAnotherCluster(probe, informed)) continue;
     if (probe.name != member.node && (probe.status || !IsAddressOf(member, probe.name))) continue;
     if (best == nullptr || rank(probe) > rank(*best)) best = &probe;
   }
@@ -412,7 +422,8 @@ std::vector<json::Json::Member> HealthAsJson(const Health& health) {
   if (std::string warning = DataWarning(health); !warning.empty()) {
     all.emplace_back("warning", Json::String(std::move(warning)));
   }
-  // Scripts restart the nodes at `warning`, which is the worst they can do with such a certificate.
+  // Keep certificate warnings out of the `warning` field. Scripts restart nodes on `warning`, and a
+  // node with an expired certificate cannot start again.
   if (!health.certificate_warnings.empty()) {
     all.emplace_back("certificate_warning",
                      Json::String(absl::StrJoin(health.certificate_warnings, "; ")));

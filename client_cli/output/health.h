@@ -1,4 +1,4 @@
-// Judges from the answers of the nodes whether a cluster is healthy.
+// Decides from the nodes' replies whether a cluster is healthy.
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_HEALTH_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_HEALTH_H_
 
@@ -14,38 +14,39 @@
 
 namespace tidemark::cli {
 
-// What an endpoint has answered.
+// One endpoint's replies to the health queries.
 struct Probe {
-  std::string name;  // of its node, or else its address
+  std::string name;  // the node's name, or the endpoint's address if that is unknown
   std::optional<protocol::StatusOk> status = {};
   std::optional<protocol::MembersOk> members = {};
-  std::string problem = {};  // why it has not served a linearizable read; empty if it has
-  bool refuses = false;      // it runs, but wants TLS or an access token that this client lacks
+  std::string problem = {};  // why the node failed the command's request; empty on success
+  bool refuses = false;      // the node seems up, but rejects this client, as for a missing token
   bool removed = false;      // the node knows that the cluster has removed or replaced it
   bool denied = false;       // `problem` is that this client lacks the right to read
 };
 
-// Returns the newest list of members in the cluster of the first node that has one; may be null. A
-// replica decides the cluster only if no node has a list.
+// Returns the probe with the newest member list, or null. Considers only one cluster: that of the
+// first node with a list, or else of the first read replica with one.
 const Probe* NewestMembersView(const std::vector<Probe>& probes);
-// Returns the clusters that have a member at an endpoint, sorted.
+// Returns the sorted ids of the clusters to which the probed members belong.
 std::vector<ClusterId> ClustersOfMembers(const std::vector<Probe>& probes);
 // Returns the probes without those that belong to another cluster.
 std::vector<Probe> ProbesFor(ClusterId cluster, std::vector<Probe> probes);
-// Whether a node with the member's name was removed, or lists itself at another address.
+// Whether the probed node is an old machine that had `member`'s name. Such a node was removed from
+// the cluster, or lists itself at another address than `member`'s.
 bool IsFormerMachine(const Probe& probe, const protocol::MemberState& member);
-// Returns the endpoint that leads to this member, or is meant to; null if there is none.
+// Returns the probe of the endpoint that best matches this member, or null if there is none.
 const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes);
 
 struct Health {
   struct Node {
     std::string name;
-    std::optional<MemberRole> role;  // nullopt: it is no member
-    std::string problem;             // empty: it is ready
+    std::optional<MemberRole> role;  // nullopt if the node is not a member
+    std::string problem;             // empty if the node is ready
     bool is_replica = false;
     bool leads = false;
-    bool is_unknown = false;  // `problem` lies between it and this client
-    ClusterId cluster = {};   // only if there are several `clusters`
+    bool is_unknown = false;  // this client could not check the node
+    ClusterId cluster = {};   // set only if there are several `clusters`
   };
   // Nodes of the cluster `replaced` are fenced, because the cluster `successor` was forced.
   struct Fence {
@@ -55,24 +56,26 @@ struct Health {
   };
   std::vector<Node> nodes;
   std::set<Fence> fences;
-  // Empty unless the members at the endpoints belong to several clusters. Then each node is judged
-  // in its own cluster, the voters of all are counted together, and no leader is named.
+  // The clusters of the probed members, if there are several; otherwise empty. With several, each
+  // node is checked within its own cluster, all voters are counted together, and no leader is
+  // named.
   std::vector<ClusterId> clusters;
   std::string leader;
   size_t voters = 0;
   size_t ready_voters = 0;
-  bool serves = false;    // some member is ready
-  bool healthy = false;   // all members are, and no endpoint leads to another cluster
-  bool changing = false;  // the members
-  // This client can check no member, but a read replica has served it a linearizable read. Then
-  // `healthy` means only that no member is known to be down.
+  bool serves = false;    // some member is ready, or `through_replica` is set
+  bool healthy = false;   // all members are ready, and no endpoint is in another cluster
+  bool changing = false;  // a membership change is in progress
+  // Whether health was inferred from a linearizable read at a read replica, because this client
+  // could check no member. Then `healthy` means only that no member is known to be down.
   bool through_replica = false;
   uint64_t data_bytes = 0;
   uint64_t max_data_bytes = 0;  // zero: there is no limit
   std::vector<std::string> certificate_warnings;
-  std::string unable_to_return;  // a voter that an expired certificate keeps from starting again
+  // A voter that could not restart, because its certificate has expired.
+  std::string unable_to_return;
 
-  // Whether a majority is left without any one more node, and that node can return.
+  // Whether any one node can be stopped without losing the majority, and could start again.
   bool may_stop() const {
     return clusters.empty() && !changing && unable_to_return.empty() &&
            ready_voters > voters / 2 + 1;

@@ -1,4 +1,4 @@
-// Renders keys, values and what has happened to them, so that they cannot control a terminal.
+// Renders keys, values and changes, escaping terminal control characters.
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_KEYS_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_KEYS_H_
 
@@ -16,10 +16,11 @@ std::string Shown(std::string_view canonical);
 
 // Returns, for example, "mod_index 7, expires in 28.5 s".
 std::string RenderMeta(const protocol::KeyMeta& meta);
-// For a program: {"value": 1, "mod_index": 7, "ttl_ms": 28500}, or without `meta` the value alone.
+// Renders for scripts: {"value": 1, "mod_index": 7, "ttl_ms": 28500}, or only the value without
+// `meta`.
 std::string RenderBareValue(std::string_view value, const std::optional<protocol::KeyMeta>& meta);
 
-// These return one line. `bare`: for a program, with tabs between the fields.
+// These functions return one line. `bare` separates the fields with tabs, for scripts.
 std::string RenderItem(const protocol::PageItem& item, bool bare);
 std::string RenderChange(const protocol::Change& change, bool bare);
 

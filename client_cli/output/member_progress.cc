@@ -34,7 +34,7 @@ std::optional<MemberRole> AimOf(const client::ChangeMember& change) {
   return std::nullopt;
 }
 
-// REQUIRES: the member does not have the role that is wanted.
+// Describes the member's pending step. REQUIRES: its role differs from the wanted role.
 std::string_view ToDo(const MemberState& member) {
   if (!member.wanted) return " has not left yet";
   if (!member.role) return " has not joined yet; if it runs, its log says why";
@@ -54,7 +54,7 @@ MemberProgress ProgressOf(const std::optional<client::ChangeMember>& change,
                           const protocol::MembersOk& members) {
   const std::vector<MemberState>& all = members.members;
   std::vector<MemberState> awaited = change ? std::vector<MemberState>() : all;
-  // The new node of a replacement comes first, since the other one waits for it.
+  // In a replacement, list the new node first, since the old node's removal waits for it.
   if (change && change->kind == client::ChangeMember::Kind::kReplace) {
     awaited.push_back(StateOf(change->by, all));
     if (!awaited.back().wanted) return Undone(awaited.back());
@@ -68,8 +68,8 @@ MemberProgress ProgressOf(const std::optional<client::ChangeMember>& change,
   for (const MemberState& member : awaited) {
     if (!is_done(member)) ConcatTo(&text, text.empty() ? "" : ", ", member.node, ToDo(member));
   }
-  // The voters change in two steps. After the first, all have their roles, but a majority of the
-  // former voters is still needed.
+  // During joint consensus, all members have their new roles, but a majority of the old voters is
+  // still needed.
   if (members.changing && std::all_of(all.begin(), all.end(), is_done)) {
     text = "the former voters are still needed";
   }

@@ -1,4 +1,4 @@
-// Says how far the cluster is with a change of its members that it has accepted.
+// Describes the progress of an accepted membership change.
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_MEMBER_PROGRESS_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_MEMBER_PROGRESS_H_
 
@@ -14,15 +14,17 @@ struct MemberProgress {
   enum class State {
     kGoesOn,
     kComplete,
-    kUndone,  // somebody has asked for something else since
+    kUndone,  // a later change has overridden this one
   };
   State state = State::kGoesOn;
-  std::string text;  // what is still to be done, or what is to happen instead; empty if complete
+  // Describes the remaining work; empty if complete. For kUndone, names the role that a later
+  // change has asked for.
+  std::string text;
   bool operator==(const MemberProgress&) const = default;
 };
 
-// `members`: a reply from after the change was accepted. If `change` is nullopt, all that were
-// accepted have to be complete.
+// Returns the progress of `change`, or of all accepted changes if it is nullopt. `members` must be
+// a reply from after the change was accepted.
 MemberProgress ProgressOf(const std::optional<client::ChangeMember>& change,
                           const protocol::MembersOk& members);
 

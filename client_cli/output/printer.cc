@@ -49,13 +49,13 @@ std::string_view ColourOf(Tone tone) {
 }
 
 void PutLine(std::string text, Tone tone, std::FILE* stream) {
-  if (stream != stdout) std::fflush(stdout);  // both may lead to one file
+  if (stream != stdout) std::fflush(stdout);  // keep the order if both streams go to one file
   if (IsShown(stream) && !ColourOf(tone).empty()) text = Concat(ColourOf(tone), text, "\033[0m");
   text += '\n';
   std::fwrite(text.data(), 1, text.size(), stream);
 }
 
-// `lines` have JSON values with tabs between them.
+// Unquotes the JSON strings in `lines`, whose fields are separated by tabs.
 std::string WithoutQuotes(std::string_view lines) {
   std::string raw;
   while (true) {

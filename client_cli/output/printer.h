@@ -1,5 +1,5 @@
-// Prints the results and failures of a session's commands, and keeps its exit status. No text
-// from outside that is printed here can control a terminal.
+// Prints the results and errors of commands, and tracks the exit status. Escapes terminal control
+// characters in external text.
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_
 
@@ -18,13 +18,13 @@ namespace tidemark::cli {
 enum class OutputFormat {
   kText,
   kJson,  // JSON lines
-  kBare,  // the value of a read and the token of a write alone, for other programs
+  kBare,  // only the result, such as a read's value or a write's session token, for scripts
 };
 
-// Gives a text its colour on a terminal.
+// Selects a text's colour on a terminal.
 enum class Tone { kPlain, kAnswer, kRemark, kError };
 
-// Members of the client's own JSON results.
+// These functions build fields for the client's own JSON output.
 json::Json::Member TypeMember(std::string_view type);
 json::Json::Member TextMember(std::string name, std::string text);
 
@@ -42,49 +42,51 @@ class Printer {
   Printer(OutputFormat format, bool terminal) : format_(format), terminal_(terminal) {}
 
   OutputFormat format() const { return format_; }
-  // `raw`: in the format kBare, strings have no quotes and no escapes.
+  // With `raw`, the format kBare prints strings without quotes or escapes.
   void set_format(OutputFormat format, bool raw = false) {
     format_ = format;
     raw_ = raw;
   }
   bool is_raw() const { return raw_ && format_ == OutputFormat::kBare; }
-  // While this is true, lines may stay in the buffer.
+  // If true, stdout is not flushed after each line.
   void set_buffers(bool buffers);
 
-  // The next line of the script begins.
+  // Advances the script's line number, which error messages show.
   void NextLine() { ++line_number_; }
-  // Returns the position in the script, for errors: "line 3: "; empty at a terminal.
+  // Returns the position in the script, for errors: "line 3: ". Empty at a terminal and for a
+  // single command.
   std::string Where() const;
 
   // Prints a result, as text or as JSON.
   void Print(std::string_view text, Members own) const;
   void PrintLine(std::string_view line, Tone tone = Tone::kPlain) const;
-  // How often that was called.
+  // The number of PrintLine calls so far.
   size_t printed() const { return printed_; }
-  // Prints what is no result, so that a program which reads stdout does not get it.
+  // Prints a remark: to stdout if `terminal_` is set, and otherwise to stderr, so that scripts do
+  // not read it as a result.
   void PrintNote(std::string_view line) const;
-  // Tells a user on stderr that the command may not have done what was meant.
+  // Prints a warning or hint on stderr.
   void Hint(std::string_view line) const;
-  // The command has failed.
+  // Prints an error, and raises the exit status to kFailed.
   void Fail(std::string_view reason, const std::string& text);
   void Fail(std::string_view reason, const absl::Status& status);
-  // Prints a failure, which need not be that of the command.
+  // Prints an error without changing the exit status.
   void ReportError(std::string_view reason, const std::string& text, Members more) const;
 
-  // A command is about to write a file. If `path` is stdout, nothing else is printed there from now
-  // on. Returns false if earlier output would spoil the file, which is reported.
+  // Call this before a command writes the file `path`. If that is stdout, reserves stdout for the
+  // file. Prints an error and returns false if earlier output would corrupt the file.
   bool ClaimOutput(const std::string& path, bool is_backup);
-  // The same for lines that a command writes to stdout itself, among the results of other commands.
+  // Call this before a command streams lines to stdout. Fails if stdout already carries a backup.
   bool ShareStdout();
 
   void RaiseExitStatus(ExitStatus status) { status_ = std::max(status_, status); }
   ExitStatus status() const { return status_; }
-  // A command has changed something in the cluster, so a script cannot simply be repeated.
+  // Records that a command has changed the cluster, so rerunning the script is unsafe.
   void NoteChange() { has_changed_ = true; }
   bool has_changed() const { return has_changed_; }
 
  private:
-  // What commands have written to stdout, beside the printer's lines.
+  // What commands have written to stdout directly, bypassing this printer.
   enum class Streamed { kNothing, kText, kBackup };
 
   void RefuseStdout();

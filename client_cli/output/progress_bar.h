@@ -1,4 +1,4 @@
-// Shows on the last line of stderr how far a long command has got.
+// Shows a long command's progress on the last line of stderr.
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_PROGRESS_BAR_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_PROGRESS_BAR_H_
 
@@ -11,7 +11,7 @@ namespace tidemark::cli {
 
 class ProgressBar {
  public:
-  // Does nothing unless it is `shown`. `total` is 0 if it is not known.
+  // Draws nothing unless `shown` is true. `total` is 0 if unknown.
   ProgressBar(bool shown, uint64_t total) : shown_(shown), total_(total) {}
   ~ProgressBar() { Erase(); }
   ProgressBar(const ProgressBar&) = delete;

@@ -19,7 +19,7 @@ namespace {
 
 using json::Json;
 
-// A user may have typed what is not UTF-8, which JSON does not allow.
+// Escapes invalid UTF-8 in a string, which a user may type but JSON does not allow.
 Json InUtf8(const Json& value) {
   if (!value.is_string() || json::ParseJson(value.Spaced()).ok()) return value;
   return Json::String(OneLine(value.string_value()));
@@ -27,7 +27,7 @@ Json InUtf8(const Json& value) {
 
 std::string Took(const Asked& asked) { return Concat(asked.took_ms, " ms"); }
 
-// "(n2, 3 ms; n1 ended)"
+// Returns the node, latency and earlier failures, as in "(n2, 3 ms; n1 ended)".
 std::string By(const Asked& asked) {
   return OneLine(Concat("(", asked.node, ", ", Took(asked), asked.others.empty() ? "" : "; ",
                         asked.others, ")"));
@@ -37,7 +37,7 @@ std::string By(const Asked& asked) {
 
 using Row = std::vector<std::string>;
 
-// The last cell of a row needs no width, so it may be of any length.
+// Returns the column widths. Ignores each row's last cell, which is not padded.
 std::vector<size_t> Widths(const std::vector<Row>& rows) {
   std::vector<size_t> widths;
   for (const Row& row : rows) {
@@ -92,7 +92,7 @@ std::string ServedBy(const Asked& asked, const protocol::ServedByLeader& leader)
   return Concat(text, ", ", Took(asked));
 }
 
-// Puts the value first and its origin after it.
+// Returns the value, followed by where it came from.
 std::string WithOrigin(std::string_view value, std::string_view from) {
   return Concat(value, "   ", OneLine(from));
 }
@@ -163,11 +163,12 @@ std::string Render(const Asked& asked, const protocol::TxnOk& ok) {
   return WithOrigin(text, OkAt(ok.commit_index, asked));
 }
 
-// --- The fates of writes ---
+// --- Outcomes of writes ---
 
-// Renders a refusal as the client was told about it, or would have been.
+// Renders the error with which a write was rejected.
 std::string Refusal(protocol::Fated::Refusal refusal) {
-  if (refusal == protocol::Fated::Refusal::kNone) return "";  // of a later release
+  // kNone means that a newer release gave a reason that this client does not know.
+  if (refusal == protocol::Fated::Refusal::kNone) return "";
   const protocol::Error error = protocol::ErrorOf(refusal);
   const bool no_key = error.code == protocol::ErrorCode::kKeyMissing;
   return Concat(": error ", static_cast<int>(error.code), ", ",
@@ -177,7 +178,7 @@ std::string Refusal(protocol::Fated::Refusal refusal) {
 }
 
 struct Fared {
-  std::string_view word;  // for programs
+  std::string_view word;  // the outcome in one word, for scripts
   std::string text;
 };
 
@@ -216,7 +217,7 @@ std::string Render(const Asked& asked, const protocol::SetLimitOk& ok) {
   return OkAt(ok.commit_index, asked);
 }
 
-// The answer to `limit`.
+// Renders the reply for the `limit` command.
 std::string Render(const Asked& asked, const protocol::StatusOk& ok) {
   if (!ok.data_bytes) return Concat("this release has no limit for the data ", By(asked));
   const std::string limit = ok.max_data_bytes == 0 ? "none" : Concat(ok.max_data_bytes);
@@ -240,7 +241,7 @@ std::string Render(const Asked& asked, const protocol::MembersOk& ok) {
     if (member.node == ok.leader) row.emplace_back("leads");
     rows.push_back(std::move(row));
   }
-  // There may be a cluster that the node has not joined.
+  // An empty list may only mean that this node has not joined the cluster yet.
   return rows.empty() ? Concat(asked.node, " knows no members yet") : InRows(rows);
 }
 
@@ -252,7 +253,7 @@ std::string Render(const Asked& asked, const protocol::Error& error) {
   return error.served ? WithServer(text, asked, *error.served) : Concat(text, " ", By(asked));
 }
 
-// No command shows these as they are.
+// Renders the reply types that no command prints directly.
 std::string Unexpected(const Asked& asked) { return "an unexpected answer " + By(asked); }
 std::string Render(const Asked& asked, const protocol::EchoOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const protocol::OpenOk&) { return Unexpected(asked); }
@@ -287,7 +288,7 @@ std::string UpSince(int64_t ms) {
   return ms < 2 * kDay ? Concat("up ", ms / kHour, " h") : Concat("up ", ms / kDay, " days");
 }
 
-// The nodes run different programs, for example because they are being updated.
+// Whether the nodes run different releases, for example during an upgrade.
 bool HaveDifferentVersions(const std::vector<NodeStatus>& rows) {
   std::set<std::string> versions;
   for (const NodeStatus& row : rows) {
@@ -334,7 +335,8 @@ std::string RenderReply(const Asked& asked, const protocol::Reply& reply) {
 std::optional<uint64_t> IndexOfStaleRead(const Asked& asked, const Json& body) {
   const std::optional<uint64_t> applied = client::UintOf(body, "follower_applied_index");
   if (!applied) return std::nullopt;
-  // A follower that forwards a read may add how far it has got itself.
+  // If a follower forwarded the read, the reply may still have that follower's applied index. A low
+  // index then does not mean a stale read.
   const std::string reason = client::StringOf(body, "reason");
   const bool was_forwarded = reason == protocol::EnumName(protocol::Reason::kFollowerBehind) ||
                              reason == protocol::EnumName(protocol::Reason::kLeaderPreferred);

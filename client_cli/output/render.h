@@ -1,5 +1,4 @@
-// Renders the replies of nodes for the user: one line each (more with an explanation), without a
-// newline at the end.
+// Renders the nodes' replies for the user, without a final newline. Most take one line.
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_RENDER_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_RENDER_H_
 
@@ -19,14 +18,14 @@ namespace tidemark::cli {
 // Renders the answer to any request, including errors.
 std::string RenderReply(const Asked& asked, const protocol::Reply& reply);
 
-// Returns the index at which a read was served, if the reply's own fields show that this is less
-// than `asked.need`. Only a faulty node answers so.
+// Returns the index at which a read was served, if that is below `asked.need`. Only a faulty node
+// replies like this.
 std::optional<uint64_t> IndexOfStaleRead(const Asked& asked, const json::Json& body);
 
-// Returns `text`, and after it who has served the read.
+// Returns `text`, followed by the node that served the read.
 std::string RenderServed(std::string_view text, const Asked& asked, const protocol::Served& served);
 
-// Returns `text`, and after it where the write has taken effect.
+// Returns `text`, followed by the write's commit index.
 std::string RenderCommitted(std::string_view text, const Asked& asked, Index index);
 
 // Returns a line for each row, aligned in columns.
@@ -36,13 +35,13 @@ std::string RenderTable(const std::vector<std::vector<std::string>>& rows);
 struct NodeStatus {
   std::string node;
   std::optional<protocol::Reply> reply;
-  std::string instead;  // "not running"
+  std::string instead;  // shown if there is no reply, as in "not running"
 };
 // Returns a line for each row, aligned in columns.
 std::string RenderStatus(const std::vector<NodeStatus>& rows);
 
-// Renders a successful reply for a program: only what was asked for. After a write that is `token`,
-// the session's.
+// Renders only the result of a successful reply, for scripts. For a write, that is the session's
+// `token`.
 std::string RenderBare(const Asked& asked, const protocol::Reply& reply, const std::string& token);
 
 // Returns "voter", "learner" or "none".

@@ -14,7 +14,7 @@
 namespace tidemark::cli {
 namespace {
 
-// One long name must not widen all rows. That of a pod, with a port, still fits.
+// Truncates long text, so that it does not widen all rows. A pod's name with a port still fits.
 std::string ReportedText(const std::string& text) { return text.empty() ? "-" : OneLine(text, 70); }
 
 std::string ForwardedShare(const protocol::ReplicaReport& report) {

@@ -8,7 +8,7 @@
 
 namespace tidemark::cli {
 
-// Without a newline at the end.
+// Returns the table without a final newline.
 std::string RenderReplicas(const protocol::ReplicaTree& tree);
 
 }  // namespace tidemark::cli

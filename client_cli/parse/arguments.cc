@@ -12,7 +12,7 @@
 namespace tidemark::cli {
 namespace {
 
-// Returns nullopt unless `text` is a whole number of milliseconds, with a unit.
+// Parses a duration with a unit. Returns nullopt unless it is a whole number of milliseconds.
 std::optional<std::chrono::milliseconds> ParseTime(const std::string& text) {
   const std::optional<uint64_t> ms = ParseWithUnit(text, BaseUnit::kMilliseconds);
   if (!ms || *ms > uint64_t{json::kMaxSafeInteger}) return std::nullopt;
@@ -45,7 +45,7 @@ std::string_view HintAtExtraWord(const CommandHelp& help, const std::string& wor
 
 // Explains an option that the command does not take.
 std::string HintAtOption(const CommandHelp& help, std::string_view word) {
-  // A test compares these with --help.
+  // The client's global flags. A test compares this list with --help.
   constexpr std::string_view kFlagsOfClient[] = {"--ca",
                                                  "--cert",
                                                  "--connect",
@@ -83,7 +83,8 @@ void Arguments::KeepAsValues(size_t count, std::initializer_list<std::string_vie
   if (words_.size() < count) return;
   const auto is_option = [](const Word& word) { return word.text.starts_with("--"); };
   const auto rest = words_.begin() + static_cast<ptrdiff_t>(count);
-  // A value such as --ttl=1s must not become an option because the client's own options follow it.
+  // If options follow the first `count` words, treat a word such as --ttl=1s among those first
+  // words as a value.
   if (std::any_of(rest, words_.end(), is_option)) {
     for (auto word = words_.begin(); word != rest; ++word) {
       word->single |= is_option(*word) && word->text.find('=') != std::string::npos;

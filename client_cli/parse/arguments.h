@@ -1,4 +1,4 @@
-// Takes the arguments of a command apart.
+// Parses the arguments of a command.
 #ifndef TIDEMARK_CLIENT_CLI_PARSE_ARGUMENTS_H_
 #define TIDEMARK_CLIENT_CLI_PARSE_ARGUMENTS_H_
 
@@ -24,8 +24,8 @@
 
 namespace tidemark::cli {
 
-// The arguments of a command, taken one by one. The first error is remembered and returned by
-// Finish, so a parser needs no checks in between.
+// A command's arguments, consumed one by one. Finish returns the first error, so a parser needs no
+// checks in between.
 class Arguments {
  public:
   Arguments(const CommandHelp& help, std::vector<Word> words)
@@ -36,35 +36,36 @@ class Arguments {
   size_t size() const { return words_.size(); }
   const Word* Peek() const { return words_.empty() ? nullptr : &words_.front(); }
 
-  // If nothing follows the first `count` words but these options with their values, the first ones
-  // are no options, whatever they look like. So a script can pass any key and value.
+  // Treats the first `count` words as values, even if they look like options, provided that only
+  // `options` and their values follow. So a script can pass any key and value.
   void KeepAsValues(size_t count, std::initializer_list<std::string_view> options);
 
-  // Takes the option `name` from any position. A quoted word is a value, not an option.
+  // Removes the flag `name` from any position, and returns whether it was there. Quoted words do
+  // not match.
   bool TakeFlag(std::string_view name);
-  // These take `name` and the word after it, or the word `name=VALUE`.
+  // These functions consume an option, written as `name VALUE` or `name=VALUE`.
   std::optional<uint64_t> TakeNumberOption(std::string_view name, std::string_view what,
                                            uint64_t max, std::optional<BaseUnit> unit = {});
-  std::optional<std::chrono::milliseconds> TakeTimeOption(std::string_view name);  // 30s
+  std::optional<std::chrono::milliseconds> TakeTimeOption(std::string_view name);  // such as 30s
   std::optional<client::Json> TakeKeyOption(std::string_view name);
   std::optional<std::string> TakeTextOption(std::string_view name, std::string_view what);
-  // An argument that begins with -- and was not taken is a typing error, not a value.
+  // Reports an error if a remaining unquoted argument begins with --.
   void RefuseOtherOptions();
-  // Otherwise an output such as s3://bucket would silently become a local folder.
+  // Rejects an output path such as s3://bucket, which would silently become a local folder.
   void RefuseRemotePath(const std::string& path);
 
-  // Takes a name or another text that cannot be empty. It may be in quotes.
+  // Consumes a non-empty string, which may be quoted.
   std::string Text(std::string_view what);
-  // Takes the beginning of keys, which is a string even if it looks like a number.
+  // Consumes a key prefix, which is a string even if it looks like a number.
   std::string Prefix();
   client::Json Value(std::string_view what);
   // With a `unit`, the number is a size or a duration, and may be typed in other units too.
   uint64_t Number(std::string_view what, std::string_view kind, uint64_t max = client::kMaxIndex,
                   std::optional<BaseUnit> unit = {});
   int64_t Integer(std::string_view what);
-  // Takes a time with its unit, which follows `name`.
+  // Consumes a duration with a unit. `name` is used in error messages.
   std::chrono::milliseconds Time(std::string_view name);
-  // Takes the word -- and all words after it, which stay as they are. To be called first.
+  // Consumes `--` and returns all words after it unchanged. Call this first.
   std::vector<std::string> TakeProgram();
 
   void ReportError(std::string what);

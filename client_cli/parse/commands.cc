@@ -21,7 +21,8 @@ namespace tidemark::cli {
 namespace {
 
 constexpr uint64_t kMaxWaitMs = 86'400'000;  // a day, the most that nodes accept
-// Messages on a link keep their order, so it stays slow for this long after `heal`.
+// The largest `lag`. Messages stay in order, so a link remains slow for up to this long after
+// `heal`.
 constexpr uint64_t kMaxLagMs = 5'000;
 
 using Parser = absl::StatusOr<Command> (*)(Arguments& arguments);
@@ -50,7 +51,8 @@ absl::StatusOr<Command> ParseWrite(Arguments& arguments) {
 }
 
 absl::StatusOr<Command> ParseRead(Arguments& arguments) {
-  const bool meta = arguments.size() > 1 && arguments.TakeFlag("--meta");  // alone, it is the key
+  // If --meta is the only argument, it is the key and not a flag.
+  const bool meta = arguments.size() > 1 && arguments.TakeFlag("--meta");
   return arguments.Finish(client::ReadRequest(Read{arguments.Value("the key"), meta}));
 }
 
@@ -121,7 +123,7 @@ absl::StatusOr<Command> ParseReplicas(Arguments& arguments) {
   return arguments.Finish(ShowReplicas{});
 }
 
-// Takes HOST:PORT if there is another argument. A port that is left out is `default_port`.
+// Consumes HOST[:PORT] if an argument is left. The port defaults to `default_port`.
 std::string TakeAddress(Arguments* arguments, uint16_t default_port) {
   if (arguments->empty()) return "";
   const absl::StatusOr<net::Address> address =
@@ -367,7 +369,7 @@ absl::StatusOr<Command> ParseCommand(std::vector<Word> words) {
     return absl::InvalidArgumentError(
         Concat("there is no command ", words.front().text, "; `help` lists all commands"));
   }
-  // After a key, --help may be a value.
+  // Accept --help only right after the command or subcommand, since after a key it may be a value.
   const bool has_subcommand =
       words.size() == 3 &&
       (help->name == "members" || (help->name == "backup" && words[1].text == "check"));

@@ -26,32 +26,32 @@ using client::RywRead;
 using client::Txn;
 using client::Write;
 
-// Asks what became of a write.
+// Asks for the outcome of a write.
 struct Fate {
   uint64_t writer = 0;
   uint64_t seq = 0;
-  std::optional<uint64_t> tag;  // only needed for writes of other sessions
+  std::optional<uint64_t> tag;  // needed only for writes of other clients
   bool operator==(const Fate&) const = default;
 };
 
-// Writes what a file contains.
+// A write whose value comes from a file.
 struct WriteFromFile {
   Write write;
   std::string file;      // empty: stdin
   bool is_json = false;  // otherwise the value is a string
   bool operator==(const WriteFromFile&) const = default;
 };
-// A request in the JSON of the protocol.
+// A raw JSON request that the user has entered.
 struct Pasted {
   json::Json body;
-  std::string node;  // empty: the one in use
+  std::string node;  // empty: the current node
   bool operator==(const Pasted&) const = default;
 };
 struct Ping {
   bool operator==(const Ping&) const = default;
 };
 
-// A transaction of which only the result of the first operation is shown: `increment` and `take`.
+// A transaction for `increment` or `take`. Only its first operation's result is shown.
 struct Exchange {
   Txn txn;
   bool operator==(const Exchange&) const = default;
@@ -65,7 +65,7 @@ struct DeleteKeys {
 };
 struct ListKeys {
   client::Scan scan;
-  std::optional<uint64_t> limit = {};  // of all pages together
+  std::optional<uint64_t> limit = {};  // the maximum number of keys across all pages
   bool operator==(const ListKeys&) const = default;
 };
 struct CountKeys {
@@ -74,7 +74,7 @@ struct CountKeys {
 };
 struct WatchKeys {
   client::Changes changes;
-  // It ends after this many changes, or after this time.
+  // The watch ends after `limit` changes, or after `time`.
   std::optional<uint64_t> limit = {};
   std::optional<std::chrono::milliseconds> time = {};
   bool operator==(const WatchKeys&) const = default;
@@ -90,13 +90,13 @@ struct Import {
   bool operator==(const Import&) const = default;
 };
 
-// --- Commands that the client carries out itself ---
+// --- Other commands ---
 
 struct LockAndRun {
   std::string name;
   std::chrono::milliseconds ttl = client::LockOptions().ttl;
   std::optional<std::chrono::milliseconds> max_wait = {};
-  std::vector<std::string> words = {};  // of the program
+  std::vector<std::string> words = {};  // the program and its arguments
   std::optional<uint64_t> conflict_exit_code = {};
   bool operator==(const LockAndRun&) const = default;
 };
@@ -133,10 +133,10 @@ struct ShowReplicas {
   bool operator==(const ShowReplicas&) const = default;
 };
 struct ShowMembers {
-  bool wait = false;  // until no change goes on
+  bool wait = false;  // wait until no membership change is in progress
   bool operator==(const ShowMembers&) const = default;
 };
-// Changes the members and waits until that is done.
+// Changes the membership and waits for the change to complete.
 struct CompleteChange {
   client::ChangeMember change;
   bool operator==(const CompleteChange&) const = default;
@@ -151,13 +151,13 @@ struct Transfer {
   bool operator==(const Transfer&) const = default;
 };
 struct DataLimit {
-  std::optional<uint64_t> bytes;  // nullopt: it is only shown; 0: none
+  std::optional<uint64_t> bytes;  // nullopt shows the limit; 0 removes it
   bool operator==(const DataLimit&) const = default;
 };
 struct ShowSession {
   bool operator==(const ShowSession&) const = default;
 };
-struct SetSession {  // to the token of another session, or to a bare index
+struct SetSession {  // continues from a session token or a log index
   std::variant<client::Seen, uint64_t> to;
   bool operator==(const SetSession&) const = default;
 };
@@ -223,7 +223,7 @@ using Command =
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.
 absl::StatusOr<Command> ParseCommand(std::string_view line);
-// The same for a command that is split into words already.
+// Parses a command that is already split into words.
 absl::StatusOr<Command> ParseCommand(std::vector<Word> words);
 
 }  // namespace tidemark::cli

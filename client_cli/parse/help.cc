@@ -11,7 +11,7 @@ namespace tidemark::cli {
 namespace {
 
 struct HelpGroup {
-  const char* heading;  // packaging/manuals.py knows a heading by the word "commands"
+  const char* heading;  // must contain "commands", by which packaging/manuals.py finds headings
   const char* label;
   const char* names;
 };
@@ -57,7 +57,7 @@ std::string LongEntry(const CommandHelp& command) {
   return Concat("  ", Padded(command.usage, kUsageWidth), command.summary, "\n");
 }
 
-// Leaves out the options, or all arguments if these are long.
+// Returns a help line without the options, or with only the name if the usage is long.
 std::string ShortEntry(const CommandHelp& command) {
   std::string_view usage = command.usage.substr(0, command.usage.find(" [--"));
   if (WidthOf(usage) >= kShortUsageWidth) usage = command.name;

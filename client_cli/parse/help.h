@@ -10,16 +10,16 @@
 
 namespace tidemark::cli {
 
-// What a command needs of its cluster.
+// The kind of cluster that a command requires.
 enum class Needs { kNothing, kOwnCluster, kVirtualTime };
-enum class Mode { kAny, kRemote, kLocal, kKept, kReplayable };  // kept: with --data-dir
+enum class Mode { kAny, kRemote, kLocal, kKept, kReplayable };  // kKept: local, with --data-dir
 
 struct CommandHelp {
   std::string_view name;
   std::vector<std::string_view> aliases;
-  std::string_view usage;    // "write KEY VALUE"
-  std::string_view summary;  // one line
-  std::string_view details;  // lines, each with its newline; may be empty
+  std::string_view usage;    // such as "write KEY VALUE"
+  std::string_view summary;  // what the command does, in one line
+  std::string_view details;  // further help text; each line ends with a newline; may be empty
   Needs needs = Needs::kNothing;
 };
 
@@ -41,16 +41,16 @@ const CommandHelp* FindCommand(std::string_view name);
 
 inline constexpr char kAllTopics[] = "all";
 
-// Returns the help for `topic`, a command's name or alias, or if that is empty or kAllTopics for
-// all commands that work in this mode. The text ends with a newline; it is empty if there is no
-// such command.
+// Returns the help for the command `topic` (a name or alias). If `topic` is empty or kAllTopics,
+// lists all commands that work in `mode`. The text ends with a newline, or is empty for an unknown
+// command.
 std::string HelpText(std::string_view topic, Mode mode = Mode::kAny);
-// The same in 80 columns. Without a topic, the text fits one screen, and leads to the rest.
+// Like HelpText, but in 80 columns. Without a topic, returns a one-screen overview.
 std::string HelpForTerminal(std::string_view topic, Mode mode);
-// Returns one screen with the commands that need only `write` and `ryw_read` of the nodes.
+// Returns one screen of help for non-Tidemark nodes, which may support only `write` and `ryw_read`.
 std::string HelpForPlainNodes();
 
-// Returns `label` and `words` in lines of less than 80 columns, which are indented by the label's
+// Returns `label` followed by `words`, wrapped to under 80 columns and indented by the label's
 // width.
 std::string WrappedWords(std::string_view label, std::string_view words);
 

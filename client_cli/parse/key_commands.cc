@@ -17,7 +17,7 @@ std::optional<uint64_t> TakeLimit(Arguments* arguments) {
   return limit;
 }
 
-// To be called when the command's other options are taken.
+// Parses the key range and read options. Call this after consuming the command's other options.
 client::Scan TakeSelection(Arguments* arguments) {
   client::Scan scan;
   scan.start = arguments->TakeKeyOption("--start");
@@ -54,7 +54,7 @@ std::string TakeSince(Arguments* arguments) {
   return *text;
 }
 
-// Returns an empty name for stdin or stdout.
+// Consumes an optional file name. Returns an empty string for stdin or stdout.
 std::string TakeFile(Arguments* arguments) {
   arguments->RefuseOtherOptions();
   const std::string file = arguments->empty() ? "-" : arguments->Text("the file");

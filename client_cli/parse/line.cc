@@ -19,13 +19,14 @@ bool LooksLikeOption(const Word& word) { return !word.single && word.text.starts
 bool IsComplete(const std::vector<Word>& words) {
   const absl::StatusOr<Command> command = ParseCommand(words);
   if (!command.ok()) return false;
-  // These would take an option for their argument, which they do not need.
+  // `status` and `transfer` would misread a trailing option as their optional node argument.
   const bool takes_any =
       std::holds_alternative<ShowStatus>(*command) || std::holds_alternative<Transfer>(*command);
   return !takes_any || !LooksLikeOption(words.back());
 }
 
-// A script may have this word from anybody, who must not choose its endpoints with `--connect=…`.
+// Whether words[at] is where the command expects a key. Keys may be untrusted, so a key like
+// `--connect=…` must not act as a flag.
 bool StandsForAKey(const std::vector<Word>& words, size_t at) {
   const CommandHelp* const help = FindCommand(words.front().text);
   if (help != nullptr && help->name == "mget") return true;
@@ -34,17 +35,20 @@ bool StandsForAKey(const std::vector<Word>& words, size_t at) {
          help->usage.find("PREFIX") <= help->name.size() + 2 || help->name == "lock";
 }
 
-// The words after the -- of `lock` are those of another program.
+// Returns where the command's own words end. For `lock`, the words after -- belong to another
+// program.
 size_t EndOfOwnWords(const std::vector<Word>& words) {
   const CommandHelp* const help = words.empty() ? nullptr : FindCommand(words.front().text);
   if (help == nullptr || help->name != "lock") return words.size();
   return static_cast<size_t>(std::ranges::find(words, Word{"--"}) - words.begin());
 }
 
-// Whether more options stand directly before `at` than any command could take for its arguments.
+// Whether at least eight options directly precede words[at], which is more than any command takes
+// as arguments.
 bool FollowsManyOptions(const std::vector<Word>& words, size_t at,
                         const ValuesOfOption& values_of) {
-  const auto is_option_of = [&](size_t count) {  // words, which end at `at`
+  // Whether the `count` words before `at` form one option.
+  const auto is_option_of = [&](size_t count) {
     if (at <= count || !LooksLikeOption(words[at - count])) return false;
     const std::string& text = words[at - count].text;
     const std::optional<size_t> values = values_of(text.substr(0, text.find('=')));
@@ -62,7 +66,8 @@ std::optional<size_t> ValuesInALine(const std::string& name) {
   return std::nullopt;
 }
 
-// Only a word's beginning counts: a user's shell may have passed on a text with quotations in it.
+// Warns about a word that begins with a curly quote. Curly quotes later in a word are ignored here,
+// since they may be intended.
 std::string WarningAboutQuotes(const std::vector<Word>& words) {
   constexpr std::string_view kOpening[] = {"“", "”", "„", "‘", "’", "‚", "«", "»"};
   for (const Word& word : words) {
@@ -74,7 +79,7 @@ std::string WarningAboutQuotes(const std::vector<Word>& words) {
   return "";
 }
 
-// For the words of a line, where quotes would show that such characters are meant.
+// Warns about pasted special characters or a final backslash in unquoted words.
 std::string WarningAboutLine(const std::vector<Word>& words) {
   for (const Word& word : words) {
     if (word.single || word.text.find_first_of("\"[{") == 0) continue;
@@ -106,7 +111,8 @@ std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
     if (!values || (has_value && (values == 0U || StandsForAKey(*words, at)))) continue;
     const size_t end = at + 1 + (has_value ? 0 : *values);
     if (end > words->size() || (end < words->size() && !LooksLikeOption((*words)[end]))) continue;
-    // To parse the command again for each of many options would take quadratic time.
+    // Stop removing options once the remaining words parse as a command. Within a long run of
+    // options, skip this parse to avoid quadratic time.
     if ((taken.empty() || !FollowsManyOptions(*words, at, values_of)) && IsComplete(*words)) break;
     for (size_t i = end; i-- > at;) {
       taken.push_back(std::move((*words)[i].text));

@@ -1,4 +1,4 @@
-// A command with the options of the client that come after it.
+// Parses an input line: a command, followed by options such as --json.
 #ifndef TIDEMARK_CLIENT_CLI_PARSE_LINE_H_
 #define TIDEMARK_CLIENT_CLI_PARSE_LINE_H_
 
@@ -18,15 +18,16 @@ namespace tidemark::cli {
 
 struct Line {
   absl::StatusOr<Command> command;
-  std::string suggestion = {};  // if there is no command: "did you mean get?"; may be empty
-  // As the flags of these names, but for this command alone.
+  // After a parse error, a hint such as "did you mean get?"; may be empty.
+  std::string suggestion = {};
+  // These options work like the global flags, but for this command only.
   bool json = false;
   bool raw = false;
   bool fail_on_missing = false;
   bool trace = false;
-  std::string_view name = {};       // of the command, also if its arguments are wrong; may be empty
-  std::string with_semicolon = {};  // a word without quotes that ends with one; may be empty
-  std::string warning = {};         // the command may not mean what it seems to; may be empty
+  std::string_view name = {};  // the command's name, even if its arguments are wrong; may be empty
+  std::string with_semicolon = {};  // an unquoted word that ends in a semicolon; may be empty
+  std::string warning = {};         // about a likely typo, such as curly quotes; may be empty
 };
 
 Line ParseLine(std::string_view text, Mode mode = Mode::kAny);
@@ -35,8 +36,8 @@ Line ParseLine(std::vector<Word> words, Mode mode = Mode::kAny);
 // Returns how many words the option with this name takes; nullopt if there is no such option.
 using ValuesOfOption = std::function<std::optional<size_t>(const std::string& name)>;
 
-// Takes the options that come after the last argument out of a command, and returns them with
-// their values. It takes none that the command needs: `write x --json` writes that text.
+// Removes the options after a command's last argument, and returns them with their values. Keeps
+// any that the command needs as an argument: `write x --json` writes the text "--json".
 std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
                                              const ValuesOfOption& values_of);
 

@@ -22,7 +22,7 @@ void RemoveMember(std::string_view name, json::Json* body) {
   std::erase_if(body->mutable_members(), [name](const auto& one) { return one.first == name; });
 }
 
-// Nodes of earlier releases would carry out the request without these fields.
+// Returns the feature level that the request's fields need. Older nodes would silently ignore them.
 uint32_t LevelOfFields(const json::Json& body) {
   if (body.Find("stale_if_error_ms") != nullptr) return client::kBatchLevel;
   constexpr std::string_view kFields[] = {"if_index", "if_exists", "ttl_ms", "max_staleness_ms"};
@@ -78,7 +78,8 @@ client::Call CallOfPasted(const Pasted& request, client::SessionState* session) 
     const uint64_t index = session->last_write_index();
     const bool is_less = body.Find("last_write_index") == nullptr ||
                          client::UintOf(body, "last_write_index").value_or(index) < index;
-    // Other requests need the index only if the token does not prove it.
+    // Add the session's last_write_index to the read types listed below. Add it to other requests
+    // only if it exceeds the index in the session token.
     const std::optional<client::Seen> seen = session->seen();
     const bool is_beyond_token = seen && seen->index > seen->tokens.back().index;
     if (is_less &&

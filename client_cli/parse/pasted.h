@@ -1,4 +1,4 @@
-// A request in the JSON of the protocol, in place of a command.
+// Handles a raw JSON request that the user enters instead of a command.
 #ifndef TIDEMARK_CLIENT_CLI_PARSE_PASTED_H_
 #define TIDEMARK_CLIENT_CLI_PARSE_PASTED_H_
 
@@ -12,15 +12,15 @@
 
 namespace tidemark::cli {
 
-// Parses a message, or its body. Errors: InvalidArgument.
+// Parses a whole message, or just its body. Errors: InvalidArgument.
 absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words);
 
-// Whether the request has no effect.
+// Whether the request is read-only.
 bool OnlyReads(const Pasted& request);
 bool IsWriteWithoutId(const Pasted& request);
 
-// Returns a call without a plan. A request without a session token of its own gets that of
-// `session`.
+// Builds the call, except for its `plan`. Uses the token of `session` unless the request has its
+// own.
 client::Call CallOfPasted(const Pasted& request, client::SessionState* session);
 
 }  // namespace tidemark::cli

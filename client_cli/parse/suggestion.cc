@@ -13,7 +13,7 @@
 namespace tidemark::cli {
 namespace {
 
-// What other stores and shells call our commands.
+// Maps command names from other stores and shells to ours.
 constexpr std::pair<std::string_view, std::string_view> kHabits[] = {
     {"ls", "keys"},
     {"list", "keys"},

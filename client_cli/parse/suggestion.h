@@ -1,4 +1,4 @@
-// Guesses what a user has meant by a word that is no command or option.
+// Suggests corrections for a mistyped command or option.
 #ifndef TIDEMARK_CLIENT_CLI_PARSE_SUGGESTION_H_
 #define TIDEMARK_CLIENT_CLI_PARSE_SUGGESTION_H_
 
@@ -10,8 +10,7 @@
 
 namespace tidemark::cli {
 
-// `words` are a command that was refused. Returns "did you mean get?", or nothing if no guess is
-// good.
+// Returns a hint such as "did you mean get?" for the rejected command `words`, or an empty string.
 std::string SuggestionFor(const std::vector<Word>& words, Mode mode);
 
 }  // namespace tidemark::cli

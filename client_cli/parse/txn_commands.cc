@@ -42,7 +42,7 @@ std::vector<client::Operation> TakeOperations(Arguments* arguments) {
     const size_t size = one.is_array() ? one.items().size() : 0;
     const std::string f =
         size > 0 && one.items()[0].is_string() ? one.items()[0].string_value() : "";
-    // The user would believe that a value after "delete" is a condition.
+    // Reject a value after "delete", which the user might mistake for a condition.
     const bool fits = f == "delete" ? size == 2 || (size == 3 && one.items()[2].is_null())
                                     : size == 3 && one.items()[0].is_string();
     if (!fits) {

@@ -18,7 +18,7 @@ bool MeantAsJson(const Word& word) {
          std::string_view("{[\"").find(word.text[0]) != std::string_view::npos;
 }
 
-// Most keys are such words, and the parser takes long to say why they are no JSON.
+// Fast path for plain words such as most keys, for which a failing JSON parse would be slow.
 bool IsCertainlyAString(std::string_view text) {
   const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
   return !text.empty() && absl::ascii_isalpha(static_cast<unsigned char>(text[0])) &&
@@ -111,7 +111,7 @@ std::vector<std::string> SplitCommands(std::string_view text) {
   std::vector<std::string> lines;
   size_t begin = 0;
   size_t at = 0;
-  bool is_first = true;  // the next word of its command
+  bool is_first = true;  // whether the next word starts a command
   while (at < text.size()) {
     if (text[at] == ';' || text[at] == '\n') {
       lines.emplace_back(text.substr(begin, at - begin));

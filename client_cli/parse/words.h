@@ -13,13 +13,13 @@ namespace tidemark::cli {
 
 struct Word {
   std::string text;     // includes the double quotes of a JSON string, but not single quotes
-  bool single = false;  // it was in single quotes
+  bool single = false;  // whether the word was in single quotes, or must be treated as if it was
   bool operator==(const Word&) const = default;
 };
 
-// Splits a line at blanks. A word that begins with {, [ or " extends to the end of that JSON text;
-// a word in single quotes is what stands between them. A line that begins with # is a comment, and
-// so is everything after a word that is #. Errors: InvalidArgument, which says what is not closed.
+// Splits a line at whitespace. A word that begins with {, [ or " extends to the end of that JSON
+// text, and single quotes enclose one word. A # at the start of the line, or as a word of its own,
+// starts a comment. Errors: InvalidArgument, for example for an unclosed quote.
 absl::StatusOr<std::vector<Word>> SplitWords(std::string_view line);
 
 // Splits a text into lines, at each newline and semicolon that is not in quotes, brackets or a

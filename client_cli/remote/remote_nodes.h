@@ -1,4 +1,4 @@
-// The nodes of a cluster that others run. They are reached over TCP.
+// Connects over TCP to the nodes of a cluster that the client did not start.
 #ifndef TIDEMARK_CLIENT_CLI_REMOTE_REMOTE_NODES_H_
 #define TIDEMARK_CLIENT_CLI_REMOTE_REMOTE_NODES_H_
 
@@ -19,7 +19,7 @@ namespace tidemark::cli {
 
 class RemoteNodes final : public NodeLinks {
  public:
-  // `cluster` is told of the endpoints that are found, and must outlive the result. Errors: as
+  // `cluster` is notified of discovered endpoints, and must outlive the result. Errors: as for
   // client::Network::Create.
   static absl::StatusOr<std::unique_ptr<RemoteNodes>> Create(const client::Options& options,
                                                              const std::string& token_file,
@@ -47,7 +47,7 @@ class RemoteNodes final : public NodeLinks {
   Mutex mutex_;
   std::vector<client::Event> events_ TM_GUARDED_BY(mutex_);
   net::IoThread thread_;
-  std::unique_ptr<client::Network> network_;  // for that thread only
+  std::unique_ptr<client::Network> network_;  // used only on `thread_`
 };
 
 }  // namespace tidemark::cli

@@ -26,9 +26,8 @@
 namespace tidemark::cli {
 namespace {
 
-// Asks all endpoints for the names of their nodes. An endpoint that does not answer soon is called
-// by its address, and so is one that is a second way to the same node. Returns whether any node
-// has told its name.
+// Asks each endpoint for its node's name. A slow endpoint, or a second one for the same node, keeps
+// its address as its name. Returns whether any node reported a name.
 bool FindNames(ClusterControl* cluster, Caller* caller) {
   constexpr Duration kMax = Duration::Millis(1'000);
   const size_t given = cluster->nodes().size();
@@ -45,13 +44,14 @@ bool FindNames(ClusterControl* cluster, Caller* caller) {
     const auto* status = ReplyAs<protocol::StatusOk>(attempts);
     if (status == nullptr || status->node.id.empty()) continue;
     cluster->SetName(i, status->node.id);
-    // The order of a name's addresses is not the user's choice.
+    // Start the session at an address found through DNS if none of the user's own endpoints has
+    // answered.
     if (!std::exchange(answered, true) && i >= given) cluster->set_first(i);
   }
   return answered;
 }
 
-// Only the nodes themselves know their names.
+// Whether the command may refer to nodes by name, so that the names must be fetched first.
 bool NeedsNames(const std::vector<std::string>& command) {
   if (command.empty()) return true;
   if (command.front().starts_with('{'))
@@ -62,7 +62,7 @@ bool NeedsNames(const std::vector<std::string>& command) {
 }
 
 void ReleaseDeletedValues(WaitingCaller* caller) {
-  caller->set_on_slow(nullptr);  // the shell is gone
+  caller->set_on_slow(nullptr);  // the Shell that this callback uses is already destroyed
   const Duration timeout = Duration::Millis(client::kReleaseTimeout.count());
   client::Call call = client::ReleaseCall();
   call.plan = {.endpoints = {},
@@ -97,7 +97,8 @@ absl::StatusOr<client::Options> ClientOptionsOf(const Flags& flags) {
   absl::StatusOr<std::string> token = client::ReadAccessToken(flags.token_file);
   if (!token.ok()) return token.status();
   options.token = *std::move(token);
-  options.max_reply_bytes = MaxPeerLineBytes(kMaxLimits);  // whatever a cluster can have
+  // The largest reply that any cluster can send.
+  options.max_reply_bytes = MaxPeerLineBytes(kMaxLimits);
   if (flags.timeout_ms) options.timeout = std::chrono::milliseconds(*flags.timeout_ms);
   return options;
 }
@@ -112,7 +113,8 @@ int RunRemoteSession(const Flags& flags) {
       RemoteNodes::Create(options, flags.token_file, &cluster);
   if (!nodes.ok()) return CannotStart(MessageOf(nodes.status()), kUsage);
   Conversation conversation(flags, nodes->get(), options.endpoints.size(), &signals);
-  // A script does not wait for endpoints that it is not going to use. Its probes bring the names.
+  // A script with --route nearest learns the names from health probes, instead of waiting for every
+  // endpoint.
   const bool probes_names = flags.route == client::Client::Route::kNearest &&
                             flags.command.empty() && !conversation.is_interactive();
   const bool answered =

@@ -12,8 +12,7 @@
 namespace tidemark::cli {
 namespace {
 
-// The endpoint that was asked last may be the one that cannot answer, so the next one is asked
-// first.
+// Rotates `endpoints` to start after the one tried last, which may be the faulty one.
 void BeginAfterLastAsked(const client::AttemptsResult& attempts, std::vector<size_t>* endpoints) {
   const size_t last =
       attempts.problems.empty() ? attempts.reply->endpoint : attempts.problems.back().endpoint;
@@ -91,7 +90,7 @@ ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest
   return Conclude(line, result, std::move(endpoints));
 }
 
-// The next node gets the write only if it has certainly had no effect so far.
+// Without an id, a write is retried at the next node only if it certainly had no effect.
 ExitStatus Delivery::DeliverWithoutId(const client::WriteRequest& write,
                                       const std::vector<size_t>& endpoints) {
   client::Call call = client::CallOf(write, session_);
@@ -104,14 +103,15 @@ ExitStatus Delivery::DeliverWithoutId(const client::WriteRequest& write,
   }
   client::AttemptsResult attempts;
   for (size_t turn = 0;; ++turn) {
-    if (turn > 0 && turn % endpoints.size() == 0) {  // the nodes may be electing a leader
+    // After trying every node, pause before the next round, since they may be electing a leader.
+    if (turn > 0 && turn % endpoints.size() == 0) {
       const Time next = caller_->Now() + Duration::Millis(50);
       if (!attempts.reply || next >= since_ + timeout_ || !caller_->PauseUntil(next)) break;
     }
     call.plan = caller_->PlanFor({endpoints[turn % endpoints.size()]}, timeout_);
     const client::CallResult result = caller_->Run(call);
     if (!result.problem.empty()) return ReportNotSent(result);
-    // A refusal says more than that the next node is down.
+    // Keep an earlier node's error reply, which is more informative than a failure to connect.
     if (result.attempts.sent > 0 || !attempts.reply) attempts = result.attempts;
     if (attempts.decided || attempts.uncertain || result.attempts.cancelled) break;
   }
@@ -129,7 +129,7 @@ ExitStatus Delivery::DeliverWithoutId(const client::WriteRequest& write,
 
 client::Call Delivery::Repetition(const client::ChangeMember& change) const {
   client::Call call = client::CallOf(change, session_, /*wait=*/true);
-  call.is_write = false;  // it needs no new id, and its outcome is known
+  call.is_write = false;  // do not assign a new write id; the original one is inserted below
   call.body.insert(1, Concat(R"("once": )", once_, ", "));
   return call;
 }
@@ -205,7 +205,7 @@ void Delivery::ReportFateNotKnown(const client::WriteId& write,
   std::string why = attempts.reply && !attempts.cancelled
                         ? client::ErrorTextIn(attempts.reply->typed)
                         : client::DescribeProblems(attempts, words_);
-  // The node means the question, but a reader would think of the write.
+  // Cut "nothing was done", which refers to the `fate` request but would seem to mean the write.
   why = why.substr(0, why.find(Concat("; ", protocol::phrases::kNothingDone)));
   reporter_->ReportFailure(
       attempts.cancelled ? ReasonOf(attempts) : "fate_not_known",

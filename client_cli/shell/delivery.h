@@ -1,5 +1,5 @@
-// Sends writes and reports their outcomes to the user. If no reply contains the outcome of a write,
-// asks the nodes for its fate.
+// Sends writes and reports their outcomes. If no reply gives a write's outcome, asks the nodes for
+// it with a `fate` request.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_DELIVERY_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_DELIVERY_H_
 
@@ -23,8 +23,8 @@
 
 namespace tidemark::cli {
 
-// Reports to the user; each method is called as soon as its news is known. How the client ends
-// depends only on what Deliver returns: a write may take effect after a failure was reported.
+// Shows replies and failures to the user as they happen. The exit status depends only on Deliver's
+// result, because a write may still take effect after a reported failure.
 class Reporter {
  public:
   virtual ~Reporter() = default;
@@ -35,31 +35,31 @@ class Reporter {
                              const std::optional<client::WriteId>& unsettled) = 0;
 };
 
-// Lives for one command.
+// Sends the write of one command, and is destroyed with that command.
 class Delivery {
  public:
-  // `timeout`: how long to wait for a write's outcome, and after that again for its fate. All
-  // pointers must outlive this object. `words` may grow.
+  // `timeout` applies to the write, and again to the query for its outcome. All pointers must
+  // outlive this object. Endpoints may be added to `words` meanwhile.
   Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
            const client::EndpointWords* words, Duration timeout, NodeKind* kind,
            UnsettledWrites* unsettled);
 
-  // Sends `write` to `endpoints`, in this order, and reports its outcome to the reporter. `line` is
-  // what the user typed. Returns kOk if the write took effect, and what it has read is known.
-  // `is_routed`: see client::AttemptsPlan. `opens_at`: see client::Call.
+  // Sends `write` to `endpoints` in order, and reports its outcome. `line` is what the user typed.
+  // Returns kOk if the write took effect and any values that it read are known. For `is_routed` see
+  // client::AttemptsPlan, and for `opens_at` client::Call.
   ExitStatus Deliver(const std::string& line, const client::WriteRequest& write,
                      std::vector<size_t> endpoints, bool is_routed = false,
                      std::optional<size_t> opens_at = {});
 
-  // Where the write took effect; 0 if no reply has said so.
+  // The write's commit index, or 0 if no reply has given it.
   uint64_t commit_index() const { return commit_index_; }
 
-  // Returns a call that sends `change`, the last write, again under the same id, and has the node
-  // wait until it is carried out. The first request does not wait, so that the user learns at once
-  // that the change is accepted.
+  // Returns a call that resends the membership change `change` with the same write id. The node
+  // replies to it only when the change is complete. The original request does not wait, so that the
+  // user sees the acceptance at once.
   client::Call Repetition(const client::ChangeMember& change) const;
 
-  // Reports a write that has ended before it got an id.
+  // Reports a write that failed before it was sent.
   ExitStatus ReportNotSent(const client::CallResult& result);
 
  private:
@@ -81,14 +81,14 @@ class Delivery {
   const Duration timeout_;
   NodeKind* const kind_;
   UnsettledWrites* const unsettled_;
-  Time since_;          // when the write was typed
-  std::string once_;    // its id
-  bool reads_ = false;  // it is a transaction that reads
+  Time since_;          // when sending the write began
+  std::string once_;    // the write's deduplication id
+  bool reads_ = false;  // whether the write is a transaction that also reads
   uint64_t commit_index_ = 0;
 };
 
-// Codes for programs that say why there is no answer: "no_answer", "denied", "disconnected",
-// "too_old", "unreachable", "interrupted".
+// Returns a machine-readable code for why no reply came: "no_answer", "denied", "disconnected",
+// "too_old", "unreachable" or "interrupted".
 std::string_view ReasonOf(const client::AttemptsResult& attempts);
 
 }  // namespace tidemark::cli

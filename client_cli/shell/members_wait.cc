@@ -11,10 +11,10 @@
 namespace tidemark::cli {
 namespace {
 
-// What takes less is not worth a word, and nobody reads faster.
+// The minimum time before the first progress message, and between two messages.
 constexpr Duration kBetweenWords = Duration::Millis(1'000);
 
-// The longer it takes, the less it matters to learn of the end at once.
+// Returns the polling interval, which grows with the time already waited.
 Duration PauseAfter(Duration waited) {
   return std::clamp(waited / 8, Duration::Millis(50), Duration::Millis(1'000));
 }
@@ -47,14 +47,14 @@ bool MembersWait::Pause(Time deadline) {
   const Time now = caller_->Now();
   const Duration waited = now - begun_at_;
   if (repetition_ && changing_ && now < deadline) {
-    // The user is to learn now and then how far it is.
+    // Limit the blocking request's duration, so that progress is still reported periodically.
     const Duration longest = std::clamp(waited, kBetweenWords, Duration::Millis(8'000));
     repetition_->plan = {{endpoints_.front()}, std::min(now + longest, deadline), longest};
     const client::AttemptsResult attempts = caller_->Run(*repetition_).attempts;
     if (attempts.cancelled) return false;
     const auto* ok = ReplyAs<protocol::ChangeMemberOk>(attempts);
     if (attempts.decided && (ok == nullptr || !ok->changing)) {
-      repetition_.reset();  // it would get the same answer at once
+      repetition_.reset();  // resending would return the same reply at once
       return true;
     }
   }
@@ -68,8 +68,8 @@ std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaite
                                                 : Fail(awaited, attempts);
 }
 
-// A node that was cut off or has only been started knows nothing of the last changes, and does not
-// know that. When it has answered a linearizable read, it knows of all that were accepted before.
+// Finds the latest accepted change. Does a linearizable read first, because a partitioned or just
+// started node may have an outdated member list.
 std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMembers& awaited) {
   const client::AttemptsResult read =
       Run(R"({"type": "read", "key": ""})", std::nullopt, awaited.longest_read);
@@ -77,7 +77,7 @@ std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMemb
   const client::AttemptsResult attempts =
       Run(client::TextOf(client::ListMembers{}), read.reply->endpoint);
   const auto* members = ReplyAs<protocol::MembersOk>(attempts);
-  // Without them, begin again.
+  // If the member list did not arrive, start over.
   if (members == nullptr) return attempts.cancelled ? Fail(awaited, attempts) : std::nullopt;
   accepted_at_ = members->changed_at.value();
   return Judge(awaited, *attempts.reply);
@@ -102,7 +102,8 @@ std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& await
   if (!attempts.reply) {
     to_do_ = client::DescribeProblems(attempts, words_);
     if (answered_) return std::nullopt;
-    // The addresses or the token may be wrong, and no wait corrects them.
+    // Give up if no node has ever replied and the addresses or token seem wrong, since waiting
+    // cannot help.
     const std::string_view reason = ReasonOf(attempts);
     if (reason == "unreachable") return Unfinished(End::kUnreachable);
     if (reason == "denied") return Unfinished(End::kFailed);
@@ -121,7 +122,7 @@ std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awai
                                                       const client::Reply& reply) {
   const auto& members = std::get<protocol::MembersOk>(reply.typed.body);
   const bool knows = members.changed_at.value() >= *accepted_at_;
-  // A node that is cut off learns nothing new.
+  // Switch nodes if this one is behind or has no leader, since it may be partitioned.
   ChooseNext(reply.endpoint, knows && !members.leader.empty());
   if (!knows) return std::nullopt;
   MemberProgress progress = ProgressOf(awaited.change, members);
@@ -146,7 +147,7 @@ void MembersWait::ChooseNext(size_t answered, bool same) {
   std::rotate(endpoints_.begin(), same ? at : at + 1, endpoints_.end());
 }
 
-// The same is told again when the wait has doubled, so that a user sees that it goes on.
+// Reports progress. Repeats an unchanged message whenever the elapsed time has doubled.
 void MembersWait::ReportNodeEvents() {
   const Time now = caller_->Now();
   if (to_do_.empty() || now < reported_at_ + kBetweenWords) return;

@@ -24,8 +24,8 @@ bool ListsMember(const protocol::MembersOk& view, const std::string& node) {
   return std::ranges::count(view.members, node, &protocol::MemberState::node) > 0;
 }
 
-// Returns the leader that most nodes name, or an empty text. Followers still name a leader that has
-// just died, so a leader that was asked must have named itself.
+// Returns the leader that most nodes report, or an empty string. If that leader has an endpoint, it
+// must name itself as leader too, because followers may still report a dead one.
 std::string LeaderIn(const MemberViews& views, const std::vector<std::string>& names) {
   std::map<std::string, int> named;
   std::string leader;
@@ -39,7 +39,8 @@ std::string LeaderIn(const MemberViews& views, const std::vector<std::string>& n
   return leader;
 }
 
-// Returns the first follower that has answered, or else one that has no endpoint, or an empty text.
+// Returns the name of the first follower that has answered. Otherwise returns a follower that has
+// no endpoint, or an empty string.
 std::string FollowerIn(const MemberViews& views, const std::vector<std::string>& names,
                        const std::string& leader, const std::set<std::string>& others) {
   for (const auto& [endpoint, view] : views) {
@@ -102,7 +103,7 @@ std::optional<size_t> NodeFinder::FindByRole(const std::string& role,
                                       absl::StrJoin(nodes(), ", ")));
     return std::nullopt;
   }
-  // An election may be under way, and any follower may win it.
+  // Wait for a leader to be known, since any follower may win an election in progress.
   const Time deadline = caller_->Now() + options_.timeout / 4;
   while (const std::optional<MemberViews> views = AskForViews(sender_.EndpointsFrom(0))) {
     const std::string leader = LeaderIn(*views, nodes());
@@ -121,14 +122,14 @@ std::optional<size_t> NodeFinder::FindByRole(const std::string& role,
     const bool has_answered = EndpointNamed(node, nodes()).has_value();
     const std::optional<size_t> endpoint = Find(node);
     if (has_answered || !endpoint) return endpoint;
-    // The members have endpoints now, so the next round hears from the node itself.
+    // Find has added endpoints for the members, so loop to query that node directly.
   }
   out_->Fail("interrupted", "interrupted");
   return std::nullopt;
 }
 
-// `status` would tell the roles too. But its reply has the release's version, so a recorded session
-// would fail after an upgrade.
+// Asks with `members` requests rather than `status`. A status reply contains the release version,
+// so a recorded session would not replay after an upgrade.
 std::optional<MemberViews> NodeFinder::AskForViews(const std::vector<size_t>& endpoints) const {
   const Duration timeout = std::max(kStatusTimeout, options_.timeout / 4);
   std::map<size_t, uint64_t> calls;
@@ -148,8 +149,8 @@ std::optional<MemberViews> NodeFinder::AskForViews(const std::vector<size_t>& en
   return views;
 }
 
-// A node forwards a write without an id, such as `open`, only after it has applied its own
-// registration. A held node never gets that entry, but does forward writes that have a client id.
+// Picks another node to ask for a client id, if the `hold` command withholds log entries from
+// `endpoint`. A node must apply the entry that registers it before it can forward that request.
 std::optional<size_t> NodeFinder::WhereToOpen(size_t endpoint) const {
   if (!cluster_->IsHeld(nodes()[endpoint]) || caller_->has_client_id() || kind_.is_plain()) {
     return std::nullopt;

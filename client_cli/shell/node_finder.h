@@ -1,5 +1,5 @@
-// Turns a node's name or role into its endpoint. It has no state: it asks the nodes, and tells the
-// ClusterControl the names that it learns.
+// Resolves a node's name or role to an endpoint by asking the nodes. Stores the names that it
+// learns in ClusterControl.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_NODE_FINDER_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_NODE_FINDER_H_
 
@@ -33,28 +33,29 @@ class NodeFinder {
         cluster_(cluster),
         out_(out) {}
 
-  // These three report a failure, and return nullopt then.
+  // On failure, the three Find functions print an error and return nullopt.
   std::optional<size_t> Find(const std::string& node) const;
-  // Also takes "leader" and "follower", unless a node has that name.
+  // Also accepts "leader" and "follower", unless a node has that name.
   std::optional<size_t> FindByNameOrRole(const std::string& word) const;
-  // A follower is none of `others`.
+  // Finds the leader, or a follower that is not in `others`.
   std::optional<size_t> FindByRole(const std::string& role,
                                    const std::set<std::string>& others = {}) const;
   // Whether `word` is "leader" or "follower", and no node has that name.
   bool IsRole(const std::string& word) const;
-  // The members and the leader as each of these endpoints knows them. The silent ones are left out.
-  // Returns nullopt if the user interrupts.
+  // Returns each endpoint's view of the members and the leader, omitting endpoints that do not
+  // answer. Returns nullopt if the user interrupts.
   std::optional<MemberViews> AskForViews(const std::vector<size_t>& endpoints) const;
-  // Returns client::Call::opens_at for a write to this endpoint.
+  // Returns another endpoint to ask for a client id, if `endpoint` cannot issue one because the
+  // `hold` command withholds its log entries.
   std::optional<size_t> WhereToOpen(size_t endpoint) const;
   // Sends `request` to all endpoints, and to the members that are not among them.
   Round AskMembers(const std::string& request) const;
 
  private:
   const std::vector<std::string>& nodes() const { return cluster_->nodes(); }
-  // Asks the endpoints for the names of their nodes, which far ones have not told at the start.
-  // If `wanted` is a member without an endpoint, adds endpoints for the members. Returns the names
-  // of all endpoints and members.
+  // Returns the names of all endpoints and members. Asks the endpoints again, since slow ones did
+  // not report a name at startup. If `wanted` is a member without an endpoint, adds endpoints for
+  // the members.
   std::vector<std::string> LearnNames(const std::string& wanted) const;
 
   const ShellOptions& options_;

@@ -1,6 +1,6 @@
-// Whether the nodes are Tidemark's or plain ones, as far as the session has found out. Plain nodes
-// are another program's, and may know only `write` and `ryw_read`. They have no `open`, so they
-// cannot recognise a write that is sent twice.
+// Tracks whether the nodes are Tidemark's or "plain". Plain nodes run another program, and may
+// support only `write` and `ryw_read`. They issue no client ids, so they cannot deduplicate a
+// retried write.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_NODE_KIND_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_NODE_KIND_H_
 
@@ -15,9 +15,10 @@ class NodeKind {
   bool is_plain() const { return is_confirmed_ || (is_suspected_ && !session_->seen()); }
   bool may_be_plain() const { return is_allowed_; }
 
-  // From now on, nodes that refuse `open` as unknown are taken for plain ones.
+  // From now on, treats nodes that cannot issue client ids as non-Tidemark ("plain") nodes.
   void AllowPlain() { is_allowed_ = true; }
-  // Holds until a reply has a session token, because Tidemark's nodes may just have been slow.
+  // Assumes non-Tidemark nodes until a reply has a session token, since the nodes may just have
+  // been slow.
   void SuspectPlain() { is_suspected_ = true; }
   void ConfirmPlain() { is_confirmed_ = true; }
 

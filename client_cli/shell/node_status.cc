@@ -19,7 +19,7 @@ void UpdateWiped(const NodeKind& kind, WaitingCaller* caller, ClusterControl* cl
     const client::AttemptsResult attempts =
         caller->Run(StatusCall(endpoint, *caller, kMax)).attempts;
     const auto* status = ReplyAs<protocol::StatusOk>(attempts);
-    // Before it has any entry it does not know.
+    // Require a log entry, because a node with an empty log does not know whether it is a member.
     if (status != nullptr && !status->unlisted && status->last_index) cluster->CountsAgain(node);
   }
 }

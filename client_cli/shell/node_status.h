@@ -1,4 +1,4 @@
-// Asks single nodes for their status.
+// Queries the status of individual nodes.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_NODE_STATUS_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_NODE_STATUS_H_
 

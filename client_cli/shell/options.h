@@ -1,4 +1,4 @@
-// The settings of a session. They follow from the flags, and do not change.
+// The shell's settings, which are derived from the flags and do not change.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_OPTIONS_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_OPTIONS_H_
 
@@ -15,25 +15,26 @@ namespace tidemark::cli {
 
 struct ShellOptions {
   OutputFormat format = OutputFormat::kText;
-  bool raw = false;    // see Printer
+  bool raw = false;    // print strings without quotes or escapes
   bool trace = false;  // each command shows its requests and replies
   Mode mode = Mode::kAny;
-  bool any_program = false;      // the nodes may be of another program than Tidemark
-  bool resumed = false;          // the cluster has data of an earlier start
+  bool any_program = false;      // the nodes may run a program other than Tidemark
+  bool resumed = false;          // the cluster has data from an earlier run
   bool fail_on_missing = false;  // a read that finds no key fails
-  std::optional<std::chrono::milliseconds> stale_if_error;  // see client::Call
+  std::optional<std::chrono::milliseconds> stale_if_error;  // the value of --stale-if-error-ms
   bool commands_from_stdin = false;
-  bool terminal = false;     // a user can read news at once
-  bool has_prompt = false;   // which shows the node in use
-  bool one_command = false;  // no further command follows that would use the session
-  bool watched = false;      // a user sees stderr
-  Duration timeout;          // how long to wait for an answer, and after a write for its fate
-  std::optional<Duration> change_timeout;   // for the end of a change of the members; for health
-  std::optional<Duration> request_timeout;  // within which nodes answer every request, if known
+  bool terminal = false;     // an interactive session without --json
+  bool has_prompt = false;   // there is a prompt, which shows the current node
+  bool one_command = false;  // the client runs a single command and exits
+  bool watched = false;      // stderr is a terminal
+  Duration timeout;          // for a reply, and again for the query of a write's outcome
+  // An explicit --timeout-ms, for membership waits, backups, and queries of all members (`health`).
+  std::optional<Duration> change_timeout;
+  std::optional<Duration> request_timeout;  // the nodes' own request timeout, if known
   std::string node_program;                 // the value of --node
-  // Called when the session has taken in an answer that came after its command had ended.
+  // Called after a late reply, whose command had already ended, has advanced the session.
   std::function<void()> on_late_answer = [] {};
-  // Called when the session has taken in the answer to a command, before that is printed.
+  // Called after a command's reply has advanced the session, and before the reply is printed.
   std::function<void()> on_answer = [] {};
 };
 

@@ -11,7 +11,8 @@
 namespace tidemark::cli {
 namespace {
 
-// Does what KeysToComplete does, within the prefixes that the refusal of a restricted token names.
+// Like KeysToComplete, but only within the prefixes that the access token allows, as listed in
+// `refusal`.
 std::optional<KeyPage> AllowedKeysWith(const std::string& prefix, const json::Json& refusal,
                                        const ShellOptions& options, const Sender& sender,
                                        client::SessionState* session) {
@@ -32,7 +33,7 @@ std::optional<KeyPage> AllowedKeysWith(const std::string& prefix, const json::Js
 
 }  // namespace
 
-// The session takes in each page, so the next one is not older, whichever node serves it.
+// Each page advances the session, so the next page is at least as recent, whichever node serves it.
 bool ForEachPage(client::Scan scan, bool counts, const PageHandler& handler, const Sender& sender,
                  client::SessionState* session, ReplyPrinter* replies, ProgressBar* bar) {
   std::optional<size_t> answered;
@@ -42,7 +43,7 @@ bool ForEachPage(client::Scan scan, bool counts, const PageHandler& handler, con
                                                   : client::CallOf(scan, session));
     if (answered && call.plan.endpoints.size() > 1)
       call.plan.endpoints = sender.EndpointsFrom(*answered);
-    call.plan.repeat = answered.has_value();  // an election does not end a list that has begun
+    call.plan.repeat = answered.has_value();  // once the scan has begun, retry through elections
     const client::AttemptsResult attempts = sender.Run(std::move(call));
     const auto* const ok = ReplyAs<protocol::ScanOk>(attempts);
     if (ok == nullptr) {
@@ -63,7 +64,8 @@ bool ForEachPage(client::Scan scan, bool counts, const PageHandler& handler, con
 
 std::optional<KeyPage> KeysToComplete(const std::string& prefix, const ShellOptions& options,
                                       const Sender& sender, client::SessionState* session) {
-  constexpr Duration kMax = Duration::Millis(900);  // before anything is said about a long wait
+  // Just below the time at which a slow call is reported.
+  constexpr Duration kMax = Duration::Millis(900);
   const client::Scan scan{.prefix = prefix, .limit = 100, .keys_only = true};
   const client::AttemptsResult attempts =
       sender.Run(sender.PlannedRead(client::CallOf(scan, session), kMax));

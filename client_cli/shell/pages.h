@@ -20,16 +20,17 @@ struct ScanPage {
   const json::Json& body;
   const Asked& asked;
 };
-// May change the request for the next page, which has no `after` if there is none. Returns false
-// if it wants no more.
+// Handles one page, and may modify the `next` request, whose `after` is unset on the last page.
+// Returns false to stop.
 using PageHandler = std::function<bool(const ScanPage& page, client::Scan* next)>;
 
-// With `counts`, a page has only the number of its keys. Returns false if a request has failed,
-// which is reported in place of `bar`.
+// Calls `handler` for each page of a scan. With `counts`, pages contain only key counts. On
+// failure, erases `bar`, prints the error and returns false.
 bool ForEachPage(client::Scan scan, bool counts, const PageHandler& handler, const Sender& sender,
                  client::SessionState* session, ReplyPrinter* replies, ProgressBar* bar = nullptr);
 
-// Returns the first keys with this prefix, for the Tab key; nullopt if no node tells them soon.
+// Returns the first keys with this prefix, for Tab completion, or nullopt if no node returns them
+// quickly.
 std::optional<KeyPage> KeysToComplete(const std::string& prefix, const ShellOptions& options,
                                       const Sender& sender, client::SessionState* session);
 

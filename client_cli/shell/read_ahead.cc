@@ -11,7 +11,8 @@ namespace tidemark::cli {
 namespace {
 
 constexpr size_t kMaxReadsAhead = 255;
-constexpr size_t kMaxBytesAhead = size_t{1} << 20;  // of values, if they are like the last ones
+// Limits the total size of prefetched values, as estimated from recently read ones.
+constexpr size_t kMaxBytesAhead = size_t{1} << 20;
 
 bool HasRead(const client::AttemptsResult& attempts) {
   return attempts.decided && client::HasSeenTheState(attempts.reply->typed);
@@ -20,7 +21,7 @@ bool HasRead(const client::AttemptsResult& attempts) {
 }  // namespace
 
 size_t ReadAhead::room() const {
-  // Without a token, no answer can be compared with it. Several must be judged first.
+  // Prefetch only if the session has exactly one token, to which the replies can be compared.
   const std::optional<client::Seen> seen = session_->seen();
   if (!seen || seen->tokens.size() > 1) return 0;
   return std::min(room_, kMaxBytesAhead / std::max<size_t>(longest_value_, 1));
@@ -54,8 +55,8 @@ std::optional<client::AttemptsResult> ReadAhead::TakeNext() {
   return attempts;
 }
 
-// The token of an answer names the state that it shows. Only within a term does a larger index
-// prove that this state has all that the session has seen.
+// Whether the prefetched reply is at least as recent as all that the session has seen. Returns
+// false if their terms differ, because their indexes are then not comparable.
 bool ReadAhead::MayFollow(const client::AttemptsResult& attempts) const {
   if (!HasRead(attempts)) return false;
   const std::optional<client::Token>& shown = attempts.reply->typed.session;

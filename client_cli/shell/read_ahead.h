@@ -1,5 +1,5 @@
-// Sends the reads of a script before it is their turn. An answer counts only if the read could have
-// got it after those before it. docs/internals/sessions.md has the schedules.
+// Pipelines a script's reads. A prefetched reply is used only if it could also have been returned
+// in sequential order. See docs/internals/sessions.md.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_READ_AHEAD_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_READ_AHEAD_H_
 
@@ -23,15 +23,15 @@ class ReadAhead {
   ReadAhead(const ReadAhead&) = delete;
   ReadAhead& operator=(const ReadAhead&) = delete;
 
-  // How many later reads may go with the next one.
+  // Returns how many later reads may be sent along with the next one.
   size_t room() const;
-  // Sends reads that follow each other in a script, with no other command between them, and waits
-  // for the first. REQUIRES: TakeNext has returned nullopt.
+  // Sends consecutive reads of a script at once, and waits for the first. REQUIRES: TakeNext has
+  // returned nullopt.
   client::AttemptsResult Run(std::vector<client::Call> reads);
-  // To be called for each read when it is its turn. Returns its answer, which the session has taken
-  // in; nullopt if the read is to be sent now.
+  // Call this for each read in order. Returns its prefetched reply and advances the session, or
+  // returns nullopt if the read must be sent now.
   std::optional<client::AttemptsResult> TakeNext();
-  // Whether TakeNext has an answer to look at without waiting.
+  // Whether the next prefetched call has finished, so that TakeNext would not wait.
   bool has_next() const { return !calls_.empty() && caller_->HasEnded(calls_.front()); }
 
  private:
@@ -41,11 +41,12 @@ class ReadAhead {
 
   WaitingCaller* const caller_;
   client::SessionState* const session_;
-  // Takes in the answers as they come. The real session must not, because they may be dropped.
+  // A scratch session for prefetched replies, which may be discarded and so must not advance the
+  // real one.
   client::SessionState stand_in_;
   std::deque<uint64_t> calls_;
   size_t room_ = 0;
-  size_t longest_value_ = 0;  // since the last Run
+  size_t longest_value_ = 0;  // the largest value read since the last Run, in bytes
 };
 
 }  // namespace tidemark::cli

@@ -27,7 +27,7 @@ Duration MaxWait(const client::ReadRequest& request) {
 
 }  // namespace
 
-// A node answers every request within its own timeout, and would cut a longer wait short.
+// Rejects a --max-wait above the nodes' request timeout, which would cut the wait short.
 absl::Status ReadSender::Check(const client::ReadRequest& request) const {
   const std::optional<Duration>& limit = options_.request_timeout;
   if (!limit || MaxWait(request) <= *limit) return absl::OkStatus();
@@ -56,7 +56,8 @@ std::vector<client::Call> ReadSender::CallsFrom(const client::ReadRequest& reque
                                         {options_.timeout.us + MaxWait(read).us}));
   };
   add(request);
-  // A transcript and a fault are there to show how each single request fares.
+  // Do not pipeline with --replayable or during a `hold` or `lag`, where the user observes single
+  // requests.
   const bool is_watched =
       options_.mode == Mode::kReplayable || !sender_.cluster().HoldsAndLags().empty();
   const size_t room = is_watched ? 0 : ahead_->room();

@@ -1,8 +1,9 @@
-// Sends the read of one command, together with the reads in the script's next lines. ReadAhead
-// keeps their answers until it is their turn.
+// Sends a command's read together with the reads on the script's next lines. ReadAhead stores their
+// replies.
 //
-// Those answers are matched to lines by their position. So a read may be refused only by Check,
-// which is also applied to the next lines. Otherwise a later line would print another key's value.
+// Replies are matched to lines by position, so a line whose read was sent early must not be
+// rejected later. The next line would then print the wrong key's value. Put any validation into
+// Check, which also runs before a read is sent early.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_READ_SENDER_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_READ_SENDER_H_
 
@@ -28,11 +29,11 @@ class ReadSender {
 
   // Returns an error if the read must not be sent.
   absl::Status Check(const client::ReadRequest& request) const;
-  // The read carries what `session` has seen, and `session` takes in the answer.
+  // Sends the read with the token of `session`, and advances `session` with the reply.
   client::AttemptsResult Send(const client::ReadRequest& request, client::SessionState* session);
 
  private:
-  // Returns the calls for this read, and for those of the next lines that can go with it.
+  // Returns the calls for this read, and for the following reads that can be pipelined with it.
   std::vector<client::Call> CallsFrom(const client::ReadRequest& request,
                                       client::SessionState* session) const;
 

@@ -44,7 +44,7 @@ bool AwaitsItsChange(const Command& command) {
 
 }  // namespace
 
-// The user may not have typed that request.
+// Names the unanswered request, since it may be an internal one that the user did not type.
 std::string WhatIsUnanswered(const ClusterControl& cluster) {
   const std::string requests = cluster.UnansweredRequests();
   return requests.empty() ? "" : Concat("; no answer came to ", requests);
@@ -70,7 +70,8 @@ void ReplyPrinter::ReportChange(const client::AttemptsResult& attempts, const st
   out_->RaiseExitStatus(kUnknown);
   if (!attempts.reply) return ReportNoReply(attempts, doubt);
   Report(attempts);
-  // The refusal of one node says nothing about an earlier attempt at another one.
+  // Even if the last node rejected the request, an earlier attempt at another node may have
+  // succeeded.
   if (client::CertaintyOf(attempts.reply->typed) != client::Certainty::kUnknown) {
     out_->ReportError("outcome_not_known", doubt, {});
   }
@@ -87,7 +88,7 @@ void ReplyPrinter::ReportNoReply(const client::AttemptsResult& attempts, std::st
       ConcatTo(&text, "; ", recovery_hint);
     } else if (sender_.cluster()
                    .UnansweredRequests()
-                   .empty()) {  // other programs may have no `status`
+                   .empty()) {  // non-Tidemark nodes may not support `status`
       text += "; `status` shows which nodes run and which one leads";
     }
   }
@@ -123,7 +124,8 @@ void ReplyPrinter::ReportReply(const Asked& asked, const client::Reply& reply) {
     out_->PrintLine(text, error || stale_at ? Tone::kError
                           : is_table        ? Tone::kPlain
                                             : Tone::kAnswer);
-    // Another client can go on from there.
+    // If the client's only command was a write, print the session token, so that another client can
+    // continue the session.
     const std::optional<client::Seen> seen = session_.seen();
     const bool wrote = commit_index > 0;
     if (options_.one_command && wrote && seen) out_->PrintLine("session " + client::ToText(*seen));
@@ -151,7 +153,7 @@ void ReplyPrinter::ReportExchange(const Asked& asked, const protocol::TxnOk& ok,
 void ReplyPrinter::ReportFailure(std::string_view reason, const std::string& text,
                                  const std::optional<client::WriteId>& unsettled) {
   if (options_.terminal && reason == "interrupted") {
-    out_->PrintLine("");  // the cursor stands after the echoed ^C
+    out_->PrintLine("");  // the cursor is after the echoed ^C
   }
   Printer::Members more;
   if (unsettled) more.emplace_back("write_id", ToJson(*unsettled));

@@ -1,5 +1,4 @@
-// Prints the replies to one command, or why none came, in the form that the command's line asks
-// for.
+// Prints a command's replies, or why none came, in the requested output format.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_REPLY_PRINTER_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_REPLY_PRINTER_H_
 
@@ -32,10 +31,11 @@ class ReplyPrinter final : public Reporter {
         session_(session),
         out_(out) {}
 
-  // These three also raise the exit status if the request has failed. `need`: see Asked.
+  // These three functions print a result, and raise the exit status on failure. `need` is a read's
+  // minimum index.
   void Report(const client::AttemptsResult& attempts, uint64_t need = 0);
-  // For a request that changes something, but is no write. `doubt` says what may still happen if
-  // its outcome is not known.
+  // Reports a request that changes the cluster but is not a key write. `doubt` is printed if its
+  // outcome is unknown.
   void ReportChange(const client::AttemptsResult& attempts, const std::string& doubt);
   void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
 
@@ -46,18 +46,19 @@ class ReplyPrinter final : public Reporter {
   // --- For commands that print a result in their own way ---
 
   Printer* out() const { return out_; }
-  // To be called before the result is printed, because its reader may start another client at once.
+  // Saves the session. Call this before printing a result, because a program that reads the result
+  // may start another client at once.
   void SaveSession() const { options_.on_answer(); }
   // Warns if a reply is stale, but only once.
   void NoteStaleness(const protocol::Reply& reply);
-  // Tells a user who has ended the line with a semicolon that it has become part of a key or value.
+  // Warns that a trailing semicolon has become part of a key or value.
   void HintAtSemicolon() const;
-  // Says how a read of many keys was answered. REQUIRES: `attempts` have a reply.
+  // Returns the context for printing a multi-key read's reply. REQUIRES: `attempts` has a reply.
   Asked HowAsked(const client::AttemptsResult& attempts, uint64_t need) const;
   bool fails_on_missing() const { return options_.fail_on_missing || line_.fail_on_missing; }
 
  private:
-  // Adds what the command and the session contribute to the reply's text.
+  // Adds the details of the command and the session that are needed to render the reply.
   Asked WithContext(Asked asked, const client::Reply& reply) const;
   void ReportExchange(const Asked& asked, const protocol::TxnOk& ok, const json::Json& body);
 

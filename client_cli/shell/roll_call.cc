@@ -11,12 +11,13 @@
 namespace tidemark::cli {
 namespace {
 
-// Two more round trips: a follower asks the leader, which asks a majority.
+// The timeout for the extra request. It needs two more round trips than `status`: a follower asks
+// the leader, which asks a majority.
 constexpr Duration kRequestTimeout = kStatusTimeout * 2;
-// A connection has a timeout of its own, but a name server may hang too.
+// The overall timeout per endpoint. Connecting has its own timeout, but DNS may hang too.
 constexpr Duration kEndpointTimeout = Duration::Millis(10'000);
 
-// Adds the addresses of the members to which none of `probes` leads.
+// Appends the addresses of the members that none of `probes` has reached.
 void AddUnreachedMembers(const std::vector<Probe>& probes, std::vector<net::Address>* addresses) {
   const Probe* const informed = NewestMembersView(probes);
   if (informed == nullptr) return;
@@ -38,8 +39,8 @@ RollCall::RollCall(WaitingCaller* caller, ClusterControl* cluster, std::string r
       timeout_(timeout),
       begun_at_(caller->Now()) {}
 
-// Only half of a timeout is for finding the members, so a node that hangs leaves time to ask those
-// that are not among the endpoints.
+// Adds endpoints for the members. Waits at most half of the timeout for the member lists, so that
+// there is time to query the new endpoints even if a node hangs.
 void RollCall::ReachMembers() {
   if (!caller_->is_remote()) return;
   CollectProbes(timeout_ ? begun_at_ + Duration{timeout_->us / 2} : Time::Never());
@@ -83,7 +84,7 @@ void RollCall::AskNewEndpoints() {
 
 void RollCall::CollectProbes(Time limit) {
   for (size_t i = 0; i < cluster_->nodes().size(); ++i) {
-    AskNewEndpoints();  // a name may turn out to have several addresses
+    AskNewEndpoints();  // a host name may resolve to several addresses
     if (asked_[i].has_probe) continue;
     const auto ends_in_time = [&](uint64_t call) {
       round_.interrupted =

@@ -1,7 +1,8 @@
-// Asks all endpoints at once for their status, the members, and perhaps one thing more.
+// Asks all endpoints concurrently for their status and member list, and optionally sends one more
+// request.
 //
-// A node that hangs and one that is far away look alike at first. So each step has its own time:
-// the connection, with TLS and an access token, the status, and the request.
+// A hung node and a distant node look alike at first. So connecting (with TLS and authentication),
+// the status and the request each have their own timeout.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_ROLL_CALL_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_ROLL_CALL_H_
 
@@ -19,28 +20,28 @@
 
 namespace tidemark::cli {
 
-// The longest wait for the status of a node to which there is a connection. It is enough for two
-// round trips of a second, because a tunnel accepts a connection before it has made its own.
+// The timeout for a connected node's status reply. It allows two round trips of one second, because
+// a tunnel may accept the connection before it has connected to the node.
 inline constexpr Duration kStatusTimeout = Duration::Millis(2'500);
 
-// What all endpoints have answered.
+// The replies from all endpoints.
 struct Round {
   std::vector<Probe> probes;
-  std::vector<client::AttemptsResult> answers;  // of each probe, to the request
-  bool reached = false;                         // one at least
+  std::vector<client::AttemptsResult> answers;  // each endpoint's result for the extra request
+  bool reached = false;                         // whether any endpoint was reached
   bool interrupted = false;
 };
 
 class RollCall {
  public:
-  // `request` may be empty. A `timeout` replaces the times of all steps. The pointers must outlive
-  // this object.
+  // `request` is an extra request for each endpoint, or empty. If set, `timeout` replaces the
+  // per-step timeouts. The pointers must outlive this object.
   RollCall(WaitingCaller* caller, ClusterControl* cluster, std::string request,
            std::optional<Duration> timeout);
 
   // Adds endpoints for the members that have none.
   void ReachMembers();
-  // To be called once.
+  // Waits for the replies and returns them. Call this once.
   Round Finish();
 
  private:
@@ -49,11 +50,11 @@ class RollCall {
     uint64_t status = 0;
     uint64_t members = 0;
     uint64_t request = 0;
-    bool has_probe = false;  // the first two have been awaited
+    bool has_probe = false;  // whether `status` and `members` have been awaited
   };
 
   void AskNewEndpoints();
-  // Does not wait beyond `limit`, and leaves the questions open that are not answered by then.
+  // Collects status and member replies until `limit`, and leaves unanswered calls running.
   void CollectProbes(Time limit);
   void TakeProbe(size_t endpoint);
   WaitingCaller::Limit LimitOf(size_t endpoint, Duration patience) const;

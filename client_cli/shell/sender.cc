@@ -9,7 +9,8 @@
 
 namespace tidemark::cli {
 
-// The reason is often about the previous node: "using n2 (failed)" would blame the wrong one.
+// Returns the reason for a switch of nodes. Some texts say "the previous node", since "using n2
+// (failed)" would suggest that n2 has failed.
 std::string_view WhyRouted(client::Router::Reason reason) {
   using Reason = client::Router::Reason;
   switch (reason) {
@@ -35,8 +36,8 @@ std::string_view WhyRouted(client::Router::Reason reason) {
 
 size_t Sender::InUse() const { return IsRouted() ? caller_->routing()->router().home() : in_use_; }
 
-// A prompt stays at its node, so that a user can examine that one, unless the user wants the
-// nearest.
+// An interactive prompt uses the router only with --route nearest. Otherwise it stays at one node,
+// so that the user can examine that node.
 bool Sender::IsRouted() const {
   const client::Routing* const routing = caller_->routing();
   return routing != nullptr && !chosen_ && (!options_.has_prompt || routing->wants_nearest());

@@ -1,5 +1,5 @@
-// Knows the node in use, plans which nodes a call goes to, and runs the call. It prints nothing.
-// A command that gets a const Sender can send requests, but cannot switch to another node.
+// Tracks the current node, chooses the endpoints for a call, and runs it. Prints nothing. A const
+// Sender can send requests, but cannot switch nodes.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_SENDER_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_SENDER_H_
 
@@ -19,7 +19,7 @@
 
 namespace tidemark::cli {
 
-// A linearizable read. A node that has answered it knows all that was committed before.
+// A linearizable read. A node that has served it has all previously committed entries.
 inline constexpr char kReadOfNoKey[] = R"({"type": "read", "key": ""})";
 
 class Sender {
@@ -27,7 +27,7 @@ class Sender {
   Sender(const ShellOptions& options, ClusterControl* cluster, WaitingCaller* caller)
       : options_(options), cluster_(cluster), caller_(caller), in_use_(cluster->first()) {}
 
-  // The names, by endpoint. The list may grow during any call, so keep no copy.
+  // The node names, by endpoint. The list may grow during any call, so do not keep a copy.
   const std::vector<std::string>& nodes() const { return cluster_->nodes(); }
   const client::EndpointWords& words() const { return cluster_->words(); }
   const ClusterControl& cluster() const { return *cluster_; }
@@ -38,15 +38,15 @@ class Sender {
   const std::string& in_use() const { return nodes()[InUse()]; }
   // Whether the client's router chooses the node in use.
   bool IsRouted() const;
-  // The user has chosen this node.
+  // Switches to the node that the user chose with `use`.
   void Use(size_t endpoint);
   // Switches to this node, unless the user has chosen one.
   void Prefer(size_t endpoint);
-  // Switches to another node that runs if the node in use is dead. Returns what to tell the user
-  // about that; may be empty.
+  // If the current node is down, switches to a running one. Returns a message for the user, which
+  // may be empty.
   std::string MoveOn();
-  // Takes the names that probes have found. Returns what to tell the user about a move; may be
-  // empty.
+  // With --route nearest, stores the node names found by health probes, and returns a message if
+  // the router has switched nodes. Otherwise returns an empty string.
   std::string FollowRouter();
   // Returns advice for when the node in use cannot be reached.
   std::string WhatToDo() const;
@@ -55,28 +55,30 @@ class Sender {
 
   // Returns all nodes in their order, rotated so that `endpoint` is the first.
   std::vector<size_t> EndpointsFrom(size_t endpoint) const;
-  // The same from the node in use. A call that is planned with these is routed, if IsRouted().
+  // Returns all nodes, starting with the current one. If IsRouted(), the router overrides this
+  // order when the list is used for a call.
   std::vector<size_t> Endpoints() const { return EndpointsFrom(InUse()); }
   Duration timeout() const { return options_.timeout; }
   client::Call CallFor(std::string body) const;
   client::Call CallFor(std::string body, std::vector<size_t> endpoints, Duration timeout) const;
   client::Call Planned(client::Call call, std::vector<size_t> endpoints, Duration timeout) const;
-  // If a prompt shows the node in use, or `use` has chosen it, requests that change nothing go to
-  // this node only, so that a user sees what it knows.
+  // Plans a read. After `use`, or at a prompt without routing, it goes only to the current node, so
+  // that the user sees that node's state.
   client::Call PlannedRead(client::Call call) const;
   client::Call PlannedRead(client::Call call, Duration timeout) const;
 
   // --- Running a call ---
 
   client::AttemptsResult Run(client::Call call) const;
-  // For an administrative request. Passes over the read replicas, which refuse it.
+  // Runs an administrative request. If a read replica rejects it, tries the other endpoints, unless
+  // the user chose the replica with `use`.
   client::AttemptsResult RunAtMember(client::Call call) const;
   bool IsReadReplica(size_t endpoint) const;
   // Waits until the router has chosen a cluster. Call this before sending a write directly to the
   // node in use, bypassing the router. Otherwise the write might go to the wrong cluster.
   void ChooseCluster() const;
   Time Now() const { return caller_->Now(); }
-  // For pauses, and for several calls at once.
+  // Gives direct access to the caller, for pauses and concurrent calls.
   WaitingCaller* caller() const { return caller_; }
 
  private:
@@ -85,9 +87,9 @@ class Sender {
   const ShellOptions& options_;
   ClusterControl* const cluster_;
   WaitingCaller* const caller_;
-  size_t in_use_;         // unless IsRouted()
-  bool chosen_ = false;   // by `use`
-  size_t told_home_ = 0;  // where the user knows the router to be
+  size_t in_use_;         // the current node, unless IsRouted()
+  bool chosen_ = false;   // whether the user chose the node with `use`
+  size_t told_home_ = 0;  // the router's endpoint as last shown to the user
 };
 
 // Says why the router has chosen the node in use.

@@ -45,7 +45,7 @@ using json::Json;
 template <typename T, typename... Types>
 constexpr bool kIsAmong = (std::is_same_v<T, Types> || ...);
 
-// Whether its result may depend on what the session has seen.
+// Whether the command's result may depend on what the session has seen.
 bool NeedsSession(const Command& command) {
   return std::visit(
       []<typename T>(const T&) {
@@ -55,7 +55,8 @@ bool NeedsSession(const Command& command) {
       command);
 }
 
-// For these commands the client first asks for `status` or a client id, which may end a plain node.
+// Whether the command works only with Tidemark nodes. Such a command first requests `status` or a
+// client id, which may crash another server program.
 bool NeedsOwnNodes(const Command& command, client::SessionState* session) {
   if (const auto* const read = std::get_if<client::ReadRequest>(&command)) {
     return client::CallOf(*read, session).level > 0;
@@ -80,10 +81,10 @@ void RefuseLock(Printer* out) {
 }
 
 void ReportSyntaxError(const Line& line, const ShellOptions& options, Printer* out) {
-  // Correct arguments would not help here.
+  // Skip the syntax error for `lock`, which would not work here even with correct arguments.
   if (line.name == "lock" && !options.one_command) return RefuseLock(out);
   std::string text = MessageOf(line.command.status());
-  // A guess is for people, and no part of what a program reads.
+  // Keep the "did you mean" suggestion out of output that a program parses.
   const bool is_read_by_user = options.terminal || out->format() == OutputFormat::kBare;
   if (is_read_by_user && !line.suggestion.empty()) ConcatTo(&text, "; ", line.suggestion);
   out->Fail("syntax", text);
@@ -141,26 +142,28 @@ bool Shell::Execute(const Line& line, std::string_view typed, const LineSource* 
              !ready.ok()) {
     out_.Fail("not_caught_up", ready);
   } else {
-    // A trace shows the requests of one line, so no later reads may go with them.
+    // Do not pipeline later reads when tracing, since a trace shows one line's requests.
     Dispatch(line, typed, traces ? nullptr : input);
     PrintNodeEvents();
   }
   SetTracing(false);
-  // A program can then count on a line for each read.
+  // In a script with --raw, print an empty line if a read printed nothing, so that each read has
+  // one line.
   const bool reads_one = line.name == "get" || line.name == "read" || line.name == "count" ||
                          line.name == "increment" || line.name == "take";
   if (reads_one && out_.printed() == printed && out_.is_raw() && !options_.one_command &&
       !options_.terminal) {
     out_.PrintLine("");
   }
-  // Whoever reads the answers may wait for them, so they stay only while more follow at once.
+  // Stop buffering stdout unless the next read's reply has already arrived. A program may be
+  // waiting for the output.
   if (!ahead_.has_next()) out_.set_buffers(false);
   out_.set_format(options_.format, options_.raw);
   return !line.command.ok() || !std::holds_alternative<Exit>(*line.command);
 }
 
 void Shell::Dispatch(const Line& line, std::string_view typed, const LineSource* input) {
-  // These hold the state of one command, and end with it.
+  // These helpers hold the state of one command.
   ReplyPrinter replies(line, options_, kind_, sender_, *session_, &out_);
   Delivery delivery(caller_, session_, &replies, &cluster_->words(), options_.timeout, &kind_,
                     &unsettled_);
@@ -240,7 +243,8 @@ void Shell::Dispatch(const Line& line, std::string_view typed, const LineSource*
       [&](const Help& c) { RunHelp(c, options_, kind_, &out_); },
       [&](const Clear&) { RunClear(options_); },
 
-      // As the client's only command, `lock` needs no shell (lock/lock_command.h).
+      // `lock` works only as the client's single command, which bypasses Shell
+      // (lock/lock_command.h).
       [&](const LockAndRun&) { RefuseLock(&out_); },
   };
   std::visit(run, *line.command);

@@ -1,7 +1,7 @@
-// Owns what lasts for a session, and hands each line to its command.
+// Owns a session's state, and dispatches each input line to its command.
 //
-// client_cli/parse turns a line into a struct. Dispatch passes that struct to a free function in
-// client_cli/commands, together with the parts of this folder that the command may touch.
+// client_cli/parse turns a line into a struct. Dispatch passes that struct, and the helpers that it
+// needs, to a free function in client_cli/commands.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_SHELL_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_SHELL_H_
 
@@ -31,18 +31,19 @@ namespace tidemark::cli {
 
 class Shell final : public Host {
  public:
-  // The session begins by using the first node.
+  // The session begins at the endpoint `cluster->first()`.
   Shell(ShellOptions options, client::SessionState* session, ClusterControl* cluster,
         WaitingCaller* caller);
 
-  // See Startup.
+  // For a local cluster: AwaitLeader waits for a leader, and SuggestFirstSteps prints commands to
+  // try.
   void AwaitLeader() { startup_.AwaitLeader(); }
   void SuggestFirstSteps() const { startup_.SuggestFirstSteps(); }
 
-  // Carries out a line of the prompt and prints its result. Returns false after `exit`. A read
-  // is sent together with those that follow it in `input`, whose lines must be carried out next.
+  // Runs one input line and prints its result. Returns false after `exit`. A read is pipelined with
+  // the following reads in `input`, so those lines must be run next.
   bool Execute(std::string_view line, const LineSource* input);
-  // The same for a command that is split into words already.
+  // Runs a command that is already split into words.
   bool Execute(std::vector<Word> words);
 
   // The exit status after the commands so far.

@@ -12,7 +12,8 @@
 namespace tidemark::cli {
 
 void SlowCalls::Explain(const std::vector<size_t>& endpoints, bool may_be_plain) const {
-  // To connect, with TLS and an access token, and to answer, a far node needs four round trips.
+  // Allow more time for remote nodes: connecting, TLS, authentication and the reply take four round
+  // trips.
   const Duration timeout = Duration::Millis(!caller_->is_remote() ? 900
                                             : options_.has_prompt ? 1'200
                                                                   : 3'500);
@@ -27,7 +28,7 @@ void SlowCalls::Explain(const std::vector<size_t>& endpoints, bool may_be_plain)
     } else {
       const client::AttemptsResult status =
           caller_->Run(StatusCall(endpoint, *caller_, timeout)).attempts;
-      // At a distance, a first write takes eight round trips although nothing is wrong.
+      // Delay the message for a distant node, where a first write normally takes eight round trips.
       if (status.reply && caller_->is_remote()) due = due + status.took * 8;
       why = WhatItWaitsFor(status);
     }

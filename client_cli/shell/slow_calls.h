@@ -21,11 +21,12 @@ class SlowCalls {
             ClusterControl* cluster, const Printer& out)
       : options_(options), kind_(kind), caller_(caller), cluster_(cluster), out_(out) {}
 
-  // For WaitingCaller::set_on_slow. Nodes that `may_be_plain` are not asked for their status.
+  // Prints why the endpoints are slow. With `may_be_plain` (possibly non-Tidemark nodes), does not
+  // query their status.
   void Explain(const std::vector<size_t>& endpoints, bool may_be_plain) const;
 
  private:
-  // `attempts` are those to get the endpoint's status.
+  // Describes what a node is waiting for, given the result of a `status` request.
   std::string WhatItWaitsFor(const client::AttemptsResult& attempts) const;
 
   const ShellOptions& options_;

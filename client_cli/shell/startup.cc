@@ -27,7 +27,8 @@ std::string WhyItFailed(const client::AttemptsResult& attempts,
   return Concat(others, others.empty() ? "" : "; ", client::ErrorTextIn(attempts.reply->typed));
 }
 
-// Tidemark's nodes serve a read, or say that they cannot do so yet.
+// Whether the startup read suggests that the nodes do not run Tidemark. A Tidemark node would serve
+// the read or report a temporary failure.
 bool ShowsAnotherProgram(const client::AttemptsResult& attempts) {
   if (!attempts.reply) return true;
   const protocol::Reply& reply = attempts.reply->typed;
@@ -44,7 +45,7 @@ void Startup::AwaitLeader() {
   }
   client::Call call = sender_->CallFor(kReadOfNoKey, {sender_->InUse()}, options_.timeout);
   if (options_.mode == Mode::kReplayable) {
-    // In a transcript, the missing key would look like a failure.
+    // Use a scan, because a missing key would look like a failure in the transcript.
     call.body = R"({"type": "scan", "limit": 1, "max_staleness_ms": 0})";
     cluster_->Type("The client's own first read, which makes the nodes elect a leader");
   }
@@ -53,7 +54,7 @@ void Startup::AwaitLeader() {
   const protocol::Error* const error =
       attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
   if (!probes && error != nullptr &&
-      error->code == protocol::ErrorCode::kNotSupported) {  // an earlier release
+      error->code == protocol::ErrorCode::kNotSupported) {  // an older release without `scan`
     attempts = sender_->Run(sender_->CallFor(kReadOfNoKey, {sender_->InUse()}, options_.timeout));
   }
   if (options_.any_program && ShowsAnotherProgram(attempts)) {
@@ -66,12 +67,12 @@ void Startup::AwaitLeader() {
 }
 
 client::AttemptsResult Startup::ProbeNodes() {
-  // At Tidemark's nodes it is linearizable, and its reply has a session token.
+  // On Tidemark nodes, this read is linearizable and its reply has a session token.
   constexpr char kProbe[] = R"({"type": "ryw_read", "key": "", "last_write_index": 0, )"
                             R"("prefer_follower": false, "max_staleness_ms": 0, "session": {}})";
-  // Other nodes may drop or refuse a request unless they lead.
+  // Try the nodes in turn, since non-Tidemark followers may drop or reject the request.
   constexpr Duration kPause = Duration::Millis(50);
-  constexpr size_t kSilentTurns = 3;  // after which the nodes seem to ignore the request
+  constexpr size_t kSilentTurns = 3;  // give up after this many tries if none of them got a reply
   const Duration patience =
       std::min(options_.timeout, std::max(Duration::Millis(2'000), options_.timeout / 6));
   const Time deadline = caller_->Now() + options_.timeout;
@@ -116,7 +117,7 @@ absl::Status Startup::CatchUp() {
   const client::AttemptsResult attempts = sender_->Run(std::move(call));
   caught_up_ = attempts.reply && client::HasSeenTheState(attempts.reply->typed);
   if (caught_up_) {
-    sender_->Prefer(attempts.reply->endpoint);  // the first may be a member no more
+    sender_->Prefer(attempts.reply->endpoint);  // the first node may no longer be a member
     return absl::OkStatus();
   }
   return absl::UnavailableError(
@@ -135,7 +136,7 @@ void Startup::SuggestFirstSteps() const {
   std::fflush(stdout);
 }
 
-// A plain node rarely follows the virtual clock.
+// Does not suggest recording for non-Tidemark nodes, which rarely support virtual time.
 bool SuggestsRecording(const ShellOptions& options, const NodeKind& kind) {
   return options.mode == Mode::kLocal && !kind.is_plain() && CanGetHarness();
 }

@@ -1,5 +1,5 @@
-// Begins a session with a cluster on this machine: waits for a leader, finds out which kind of
-// nodes these are, and lets the session catch up with the data of an earlier start.
+// Starts a session with a local cluster: waits for a leader, detects whether the nodes run
+// Tidemark, and advances the session past data from an earlier run.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_STARTUP_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_STARTUP_H_
 
@@ -32,20 +32,19 @@ class Startup {
   // Reads a key, which makes the cluster elect a leader if it has none. If none is elected in time,
   // that is printed, and the session starts anyway.
   void AwaitLeader();
-  // Tells a new user what to type, as far as AwaitLeader has found that it works with these nodes.
+  // Suggests first commands to a new user, limited to those that these nodes support.
   void SuggestFirstSteps() const;
 
-  // Lets the session see all that a resumed cluster has, unless it has done so. Otherwise a node
-  // could miss what was written before the last exit.
+  // Advances the session past a resumed cluster's data, once. Otherwise a read could miss writes
+  // from the previous run.
   absl::Status CatchUp();
   bool is_caught_up() const { return caught_up_; }
 
  private:
-  // Does the read of AwaitLeader in a way that any node understands, and finds out whether the
-  // nodes are plain ones. These may ignore other requests, or crash on them.
+  // Does AwaitLeader's read in a form that any node understands, and detects non-Tidemark nodes,
+  // which may ignore or crash on other requests.
   client::AttemptsResult ProbeNodes();
-  // Reports that the read of AwaitLeader has got no answer. Restarts a node that the read has
-  // ended.
+  // Reports that AwaitLeader's read got no reply, and restarts any node that has exited.
   void ReportUnansweredStart(const client::AttemptsResult& attempts);
 
   const ShellOptions& options_;
@@ -57,10 +56,10 @@ class Startup {
   ClusterControl* const cluster_;
   const Printer& out_;
   bool caught_up_ = !options_.resumed;
-  bool lacks_reads_ = false;  // no node has served the ryw_read of ProbeNodes
+  bool lacks_reads_ = false;  // whether the nodes seem not to support `ryw_read`, which `get` needs
 };
 
-// Whether to tell the user how a session is recorded.
+// Whether to tell the user how to record a session.
 bool SuggestsRecording(const ShellOptions& options, const NodeKind& kind);
 
 }  // namespace tidemark::cli

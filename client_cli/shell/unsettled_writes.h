@@ -1,5 +1,5 @@
-// Remembers what the user typed for each write whose outcome stayed unknown, so that an answer
-// which comes after the command has ended can name its write.
+// Remembers the command line of each write with an unknown outcome, so that a late reply can be
+// shown with it.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_UNSETTLED_WRITES_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_UNSETTLED_WRITES_H_
 
@@ -15,7 +15,7 @@ namespace tidemark::cli {
 class UnsettledWrites {
  public:
   void Add(uint64_t call, const std::string& line);
-  // Returns what to tell the user, and forgets the write.
+  // Returns a message about the late reply, and forgets its write.
   std::string Describe(const client::LateReply& late, const client::EndpointWords& words);
 
  private:

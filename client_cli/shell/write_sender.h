@@ -1,5 +1,5 @@
-// Sends the write of one command, first to the node in use, and sets the exit status. Delivery
-// finds out what became of the write.
+// Sends a command's write, starting at the current node, and sets the exit status. Delivery
+// determines the outcome.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_WRITE_SENDER_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_WRITE_SENDER_H_
 
@@ -19,7 +19,8 @@ class WriteSender {
               Delivery* delivery, ReplyPrinter* replies)
       : typed_(typed), sender_(sender), finder_(finder), delivery_(delivery), replies_(replies) {}
 
-  // Prints the outcome, and returns whether the write has taken effect.
+  // Sends the write and prints its outcome. Returns true if the write took effect and any values
+  // that it read are known.
   bool Send(const client::WriteRequest& request);
   const Delivery& delivery() const { return *delivery_; }
 

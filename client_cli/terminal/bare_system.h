@@ -1,4 +1,4 @@
-// Tells where the advice to install or build something cannot be followed.
+// Detects minimal systems, where advice to install or build something is useless.
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_BARE_SYSTEM_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_BARE_SYSTEM_H_
 
@@ -6,7 +6,8 @@
 
 namespace tidemark::cli {
 
-// A system without a shell, such as the server's image, has no package manager or compiler either.
+// Whether /bin/sh is missing, as in the server's image, which implies no package manager or
+// compiler.
 inline bool IsBareSystem() { return access("/bin/sh", F_OK) != 0; }
 
 }  // namespace tidemark::cli

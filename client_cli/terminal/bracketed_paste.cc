@@ -17,12 +17,13 @@ bool UnderstandsEscapes() {
 
 void SetPasteMode(bool on) {
   const pid_t foreground = tcgetpgrp(STDOUT_FILENO);
-  if (foreground > 0 && foreground != getpgrp()) return;  // the mode is another program's
+  if (foreground > 0 && foreground != getpgrp()) return;  // another program owns the terminal
   const std::string_view sequence = on ? "\033[?2004h" : "\033[?2004l";
   [[maybe_unused]] const ssize_t written = write(STDOUT_FILENO, sequence.data(), sequence.size());
 }
 
-// Some shells would take the brackets for typed text.
+// Handles SIGTSTP. Disables bracketed paste first, since some shells would read the markers as
+// text.
 void StopWithoutPasteMode(int /*signal*/) {
   const int saved_errno = errno;
   SetPasteMode(false);

@@ -4,7 +4,7 @@
 
 namespace tidemark::cli {
 
-// The mode is on while this object lives, except while Ctrl-Z has stopped the client.
+// Enables bracketed paste while this object lives, except while Ctrl-Z has stopped the client.
 class BracketedPaste {
  public:
   BracketedPaste();
@@ -12,7 +12,7 @@ class BracketedPaste {
   BracketedPaste(const BracketedPaste&) = delete;
   BracketedPaste& operator=(const BracketedPaste&) = delete;
 
-  // To be called when another program may have used the terminal.
+  // Re-enables bracketed paste, after another program may have used the terminal.
   void Renew() const;
 
  private:

@@ -20,7 +20,8 @@ constexpr std::string_view kOperationWords[] = {"r",      "w",       "append",  
 std::vector<std::string> CommandNames(Mode mode) {
   std::vector<std::string> names;
   for (const CommandHelp& command : AllCommands()) {
-    // In the other modes, such a command tells how to get it.
+    // For a remote cluster, omit the commands that do not work there. For a local cluster, list
+    // them all, since an unavailable command explains how to enable it.
     if (mode == Mode::kRemote && !Works(command, mode)) continue;
     names.emplace_back(command.name);
     names.insert(names.end(), command.aliases.begin(), command.aliases.end());
@@ -91,7 +92,7 @@ bool IsAmong(std::string_view word, std::initializer_list<std::string_view> word
   return std::find(words.begin(), words.end(), word) != words.end();
 }
 
-// Returns how many bytes at the beginning of `text` can stand in a word without quotes.
+// Returns how many leading bytes of `text` can be typed without quotes.
 size_t PlainBytes(std::string_view text) {
   if (text.find_first_of("\"'{[#") == 0 || text.starts_with("--")) return 0;
   for (std::string_view rest = text; !rest.empty();) {
@@ -102,7 +103,7 @@ size_t PlainBytes(std::string_view text) {
   return text.size();
 }
 
-// Returns the word that means this string, and not a number, for example.
+// Returns `key` as it must be typed, with quotes if it would otherwise parse as, say, a number.
 std::string WordFor(const std::string& key) {
   const json::Json string = json::Json::String(key);
   const bool plain = !key.empty() && PlainBytes(key) == key.size();
@@ -137,7 +138,7 @@ std::optional<std::string> KeyBefore(std::string_view line_before_cursor) {
 
 KeyCompletion CompleteKey(const std::string& typed, const KeyPage& page) {
   if (page.keys.size() == 1 && !page.more) return {WordFor(page.keys.front()) + " ", {}};
-  // The keys of later pages may have less in common.
+  // Do not extend the word if more pages exist, since their keys may share a shorter prefix.
   const std::string common = page.more ? typed : CommonBeginning(page.keys);
   const size_t plain = PlainBytes(common);
   if (plain > typed.size()) return {common.substr(0, plain), {}};
@@ -164,7 +165,7 @@ std::vector<std::string> Completions(std::string_view line_before_cursor,
                                             : ArgumentsOf(line.substr(0, blank), nodes, mode);
   std::string word(WordBefore(line));
   if (blank == std::string_view::npos) absl::AsciiStrToLower(&word);
-  // They would bury the command's own options in each list.
+  // Offer the global options only after three characters, or they would clutter every list.
   if (blank != std::string_view::npos && word.size() > 2) {
     candidates.insert(candidates.end(), std::begin(kOptionsOfAll), std::end(kOptionsOfAll));
   }

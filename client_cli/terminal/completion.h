@@ -11,10 +11,10 @@
 
 namespace tidemark::cli {
 
-// These may follow any command.
+// Options that may follow any command.
 inline constexpr const char* kOptionsOfAll[] = {"--json", "--raw", "--fail-on-missing", "--trace"};
 
-// Returns the part of the current word that stands before the cursor; empty after a blank.
+// Returns the part of the current word before the cursor; empty after a blank.
 std::string_view WordBefore(std::string_view line_before_cursor);
 
 // Returns what the current word can be completed to: the names of commands at the beginning of the
@@ -22,20 +22,20 @@ std::string_view WordBefore(std::string_view line_before_cursor);
 std::vector<std::string> Completions(std::string_view line_before_cursor,
                                      const std::vector<std::string>& nodes, Mode mode = Mode::kAny);
 
-// The first keys that begin with some text.
+// The first page of keys with some prefix.
 struct KeyPage {
   std::vector<std::string> keys;
   bool more = false;
 };
 
-// Returns the current word if it is the beginning of a key, without quotes.
+// Returns the current word if it is an unquoted prefix of a key argument.
 std::optional<std::string> KeyBefore(std::string_view line_before_cursor);
 
 struct KeyCompletion {
   std::string word;                // replaces what was typed
-  std::vector<std::string> shown;  // the choices as they are to be typed, if the word stays
+  std::vector<std::string> shown;  // the candidates to list if `word` cannot be extended
 };
-// REQUIRES: the page has a key.
+// Completes `typed` from the keys in `page`. REQUIRES: the page has a key.
 KeyCompletion CompleteKey(const std::string& typed, const KeyPage& page);
 
 // Returns the longest common prefix of `texts`; empty if there are none.

@@ -1,5 +1,5 @@
-// Terminals spell the same key in many ways, and libedit types the rest of a sequence that it does
-// not know into the line. So it gets each key in the spelling of xterm, and no other sequence.
+// Normalizes key escape sequences to xterm's and drops unknown ones, whose tails libedit would
+// insert into the line.
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_ESCAPES_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_ESCAPES_H_
 
@@ -24,11 +24,11 @@ inline constexpr char kPasteBegins[] = "\033[200~";
 inline constexpr char kPasteEnds[] = "\033[201~";
 
 struct Escape {
-  size_t length = 0;          // of the sequence as it was typed
-  std::string_view key = {};  // what it stands for; empty: nothing
+  size_t length = 0;          // the sequence's length in the input, in bytes
+  std::string_view key = {};  // the normalized sequence; empty if it is ignored
 };
 
-// Reads the sequence at the beginning of `typed`. Returns nullopt if more of it is to come.
+// Parses the escape sequence at the start of `typed`. Returns nullopt if it is incomplete.
 // REQUIRES: `typed` begins with ESC.
 std::optional<Escape> ReadEscape(std::string_view typed);
 

@@ -23,7 +23,7 @@ namespace tidemark::cli {
 namespace {
 
 constexpr std::string_view kHistoryHeading = "_HiStOrY_V2_";
-// Of a larger file, only the end is read.
+// At most this many bytes are read, from the end of the file.
 constexpr off_t kMaxHistoryBytes = off_t{16} << 20;
 
 // Blanks, control characters and the backslash are written in octal, as in \040.
@@ -49,10 +49,9 @@ bool CanBeTyped(std::string_view text) {
   return true;
 }
 
-// Returns nullopt unless it is certain what was typed.
+// Decodes a line of the history file. Returns nullopt if it is ambiguous or damaged.
 std::optional<std::string> FromHistoryLine(std::string_view line) {
-  // libedit writes a character that it finds unprintable as the bytes of its code. That is
-  // ambiguous in general, but this one is common.
+  // libedit escapes unprintable characters ambiguously. Decode only this common case, U+3000.
   constexpr std::string_view kIdeographicSpace = "\\-0\\^@";
   std::string typed;
   while (!line.empty()) {
@@ -86,7 +85,8 @@ struct HistoryText {
 };
 
 absl::StatusOr<HistoryText> ReadHistory(const std::string& path) {
-  const int fd = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);  // a pipe would block
+  // O_NONBLOCK, since opening a pipe would block
+  const int fd = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   if (fd < 0 && errno == ENOENT) return HistoryText();
   if (fd < 0) return CannotUseHistory("read", path);
   const absl::Cleanup closes = [fd] { close(fd); };
@@ -103,7 +103,7 @@ absl::StatusOr<HistoryText> ReadHistory(const std::string& path) {
   return HistoryText{std::move(bytes), begin == 0};
 }
 
-// `text` may be empty.
+// Appends `text`. With an empty `text`, only creates the file and checks that it is writable.
 absl::Status AddToHistoryFile(const std::string& path, std::string text) {
   const int fd = open(path.c_str(), O_RDWR | O_APPEND | O_CREAT | O_NONBLOCK | O_CLOEXEC, 0600);
   if (fd < 0) return CannotUseHistory("write", path);
@@ -120,14 +120,14 @@ absl::Status AddToHistoryFile(const std::string& path, std::string text) {
       continue;
     }
     absl::Status failure = CannotUseHistory("write", path);
-    // A part of a command must not be recalled as if it had been typed.
+    // Truncate a partial write, so that half a command is never recalled.
     [[maybe_unused]] const int cut = rest.size() < text.size() ? ftruncate(fd, size) : 0;
     return failure;
   }
   return absl::OkStatus();
 }
 
-// If that fails, the file merely stays long.
+// Rewrites the file with `lines`. Ignores errors, since the file then just stays long.
 void ReplaceHistory(const std::string& path, const std::vector<std::string>& lines) {
   std::string text = Concat(kHistoryHeading, "\n");
   for (const std::string& line : lines) text += ToHistoryLine(line);
@@ -168,7 +168,7 @@ absl::Status OpenHistory(const std::string& path, std::vector<std::string>* line
   if (std::filesystem::create_directories(folder, error)) chmod(folder.c_str(), 0700);
   if (error) return absl::ErrnoToStatus(error.value(), Concat("cannot make ", folder.string()));
   if (absl::Status writable = AddToHistoryFile(path, ""); !writable.ok()) return writable;
-  // This is done seldom, because another prompt may add a line at the same time.
+  // Trim the file only rarely, because a line that another client appends meanwhile would be lost.
   if (all.size() > 2 * kHistoryLines || !text->is_whole) ReplaceHistory(path, *lines);
   return absl::OkStatus();
 }

@@ -1,6 +1,6 @@
-// The file in which the prompt keeps the lines that were typed. It has libedit's format, which
-// earlier releases read and write. libedit's own functions are not used for the file, because they
-// garble some characters, such as the ideographic space, and hide most errors.
+// The prompt's history file. It uses libedit's format, for compatibility with earlier releases, but
+// not libedit's file functions, which garble some characters (such as the ideographic space) and
+// hide most errors.
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_HISTORY_FILE_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_HISTORY_FILE_H_
 
@@ -19,12 +19,12 @@ inline constexpr size_t kHistoryLines = 1000;
 // if neither variable is set.
 std::string HistoryPath();
 
-// Puts the newest lines of the file into `lines`, the oldest first, and leaves out damaged ones.
-// Creates the file and its folder if they are missing. An error says why no line can be added;
-// `lines` has what could be read all the same.
+// Loads the newest lines into `lines`, oldest first, skipping damaged ones. Creates the file and
+// its folder if needed. An error means that lines cannot be appended, but `lines` may still be
+// filled.
 absl::Status OpenHistory(const std::string& path, std::vector<std::string>* lines);
 
-// Several prompts may do this at the same time.
+// Appends a line. Several clients may do this concurrently.
 absl::Status AppendToHistory(const std::string& path, std::string_view line);
 
 }  // namespace tidemark::cli

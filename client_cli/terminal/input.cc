@@ -17,7 +17,7 @@ bool IsStdin(const std::string& file) {
 }
 
 ssize_t ReadStdinNow(char* bytes, size_t size) {
-  // The flag is set only for this read: it also holds for stdout, and for the user's shell.
+  // Set O_NONBLOCK only for this read, since it also affects stdout and the user's shell.
   const int flags = fcntl(STDIN_FILENO, F_GETFL);
   fcntl(STDIN_FILENO, F_SETFL, flags | O_NONBLOCK);
   const ssize_t got = read(STDIN_FILENO, bytes, size);

@@ -17,12 +17,12 @@
 namespace tidemark::cli {
 
 struct Input {
-  enum class Kind { kLine, kDropped, kEnd };  // dropped: by Ctrl-C
+  enum class Kind { kLine, kDropped, kEnd };  // kDropped: discarded, as by Ctrl-C
   Kind kind = Kind::kEnd;
   std::string line;
 };
 
-// What an input needs from the shell while it waits for a line.
+// What a LineSource needs from the shell while it waits for a line.
 class Host {
  public:
   virtual ~Host() = default;
@@ -31,7 +31,7 @@ class Host {
   virtual std::vector<std::string> TakeNodeEvents() = 0;
   virtual const std::vector<std::string>& nodes() const = 0;
   virtual Mode mode() const { return Mode::kAny; }
-  // Asks the cluster. Returns nullopt if that does not answer soon.
+  // Asks the cluster for keys with this prefix. Returns nullopt if no answer comes quickly.
   virtual std::optional<KeyPage> KeysWith(const std::string& /*prefix*/) { return std::nullopt; }
 };
 
@@ -41,8 +41,8 @@ class LineSource {
   // Waits for the next line, and runs the network between the nodes meanwhile. Returns kEnd also
   // when a signal ends the session.
   virtual Input Next(Host* host) = 0;
-  // Returns a line that has arrived already, and comes after this many others; nullptr if there is
-  // none. Does not wait.
+  // Returns an upcoming line without consuming it (`others` is 0 for the next line), or nullptr if
+  // it has not arrived. Does not wait.
   virtual const std::string* Peek(size_t /*others*/) const { return nullptr; }
   // The reason why reading stopped before the end of the input; empty if it did not.
   virtual std::string failure() const { return ""; }
@@ -51,16 +51,15 @@ class LineSource {
 // Whether a file that the user has named is stdin. An empty name means stdin too.
 bool IsStdin(const std::string& file);
 
-// Like read() on stdin, but fails with EAGAIN instead of waiting. What poll() has seen in a
-// terminal may be gone, because Ctrl-C discards it, and a read that waited would not notice the
-// signal.
+// Like read() on stdin, but fails with EAGAIN instead of blocking. Ctrl-C can discard input that
+// poll() has reported, and a blocked read would miss the signal.
 ssize_t ReadStdinNow(char* bytes, size_t size);
 
 // Reads lines from a pipe or a file on stdin, without a prompt.
 class PlainInput final : public LineSource {
  public:
   explicit PlainInput(Pump* pump) : pump_(pump) {}
-  // Has these lines instead, and leaves stdin alone.
+  // Returns the given lines instead of reading stdin.
   explicit PlainInput(const std::vector<std::string>& lines)
       : pump_(nullptr), lines_(lines.begin(), lines.end()), ended_(true) {}
   Input Next(Host* host) override;
@@ -75,8 +74,8 @@ class PlainInput final : public LineSource {
 
   Pump* const pump_;
   TextStream stream_;
-  std::deque<std::string> lines_;  // with the empty ones, so that the shell can count them
-  size_t count_ = 0;               // of all lines that were put there
+  std::deque<std::string> lines_;  // includes empty lines, so that line numbers stay correct
+  size_t count_ = 0;               // how many lines were ever added to `lines_`
   bool ended_ = false;             // nothing follows `lines_`
   std::string failure_;
 };

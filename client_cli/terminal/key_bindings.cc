@@ -30,7 +30,7 @@ constexpr std::pair<const char*, const char*> kEmacsBindings[] = {
 
 void BindDefaults(EditLine* edit, const char* complete, bool is_vi) {
   el_set(edit, EL_BIND, "^I", complete, nullptr);
-  if (is_vi) return;  // with a bound escape sequence, Escape would not end the insert mode
+  if (is_vi) return;  // a bound escape sequence would keep Escape from leaving insert mode
   for (const auto& [key, action] : kEmacsBindings) el_set(edit, EL_BIND, key, action, nullptr);
 }
 
@@ -42,8 +42,8 @@ std::string EditrcPath() {
 
 }  // namespace
 
-// `bind -e` and `bind -v` reset all keys. Our bindings must follow such a line, but precede the
-// user's own bindings, so el_source cannot read the file.
+// Parses .editrc here instead of with el_source: `bind -e` and `bind -v` reset all keys, so our
+// defaults must be reapplied before the user's later bindings.
 void BindKeys(EditLine* edit, const char* complete) {
   BindDefaults(edit, complete, /*is_vi=*/false);
   std::ifstream file(EditrcPath());

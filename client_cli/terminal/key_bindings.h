@@ -1,4 +1,4 @@
-// What the keys do at the prompt.
+// The prompt's key bindings.
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_KEY_BINDINGS_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_KEY_BINDINGS_H_
 

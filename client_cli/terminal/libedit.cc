@@ -5,7 +5,7 @@
 namespace tidemark::cli {
 
 bool LoadLibedit() {
-  // The first name is Debian's, and the second is that of most other systems.
+  // Debian installs libedit.so.2, and most other systems libedit.so.0.
   void* library = dlopen("libedit.so.2", RTLD_NOW);
   if (library == nullptr) library = dlopen("libedit.so.0", RTLD_NOW);
   if (library == nullptr) return false;

@@ -1,7 +1,7 @@
-// libedit, which is loaded at run time so that the client also runs where it is not installed.
+// Loads libedit at run time, so that the client also runs where it is not installed.
 //
-// Each function has a pointer of the same name here. In namespace tidemark::cli it hides libedit's
-// declaration, so calls look as usual. A function that is not in the list does not link.
+// Each function has a pointer of the same name, which hides libedit's declaration in namespace
+// tidemark::cli. Calling a function that is not in this list fails to link.
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_LIBEDIT_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_LIBEDIT_H_
 
@@ -28,7 +28,8 @@
 
 namespace tidemark::cli {
 
-// Sets all the pointers. Returns false if the library cannot be loaded, or lacks a function.
+// Loads libedit and sets the function pointers. Returns false if the library or a function is
+// missing.
 bool LoadLibedit();
 
 #define TIDEMARK_DECLARE(name) inline constinit decltype(&::name) name(nullptr);

@@ -14,7 +14,7 @@
 namespace tidemark::cli {
 namespace {
 
-// Linux silently drops the rest of a longer line, except for its newline.
+// Linux's limit for a terminal line. It silently truncates longer lines, but keeps the newline.
 constexpr size_t kTerminalLineBytes = 4096;
 
 void ShowNow(std::string_view text) {
@@ -50,7 +50,7 @@ Input PlainPrompt::Next(Host* host) {
   }
 }
 
-// A terminal gives at most one line for each read.
+// Reads stdin once. A terminal returns at most one line per read().
 std::optional<Input> PlainPrompt::Read() {
   char bytes[kTerminalLineBytes];
   const ssize_t got = ReadStdinNow(bytes, sizeof bytes);

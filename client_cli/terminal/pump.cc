@@ -10,8 +10,7 @@
 namespace tidemark::cli {
 namespace {
 
-// ppoll has a resolution of a microsecond or better. With poll, a message that is due in a
-// millisecond could take two.
+// Uses ppoll for its finer resolution. With poll, a message due in one millisecond could take two.
 void PollUntil(std::vector<pollfd>* fds, Duration span) {
   constexpr int64_t kMaxUs = 60'000'000;
   const int64_t us = std::clamp<int64_t>(span.us, 0, kMaxUs);
@@ -20,7 +19,8 @@ void PollUntil(std::vector<pollfd>* fds, Duration span) {
   for (pollfd& fd : *fds) fd.revents = 0;
 }
 
-// In the background, reading from the terminal would stop this process.
+// Whether this process owns the terminal. In the background, reading from it would stop the
+// process.
 bool IsInForeground() { return tcgetpgrp(STDIN_FILENO) == getpgrp(); }
 
 }  // namespace
@@ -35,7 +35,7 @@ Pump::Woken Pump::Wait(int fd, Time deadline) {
     background_->AddTo(&fds);
     const Time until = std::min(deadline, background_->NextDue());
     PollUntil(&fds, until == Time::Never() ? Duration::Millis(60'000) : until - background_->Now());
-    // What is readable may have been typed after a Ctrl-C.
+    // Check for signals first, since readable input may have been typed after a Ctrl-C.
     if (fds[0].revents != 0 || fds[1].revents != 0) {
       if (const std::optional<Woken> woken = TakeSignal()) return *woken;
     }

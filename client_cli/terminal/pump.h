@@ -1,5 +1,5 @@
-// The one place where the client waits. The network between the nodes may run in this process, so
-// it must be kept running whenever the client waits for a key, a line or a reply.
+// The client's event loop. It may also run the network between local nodes, so the client must use
+// it whenever it waits for input or a reply.
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_PUMP_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_PUMP_H_
 
@@ -13,14 +13,14 @@
 
 namespace tidemark::cli {
 
-// What a user types while no line is asked for.
+// Buffers what the user types while a command is running.
 class TypeAhead {
  public:
   virtual ~TypeAhead() = default;
-  // Reads from stdin what was typed. A terminal holds only 4 KiB, and when it is full, it does not
-  // notice Ctrl-C.
+  // Reads pending input from stdin. A terminal buffers only 4 KiB, and misses Ctrl-C when it is
+  // full.
   virtual void Take() = 0;
-  // Forgets it, because Ctrl-C was typed after it.
+  // Discards the buffered input, after a Ctrl-C.
   virtual void Drop() = 0;
 };
 
@@ -32,15 +32,17 @@ class Pump {
   Pump(Background* background, Signals* signals, bool interrupt_ends)
       : background_(background), signals_(signals), interrupt_ends_(interrupt_ends) {}
 
-  // Keeps the background working until Work has returned true (kBackground), `fd` is readable (-1:
-  // none), a signal has come, or `deadline` is reached. kResumed stands for SIGCONT, which follows
-  // a Ctrl-Z. After the first kEnding every call returns kEnding.
+  // Runs the background work until one of these happens: Work returns true (kBackground), `fd` is
+  // readable, a signal arrives, or `deadline` passes. `fd` may be -1.
+  // SIGCONT gives kResumed. After the first kEnding, every call returns kEnding.
   Woken Wait(int fd, Time deadline);
 
-  // nullptr: what is typed stays in the terminal until a line is asked for.
+  // Sets the buffer for what the user types during a command. With nullptr, that input stays in the
+  // terminal until the next line is read.
   void set_type_ahead(TypeAhead* type_ahead) { type_ahead_ = type_ahead; }
 
-  // To be called when the terminal is gone. SIGHUP reports the same, perhaps a moment later.
+  // Ends the session as SIGHUP would. Call this when the terminal is gone, because the real signal
+  // may arrive later.
   void HangUp() { ending_signal_ = SIGHUP; }
   // The signal that ended the session, if one did.
   std::optional<int> ending_signal() const { return ending_signal_; }

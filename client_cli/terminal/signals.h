@@ -12,7 +12,8 @@ namespace tidemark::cli {
 class Signals {
  public:
   Signals();
-  // A Ctrl-C that nobody has taken still ends the client (common/process/interrupt.h).
+  // A pending Ctrl-C that was not consumed still terminates the client
+  // (common/process/interrupt.h).
   ~Signals();
   Signals(const Signals&) = delete;
   Signals& operator=(const Signals&) = delete;
@@ -20,7 +21,7 @@ class Signals {
   int fd() const { return fd_; }  // readable when a signal has come
   // Returns the next signal that has come, or nullopt.
   std::optional<int> Take();
-  // The signal that was taken last ends the client.
+  // Records that the signal last returned by Take is terminating the client.
   void NoteEnd() const;
 
  private:

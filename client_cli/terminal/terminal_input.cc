@@ -30,13 +30,14 @@ namespace {
 
 bool LocaleIsUtf8() { return std::strcmp(nl_langinfo(CODESET), "UTF-8") == 0; }
 
-// Keys and values are UTF-8 in every locale.
+// Switches to a UTF-8 locale, because keys and values are always UTF-8.
 void UseUtf8() {
   std::setlocale(LC_CTYPE, "");
   if (!LocaleIsUtf8()) std::setlocale(LC_CTYPE, "C.UTF-8");
 }
 
-// libedit would take it for a command, or drop it.
+// Whether `key` is a control character that is meant as text, as in a paste. libedit would execute
+// or drop it.
 bool IsControlInText(wchar_t key, bool is_pasted) {
   if (key >= 0x80) return key < 0xA0;
   return is_pasted && (key < ' ' || key == 0x7F) && key != '\t' && key != '\r' && key != '\n';
@@ -47,7 +48,8 @@ bool HungUp() {
   return poll(&terminal, 1, 0) > 0 && (terminal.revents & POLLHUP) != 0;
 }
 
-// libedit tells this only by the second line that it shows during a search of the history.
+// Whether a history search is active. libedit reveals this only through the search prompt in its
+// buffer.
 bool IsSearching(EditLine* edit) {
   const LineInfoW* const info = el_wline(edit);
   const std::wstring_view line(info->buffer, info->lastchar);
@@ -77,9 +79,9 @@ TerminalInput::TerminalInput(Pump* pump, std::string history_file)
   el_set(edit, EL_GETCFN, KeyHook);
   el_set(edit, EL_EDITOR, "emacs");
   el_set(edit, EL_SIGNAL, 1);  // restores the terminal at Ctrl-Z and when it is resized
-  // While a command runs, the terminal would drop all but the first 4 KiB of a line.
+  // Keep canonical mode off while a command runs, or typed-ahead lines would be cut at 4 KiB.
   el_set(edit, EL_SETTY, "-x", "-icanon", nullptr);
-  // el_set would copy these two texts and never free the copies.
+  // Use el_wset, because el_set would leak copies of these two strings.
   el_wset(edit, EL_ADDFN, L"tidemark-complete", L"Complete a command, a node or a key", TabHook);
   LoadHistory();
   el_set(edit, EL_HIST, history, history_.get());
@@ -111,8 +113,8 @@ Input TerminalInput::Next(Host* host) {
   host_ = host;
   stopped_ = Stopped::kNo;
   unusable_ = "";
-  // el_gets would do this too, but only after it has shown the prompt, and a Ctrl-D typed in
-  // between would be lost.
+  // Enter raw mode now. el_gets does so only after showing the prompt, and would lose a Ctrl-D
+  // typed in between.
   el_set(edit_.get(), EL_PREP_TERM, 1);
   int length = 0;
   const char* text = el_gets(edit_.get(), &length);
@@ -141,9 +143,10 @@ Input TerminalInput::TakeLine(const char* text, int length) {
   return {Input::Kind::kLine, std::move(line)};
 }
 
-// Returns an empty text if the line has what the user has typed.
+// Returns why `line` differs from what the user typed, or an empty string if it does not.
 std::string TerminalInput::WhyNotAsTyped(const std::string& line) const {
-  // The user may have deleted the stand-in.
+  // Check that the placeholder for invalid input is still there, since the user may have deleted
+  // it.
   if (!unusable_.empty() && (!LocaleIsUtf8() || line.find("\uFFFD") != line.npos)) {
     return Concat("the line has ", unusable_);
   }
@@ -186,7 +189,7 @@ int TerminalInput::NextKey(wchar_t* key) {
       case Pump::Woken::kBackground:
         ShowNodeEvents();
         break;
-      case Pump::Woken::kResumed:  // the shell has used the terminal in the meantime
+      case Pump::Woken::kResumed:  // resumed after Ctrl-Z, so set up the terminal again
         bracketed_paste_.Renew();
         el_set(edit_.get(), EL_PREP_TERM, 1);
         el_set(edit_.get(), EL_REFRESH);
@@ -225,7 +228,7 @@ bool TerminalInput::TakeKey(wchar_t* key) {
   const size_t length = std::mbrtowc(key, keys().data(), keys().size(), &state);
   if (length == static_cast<size_t>(-2)) return false;
   const bool valid = length != static_cast<size_t>(-1);
-  keys_taken_ += valid && length > 0 ? length : 1;  // 0: a NUL, typed as Ctrl-Space
+  keys_taken_ += valid && length > 0 ? length : 1;  // mbrtowc returns 0 for a NUL (Ctrl-Space)
   if (!LocaleIsUtf8() && (!valid || *key >= 0x80)) {
     *key = StandInFor("other characters than ASCII, and no UTF-8 locale is installed");
   } else if (!valid) {
@@ -236,16 +239,17 @@ bool TerminalInput::TakeKey(wchar_t* key) {
   return true;
 }
 
-// Returns the character that shows where the line has something that cannot be edited.
+// Records that the line has invalid input, and returns a placeholder character for it.
 wchar_t TerminalInput::StandInFor(std::string_view what) {
   unusable_ = what;
   return LocaleIsUtf8() ? L'\uFFFD' : L'?';
 }
 
-// Returns false if the sequence at the beginning of keys() is not complete yet.
+// Consumes the escape sequence at the start of keys(). Returns false if it is incomplete.
 bool TerminalInput::TakeEscape() {
   const std::optional<Escape> escape = ReadEscape(keys());
-  // A search ends with an ESC and uses it up, so the rest of a sequence would be typed.
+  // During a history search, send an extra ESC first. The search consumes one ESC, so the rest of
+  // the sequence would otherwise be inserted as text.
   const bool searching = IsSearching(edit_.get());
   if (searching && keys().size() == 1) {  // the Escape key itself
     escape_ = "\033";
@@ -269,7 +273,7 @@ void TerminalInput::Drop() {
 }
 
 bool TerminalInput::ReadKeys() {
-  // Only now and then, because a long paste would be moved again for each of its bytes.
+  // Compact the buffer only occasionally, or a long paste would take quadratic time.
   if (keys_taken_ > keys_.size() / 2) keys_.erase(0, std::exchange(keys_taken_, 0));
   char bytes[4096];
   const ssize_t got = ReadStdinNow(bytes, sizeof bytes);
@@ -285,7 +289,7 @@ void TerminalInput::ShowNodeEvents() {
   el_set(edit_.get(), EL_REFRESH);
 }
 
-// Not every terminal marks pasted text. But whoever wants a completion waits to see it.
+// Not all terminals mark pasted text, so also treat a tab as pasted if more text follows at once.
 bool TerminalInput::IsTabPasted() {
   constexpr int kFasterThanTypingMs = 10;
   const auto text_follows = [this] { return keys().find_first_not_of('\t') != std::string::npos; };
@@ -294,8 +298,8 @@ bool TerminalInput::IsTabPasted() {
   return poll(&terminal, 1, kFasterThanTypingMs) > 0 && ReadKeys() && text_follows();
 }
 
-// libedit draws the whole line again after a tab. So the text that has arrived after the tab goes
-// in with it, or a pasted table would take quadratic time.
+// Inserts a tab together with the buffered text after it. libedit redraws the line after each tab,
+// so a pasted table would otherwise take quadratic time.
 unsigned char TerminalInput::InsertTab() {
   std::string text = "\t";
   for (std::string_view rest = keys(); !rest.empty() && LocaleIsUtf8();) {

@@ -17,8 +17,8 @@ namespace tidemark::cli {
 
 class TerminalInput final : public LineSource, private TypeAhead {
  public:
-  // Reads the history from `history_file`, and adds each line to it. Says once why that is not
-  // possible. REQUIRES: LoadLibedit has succeeded.
+  // Loads the history from `history_file`, and appends each new line. Warns once if that fails.
+  // REQUIRES: LoadLibedit has succeeded.
   TerminalInput(Pump* pump, std::string history_file);
   ~TerminalInput() override;
 
@@ -56,10 +56,10 @@ class TerminalInput final : public LineSource, private TypeAhead {
   std::string history_file_;  // empty after a failure
   Host* host_ = nullptr;      // only set during Next
   std::string prompt_;
-  std::string keys_;           // as they were read, in the locale's encoding
-  size_t keys_taken_ = 0;      // this many of their bytes are processed
-  std::string escape_;         // the rest of a sequence for libedit, which comes before keys()
-  std::string_view unusable_;  // what StandInFor has replaced in this line; empty if nothing
+  std::string keys_;           // raw input bytes, in the locale's encoding
+  size_t keys_taken_ = 0;      // how many bytes of `keys_` are processed
+  std::string escape_;         // an escape sequence to pass to libedit before keys()
+  std::string_view unusable_;  // describes the invalid input in this line; empty if none
   BracketedPaste bracketed_paste_;
   bool pasting_ = false;
   Stopped stopped_ = Stopped::kNo;
