@@ -1,4 +1,4 @@
-"""Logins with Django, in one file: django_app.py PORT ENDPOINTS [MAX_STALENESS_MS], and SECRET in the environment."""
+"""Example of Django logins. Usage: SECRET=... django_app.py PORT ENDPOINTS [MAX_STALENESS_MS]"""
 
 import os
 import sys
@@ -31,7 +31,7 @@ auth.user_logged_in.disconnect(dispatch_uid="update_last_login")
 
 
 class Anybody:
-    """Stands in for a database of users. It asks for no password."""
+    """A fake user database that requires no password."""
 
     def get_user(self, number: int) -> Any:
         return auth.get_user_model()(pk=number)

@@ -1,4 +1,4 @@
-"""python3 tour.py [HOST:PORT,…]"""
+"""A short tour of the client. Usage: python3 tour.py [HOST:PORT,…]"""
 
 import asyncio
 import sys
@@ -18,7 +18,7 @@ with tidemark.Client(endpoints) as db, tidemark.session() as session:
 
 
 async def elsewhere(token: str) -> None:
-    """Any process that is given the token sees those writes, at any node."""
+    """Shows that any process with the session token sees the writes above, at any node."""
     async with tidemark.AsyncClient(endpoints and endpoints.split(",")[::-1]) as db:
         with tidemark.session(token):
             print("elsewhere:", await db.get("tour/theme"))

@@ -30,7 +30,7 @@ class Access:
                 raise ValueError(f"cannot read {file_option}: {error}") from error
 
     def renew(self, refused: dict[str, str]) -> bool:
-        """Reads the file again. Returns whether there is another token than that in the refused headers."""
+        """Rereads the token file. Returns whether the token now differs from the one in the `refused` headers."""
         with contextlib.suppress(OSError, ValueError):
             if self._file and self._file.is_file():  # opening a pipe again may block
                 self.header = _read(self._file)

@@ -32,7 +32,7 @@ _AWAIT_WITNESS = 5
 # A call pauses after this many temporary errors. Otherwise a long endpoint list would multiply the load on a cluster
 # that is already overloaded.
 _ERRORS_BEFORE_PAUSE = 5
-# A call's last round begins this many times its patience before the deadline, which is 2.8 s with the default timeout.
+# The last retries of a call begin this long before its deadline, in units of the per-try timeout (2.8 s by default).
 _LAST_ROUND = 1.4
 
 
@@ -45,12 +45,13 @@ class Attempt:
 
 class Attempts:
     # These defaults are on the class to keep `__init__` cheap, because most calls never change most of the fields.
-    next_at = -math.inf  # when the next endpoint is asked
+    next_at = -math.inf  # when to try the next endpoint
     latest: Attempt | None = None
     _is_over = _is_served = _is_refused = _may_have_effect = _has_failure = False
     _pauses = _errors = 0
     _again: int | None = None
-    # For each endpoint, the first try that got a temporary error, was denied access or was replaced.
+    # Tries that may later be reported as failures of their endpoints, at most one per endpoint. Each got a temporary
+    # error, was denied access, or was cancelled and resent.
     _suspects: tuple[Attempt, ...] = ()
     _denying: frozenset[int] = frozenset()  # the endpoints that have refused access
     _denied_at = math.inf
@@ -69,7 +70,7 @@ class Attempts:
         self._router, self._kind, self._deadline, self._waits, self._random = router, kind, deadline, waits, random
         self._patience = self._first_patience = patience
         self.last_round_at = deadline - _LAST_ROUND * patience
-        self.open: list[Attempt] = []  # the oldest first
+        self.open: list[Attempt] = []  # the tries in flight, oldest first
         self._asked: list[int] = []  # the endpoints asked in the current pass through the endpoint list
 
     @property
@@ -99,9 +100,9 @@ class Attempts:
         return not self._lacking.issuperset(self._router.order(now))
 
     def choose(self, now: float) -> int | None:
-        """Returns the endpoint to ask next. Call this once `next_at` is reached, and then call `begin` or `skip`.
+        """Returns the endpoint to try next. Call this once `next_at` is reached, and then call `begin` or `skip`.
 
-        None means that the call is over, or has to wait for its open tries.
+        None means that the call is over, or has to wait for its tries in flight.
         """
         if not self._asked:
             return self._router.home
@@ -134,9 +135,9 @@ class Attempts:
         return self.latest
 
     def keep_last_round(self, one: Attempt, despite_overload: bool, now: float) -> None:
-        """Makes the latest try overdue early enough that two more tries fit before the deadline.
+        """Shortens the timeout of the try `one`, so that two more tries fit before the call's deadline.
 
-        The patience doubles with each slow try. Otherwise: an address recovers after the last try has begun.
+        Per-try timeouts keep growing, so one long try could otherwise use up the time while another address recovers.
         """
         patience = self._first_patience
         if one.overdue_at <= self.last_round_at or self._waits:
@@ -147,7 +148,7 @@ class Attempts:
             one.overdue_at = self.next_at = at
 
     def is_last_round(self, now: float) -> bool:
-        """Whether the deadline is near enough to justify another try. It never is for a long poll or under overload."""
+        """Whether the deadline is near enough to justify an extra try. False for a long poll or under overload."""
         return now >= self.last_round_at and not self._waits and not self._router.is_overloaded(now)
 
     def skip(self, at: int, until: float) -> None:
@@ -189,8 +190,8 @@ class Attempts:
         `was_sent` says whether any of these tries may have been sent.
         """
         self._may_have_effect |= was_sent
-        # Report the overdue tries to the router newest first, so that the failure of the current endpoint comes last.
-        # That failure makes the router switch endpoints. By then, the router knows which other endpoints to avoid.
+        # List the overdue tries newest first, so that the router learns last that the current endpoint has failed. The
+        # router then switches endpoints, and already knows which others to avoid.
         overdue, self.open = [one for one in reversed(self.open) if one.overdue_at <= now], []
         for one in overdue:
             self._blame(one, "slow", now)
@@ -231,9 +232,9 @@ class Attempts:
             self._is_refused = True
         elif outcome in ("denied", "outside"):
             is_second = bool(self._denying) and one.at not in self._denying
-            # A refusal is normally final if the endpoint has accepted the client's access token before. The exception
-            # is "outside", which means that the keys are outside the allowed prefixes. The endpoint may be a replica
-            # whose own access token covers fewer keys than the client's token, so ask a second endpoint.
+            # If an endpoint that has accepted our access token before now denies access, that is normally final. But
+            # ask a second endpoint if the keys are "outside" the allowed prefixes. The first may be a replica whose own
+            # token covers fewer keys than ours.
             needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self._kind)
             self._is_refused |= self._router.denied(one.at, self._kind, is_second, now) and not needs_witness
             self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)

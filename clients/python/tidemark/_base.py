@@ -1,4 +1,4 @@
-"""What the clients for threads and for asyncio have in common."""
+"""Base classes shared by the blocking client and the asyncio client."""
 
 import os
 import ssl
@@ -29,11 +29,11 @@ class BaseClient:
                  max_staleness: Duration | None = None, max_connections: int = 64,
                  token_file: str | os.PathLike | None = None,
                  route: Literal["ordered", "nearest"] | None = None) -> None:
-        """Connects only when it is used. All times are in seconds.
+        """Creates a client, which connects on first use. All times are in seconds.
 
-        It uses the first endpoint that works, or with `route="nearest"` one of the nearest that are healthy.
-        Without endpoints it reads TIDEMARK_URL (by default this machine), TIDEMARK_ROUTE, TIDEMARK_TOKEN_FILE and
-        TIDEMARK_CA.
+        The client uses the first endpoint that works, or with `route="nearest"` one of the nearest healthy endpoints.
+        Without `endpoints`, it reads the environment variables TIDEMARK_URL (default: this machine), TIDEMARK_ROUTE,
+        TIDEMARK_TOKEN_FILE and TIDEMARK_CA.
         """
         access = Access(access_token, token_file)
         if ca and tls:
@@ -52,7 +52,7 @@ class BaseClient:
 
     @property
     def route(self) -> Route:
-        """The endpoint in use, and why. The logger "tidemark" reports each change, at the level INFO."""
+        """The endpoint in use, and why it was chosen. The logger "tidemark" logs each change at level INFO."""
         return self._operations.caller.route
 
     def _follower(self, prefix: str, max_staleness: Duration | None) -> Follower:
@@ -79,12 +79,12 @@ class BaseHeldLock:
 
     @property
     def fencing_token(self) -> int:
-        """Is greater than that of every earlier holder. A renewal does not change it."""
+        """A number that is greater than any earlier lock holder's. Renewals do not change it."""
         return self._lease.fencing_token
 
     @property
     def mod_index(self) -> int:
-        """The key's version. Each renewal changes it, so guard writes with `txn`."""
+        """The version of the lock's key. Each renewal changes it, so guard writes with `txn` instead."""
         return self._lease.mod_index
 
     @property
@@ -99,29 +99,30 @@ class BaseHeldLock:
 
 class BaseMirror:
     def __init__(self, client: BaseClient, follower: Follower, assume_new: bool, max_age: float | None) -> None:
-        self._client = client  # the follower ends when that is dropped
+        self._client = client  # keeps the client alive, since collecting it would close the mirror
         self._follower, self._assume_new, self._max_age = follower, assume_new, max_age
 
     def _reader(self, explicit: Session | None) -> tuple[Session, bool, float | None]:
-        """Returns the session of a read, whether that is a user's, and the age that it accepts in an outage."""
+        """Returns a read's session, whether the application supplied one, and the `stale_if_error` limit."""
         given = current_session() if explicit is None else explicit
         return chosen(given)._or_new() if self._assume_new else chosen(given), given is not None, self._max_age
 
     @property
     def hits(self) -> int:
-        """How many reads were answered from the copy, perhaps after it had caught up."""
+        """The number of reads served from the in-memory copy, including those that waited for it to catch up."""
         return self._follower.hits
 
     @property
     def stale_hits(self) -> int:
-        """How many of the hits were older than the bound, as `stale_if_error` allows."""
+        """The number of reads served from a copy older than `max_staleness`, as `stale_if_error` allows in an outage.
+        """
         return self._follower.stale_hits
 
     @property
     def misses(self) -> int:
-        """How many reads went to a node."""
+        """The number of reads that were sent to a node instead of served from memory."""
         return self._follower.misses
 
     def close(self) -> None:
-        """Gives up the copy. Further reads go to a node."""
+        """Drops the in-memory copy. Later reads go to a node."""
         self._follower.close()

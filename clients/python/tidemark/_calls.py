@@ -1,4 +1,4 @@
-"""One call: its session token, its write id, and its tries at the endpoints."""
+"""Runs one client call: attaches its session token and write id, and retries it across the endpoints."""
 
 import contextlib
 import dataclasses
@@ -40,17 +40,21 @@ from ._writer import Writer
 
 Duration = float | datetime.timedelta  # a number is in seconds
 MaxAge = Duration | Literal["any"] | None
-# These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
+# These error codes come from applying a write, so they are its final result. Other codes describe only one attempt.
 _OUTCOMES = (14, 20, 22)
 _MISSING = 20
 _BUSY = (11, 13)
 _DENYING = (401, 403, 421)  # HTTP statuses with which an endpoint rejects the access token or the host name
-# The cluster has forgotten the id, or another process has it too, as after both were resumed from one memory snapshot.
+# Error reasons that require a new client id: the cluster has forgotten the id, or another process uses it too (for
+# example, both were resumed from one memory snapshot).
 _UNUSABLE_ID = ("outcome_forgotten", "seq_reused")
-_KEY_ROUTE_RETRY_SECONDS = 60  # an older node may have been upgraded by then
-_FORGET_AFTER_SECONDS = 0.1  # in a busy client, another write comes first
+_KEY_ROUTE_RETRY_SECONDS = 60  # when to try /v1/key again on an old node, which may have been upgraded
+# The cluster stores each write's result for deduplication, and a result may contain deleted values. The client asks it
+# to drop them after this delay, unless a later write has already done so.
+_FORGET_AFTER_SECONDS = 0.1
 _FORGET_SECONDS = 2
-_PERCENT_ENCODED = [urllib.parse.quote(bytes([byte]), safe="") for byte in range(256)]  # faster than quote itself
+# A lookup table is faster than calling `quote`.
+_PERCENT_ENCODED = [urllib.parse.quote(bytes([byte]), safe="") for byte in range(256)]
 _JSON = json.JSONDecoder()
 
 
@@ -60,35 +64,35 @@ class Request:
     target: str
     body: bytes | None = None
     writes: bool = False
-    waits: float = 0  # for so many seconds at the node
-    condition: dict[str, str] | None = None  # as a header
-    has_position: bool = False  # which can get a verdict as the session can
-    key: str | None = None  # then `target` is only the query, which may be empty
-    timeout: float = math.inf  # applies if it is shorter than the client's
-    is_urgent: bool = False  # and must not wait for a free connection
+    waits: float = 0  # seconds for which the node may delay its reply (long poll)
+    condition: dict[str, str] | None = None  # the If-Match or If-None-Match header
+    has_position: bool = False  # whether the request has a `since` position, which a node may reject (HistoryLost)
+    key: str | None = None  # if set, `target` holds only the query string, which may be empty
+    timeout: float = math.inf  # in seconds; applies if shorter than the client's timeout
+    is_urgent: bool = False  # if true, the request does not wait for a free connection
     # If true, the request's staleness bound is dropped once a lazy replica (a replica that lags on purpose) has
     # answered this client. The bound would force a fresh read there, and so hide bugs that the lag is meant to expose.
     has_soft_bound: bool = False
     opens: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
     reopens: bool = False  # whether the request asks for a client id after some earlier id was rejected
-    writer: Writer | None = None  # in place of the present one
+    writer: Writer | None = None  # overrides the client's current source of write ids
 
     def url(self, key_in_path: bool) -> str:
         if self.key is None:
             return self.target
         key = self.key.encode().decode("latin-1").translate(_PERCENT_ENCODED)
-        # Proxies resolve "." and ".." in a path and merge slashes, some even if these are encoded. A query is safe.
+        # Prefer the key in the query: proxies resolve "." and ".." and merge slashes in a path, even if encoded.
         if key_in_path:
             return "/v1/keys/" + key.replace(".", "%2E") + self.target
         return f"/v1/key?key={key}{self.target.replace('?', '&', 1)}"
 
     def is_quick_read(self) -> bool:
-        """Whether a healthy node serves it by itself and at once, if it comes with a session token."""
+        """Whether this is a read that a healthy node serves locally and at once, given a session token."""
         is_read = not self.writes and (self.key is not None or self.target.startswith("/v1/batch-read"))
         return is_read and "max_staleness_ms=0" not in self.target
 
 
-# A linearizable read. Any access token may ask for this key, whatever its prefixes.
+# A linearizable read of the empty key, which any access token may read regardless of its allowed prefixes.
 _PROBE = Request("GET", "?max_staleness_ms=0", key="")
 
 
@@ -98,16 +102,16 @@ class Reply:
     headers: Headers
     body: Any
     token: Token | None
-    judged: Sequence[Token] = ()  # the session's tokens, which `token` proves
+    judged: Sequence[Token] = ()  # the session tokens that the node validated for this reply; `token` supersedes them
     stale_age: float | None = None
 
 
 class _UnusableId(NoEffect):
-    """The write's id is of no use, and no try of it is open."""
+    """The node rejected the write's client id, and no try of the write can still take effect."""
 
 
 class _Findings:
-    """What the tries of a request have shown, while none has succeeded."""
+    """Collects the errors from a request's failed tries."""
 
     why = "the time was over"
     problem: dict[str, Any] | None = None
@@ -118,11 +122,11 @@ class _Findings:
     compacted: Compacted | None = None
     # The endpoint that answered the previous attempt with 404, probably because it is too old to support /v1/key.
     lacks_key_route: Endpoint | None = None
-    # The latest error of each endpoint and reason. The last try may be a mere timeout, which would hide the cause.
+    # The latest error text per (endpoint, reason). All are kept, because the last try may only have timed out.
     _answers: dict[tuple[str, str], str] | None = None
 
     def answered(self, endpoint: Endpoint, detail: str, problem: dict[str, Any] | None) -> None:
-        """Records an error response. `problem` is None if the response is not a node's."""
+        """Records an error response. `problem` is the node's JSON error, or None if no node sent the response."""
         self.why, self.problem = f"{endpoint.name}: {detail}", problem
         self._answers = (self._answers or {}) | {(endpoint.name, str(problem and problem.get("reason"))): detail}
 
@@ -154,7 +158,9 @@ class _Findings:
 class _Ids:
     def __init__(self) -> None:
         self.writer: Writer | None = None
-        self.closed_writer: Writer | None = None  # the one before close(), whose writes may have to be forgotten
+        # The write id generator used before close(). It is kept so that the client can still ask the cluster to drop
+        # the stored results of those writes.
+        self.closed_writer: Writer | None = None
         self.opening_until = 0.0
         self.was_unusable = False
 
@@ -192,12 +198,12 @@ def _decode(body: bytes) -> Any:
             return value
     except ValueError:
         pass
-    # Python refuses to parse longer integers, which takes quadratic time.
+    # `int` rejects more than 4300 digits, because parsing them takes quadratic time. Use Decimal for those.
     return json.loads(text, parse_int=lambda word: int(word) if len(word) <= 4300 else decimal.Decimal(word))
 
 
 def _understand(response: Response, writes: bool) -> Reply | dict[str, Any] | None:
-    """Returns a success, a node's description of an error, or None for what does not come from a node."""
+    """Parses a response into a Reply or a node's JSON error. Returns None if it is not from a node."""
     try:
         body = _decode(response.body)
         text = response.headers.get("tidemark-session")
@@ -227,7 +233,7 @@ def _has_deleted_value(reply: Reply) -> bool:
 
 
 class Caller:
-    """The part of a client that is the same for threads and asyncio."""
+    """Sends requests and retries them. Shared by the blocking client and the asyncio client."""
 
     def __init__(self, endpoints: str | Iterable[str], access: Access, trust: Trust, timeout: Duration,
                  max_connections: int, route: str) -> None:
@@ -245,9 +251,9 @@ class Caller:
         self._access = access
         self._timeout = milliseconds(timeout, "timeout") / 1000
         self._routing = PerProcess(lambda: Routing(entries, route == "nearest", _now))
-        # Two processes with one id would get the outcomes of each other's writes.
+        # Each process needs its own client id. With a shared id, it could get the result of another process's write.
         self._ids = PerProcess(_Ids)
-        self.is_lazy = False  # whether a lazy replica has answered
+        self.is_lazy = False  # whether a lazy replica (one that lags on purpose, for tests) has answered
 
     @property
     def timeout(self) -> float:
@@ -258,7 +264,7 @@ class Caller:
         return self._routing.get().route
 
     def close(self) -> None:
-        # Processes that are resumed from one memory snapshot have the same process id.
+        # Drop the client id: processes resumed from one memory snapshot have the same pid, and would share the id.
         ids = self._ids.get()
         ids.closed_writer, ids.writer = ids.writer or ids.closed_writer, None
         self._routing.get().close()
@@ -278,11 +284,13 @@ class Caller:
             except HistoryLost as error:
                 if request.has_position and session._on_lost and not is_probed:
                     is_probed = True
-                    yield from self.call(_PROBE, session)  # begins anew if the session is to blame
+                    # The node rejected either the session token or the `since` position. This extra read resets the
+                    # session if its token is at fault.
+                    yield from self.call(_PROBE, session)
                 elif is_probed or not session._recover(held, error):
                     raise
                 continue
-            except (MayHaveHappened, GeneratorExit):  # the second is a cancellation
+            except (MayHaveHappened, GeneratorExit):  # GeneratorExit means that the call was cancelled
                 if request.writes:
                     session._doubt()
                 raise
@@ -298,7 +306,7 @@ class Caller:
             return reply
 
     def forget_writes(self, timeout: float) -> Steps[None]:
-        """Has the cluster forget the writes so far. Their results leave its state, and none can take effect later."""
+        """Makes the cluster drop the stored results of this client's writes so far, and reject late copies."""
         ids = self._ids.get()
         for writer in filter(None, (ids.closed_writer, ids.writer)):
             with contextlib.suppress(_UnusableId):
@@ -316,19 +324,26 @@ class Caller:
             yield from self.call(nothing, Session())
 
     def forget_deletions(self, writer: Writer | None = None, up_to: int | None = None) -> Steps[None]:
-        """Otherwise deleted values would be in each backup until this client writes again."""
+        """Makes the cluster drop stored write results that contain deleted values.
+
+        Otherwise those values would be in every backup until this client writes again.
+        """
         if (writer := writer or self._ids.get().writer) and writer.last_deletion > writer.forgotten:
-            with contextlib.suppress(Error):  # the keys are deleted all the same
+            with contextlib.suppress(Error):  # the keys are deleted even if this cleanup fails
                 yield from self._forget(writer, min(up_to or writer.last, writer.last_deletion), _FORGET_SECONDS)
 
     def _forget_deletions_soon(self, writer: Writer, may_delay_exit: bool) -> None:
-        """The exit waits for the thread, but daemon threads that go on deleting must not keep the process alive."""
+        """Runs `forget_deletions` shortly, in a background thread.
+
+        Process exit normally waits for that thread. A thread started during the exit is a daemon unless
+        `may_delay_exit` is set, so that continuing deletions cannot block the exit forever.
+        """
         seq, main_is_alive = writer.last_deletion, threading.main_thread().is_alive()
         is_daemon = not (main_is_alive or may_delay_exit)
 
         def clean() -> None:
             threading.Event().wait(_FORGET_AFTER_SECONDS)
-            # Python 3.12 starts no further thread during the exit.
+            # During exit, Python 3.12 cannot start another thread, so this thread also cleans up after later deletions.
             run(self.forget_deletions(writer, seq if threading.main_thread().is_alive() else None))
             writer.cleaning.release()
             if writer.last_deletion > seq:
@@ -339,12 +354,15 @@ class Caller:
         elif writer.cleaning.acquire(blocking=False):
             try:
                 threading.Thread(target=clean, name="tidemark-forget", daemon=is_daemon).start()
-            except RuntimeError:  # the deletion has succeeded all the same
+            except RuntimeError:  # the deletion succeeded even though the cleanup cannot start
                 writer.cleaning.release()
 
     def _judge(self, held: list[Token], deadline: float) -> Steps[Token]:
-        """Returns one token that proves all. A linearizable read exchanges each for one of the present term."""
-        # The session itself takes none of these answers, which may come from a backup that is restored by mistake.
+        """Merges the session tokens `held` into one. Each is sent in a linearizable read, whose reply has a newer
+        token.
+        """
+        # Merge in a scratch session. If the cluster was restored from a backup by mistake, its tokens must not replace
+        # those of the real session.
         scratch = Session()
         for token in held:
             scratch._advance((), token)
@@ -353,7 +371,7 @@ class Caller:
         return left[0]
 
     def _probe(self, token: Token | None, deadline: float) -> Steps[Token]:
-        """Returns a token that proves this one, and all that is committed."""
+        """Does a linearizable read. Returns a session token that covers `token` and all committed writes."""
         headers = {"Tidemark-Session": token.text} if token else {}
         reply = yield from self._try(_PROBE, headers, deadline)
         if not reply.token:
@@ -361,7 +379,7 @@ class Caller:
         return reply.token
 
     def _writer(self, ids: _Ids, deadline: float) -> Steps[Writer]:
-        # Each id is a log entry and takes a place in the cluster, so the first writes of a process share one.
+        # Each client id costs a log entry and a slot in the cluster, so concurrent first writes share one id request.
         while (writer := ids.writer) is None:
             if time.monotonic() < min(ids.opening_until, deadline):
                 yield Pause(0.002)
@@ -399,7 +417,7 @@ class Caller:
                     self._forget_deletions_soon(writer, not threading.current_thread().daemon)
 
     def _try(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
-        """Sends the same request until a node decides it or the time is over."""
+        """Retries the request until a node gives a final answer or the deadline passes."""
         routing, patience, now = self._routing.get(), min(self._timeout, request.timeout) / 5, time.monotonic()
         kind: Kind = "write" if request.writes else "open" if request.opens else "read"
         router = routing.router
@@ -416,7 +434,8 @@ class Caller:
             while not attempts.is_over(now):
                 if now >= attempts.next_at and (chosen := tries.choose(now)):
                     at, endpoint, is_fallback = chosen
-                    # A fallback goes to another address, and all permits may belong to tries that cannot connect.
+                    # A try at an address of the other IP family ignores the connection limit, which stalled tries may
+                    # have used up.
                     takes_permit = needs_permit and not is_fallback
                     has_permit = not takes_permit or endpoint.permits.try_acquire() or (
                         yield from tries.admit(at, endpoint, self._timeout, deadline))
@@ -456,9 +475,8 @@ class Caller:
             if request.has_soft_bound and was_lazy:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             exchange = endpoint.exchange(request.method, url, headers, request.body, deadline, dial)
-            # `reopens` means that a node rejected the client id that deduplicates writes, and this request asks for a
-            # new id. The rejection may have come from a different cluster, so check the cluster id first. An address of
-            # the other IP family may lead to a different cluster too.
+            # Check the endpoint's cluster id first if the request may reach a different cluster, for example at an
+            # address of the other IP family, or after a node has rejected our client id (`reopens`).
             is_doubtful = request.reopens or is_fallback or endpoint.checked_turn != endpoint.resolver.fallbacks.turn
             if routing.router.needs_check(at, now) or (is_doubtful and routing.router.has_cluster):
                 exchange = routing.check(at, endpoint, dial, deadline, exchange)
@@ -509,7 +527,8 @@ class Caller:
         if result.status == 404 and not isinstance(answer, Reply) and request.key is not None and not ended.key_in_path:
             found.why, found.lacks_key_route = f"{endpoint.name}: it does not know /v1/key", endpoint
             return "again", may_have_effect
-        # A proxy that answers 404 to everything says nothing about the nodes.
+        # Record that the endpoint lacks /v1/key only if the retry without it reached a node. The 404 may have come from
+        # a proxy that returns 404 for everything.
         if lacks_key_route and answer is not None:
             endpoint.lacks_key_route_until = ended.attempt.began + _KEY_ROUTE_RETRY_SECONDS
         if isinstance(answer, Reply):

@@ -1,4 +1,4 @@
-"""Signed session tokens, and the cookie that carries one. A forged token could read uncommitted data."""
+"""Signs session tokens and stores them in a cookie. Without a signature, a forged token could read uncommitted data."""
 
 import base64
 import contextlib
@@ -16,13 +16,16 @@ from ._session import Session
 
 Secret = str | bytes | Sequence[str | bytes]
 Hook = Callable[[Any, HistoryLost], object]
-# The cookie of a user who has written and has no token. Without one, that user might count as new.
+# The cookie value for a user who has written but has no session token. A user without a cookie might be treated as
+# having never written.
 _NO_TOKEN = "none"
-_NO_TOKEN_SECONDS = 3600  # how long it is kept only for the sake of mirrors
-# While the second cookie lasts, an earlier request may write what the token lacks. It needs no signature, because it
-# only makes reads linearizable.
+# The lifetime of the "none" cookie (the user has written but has no token) if `assume_new` is off. It is short, because
+# only in-memory mirrors need the cookie then.
+_NO_TOKEN_SECONDS = 3600
+# Lifetime of the "_pending" cookie. It marks a user whose earlier request may still write after its response was sent.
+# The cookie needs no signature, because it only makes reads linearizable.
 PENDING_SECONDS = 30
-# The defaults of common frameworks and libraries for logins.
+# The default login cookie names of common frameworks and libraries.
 LOGIN_COOKIES = (
     "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
     "better-auth.session_token")
@@ -57,7 +60,8 @@ def _verified(signed: Iterable[str], secrets: list[bytes]) -> set[str]:
 
 
 def _session_of(tokens: set[str], on_lost: Callable[[HistoryLost], object] | None) -> Session:
-    # Of a cookie for the host and one for its domain, either may be the older.
+    # Use the token only if there is exactly one. A browser may send both a host cookie and a domain cookie, and either
+    # may be outdated.
     if len(tokens) == 1:
         with contextlib.suppress(ValueError):
             return Session(tokens.pop(), on_lost=on_lost)
@@ -65,7 +69,7 @@ def _session_of(tokens: set[str], on_lost: Callable[[HistoryLost], object] | Non
 
 
 def sign_token(session: Session | None, secret: Secret) -> str:
-    """Returns the session's token with a signature, as in the cookie. The text is empty if there is no token."""
+    """Returns the session's token with a signature, in the cookie's format, or "" if there is no token."""
     if session is not None and not isinstance(session, Session):
         raise TypeError("session must be a tidemark.Session; Session(token) makes one")
     first, token = _secrets(secret)[0], session and session.token
@@ -74,24 +78,28 @@ def sign_token(session: Session | None, secret: Secret) -> str:
 
 def verify_token(signed: str | None, secret: Secret, *,
                  on_lost: Callable[[HistoryLost], object] | None = None) -> Session:
-    """Continues the session of `sign_token`. Without a valid signature it has no token, and so reads linearizably."""
+    """Returns the session that `sign_token` encoded.
+
+    If the signature is invalid, the session has no token, so its first read is linearizable.
+    """
     return _session_of(_verified([signed] if isinstance(signed, str) else [], _secrets(secret)), on_lost)
 
 
 def is_cache_header(name: str) -> bool:
-    """Whether the header can let a shared cache store a response. CDNs and nginx prefer theirs to Cache-Control."""
+    """Whether the header can let a shared cache store a response. CDN and nginx headers override Cache-Control."""
     return name.lower().endswith("cache-control") or name.lower() in ("surrogate-control", "x-accel-expires")
 
 
 def private(cache_control: Iterable[str]) -> str:
-    """Returns the Cache-Control of a response with the cookie. A shared cache would give the token to other users."""
+    """Returns a Cache-Control value that forbids shared caching, which would leak the cookie to other users."""
     directives = [one.strip() for value in cache_control for one in re.findall(r'(?:[^,"]|"[^"]*")+', value)]
-    shared = ("", "public", "private", "s-maxage")  # `private` with a list of fields leaves the others public
+    # Directives to remove. `private` is among them, because `private="field"` leaves the other fields cacheable.
+    shared = ("", "public", "private", "s-maxage")
     return ", ".join([*(one for one in directives if one.partition("=")[0].lower() not in shared), "private"])
 
 
 class Cookie:
-    """The first secret signs, and all are accepted. The JavaScript package has the same format."""
+    """The session cookie, in the JavaScript package's format. The first secret signs, and any secret verifies."""
 
     def __init__(self, secret: Secret, *, cookie_name: str = "tidemark", domain: str | None = None,
                  secure: bool | None = None, same_site: str = "Lax", max_age: int = 365 * 86400,
@@ -114,7 +122,7 @@ class Cookie:
         self._has_warned = self._has_warned_of_late_write = False
 
     def session(self, header: str, request: Any) -> Session:
-        """Returns the session of a request with this Cookie header. With an invalid cookie it has no token."""
+        """Returns the session for a request's Cookie header. An invalid cookie gives a session without a token."""
 
         def on_lost(error: HistoryLost) -> None:
             _log.warning("a user's session begins anew, because the cluster lacks what it has seen: %s", error)
@@ -133,13 +141,14 @@ class Cookie:
             _log.warning("the cookie %s has a wrong signature, so its user's reads go to the leader: check that all "
                          "web servers have the same secret", self.name)
         session = _session_of(set() if _NO_TOKEN in values else tokens, on_lost)
-        # The token stays, so that a node can still tell whether its writes were lost. No mirror takes the user for new.
+        # The user may have writes that no token covers, so make the next read linearizable, even through a mirror. Keep
+        # any token, so that a node can still detect lost writes.
         if _NO_TOKEN in values or is_pending:
             session._doubt(wrote=False)
         return session
 
     def value(self, session: Session) -> str:
-        """Is empty if the cookie is to be removed."""
+        """Returns the cookie's value, or "" if the cookie should be removed."""
         return sign_token(session, self._secrets) or (_NO_TOKEN if self._assume_new or session._has_included else "")
 
     def max_age_of(self, value: str) -> int:
@@ -153,7 +162,7 @@ class Cookie:
     def cookies_of(self, session: Session, is_pending: bool) -> list[tuple[str, str, int]]:
         """Returns the name, value and lifetime of each cookie that a response sets."""
         pending = [(f"{self.name}_pending", "1", PENDING_SECONDS)] if is_pending else []
-        # Only after writes. Otherwise the late response to a read would replace the token of a write.
+        # Set the token only if `session.wrote`. Otherwise a read's late response could overwrite a write's newer token.
         if not session.wrote:
             return pending
         value = self.value(session)
@@ -161,7 +170,10 @@ class Cookie:
 
     def add_to(self, headers: list[tuple[str, str]], session: Session, is_https: bool,
                is_pending: bool = False) -> list[tuple[str, str]]:
-        """Returns the headers of a response, with the cookies that are to be set."""
+        """Returns the response headers plus the cookies to set.
+
+        After a write, also replaces the cache headers, so that no shared cache stores the user's token.
+        """
         if not (cookies := self.cookies_of(session, is_pending)):
             return headers
         rest = f"HttpOnly; SameSite={self.same_site}" + (f"; Domain={self.domain}" if self.domain else "")

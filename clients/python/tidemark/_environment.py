@@ -1,4 +1,4 @@
-"""Where a client connects if the program names no endpoints."""
+"""Reads the connection settings from environment variables, for a client created without endpoints."""
 
 import logging
 import os
@@ -18,7 +18,8 @@ def endpoints() -> str:
     if connect := os.environ.get("TIDEMARK_CONNECT"):
         advice = ("TIDEMARK_CONNECT names ports for the line protocol, but this package speaks HTTP: "
                   "set TIDEMARK_URL to the nodes' HTTP ports (--http-listen)")
-        # Otherwise the program would write to another cluster than the command line does.
+        # This client is about to use the local default address. Fail if TIDEMARK_CONNECT points elsewhere, because the
+        # command-line client would then use a different cluster.
         if _LOCAL_LINE_PORTS.isdisjoint(one.strip() for one in connect.split(",")):
             raise ValueError(advice)
         _log.warning("%s; using %s", advice, LOCAL)

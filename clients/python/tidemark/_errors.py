@@ -1,11 +1,11 @@
-"""Each failed call raises exactly one of NoEffect, MayHaveHappened and HistoryLost."""
+"""Each failed request raises exactly one of NoEffect, MayHaveHappened and HistoryLost. Locks also raise LockLost."""
 
 import re
 from typing import Any
 
 
 class Error(Exception):
-    """`problem` is the node's description of the error. It is empty if no node has given one."""
+    """Base class of the client's errors. `problem` holds the node's JSON error, or is empty if there is none."""
 
     def __init__(self, message: str, problem: dict[str, Any] | None = None) -> None:
         super().__init__(message)
@@ -20,13 +20,13 @@ class NoEffect(Error):
 
 
 class ConditionFailed(NoEffect):
-    """The key does not have the version that the write demands."""
+    """The key does not have the version that the conditional write requires."""
 
 
 class Compacted(NoEffect):
-    """No endpoint has the changes since this position. Scan again."""
+    """The changes after the requested position were compacted on every endpoint that answered. Scan again."""
 
-    _is_partial = False  # some endpoints have not answered, and may have them
+    _is_partial = False  # true if some endpoints have not answered, and may still have the changes
 
 
 class Unavailable(NoEffect):
@@ -42,11 +42,11 @@ class MayHaveHappened(Error):
 
 
 class HistoryLost(Error):
-    """The cluster lacks what the session has seen: it was restored from a backup, or is another one."""
+    """The cluster lacks data that the session has seen: it was restored from a backup, or is another cluster."""
 
 
 class LockLost(Error):
-    """Somebody else may hold the lock, or may have held it. Only a held lock raises this."""
+    """Another client may hold the lock, or may have held it. Raised only after the lock was acquired."""
 
 
 def cause_in(text: str) -> str:

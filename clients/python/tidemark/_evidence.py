@@ -47,7 +47,7 @@ class Evidence:
     newer: float
     is_probed: bool = False
     unloaded: float = math.inf  # the shortest round-trip time of any probe so far
-    lags: bool = False  # the last probe was answered, but not with "ready"
+    lags: bool = False  # the last probe reported "unready", and no request has failed since
     is_stale: bool = False
     is_replica: bool = False
     answered_at: float = -math.inf

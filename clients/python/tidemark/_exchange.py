@@ -1,4 +1,5 @@
-"""One request and its response: which session it has, which cookies it sets, and what those cannot cover."""
+"""Tracks one web request in the middleware: its session, its cookies, and writes that end after the cookies are sent.
+"""
 
 import asyncio
 import concurrent.futures
@@ -12,10 +13,15 @@ from ._cookie import PENDING_SECONDS, Cookie
 from ._session import Session, current_session
 from ._steps import Steps, Wait, run, run_async
 
-_OPEN_BODY_SECONDS = 1  # after which the user may well have sent another request
-_MAX_HOLD_SECONDS = 10  # delete_prefix can take minutes, and the function of update may wait for the response
-_COVERED_SECONDS = PENDING_SECONDS - 5  # the rest is for the replicas to get the write
-_PAGES = ("text/html", "application/xhtml+xml", "text/x-component")  # the last is that of React's servers
+# After a response has streamed this long, its session may be outdated: the user may have written in a newer request.
+_OPEN_BODY_SECONDS = 1
+# The longest that a response is delayed for writes in flight. `delete_prefix` can take minutes, and a callback of
+# `update` may itself be waiting for the response.
+_MAX_HOLD_SECONDS = 10
+# A write that ends within this time after the response is still visible to the user's next request. The "_pending"
+# cookie lives 5 s longer, so that the write can reach the replicas.
+_COVERED_SECONDS = PENDING_SECONDS - 5
+_PAGES = ("text/html", "application/xhtml+xml", "text/x-component")  # the last type is for React Server Components
 
 
 def _tokens_of(session: Session) -> str:
@@ -23,7 +29,7 @@ def _tokens_of(session: Session) -> str:
 
 
 async def _let_tasks_begin() -> None:
-    """A task that was just created has not begun its write, and may have a second task for that, as wait_for has."""
+    """Yields to the event loop twice, so that new tasks start their writes, even those nested in `wait_for`."""
     for _ in range(2):
         await asyncio.sleep(0)
 
@@ -32,26 +38,29 @@ class Exchange:
     def __init__(self, cookie: Cookie, header: str, request: Any, method: str, is_websocket: bool) -> None:
         self.session = cookie.session(header, request)
         self.is_safe = method in ("GET", "HEAD")
-        self.is_stream = is_websocket  # or an event stream
-        self.length: float = math.inf  # of the body, if the headers tell it
+        self.is_stream = is_websocket  # true for a WebSocket or an event stream
+        self.length: float = math.inf  # the body's length in bytes; infinite if unknown
         self.has_ended = False
-        # The user's next request sees the writes that end before this time. It is infinite while a cookie can be set.
+        # The user's next request sees the writes that end before this time. Infinite until the headers are sent.
         self.covered_until = math.inf
-        self.outer_sets_cookie = False  # a middleware further out does, for the writes of this request
+        self.outer_sets_cookie = False  # whether an enclosing middleware sets the cookie for this request's writes
         self._cookie, self._header = cookie, header
-        self._tokens = {_tokens_of(self.session)}  # that this user's cookie has had during the request
-        self._outer: Exchange | None = None  # if that has another session, and may be the same user's
+        self._tokens = {_tokens_of(self.session)}  # the tokens that the user's cookie has held during this request
+        self._outer: Exchange | None = None  # an enclosing request with a separate session, possibly the same user's
         self._is_page = False
         self._sent_at = math.inf
         self.session._exchange = self
         outer = (current := current_session()) and current._exchange
         if isinstance(outer, Exchange) and outer._cookie.name == cookie.name:
             self._nest_in(outer)
-        # These may enclose this request, so it must not wait for them.
+        # The response must not wait for writes that began before this request, since they may be waiting for it.
         self._earlier_writes = self.session._writes.copy()
 
     def _nest_in(self, outer: "Exchange") -> None:
-        """Only our cookie tells whose request this is, because a task can run in the context of another user."""
+        """Links this request to the enclosing request `outer`, unless its cookie suggests a different user.
+
+        Nesting alone does not identify the user, because a task can run in another user's context.
+        """
         own, theirs, token = self.session, outer.session, _tokens_of(self.session)
         if token and token not in outer._tokens:
             return
@@ -83,7 +92,7 @@ class Exchange:
             self._cookie.warn_of_late_write()
 
     def describe(self, status: int, headers: Iterable[tuple[str, str]]) -> None:
-        """Takes the response's headers, which need not leave yet."""
+        """Records the content type and length from the response's headers, which may be sent later."""
         named = {name.lower(): str(value).strip().lower() for name, value in headers}
         kind, length = named.get("content-type", ""), named.get("content-length", "")
         self.is_stream |= kind.startswith("text/event-stream")
@@ -96,19 +105,22 @@ class Exchange:
 
     async def await_writes(self) -> None:
         if not asyncio._get_running_loop():
-            return  # as under Trio
+            return  # no asyncio loop is running, for example under Trio
         await _let_tasks_begin()
         if self._writes_in_flight():
             await run_async(self._wait_for_writes())
             await _let_tasks_begin()
 
     def owes_cookie(self) -> bool:
-        """Whether an error needs a page of ours, because the server's own would lack the cookie."""
+        """Whether the middleware must send the error page itself, because the server's page would lack the cookie."""
         has_writes = self.session._has_writes() or bool(self._writes_in_flight())
         return has_writes and self._sent_at == math.inf and not self.outer_sets_cookie
 
     def send(self, is_finished: bool) -> bool:
-        """Notes that the headers leave. Returns whether the request may still write, and so sets the second cookie."""
+        """Records that the response headers are being sent.
+
+        Returns whether the request may still write keys, in which case the response needs the "_pending" cookie.
+        """
         may_write = not (is_finished or self.is_safe) or bool(self._writes_in_flight())
         self._sent_at = time.monotonic()
         self.covered_until = self._sent_at + _COVERED_SECONDS if may_write else -math.inf
@@ -125,7 +137,7 @@ class Exchange:
         return self.session._writes.copy() - self._earlier_writes
 
     def _wait_for_writes(self) -> Steps[None]:
-        """Not for later ones, which a job in the background may add for ever."""
+        """Waits for the writes now in flight, but not for later ones, which a background job could add forever."""
         deadline = time.monotonic() + _MAX_HOLD_SECONDS
         for write in self._writes_in_flight():
             yield Wait(write, max(deadline - time.monotonic(), 0))

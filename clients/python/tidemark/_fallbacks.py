@@ -1,8 +1,9 @@
 """Chooses the IP family for a host name that has both IPv4 and IPv6 addresses.
 
-The addresses of one family are the name's endpoints, and those of the other family are divided among the endpoints as
-fallbacks. DNS does not tell which addresses belong to the same node. So all endpoints change to their fallbacks
-together, for calls and for probes. Otherwise a healthy node could answer the probes of an endpoint whose node is down.
+Each address of one family becomes an endpoint. The other family's addresses are divided among those endpoints as
+fallbacks. DNS does not say which addresses belong to the same node, so a fallback may lead to a different node. That
+node could answer the probes of an endpoint whose own node is down. To avoid this, all endpoints switch to their
+fallbacks together.
 """
 
 import math
@@ -13,16 +14,16 @@ Address = tuple[int, tuple[Any, ...]]  # the IP family and the socket address
 
 
 class Dial:
-    """Which of an endpoint's addresses one try uses, and how far the try has got."""
+    """Records which of an endpoint's addresses one try uses, and the state of its connection."""
 
     address: Address | None = None
-    is_connecting = False  # the machine has not accepted the connection yet
+    is_connecting = False  # true until the TCP connection is established
     connected_at = -math.inf  # a try that reuses a connection does not set this time
-    # Whether a failure says that the present choice of the IP family is bad.
+    # Whether a failure of this try counts against the currently preferred IP family.
     counts = True
 
     def __init__(self, taken: Collection[Address | None] = ()) -> None:
-        """`taken` has the addresses at which the call is already waiting."""
+        """`taken` lists the addresses at which the same call already has a try in flight."""
         self._taken = taken
 
     def choose(self, candidates: list[Address]) -> list[Address]:
@@ -33,11 +34,12 @@ class Dial:
 
 class Fallbacks:
     def __init__(self) -> None:
-        self.turn = 0  # how often the addresses have been rotated
+        self.turn = 0  # how often all endpoints have switched to their next address (IPv4 or IPv6)
         self._turned_at = -math.inf
-        self._choices: dict[Address, list[Address]] = {}  # by endpoint; empty if the name has only one family
-        self._failed: set[Address] = set()  # the endpoints that have failed in this turn, since a call was last served
-        self._is_reachable = False  # whether an endpoint has connected to its first choice in this turn
+        # Each endpoint's addresses; empty if the host has only one IP family.
+        self._choices: dict[Address, list[Address]] = {}
+        self._failed: set[Address] = set()  # the endpoints that have failed since the last rotation or successful call
+        self._is_reachable = False  # whether an endpoint has connected to its preferred address since the last rotation
 
     def assign(self, endpoints: list[Address], others: list[Address]) -> None:
         # Sorted, because a name server may answer in another order each time.
@@ -48,17 +50,20 @@ class Fallbacks:
     def candidates(self, own: Address) -> list[Address]:
         """Returns the addresses that a new connection of the endpoint `own` tries, in order."""
         choices = self._choices.get(own, [own])
-        # Rotate backwards. The first choice may have refused the connection, and then the second one has failed too.
+        # Step backwards through the addresses on each rotation. A failed connection may already have tried the next
+        # address too.
         first = -self.turn % len(choices)
         if self._is_reachable and len(self._choices) > 1:
-            return [choices[first]]  # the family works, so the router must learn that this node is down
+            # Some endpoint is reachable in this IP family, so offer no fallback address. A fallback could hide from the
+            # router that this endpoint's node is down.
+            return [choices[first]]
         return choices[first:] + choices[:first]
 
     def has_fallback(self, own: Address | None) -> bool:
         return own in self._choices
 
     def is_current(self, own: Address | None, address: Address, turn: int) -> bool:
-        """Whether the endpoint `own` may reuse a connection that was opened to `address` in the given turn."""
+        """Whether endpoint `own` may reuse a connection to `address`. `turn` is `self.turn` from when it was opened."""
         return not self._choices or (turn == self.turn and (not own or address in self.candidates(own)))
 
     def reached_first_choice(self, turn: int) -> None:
@@ -68,8 +73,11 @@ class Fallbacks:
         self._failed.clear()
 
     def failed(self, own: Address | None, began: float, now: float) -> None:
-        """Records the failure of a request that was sent at `began`. Rotates once every endpoint has failed."""
-        # Ignore the requests of earlier turns, or two concurrent failures would rotate back to the bad address.
+        """Records that a request sent at `began` failed. Once all endpoints have failed, each moves to its next
+        address.
+        """
+        # Ignore requests sent before the last switch of addresses. Otherwise concurrent failures would switch back to
+        # the bad address.
         if not own or own not in self._choices or began < self._turned_at:
             return
         self._failed.add(own)

@@ -1,4 +1,4 @@
-"""One exchange of HTTP/1.1 over a kept connection. The standard library has no client for asyncio."""
+"""A minimal HTTP/1.1 client with keep-alive connections. The standard library has none for asyncio."""
 
 import collections
 import contextlib
@@ -21,24 +21,24 @@ from ._steps import Ready, Steps, T, is_ready
 from ._trust import Trust
 from ._waiting import Semaphore
 
-# For nodes before release 0.4. Later ones name the right port themselves.
+# The error message if an endpoint is a node's non-HTTP port. Since release 0.4, nodes name the right port themselves.
 WRONG_PORT = "the node does not speak HTTP here: use its HTTP port (--http-listen), which is 7410 by default"
-_IDLE_SECONDS = 60  # a node waits for 120
+_IDLE_SECONDS = 60  # below the 120 s after which a node closes an idle connection
 _MAX_HEAD_BYTES = 1 << 17
 _STATUS = re.compile(r"HTTP/1\.[01] ([0-9]{3})")
 
 
 class Headers:
-    """Finds a header when it is asked for. Parsing all of them would be the largest part of a read's CPU time."""
+    """Looks up headers on demand, because parsing all of them would dominate a read's CPU time."""
 
     __slots__ = ("_head", "lower")
 
     def __init__(self, head: str) -> None:
         self._head = head
-        self.lower = head.lower()  # a search in it is the cheapest way to see that a rare header is missing
+        self.lower = head.lower()  # callers search this to rule out a rare header cheaply
 
     def get(self, name: str) -> str:
-        """The name is in lower case. A missing header is empty."""
+        """Returns the header's value, or "" if it is missing. `name` must be in lower case."""
         start = self.lower.rfind(f"\n{name}:")
         return "" if start < 0 else self._head[start + len(name) + 2:].partition("\r")[0].strip()
 
@@ -52,8 +52,8 @@ class Response:
 
 class Broken(NamedTuple):
     error: Exception
-    sent: bool  # the request may have arrived
-    was_kept: bool  # on a connection that the other side may have closed meanwhile
+    sent: bool  # whether the request may have reached the server
+    was_kept: bool  # whether the connection was reused, so the server may have closed it while idle
 
 
 class _Connection:
@@ -69,7 +69,7 @@ class _Connection:
         self.sock.close()
 
     def has_input(self) -> bool:
-        """Between two requests, input means that the other side has closed the connection."""
+        """Whether the socket is readable. On an idle connection, this means that the server has closed it."""
         return is_ready(self.sock, False, 0)
 
     def is_at_peer_port(self) -> bool:
@@ -88,7 +88,7 @@ class _Connection:
             except BlockingIOError:
                 yield from self.wait(to_write=True)
             except ConnectionError:
-                return  # a refusal may have come before the other side stopped to read
+                return  # the server may have sent an error response before it stopped reading
 
     def _read(self) -> Steps[bytes]:
         while True:
@@ -124,9 +124,9 @@ class _Connection:
         return text
 
     def response(self) -> Steps[tuple[Response, bool]]:
-        """Also returns whether the connection can be used again."""
+        """Reads one response. Returns it, and whether the connection can be reused."""
         status, data = 100, (yield from self._read())
-        # Mostly the whole answer comes at once, and needs no buffer.
+        # Fast path: the whole response usually arrives in one read, and needs no buffering.
         first, has_head, rest = data.partition(b"\r\n\r\n")
         if has_head and first.startswith((b"HTTP/1.1 2", b"HTTP/1.1 4")):
             headers = Headers(first.decode("latin-1"))
@@ -159,7 +159,7 @@ class _Connection:
 
 
 class _TlsConnection(_Connection):
-    """Encrypts in memory. A context from before gevent's monkey patch cannot wrap a socket from after it."""
+    """Does TLS in memory: an SSLContext created before gevent's monkey patch cannot wrap a patched socket."""
 
     def __init__(self, sock: socket.socket, deadline: float, context: ssl.SSLContext, host: str) -> None:
         super().__init__(sock, deadline)
@@ -260,7 +260,8 @@ class Endpoint:
             yield from connection.send(request)
             response, keeps = yield from connection.response()
             if response.status < 500:
-                # A far address works, although its slowness may have changed the IP family meanwhile.
+                # This address works, so keep the connection reusable, even if the client has switched to the other IP
+                # family while it waited for the response.
                 connection.turn = self.resolver.fallbacks.turn
             return response
         except (OSError, ValueError) as error:
@@ -268,7 +269,8 @@ class Endpoint:
                 return Broken(ConnectionError(WRONG_PORT), sent=True, was_kept=was_kept)
             return Broken(error, sent=connection is not None, was_kept=was_kept)
         finally:
-            # Also after a cancellation: the next user of the connection would get this request's answer.
+            # Pool the connection only after a complete response. Otherwise close it, even on cancellation, or its next
+            # user could receive this request's response.
             if connection and keeps:
                 idle.append((time.monotonic(), connection))
             elif connection:
@@ -291,7 +293,8 @@ class Endpoint:
         for address in dial.choose(fallbacks.candidates(own)):
             try:
                 connection = yield from self._connect_trusting(address, dial, deadline)
-            except (TimeoutError, GeneratorExit):  # an application may cancel each call before its try is overdue
+            # Count a cancellation as a failure too, because an application may cancel every call before it times out.
+            except (TimeoutError, GeneratorExit):
                 if dial.counts:
                     fallbacks.failed(own, began, time.monotonic())
                 raise
@@ -303,7 +306,7 @@ class Endpoint:
                 fallbacks.reached_first_choice(turn)
             errors.clear()  # their tracebacks would keep the connection open until the garbage collector runs
             return connection
-        # A refused certificate says more than that nobody listens in the other IP family.
+        # Prefer a certificate error, which is more informative than a refused connection in the other IP family.
         raise next((one for one in errors if isinstance(one, ssl.SSLCertVerificationError)), errors[-1])
 
     def _connect_trusting(self, address: Address, dial: Dial, deadline: float) -> Steps[_Connection]:

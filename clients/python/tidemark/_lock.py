@@ -1,4 +1,4 @@
-"""A lock is a key with a lifetime, as in docs/locks.md. A thread renews and releases it, also for asyncio."""
+"""Implements a lock as a key with a TTL (docs/locks.md). A thread renews and releases it, even under asyncio."""
 
 import atexit
 import collections
@@ -42,20 +42,22 @@ from ._steps import Pause, PerProcess, Steps, Wait, run
 from ._waiting import Semaphore, Stop, Stopped
 
 _log = logging.getLogger("tidemark")
-_TRUSTED_SHARE = 0.9  # of the lifetime, because this machine's clock may be slower than the leader's
-_YIELDING_SHARE = 2 / 3  # up to which a renewal waits for a transaction that an earlier renewal has overtaken
+_TRUSTED_SHARE = 0.9  # fraction of the TTL to rely on, because the local clock may run slower than the leader's
+# A renewal changes the lock's version, which makes a transaction under the lock retry. The next renewal waits for that
+# retry, until this fraction of the TTL has passed.
+_YIELDING_SHARE = 2 / 3
 _RETRY_SECONDS = 0.05
-_MAX_STALENESS = 1  # of the node at which a waiter waits
-_GRACE_SECONDS = 3  # for the last read of a wait that is over, and for the deletions that are due at the exit
+_MAX_STALENESS = 1  # staleness bound in seconds when polling for a lock's release
+_GRACE_SECONDS = 3  # time allowed for the final read after a wait times out, and for lock releases at exit
 _LATE_ATTEMPTS = 3
 _OUTAGE = (Unavailable, MayHaveHappened)
 
-_releases = PerProcess(set[concurrent.futures.Future[None]])  # that are under way
+_releases = PerProcess(set[concurrent.futures.Future[None]])  # the lock releases in progress
 atexit.register(lambda: concurrent.futures.wait(_releases.get().copy(), _GRACE_SECONDS))
 
 
 def _now() -> float:
-    # Unlike time.monotonic() on Linux and macOS, these clocks go on while the machine is suspended.
+    # Unlike time.monotonic() on Linux and macOS, these clocks keep running while the machine is suspended.
     clock = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None))
     return time.monotonic() if clock is None else time.clock_gettime(clock)
 
@@ -65,25 +67,26 @@ def _deadline(timeout: Duration | None) -> float:
 
 
 class _Queue:
-    """Of a client's waiters for one lock, only the first asks the cluster. Otherwise each would write at a release."""
+    """Queues a client's waiters for one lock. Only the first contacts the cluster, so they do not all race for it."""
 
     def __init__(self) -> None:
         self.turn = Semaphore(1)
-        self.has_answer = False  # before the first, the endpoints may be wrong, and waiting would hide that
-        self.outage: Error | None = None  # which has kept that answer from coming
+        # Whether the cluster has answered yet. Until then, an outage raises an error, as the endpoints may be wrong.
+        self.has_answer = False
+        self.outage: Error | None = None  # the error that prevented the cluster's first answer
 
 
 class Locks:
-    """What the locks of one client share."""
+    """State shared by all locks of one client."""
 
     def __init__(self) -> None:
         self.queues: weakref.WeakValueDictionary[str, _Queue] = weakref.WeakValueDictionary()
-        # The names and values of keys that may exist although nobody holds them. A waiter may delete those.
+        # (key, value) pairs of locks that this client may have left behind. Its waiters may delete them.
         self.abandoned: collections.deque[tuple[str, str]] = collections.deque(maxlen=1000)
 
 
 class Lease:
-    """One acquisition of a lock: the part that is the same for threads and asyncio."""
+    """One acquisition of a lock. Shared by the blocking client and the asyncio client."""
 
     def __init__(self, operations: Operations, locks: Locks, name: str, ttl: Duration) -> None:
         self.name, self.fencing_token, self.mod_index = text(name, "a lock's name"), 0, 0
@@ -94,11 +97,11 @@ class Lease:
         self._has_thread = False
         self._value = f"{socket.gethostname()}:{self._pid}:{secrets.token_hex(12)}"
         self._session = Session()
-        self._version: str | None = None  # of the key, when it was last known to be ours
-        self._in_doubt = False  # a write with an unknown outcome may have given the key another version
-        self._sent_at = 0.0  # of the last successful write
+        self._version: str | None = None  # the lock key's version when it was last known to be ours
+        self._in_doubt = False  # whether a write with an unknown outcome may have changed the key's version
+        self._sent_at = 0.0  # when the last successful acquisition or renewal was sent
         self._loss: str | None = None  # why the lock may have been lost
-        self._stop = Stop()  # of the renewals
+        self._stop = Stop()  # stops the renewals
         self._ended: concurrent.futures.Future[None] = concurrent.futures.Future()
         self._released: concurrent.futures.Future[None] = concurrent.futures.Future()
         self._watchers: set[concurrent.futures.Future[None]] = set()
@@ -122,7 +125,7 @@ class Lease:
             raise LockLost(f"the lock {self.name!r} may have been lost: {self._loss}")
 
     def wait_lost(self, timeout: Duration | None) -> Steps[bool]:
-        """Goes by the clock itself, so it does not depend on the thread, which may hang."""
+        """Waits for the lock's loss or release. Checks the clock itself, because the renewal thread may hang."""
         deadline = _deadline(timeout)
         while True:
             woken: concurrent.futures.Future[None] = concurrent.futures.Future()
@@ -130,7 +133,7 @@ class Lease:
             try:
                 if self.lost or self._stop.is_set or _now() >= deadline:
                     return self.lost
-                # Only for a second, because timers stand still while the machine is suspended.
+                # Wait at most a second at a time, because timers pause while the machine is suspended.
                 yield Wait(woken, min(min(deadline, self._trusted_until()) - _now(), 1))
             finally:
                 self._watchers.discard(woken)
@@ -150,14 +153,14 @@ class Lease:
                 except ConditionFailed:
                     used, index = index, (yield from self._own_mod_index())
                     if index == used:
-                        raise  # one of the holder's own conditions
+                        raise  # the lock's version is unchanged, so one of the caller's own conditions failed
                 self._overtaken_txns.add(call)
         finally:
             self._overtaken_txns.discard(call)
         raise Unavailable(f"the cluster answers too slowly for the ttl of the lock {self.name!r}")
 
     def _own_mod_index(self) -> Steps[int]:
-        """Asks the cluster, because the answer to a renewal may be late or lost."""
+        """Reads the lock key's version from the cluster, because a renewal's reply may be late or lost."""
         entry = entry_of(self.name, (yield from self._operations.read(self.name, 0, self._session)))
         index = entry.mod_index if entry and entry.value == self._value else None
         if not index and not self._stop.is_set:
@@ -167,7 +170,7 @@ class Lease:
         return index
 
     def acquire(self, timeout: Duration | None, session: Session) -> Steps[None]:
-        """`release` must follow, also after an error or a cancellation, which may have left the key."""
+        """Acquires the lock. Call `release` even after an error or cancellation, since the key may exist."""
         try:
             yield from self._operations.stop.guard(self._acquire(_deadline(timeout), session))
         except Stopped:
@@ -178,7 +181,7 @@ class Lease:
                 self._has_thread = True
 
     def release(self) -> Steps[None]:
-        """The thread does the work, so a cancellation ends only the waiting."""
+        """Releases the lock. The renewal thread deletes the key, so cancelling this call only stops the wait."""
         if os.getpid() != self._pid:
             return  # the lock belongs to the parent of this fork
         was_lost = self.lost
@@ -216,7 +219,8 @@ class Lease:
                 yield from self._contend(queue, deadline, session)
             finally:
                 queue.turn.release()
-        # The time is over. Only a new answer from the cluster says that the lock is held.
+        # If the lock is not acquired by now, the timeout has passed. Raise LockTimeout only if a fresh read shows that
+        # the lock is held. If it is free, try again.
         for _ in range(_LATE_ATTEMPTS):
             if self.fencing_token:
                 return
@@ -242,7 +246,7 @@ class Lease:
         return True
 
     def _contend(self, queue: _Queue, deadline: float, session: Session) -> Steps[None]:
-        """Returns when it has the lock, or the time is over."""
+        """Tries to acquire the lock until it succeeds or the deadline passes."""
         may_be_free = True
         while not self.fencing_token and _now() < deadline:
             try:
@@ -258,20 +262,20 @@ class Lease:
     def _attempt(self, deadline: float, session: Session) -> Steps[None]:
         sent_at = _now()
         try:
-            # In the caller's session, whose reads then show what the previous holder has written.
+            # Use the caller's session, so that its later reads see the previous lock holder's writes.
             reply = yield from self._write(put_request(self.name, self._value, self._ttl, 0), session)
         except ConditionFailed:
             may_be_ours = self._in_doubt or self.name in dict(self._locks.abandoned.copy())
             if _now() >= deadline and not may_be_ours:
                 raise self._timeout() from None
             return
-        # A retry can report a success of long ago. Such a lock is given up and acquired again.
+        # A retried write may have succeeded long ago. Accept the lock only if over half of its TTL remains.
         if _now() < sent_at + self._ttl / 2:
             self._session = Session(reply.token.text if reply.token else None)
             self._sent_at, self.fencing_token = sent_at, reply.body["commit_index"]
 
     def _is_free(self, session: Session, deadline: float) -> Steps[bool]:
-        """Deletes a key that this client has left behind."""
+        """Returns whether the lock is free, after deleting its key if this client left the key behind."""
         if not (yield from self._look(session, deadline)):
             return True
         if not self._version:
@@ -280,7 +284,7 @@ class Lease:
         return True
 
     def _becomes_free(self, deadline: float) -> Steps[bool]:
-        """Returns False if the time is over, or if a release may have been missed."""
+        """Waits for the lock to become free. Returns False on timeout, or if a release may have been missed."""
         session = Session()
 
         def changes(since: str | None, max_staleness: float, waits: float) -> Steps[Reply]:
@@ -289,7 +293,7 @@ class Lease:
                 since=since, keys_only=True, max_wait_ms=math.ceil(waits * 1000))
 
         try:
-            # The position comes before the read, so no release can fall between the two.
+            # Get the watch position before reading the key, so that no release is missed in between.
             page = (yield from changes(None, 0, 0)).body
             if (yield from self._is_free(session, max(deadline, _now() + 1))):
                 return True
@@ -302,11 +306,12 @@ class Lease:
         return False
 
     def _look(self, session: Session, deadline: float) -> Steps[bool]:
-        """Returns whether the key exists, and learns its version if it is ours."""
+        """Returns whether the lock's key exists, and records its version if this client wrote it."""
         request = Request("GET", "?max_staleness_ms=0", key=self.name, timeout=deadline - _now(),
                           is_urgent=bool(self.fencing_token))
         entry = entry_of(self.name, (yield from self._operations.caller.call(request, session)))
-        # A holder must not renew an abandoned key, which would hide that it has lost its own.
+        # Treat a key left by this client's earlier acquisitions as ours only while acquiring. Later, renewing such a
+        # key would hide that the lock was lost.
         ours = [(self.name, self._value), *(() if self.fencing_token else self._locks.abandoned.copy())]
         self._version = entry.version if entry and (self.name, entry.value) in ours else None
         return entry is not None
@@ -340,11 +345,11 @@ class Lease:
         return self._write_if_ours(lambda version: delete_request(self.name, version), session, deadline)
 
     def _clean_up(self) -> Steps[bool]:
-        """Returns whether the key was ours."""
+        """Deletes the lock's key if it is ours, and returns whether it was."""
         was_ours = yield from self._delete(self._session)
         if was_ours or self.fencing_token:
             return was_ours
-        # The write that creates the key may still be on its way.
+        # The write that creates the key may still be in flight. Cancel that write, and delete again.
         yield from self._operations.caller.forget_writes(math.inf)
         return (yield from self._delete(self._session))
 
@@ -353,7 +358,8 @@ class Lease:
             if self.fencing_token:
                 with contextlib.suppress(Stopped):
                     run(self._stop.guard(self._renew()))
-            # Even a lock that may have been lost keeps others out for as long as it can.
+            # Wait for `release` before deleting the key. Even if the lock may be lost, the key should keep other
+            # clients out for as long as possible.
             self._ended.result()
             if not run(self._clean_up()) and _now() < self._trusted_until():
                 self._lose("its key was changed or deleted")

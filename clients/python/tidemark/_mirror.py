@@ -1,4 +1,4 @@
-"""A prefix in the memory of this process, which answers a session only if it provably covers it."""
+"""An in-memory copy of a key prefix. It serves a read only if it provably has all that the session has seen."""
 
 import concurrent.futures
 import contextlib
@@ -20,26 +20,26 @@ from ._steps import Pause, PerProcess, Steps, T, Wait, may_start_threads, run
 from ._waiting import Stop, Stopped
 
 _log = logging.getLogger("tidemark")
-_CATCH_UP_SECONDS = 0.05  # how long a read that is ahead of the copy waits before it asks a node
-_LATE_POLLS = 8  # in a row, after which the bound counts as too short
-_OUTAGE_SECONDS = 1  # without an answer. This is more than two election timeouts of a node with the defaults
+_CATCH_UP_SECONDS = 0.05  # how long a read waits for the copy to catch up before it asks a node
+_LATE_POLLS = 8  # warn that the staleness bound is too short once this many polls in a row end too late for it
+_OUTAGE_SECONDS = 1  # a poll unanswered this long (twice the longest default election timeout) means an outage
 
 
 def _now() -> tuple[float, float]:
-    # The first clock may stand still while the machine is suspended, and the second may be set back.
+    # Use both clocks: the monotonic clock may pause during suspend, and the wall clock may be set back.
     return time.monotonic(), time.time()
 
 
 def _keep(value: Any) -> bytes | None:
-    """Each caller gets a value of its own from these bytes, so that none changes another's."""
+    """Serializes a value, so that each reader can get a private copy. Returns None if that fails."""
     try:
         return marshal.dumps(value)
-    except ValueError:  # an integer that is too long for int
+    except ValueError:  # marshal cannot serialize the Decimal that represents a very long integer
         return None
 
 
 class _Items:
-    """One state of the copy, prepared once for all calls of `items`."""
+    """A snapshot of the mirrored keys, decoded once and shared by calls of `items`."""
 
     def __init__(self, values: dict[str, Any]) -> None:
         self._values = dict(values)
@@ -55,14 +55,15 @@ class _Items:
 
 
 class _Copy:
-    """One scan and the changes after it. All of it belongs to one history."""
+    """The mirrored data: one scan plus the later changes, all from the same log history."""
 
     def __init__(self, values: dict[str, bytes | None], position: Token) -> None:
-        self.values = values  # None: it came without its value
+        self.values = values  # serialized values; None if the value is unavailable
         self._items: _Items | None = None
         self.position = position
-        self.proven = {position.line: position.at}  # tokens of these lines, up to these indexes, are part of the copy
-        self.fresh_at: tuple[float, float] | None = None  # it has all writes from before this time
+        # For each cluster and leader term (`Token.line`), the highest log index that the copy is known to include.
+        self.proven = {position.line: position.at}
+        self.fresh_at: tuple[float, float] | None = None  # the copy includes all writes before this time
 
     def covers(self, token: Token) -> bool:
         return token.at <= self.proven.get(token.line, 0)
@@ -74,7 +75,8 @@ class _Copy:
 
     def apply(self, page: dict[str, Any], since: Token, fresh_at: tuple[float, float]) -> None:
         position = Token.parse(page["since"])
-        # Another request has moved the copy meanwhile. Only within one line are both known to be of one history.
+        # Drop this page of changes if another poll has advanced the copy meanwhile, and the two positions are from
+        # different leader terms. They may then belong to different log histories.
         if since != self.position and position.line != self.position.line:
             return
         for change in page["changes"]:
@@ -92,7 +94,10 @@ class _Copy:
             self.fresh_at = max(fresh_at, self.fresh_at or fresh_at)
 
     def learn(self, reply: Reply) -> None:
-        """A node has found the session's tokens in the history of its own token, which may be that of the copy."""
+        """Records which of the request's session tokens the copy includes.
+
+        The node has confirmed that these tokens are in the same log history as `reply.token`.
+        """
         reach = self.proven.get(reply.token.line, 0) if reply.token else 0
         for token in reply.judged:
             if token.at <= reach and not self.covers(token):
@@ -104,14 +109,16 @@ class _Local:
         self.lock = threading.Lock()
         self.copy: _Copy | None = None
         self.is_followed = False
-        self.next_catch_up: concurrent.futures.Future[None] | None = None  # which reads wait for; it is not sent yet
+        # The future that reads wait for if the copy is behind their session. It completes when the next extra poll for
+        # changes has ended.
+        self.next_catch_up: concurrent.futures.Future[None] | None = None
         self.is_catching_up = False
-        self.catches_up_slowly = False  # so waiting for it is useless
-        self.is_cut_off = False  # the last attempt to renew the copy has found no node that could
+        self.catches_up_slowly = False  # if true, reads do not wait for a catch-up poll
+        self.is_cut_off = False  # whether the last poll failed because no node was available
 
 
 class Follower:
-    """The part of a mirror that is the same for threads and asyncio. A thread in each process keeps the copy."""
+    """The core of a mirror, for sync and async clients. A thread in each process keeps the in-memory copy current."""
 
     def __init__(self, operations: Operations, prefix: str, max_staleness: float) -> None:
         self.hits = self.stale_hits = self.misses = 0
@@ -127,7 +134,7 @@ class Follower:
 
     @property
     def _forwards_all(self) -> bool:
-        """At a lazy replica, a copy would show the writes that a token lacks, and advance that token past them."""
+        """Whether all reads bypass the copy, which would hide the deliberate lag of a lazy (test) replica."""
         return self._operations.caller.is_lazy
 
     def close(self) -> None:
@@ -169,10 +176,11 @@ class Follower:
         local, deadline = self.start(), time.monotonic() + timeout
         while True:
             if not self.closed and (self._forwards_all or not local.is_followed):
-                return True  # this process gets no copy
+                return True  # this process keeps no copy, so there is nothing to wait for
             with local.lock:
                 copy = self._fresh(local)
-                # A token of another line is not waited for: only a read can have it judged.
+                # Do not wait for a token whose index is below the copy's. If it is from another term, waiting cannot
+                # help: only a read at a node can validate it.
                 if copy and all(copy.covers(one) or one.at < copy.position.at for one in session._held()):
                     return True
             if self.closed or time.monotonic() >= deadline:
@@ -186,13 +194,13 @@ class Follower:
         return local.copy if self._age(local.copy) < self._bound else None
 
     def _age(self, copy: _Copy | None) -> float:
-        """Is infinite unless the copy is a state that the cluster has had."""
+        """Returns the copy's age in seconds, or infinity if the copy is unusable or not yet consistent."""
         if self.closed or self._forwards_all or copy is None or copy.fresh_at is None:
             return math.inf
         return max(now - then for now, then in zip(_now(), copy.fresh_at))
 
     def _recall(self, session: Session, max_age: float | None, look: Callable[[_Copy], T | None]) -> Steps[T | None]:
-        # A session without a token may have lost it, so nothing is known to cover it.
+        # Do not answer from memory if the session's past writes are unknown, as when it has no token and is not "new".
         is_unsure, held, local = session._is_unsure(), session._held(), self.start()
         found = None
         if not is_unsure and (held or session._is_new):
@@ -223,7 +231,7 @@ class Follower:
             return found
 
     def _renew_if_stale(self, local: _Local, max_age: float) -> Steps[None]:
-        """An old copy does not prove an outage: this process may have been paused."""
+        """Polls once if the copy is stale. The cluster may be fine, and this process may just have been paused."""
         copy = local.copy
         if copy and not local.is_cut_off and self._bound <= self._age(copy) < max_age:
             with contextlib.suppress(Error):
@@ -231,7 +239,10 @@ class Follower:
                 yield from self._poll(local, copy, session, self._pace.node_bound, 0, _OUTAGE_SECONDS)
 
     def _catch_up_if_behind(self, local: _Local, held: list[Token]) -> concurrent.futures.Future[None] | None:
-        """A long poll does not end for a write to another prefix, so a second request passes such writes."""
+        """Requests an extra poll if the session is ahead of the copy. Returns a future to wait for, or None.
+
+        The regular long poll does not return for writes to other prefixes.
+        """
         with local.lock:
             copy = local.copy
             if not held or not copy or held[-1].at <= copy.position.at or not self._fresh(local):
@@ -250,8 +261,9 @@ class Follower:
                     local.is_catching_up = False
                     return
             began = time.monotonic()
-            # Linearizable, so it covers all waiting reads without their tokens, of which one may be forged.
-            with contextlib.suppress(Error, Stopped):  # the thread that follows the changes deals with errors
+            # A linearizable poll catches up with all waiting reads. It avoids sending their session tokens, of which
+            # one may be forged.
+            with contextlib.suppress(Error, Stopped):  # the `_follow` thread handles errors
                 if copy:
                     run(self._stop.guard(self._poll(local, copy, Session(), 0, 0)))
             local.catches_up_slowly = time.monotonic() - began > _CATCH_UP_SECONDS
@@ -289,7 +301,8 @@ class Follower:
         local.copy = None
 
     def _poll_in_pace(self, local: _Local, copy: _Copy, session: Session) -> Steps[None]:
-        # The pages show several states. A complete reply covers the session of the scan, and so its last page.
+        # After the initial scan, the copy may be inconsistent until one poll completes. So that poll must not wait for
+        # new changes.
         waits, began, age = self._pace.wait if copy.fresh_at else 0, time.monotonic(), self._age(copy)
         page = yield from self._poll(local, copy, session, self._pace.node_bound, waits)
         took = time.monotonic() - began
@@ -303,7 +316,8 @@ class Follower:
     def _load(self, session: Session) -> Steps[_Copy]:
         scanner = self._scanner(session, self._pace.node_bound)
         values: dict[str, bytes | None] = {}
-        # The token of a second page would make a lazy replica catch up.
+        # Stop scanning if a lazy replica (one that lags on purpose) has answered. The request for the next page would
+        # force it to catch up.
         while (entry := (yield from scanner.next())) and not self._forwards_all:
             values[entry.key] = _keep(entry.value)
         return _Copy(values, Token.parse(scanner.since or ""))
@@ -316,7 +330,7 @@ class Follower:
                 "/v1/changes", session, bound, waits, timeout, prefix=self._prefix, since=since.text,
                 max_wait_ms=round(waits * 1000))
         except Error as error:
-            # A refusal, such as that of a revoked access token, is no outage.
+            # A rejected request, for example with a revoked access token, does not count as an outage.
             local.is_cut_off = isinstance(error, Unavailable)
             raise
         with local.lock:

@@ -1,4 +1,4 @@
-"""What each operation sends, and what it makes of the reply."""
+"""Builds the request for each client operation, and interprets the reply."""
 
 import collections
 import contextlib
@@ -38,14 +38,15 @@ from ._steps import Await, Pause, Steps, T
 from ._waiting import Stop, Stopped, within
 
 _log = logging.getLogger("tidemark")
-POLL_SECONDS = 5  # a node that hangs is noticed only after this time
+POLL_SECONDS = 5  # the duration of a long poll; detecting a hung node takes at least this long
 _RETRY_SECONDS = 0.2
 _PAGE_SIZE = 1000
-_LEADER_WAIT_SECONDS = 2  # longer than an election, and than the default staleness bound
+# How long a linearizable read waits for a leader: longer than an election and the default staleness bound.
+_LEADER_WAIT_SECONDS = 2
 _BOUND = re.compile(r"(?<=[?&])max_staleness_ms=([0-9]+)&?")
 _JSON = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 _TOO_OLD = "needs nodes of release 0.4 or later, and this node is older"
-# How a node of release 0.3 refuses a newer operation.
+# Matches the error with which a node of release 0.3 rejects a newer operation.
 _UNKNOWN_OPERATION = re.compile(r'expected "r" or "w" or "append" or "if_index", got ("(add|delete|set_ttl\w*)")')
 
 
@@ -53,14 +54,14 @@ _UNKNOWN_OPERATION = re.compile(r'expected "r" or "w" or "append" or "if_index",
 class Entry:
     key: str
     value: Any
-    version: str | None  # None only while a cluster is upgraded from a release without versions
-    ttl: float | None = None  # the seconds that remain
+    version: str | None  # None during an upgrade from a release without versions, or if a proxy drops the ETag
+    ttl: float | None = None  # seconds until the key expires; None if it does not expire
     served_by: str | None = None
-    stale_age: float | None = None  # in seconds, if only stale_if_error allowed this answer. Infinite if unknown
+    stale_age: float | None = None  # the age in seconds (infinite if unknown) if served under `stale_if_error`
 
     @property
     def mod_index(self) -> int | None:
-        """The index of the key's last change: a fencing token, and what "if_index" in a transaction takes."""
+        """The log index of the key's last change. Use it as a fencing token, or with "if_index" in a transaction."""
         return int(self.version.partition("-")[0]) if self.version else None
 
 
@@ -69,13 +70,13 @@ class Change:
     kind: str  # "write", "delete" or "expire"
     key: Any
     value: Any
-    has_value: bool  # False for a write too, with keys_only or if its entry was too large
+    has_value: bool  # False for a deletion or expiry, with `keys_only`, or if the log entry was too large
     index: int
-    since: str  # to go on from here. Inside a transaction, this repeats the transaction
+    since: str  # the position to resume from; resuming in mid-transaction repeats the whole transaction
 
 
 class SoftBound(float):
-    """A staleness bound that does not apply at a lazy replica."""
+    """A staleness bound that is dropped at a lazy replica (one that lags on purpose, for tests)."""
 
 
 def encode(value: Any) -> bytes:
@@ -95,12 +96,12 @@ def _target(path: str, **query: Any) -> str:
 
 
 def _key(key: str) -> str:
-    text(key, "a key").encode()  # refuses half a surrogate pair before anything is sent
+    text(key, "a key").encode()  # rejects a lone surrogate before anything is sent
     return key
 
 
 def version_of(key: str, expected: Entry | None) -> str:
-    """Returns the `if_version` of a compare-and-set, which is never None, so the write is never unconditional."""
+    """Returns the `if_version` for a compare-and-set. Never returns None, which would skip the check."""
     if expected is None:
         return "0"
     if not isinstance(expected, Entry):
@@ -114,7 +115,7 @@ def version_of(key: str, expected: Entry | None) -> str:
 
 def _continuation(page: dict[str, Any]) -> dict[str, Any]:
     """Returns the parameter that asks for the next page."""
-    if "cursor" in page:  # the last key is too long for a URL
+    if "cursor" in page:  # a node sends a cursor if the page's last key is too long for a URL
         return {"cursor": page["cursor"]}
     last = page.get("next")
     return {"after": last} if isinstance(last, str) else {"after_json": encode(last)}
@@ -131,7 +132,7 @@ def _condition(if_version: str | int | None, if_absent: bool = False) -> dict[st
 
 
 def _copy_of(default: Any) -> Any:
-    """Leaves a sentinel as it is."""
+    """Deep-copies a list or dict. Returns other values unchanged, so that sentinels keep their identity."""
     return copy.deepcopy(default) if isinstance(default, list | dict) else default
 
 
@@ -164,7 +165,7 @@ def _stale_age(request: Request, reply: Reply) -> float | None:
 
 
 def _may_be_stale(request: Request, session: Session) -> bool:
-    """A watch misses no change, however old its start is."""
+    """Whether the read could return stale data. False for a request for changes, which may lag but skips nothing."""
     bound = _BOUND.search(request.target)
     return bool(session.token) and not (bound and bound[1] == "0") and not request.target.startswith("/v1/changes")
 
@@ -190,8 +191,9 @@ class Operations:
     def __init__(self, caller: Caller, max_staleness: Duration | None) -> None:
         self.caller = caller
         self.max_staleness = max_staleness
-        self.stop = Stop()  # of the watchers that have begun since the client was last closed
-        # Whether the last read of a stream got an answer that was marked as stale. Then not each waits for a leader.
+        self.stop = Stop()  # stops the watches and lock waits started since the client was last closed
+        # Whether the last read in `_fetch_latest` returned stale data. If so, there is probably no leader, and later
+        # reads do not wait for one.
         self._is_outage = False
         self.bound(None)
 
@@ -205,7 +207,7 @@ class Operations:
         return None if seconds is None else milliseconds(seconds, "max_staleness")
 
     def write(self, request: Request, session: Session) -> Steps[Reply]:
-        if not session._exchange:  # no response waits for this write
+        if not session._exchange:  # outside a web request, no response has to wait for this write
             return (yield from self.caller.call(request, session))
         with session._writing():
             return (yield from self.caller.call(request, session))
@@ -217,16 +219,19 @@ class Operations:
         return self._fetch_with_token(request, session, max_age)
 
     def _fetch_latest(self, request: Request, session: Session, max_age: float | None) -> Steps[Reply]:
-        """Reads for a session that may be out of date, as in a WebSocket: linearizably while there is a leader."""
+        """Reads linearizably, or with the session token if no leader is reachable.
+
+        Used if the session's token may be outdated, as in a long-lived WebSocket.
+        """
         if self._is_outage:
             reply = yield from self._fetch_with_token(request, session, max_age)
             if _stale_age(request, reply) is not None:
                 return reply
             self._is_outage = False
-        # A lazy replica is for tests, which must not depend on the speed of the machine.
+        # Wait longer at a lazy (test) replica, so that tests do not depend on the machine's speed.
         seconds = max(_LEADER_WAIT_SECONDS, self.caller.timeout / 5 if self.caller.is_lazy else 0)
         with contextlib.suppress(Unavailable):
-            # Not by the request's timeout, which would count against the endpoint.
+            # Limit the time with `within`, because a request timeout would count as a failure of the endpoint.
             return (yield from within(seconds, self.caller.call(_linearizable(request), session)))
         reply = yield from self._fetch_with_token(request, session, max_age)
         self._is_outage = _stale_age(request, reply) is not None
@@ -237,7 +242,7 @@ class Operations:
 
     def _allow_stale(self, request: Request, session: Session, max_age: float) -> Steps[Reply]:
         option = f"stale_if_error_ms={'any' if max_age == math.inf else round(max_age * 1000)}"
-        # In place, because dataclasses.replace is slow, and each page view comes here.
+        # Modify the request in place, because dataclasses.replace is too slow for this hot path.
         plain = request.target
         request.target += f"{'&' if '?' in plain else '?'}{option}"
         try:
@@ -245,7 +250,7 @@ class Operations:
         except NoEffect as error:
             if 'unknown parameter "stale_if_error_ms"' not in str(error):
                 raise
-            # An older node gives only fresh answers.
+            # An older node does not know the option, so retry without it.
             return (yield from self.caller.call(dataclasses.replace(request, target=plain), session))
         finally:
             request.target = plain
@@ -310,7 +315,7 @@ class Operations:
 
     def _txn_with_ttl(self, operations: Iterable[Sequence[Any]], position: int,
                       session: Session) -> Steps[list[list[Any]]]:
-        """The user has written no transaction, so a refusal of the TTL at `position` reads like that of `put`."""
+        """Runs a transaction. An error about the TTL in `operations[position]` is reworded to match that of `put`."""
         try:
             return (yield from self.txn(operations, session))
         except NoEffect as error:
@@ -331,10 +336,11 @@ class Operations:
                 session: Session) -> Steps[Any]:
         deadline, failures = time.monotonic() + self.caller.timeout, 0
         while True:
-            # Linearizable, because the function may give up on what it sees, and then no write checks the version.
+            # Read linearizably. With a stale value, `function` might raise an error before the conditional write could
+            # detect the staleness.
             entry = entry_of(key, (yield from self.read(key, 0, session)))
             read_at = time.monotonic()
-            # A copy, so that a function that changes its argument finds the same default in each attempt.
+            # Copy `default`, so that a function that mutates its argument gets the same default on each attempt.
             value = function(entry.value if entry else _copy_of(default))
             if inspect.isawaitable(value):
                 value = yield Await(value)
@@ -371,7 +377,7 @@ class Operations:
                 try:
                     results = yield from self.txn([("delete", key) for key in batch], session)
                 except NoEffect as error:
-                    # The answer has the old values.
+                    # The reply contains the deleted values, so it may be too large. In that case, halve the batch.
                     if error.reason != "too_large" or len(batch) == 1:
                         raise
                     size = len(batch) // 2
@@ -414,7 +420,7 @@ class Operations:
 
 
 class Scanner:
-    """The position of a scan."""
+    """Iterates over a key range page by page."""
 
     def __init__(self, operations: Operations, session: Session, prefix: str | None, start: str | None, end: str | None,
                  after: str | None, limit: int | None, reverse: bool, keys_only: bool, page_size: int,
@@ -427,7 +433,7 @@ class Scanner:
         if not prefix:
             prefix = "" if start is None and end is None else None
         self.since: str | None = None
-        self.reply: Reply | None = None  # the last one
+        self.reply: Reply | None = None  # the reply for the latest page
         self._operations, self._session, self._max_staleness = operations, session, max_staleness
         self._max_age = max_age_seconds(stale_if_error)
         self._query: dict[str, Any] = {
@@ -438,7 +444,7 @@ class Scanner:
         self._last: Any = None  # the last key that was received
 
     def _is_new(self, key: Any) -> bool:
-        # If the key of a cursor was deleted, the node repeats the keys that begin like it.
+        # Skip keys already received. A node resends some if the key at which the last page ended was deleted.
         if not isinstance(key, str) or not isinstance(self._last, str):
             return True
         return key < self._last if self._query["reverse"] else key > self._last
@@ -465,20 +471,22 @@ class Scanner:
 
 
 class Watcher:
-    """The position in the changes."""
+    """Iterates over changes by long polling, and tracks the position to resume from."""
 
     def __init__(self, operations: Operations, session: Session, prefix: str | None, key: str | None, since: str | None,
                  keys_only: bool, max_staleness: Duration | None) -> None:
         for name, value in {"prefix": prefix, "key": key}.items():
             if value is not None:
                 text(value, name)
-        self.since = None if since is None else Token.parse(since).text  # after what was handed out
-        self._asked = self.since  # after what was received
+        # The position after the last change given to the caller.
+        self.since = None if since is None else Token.parse(since).text
+        self._asked = self.since  # the position after the last change received from a node
         self._operations, self._session, self._max_staleness = operations, session, max_staleness
         self._query: dict[str, Any] = {"prefix": prefix, "key": key, "keys_only": keys_only}
         self._ready: collections.deque[Change] = collections.deque()
         self._stop, self._client_stop = Stop(), operations.stop
-        self._has_answer = False  # before the first, the endpoints may be wrong, and waiting would hide that
+        # Whether a node has answered. Until one has, an outage raises an error: the endpoints may be wrong.
+        self._has_answer = False
 
     def close(self) -> None:
         self._stop.set()
@@ -487,7 +495,7 @@ class Watcher:
         return self._until_closed(self._begin())
 
     def next(self) -> Steps[Change | None]:
-        """Returns None once this watcher or its client is closed."""
+        """Returns the next change, or None once this watcher or its client is closed."""
         return self._until_closed(self._next())
 
     def _until_closed(self, steps: Steps[T]) -> Steps[T | None]:
@@ -497,7 +505,7 @@ class Watcher:
             return None
 
     def _begin(self) -> Steps[None]:
-        # Without a position, the retry of a long poll would skip what has happened since its first try.
+        # Get a starting position first. Otherwise a retried long poll would skip the changes since its first try.
         if self._asked is None:
             yield from self._poll(0)
 
@@ -518,7 +526,7 @@ class Watcher:
         return self._ready.popleft()
 
     def _page(self, waits: int) -> Steps[Reply]:
-        """After an outage, the endpoint that still has the changes may be the last to return."""
+        """Fetches a page of changes. Retries Compacted for a while if an unreachable endpoint may still have them."""
         deadline = math.inf
         while True:
             try:

@@ -1,4 +1,4 @@
-"""How a mirror divides its bound. Its copy gets as old as the node's own bound, two polls and two round trips."""
+"""Times a mirror's long polls. The node's lag, two polls and two round trips must fit in the staleness bound."""
 
 import math
 import time
@@ -11,7 +11,7 @@ _MIN_HOLD_SECONDS, _MAX_HOLD_SECONDS = 10, 600
 class Pace:
     def __init__(self, bound: float) -> None:
         self._bound = bound
-        self._quarters = 1  # of the bound, which the node gets
+        self._quarters = 1  # how many quarters of the staleness bound the node may use
         self._round_trip = 0.0
         self._changed_at, self._hold = -math.inf, _MIN_HOLD_SECONDS
 
@@ -25,11 +25,12 @@ class Pace:
         return min(max(rest * 0.45 - self._round_trip, self._bound / 32), rest / 3, _MAX_WAIT_SECONDS)
 
     def note(self, is_complete: bool, round_trip: float) -> None:
-        """A node that is far from the leader cannot prove a short bound, and calls its replies incomplete."""
+        """Adapts to a poll's result. An incomplete reply suggests that the node needs a larger staleness bound."""
         now = time.monotonic()
         if is_complete:
             self._round_trip = max(round_trip, self._round_trip * 0.95)
-            # The cause may have passed, and a smaller share needs fewer polls.
+            # After a while, allow the node less staleness again. That leaves more time for each long poll, so fewer
+            # polls are needed.
             if self._quarters > 1 and now - self._changed_at > self._hold:
                 self._quarters, self._changed_at = self._quarters - 1, now
         elif self._quarters < _MAX_QUARTERS:

@@ -18,7 +18,7 @@ _MAX_HOLD = 0.25
 class Resolver:
     def __init__(self, host: str, port: int) -> None:
         self._host, self._port = host, port
-        # All calls share the lookup that is under way, so a name server that hangs takes only one thread.
+        # All calls share the pending lookup, so that a hung name server blocks only one thread.
         self._pending = PerProcess(dict[str, _Lookup])
         self.addresses: list[Address] = []  # all of the same IP family; kept after a failed lookup
         self.fallbacks = Fallbacks()

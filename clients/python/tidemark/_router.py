@@ -1,4 +1,4 @@
-"""Which endpoint a client uses. Time and randomness are inputs. docs/internals/clients.md gives the reasons."""
+"""Chooses a client's endpoint. The caller supplies time and randomness. See docs/internals/clients.md."""
 
 import itertools
 import math
@@ -32,7 +32,7 @@ class Router:
         self.reason: Reason = "first"
         self.is_settled = not is_nearest  # until this is true, calls wait for the first probes
         self.probes_at = math.inf
-        self.sample_at = math.inf  # from then on, `sampled` wants the next token read
+        self.sample_at = math.inf  # the earliest time at which to sample another read's latency
         self.wrote_at = -math.inf
         self._all: dict[int, Evidence] = {}
         self._ids = itertools.count()
@@ -47,7 +47,8 @@ class Router:
         # If the link to a distant endpoint is congested, the client switches to a nearer endpoint, even one that lags
         # behind the leader. This backoff sets how long the client keeps using the nearer endpoint.
         self._staying = Backoff(2)
-        self._samples: list[tuple[float, bool]] = []  # the read's time if it was forwarded, and whether it was slow
+        # One pair per sampled read: (its latency if the node forwarded it, else infinity; whether it was slow).
+        self._samples: list[tuple[float, bool]] = []
         # For each recently sampled read, how long the node delayed the read. A delay below _LONG_WAIT clears the list.
         self._waits: list[float] = []
         # For each kind of call (such as "read"), the last time that two endpoints both denied access to one call.
@@ -134,7 +135,7 @@ class Router:
             self._hear(at, answer, now)
 
     def due(self, now: float) -> list[int]:
-        """Returns the endpoints to probe now. A call asks before it takes `home`."""
+        """Returns the endpoints to probe now. Call this before reading `home`, which it may change."""
         if now < self.probes_at:
             return []
         home = self._all[self.home]
@@ -170,13 +171,14 @@ class Router:
             self._move(one, "returned", now)
             for later in self._all.values():
                 if later.rank >= one.rank:
-                    # The client no longer probes the endpoint `later`, so no probe would clear its past failures.
+                    # Clear the recorded failures of the endpoint `later`. The client stops probing it, so they would
+                    # otherwise stay forever.
                     later.older = later.newer = 0
         closed = self._plan.probed(one, answer, self._all[self.home], lambda other: self._is_usable(other, now), now)
         return [other.at for other in closed]
 
     def settle(self, now: float) -> None:
-        """The first call has waited long enough for probes."""
+        """Ends the initial wait for probes, and chooses the first endpoint from the results so far."""
         if self.is_settled:
             return
         self.is_settled, self.sample_at = True, now
@@ -209,7 +211,7 @@ class Router:
                 self._left_silence(now)
 
     def rescued(self, at: int, now: float) -> None:
-        """This endpoint has served a call that another one had failed."""
+        """Switches to endpoint `at`, which served a call after a failure, if the current endpoint is not ready."""
         if at in self._all and not self._all[self.home].is_ready and not self.foreign(at):
             self._move(self._all[at], "failed", now)
 
@@ -248,11 +250,11 @@ class Router:
             one.accepted.clear()
 
     def found_lazy(self, at: int) -> None:
-        """Records that the endpoint is a lazy replica. Such a replica lags on purpose, so lag causes no switch."""
+        """Records that endpoint `at` lags on purpose (a lazy replica). If it is in use, lag then causes no switch."""
         self._is_lazy |= at == self.home
 
     def found_stale(self, at: int, now: float) -> None:
-        """Records that the endpoint marked a reply as stale, which makes the client prefer other endpoints."""
+        """Records that endpoint `at` marked a reply as stale. If it is in use, the client may switch away."""
         if at == self.home and self._probes_all and self._is_free(now):
             self._handicap(STALE_HANDICAP, now)
 

@@ -22,7 +22,7 @@ _log = logging.getLogger("tidemark")
 
 
 class Route(NamedTuple):
-    """The endpoint that a client uses, and why it went there."""
+    """The endpoint that a client uses, and why the client chose it."""
 
     endpoint: str
     reason: Reason
@@ -32,14 +32,14 @@ class Routing:
     def __init__(self, entries: Sequence[Endpoint], is_nearest: bool, clock: Callable[[], float]) -> None:
         """`entries` has one Endpoint per configured host. Each address in its preferred IP family gets a copy."""
         self._entries, self._is_nearest, self.clock = entries, is_nearest, clock
-        # Workers that are forked, or that seed the module's generator, must still draw differently.
+        # Use SystemRandom, so that workers choose differently even if they are forked or seed `random`.
         self.router = Router(len(entries), is_nearest, random.SystemRandom().random)
         self.endpoints = {at: entry.twin(None) for at, entry in enumerate(entries)}
         # The time at which the next probe or DNS lookup needs attention. There is no background thread for probes, so
         # the first API call after this time does the work, in `prepare` and `watch`.
         self.look_at = -math.inf
         self._lock = threading.RLock()  # guards the router and the endpoints
-        self._watcher = threading.Lock()  # held by the one call that attends to the probes
+        self._watcher = threading.Lock()  # held by the one call that is handling the probes
         self._for_probes: dict[int, Endpoint] = {}
         self._probes: dict[int, Probe] = {}
         self._names = [entry.resolver for entry in entries if not entry.resolver.is_literal]
@@ -265,7 +265,7 @@ class Routing:
         return bool(self._probes)
 
     def wait(self, tasks: Sequence[Task], seconds: float) -> Steps[None]:
-        """For the call that watches. Ends when one of its tasks can go on, or a probe has."""
+        """Waits until one of `tasks` or a probe can make progress, or `seconds` pass. Requires a successful `watch`."""
         silent_at = min(probe.silent_at for probe in self._probes.values())
         yield any_of([*tasks, *(probe.task for probe in self._probes.values())], min(seconds, silent_at - self.clock()))
         self._look(was_waiting=True)

@@ -14,14 +14,14 @@ from typing import NamedTuple, Protocol
 from ._errors import HistoryLost, NoEffect
 
 _TOKEN = re.compile(r"([0-9a-f]{8}):([0-9]{1,16})(-[0-9]{1,16})?:([0-9]{1,16}):([0-9a-f]{8})")
-_MAX_INCLUDED_LINES = 4  # so that the cookie stays small
-# On free-threaded Python, a new thread begins with a copy of its starter's context.
+_MAX_INCLUDED_LINES = 4  # above this many tokens, `include` forces a linearizable read, to keep the cookie small
+# On free-threaded Python, a new thread inherits a copy of its creator's context variables.
 _THREADS_INHERIT = getattr(sys.flags, "thread_inherit_context", False)
 
 
 class Token(NamedTuple):
-    at: int  # the index
-    line: str  # cluster, term and stamp. Indexes can be compared only within one line
+    at: int  # the log index
+    line: str  # identifies the cluster and leader term; indexes are comparable only if this is equal
     text: str
 
     @staticmethod
@@ -31,30 +31,32 @@ class Token(NamedTuple):
         if not match:
             raise ValueError(f"{text[:100]!r} is no session token")
         cluster, index, needs, term, stamp = match.groups()
-        if needs:  # one that demands a further index can be compared with no other
+        # A token may name a second log index that reads must reach. Such a token is comparable with no other.
+        if needs:
             return Token(max(int(index), -int(needs)), text, text)
         return Token(int(index), f"{cluster}:{term}:{stamp}", text)
 
 
 class WebRequest(Protocol):
-    """What a session needs of the request for which a middleware has made the session."""
+    """The interface through which a session reaches the web request that it belongs to."""
 
     def is_outdated(self) -> bool:
-        """Whether the user may have written, in a later request, what the session does not know."""
+        """Whether the user may have made writes in a later request, which this session has not seen."""
 
     def note_write(self) -> None:
-        """Is called after each write of the session that may have taken effect."""
+        """Called after each of the session's writes that may have taken effect."""
 
 
 class Session:
-    """What one user has written and seen. Threads and tasks may share it.
+    """Tracks what one user has written and read. Threads and tasks may share a session.
 
-    Without a token the first read is linearizable. With "new" it is only within the staleness bound. With `on_lost`, a
-    request whose token the cluster refuses calls that function, and is then repeated in a session without a token.
+    Without a token, the first read is linearizable. With the token "new", the first read only has to meet the staleness
+    bound. If the cluster rejects the token and `on_lost` is set, the client clears the token, calls `on_lost` and
+    retries.
     """
 
     def __init__(self, token: str | None = None, *, on_lost: Callable[[HistoryLost], object] | None = None) -> None:
-        self.wrote = False  # or began anew: whoever keeps the token for the user has to replace it
+        self.wrote = False  # true after a possible write, `include` or a reset: the stored token must be replaced
         self._on_lost = on_lost
         self._lock = threading.Lock()
         self._is_new = token == "new"
@@ -62,9 +64,12 @@ class Session:
         self._stand_in: Session | None = None
         self._stale_age: float | None = None
         self._exchange: WebRequest | None = None
-        self._writes: set[concurrent.futures.Future[None]] = set()  # its calls in flight that may write
-        self._doubts = self._settled = 0  # writes with an open outcome, and how many came before a linearizable reply
-        # Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
+        self._writes: set[concurrent.futures.Future[None]] = set()  # one future per call in flight that may write
+        # `_doubts` counts the times that the session may have made a write that its tokens do not cover. `_settled` is
+        # how many of those a later linearizable reply has covered.
+        self._doubts = self._settled = 0
+        # One token per leader term. Concurrent replies can carry tokens of different terms, and only a node can tell
+        # which is newer.
         self._tokens: dict[str, Token] = {}
         if token and not self._is_new:
             count, *several = token.split("+")
@@ -73,7 +78,7 @@ class Session:
 
     @property
     def token(self) -> str | None:
-        """The text with which another process continues this session. None makes its first read linearizable."""
+        """The token for continuing this session in another process. If it is None, a linearizable read is needed."""
         if self._is_unsure():
             return None
         texts = [token.text for token in self._held()]
@@ -88,9 +93,9 @@ class Session:
         return max((age for age in ages if age is not None), default=None)
 
     def include(self, token: "Session | str | None") -> None:
-        """Adds what a job or another service has written for this user, and counts as a write.
+        """Makes this session see the writes that `token` covers, for example a background job's. Counts as a write.
 
-        If either side has no valid token, the next read is linearizable. Pass a token from outside through
+        If this session has no token or `token` is invalid, the next read is linearizable. Check an untrusted token with
         `verify_token` first.
         """
         text = token.token if isinstance(token, Session) else token
@@ -100,7 +105,7 @@ class Session:
             theirs = Session(text)
         except ValueError:
             theirs = Session()
-        # A session without a token may have lost a later one than it gets here.
+        # If either session has no token, its past writes are unknown, so make the next read linearizable.
         if not (self.token and theirs.token):
             self._doubt()
         for one in theirs._held():
@@ -115,17 +120,17 @@ class Session:
         return f"Session({self.token!r})"
 
     def _is_unsure(self) -> bool:
-        """Whether it may have written more than its tokens say."""
+        """Whether the session may have writes that its tokens do not cover."""
         return self._doubts > self._settled
 
     def _has_writes(self) -> bool:
-        """Unlike `wrote`, this is false if it has only lost its history, as when `on_lost` has raised."""
+        """Whether the session may have written. `wrote` differs: it is also true after a rejected token was cleared."""
         return self.wrote and (bool(self._tokens) or self._is_unsure())
 
     def _or_new(self) -> "Session":
-        """Returns this session, or a Session("new") in its place if it has no token.
+        """Returns this session, or a substitute Session("new") if this one has no token and has not written.
 
-        The stand-in keeps its tokens to itself, so the first read of this session is still linearizable.
+        The substitute's tokens are not copied back, so the first read of this session is still linearizable.
         """
         with self._lock:
             if self._tokens or self._is_new or self.wrote or self._is_unsure():
@@ -136,7 +141,7 @@ class Session:
 
     @contextlib.contextmanager
     def _writing(self) -> Iterator[None]:
-        """Encloses a call that may write, for whose token a response has to wait."""
+        """Wraps a call that may write, so that the web response waits for the resulting session token."""
         if not self._exchange:
             yield
             return
@@ -173,7 +178,7 @@ class Session:
             return sorted(self._tokens.values())
 
     def _advance(self, covered: Iterable[Token], token: Token) -> None:
-        """Takes a token that is known to prove all of `covered`."""
+        """Adds `token` to the session, replacing the tokens in `covered`, which it supersedes."""
         with self._lock:
             for old in covered:
                 if old.line != token.line and self._tokens.get(old.line) == old:
@@ -181,7 +186,7 @@ class Session:
             self._tokens[token.line] = max(token, self._tokens.get(token.line, token))
 
     def _recover(self, refused: list[Token], error: HistoryLost) -> bool:
-        """Returns whether the request should be repeated."""
+        """Resets the session and calls `on_lost` after its tokens were rejected. Returns whether to retry."""
         if self._on_lost is None or not refused:
             return False
         with self._lock:
@@ -219,12 +224,13 @@ def current_session() -> Session | None:
     if (entered := _CURRENT.get()) is None:
         return None
     if _THREADS_INHERIT and entered.thread is not (thread := threading.current_thread()):
-        # A pool's thread goes on to other users. A context that comes with the job, as in asyncio.to_thread, counts.
+        # Ignore a session that this thread inherited when it started, since pool threads serve many users. A session
+        # passed along with a job, as by asyncio.to_thread, is still used.
         inherited = getattr(thread, "_context", None)
         if inherited and inherited.get(_CURRENT) is entered:
             if _is_running_in(inherited):
                 return None
-            # A task in such a thread may have its context from either, so it reads linearizably.
+            # This task may have inherited the session from its thread, so it may be another user's. Read linearizably.
             if asyncio._get_running_loop():
                 entered.session._doubt(wrote=False)
     return entered.session
@@ -242,7 +248,7 @@ def session(token: str | Session | None = None) -> Iterator[Session]:
 
 
 def chosen(explicit: Session | None) -> Session:
-    """Outside of any session a call has one of its own, so it is linearizable."""
+    """Returns `explicit`, else the current session, else a new session (whose first read is linearizable)."""
     if explicit is not None and not isinstance(explicit, Session):
         raise TypeError("session must be a tidemark.Session; Session(token) makes one")
     return explicit or current_session() or Session()

@@ -1,4 +1,4 @@
-"""All logic is written once, as generators that yield what they wait for. A thread or asyncio does the waiting."""
+"""Runs the client's logic, written as generators that yield what they wait for, in a thread or in asyncio."""
 
 import asyncio
 import concurrent.futures
@@ -15,7 +15,7 @@ T = TypeVar("T")
 
 
 class Ready(NamedTuple):
-    """Is answered with whether the socket, or one of the others, became ready in time."""
+    """A request to wait for sockets. The result is whether `sock` or one of `others` became ready in time."""
 
     sock: socket.socket
     to_write: bool
@@ -28,14 +28,14 @@ class Pause(NamedTuple):
 
 
 class Wait(NamedTuple):
-    """Ends when the future is done or the time is over."""
+    """A request to wait until the future is done or `seconds` have passed."""
 
     future: concurrent.futures.Future
     seconds: float
 
 
 class Await(NamedTuple):
-    """Is answered with the result of the application's awaitable. Only asyncio can do that."""
+    """A request to await an application's awaitable and return its result. Works only under asyncio."""
 
     awaitable: Awaitable[Any]
 
@@ -49,7 +49,7 @@ def is_ready(sock: socket.socket, to_write: bool, seconds: float,
         writes = dict([(sock, to_write), *others])
         return any(select.select([one for one in writes if not writes[one]], [one for one in writes if writes[one]],
                                  list(writes), seconds))
-    # Unlike select, poll takes any descriptor, and unlike epoll it needs none of its own.
+    # Use poll: select fails on high descriptors, and epoll needs a descriptor of its own.
     poll = select.poll()
     poll.register(sock, select.POLLOUT if to_write else select.POLLIN)
     for other, other_writes in others:
@@ -58,11 +58,11 @@ def is_ready(sock: socket.socket, to_write: bool, seconds: float,
 
 
 class Task(Generic[T]):
-    """Steps that run beside others. They wait only for sockets and futures, and their owner keeps the time."""
+    """A generator that runs concurrently with others. It waits only for sockets and futures; its owner times it out."""
 
     __slots__ = ("_steps", "result", "step", "wait_ends_at")
     result: T
-    step: Ready | Pause | Wait | Await | None  # None once there is a result
+    step: Ready | Pause | Wait | Await | None  # what the task is waiting for; None once it has finished
 
     def __init__(self, steps: Steps[T]) -> None:
         self._steps = steps
@@ -77,7 +77,7 @@ class Task(Generic[T]):
             self.wait_ends_at = time.monotonic() + self.step.seconds
 
     def poll(self) -> bool:
-        """Goes on if it can, and returns whether it has."""
+        """Resumes the task if its wait is over, and returns whether it did."""
         step = self.step
         if isinstance(step, Ready):
             can_go_on = is_ready(step.sock, step.to_write, 0)
@@ -96,7 +96,7 @@ class Task(Generic[T]):
 
 
 def any_of(tasks: Sequence[Task], seconds: float) -> Ready | Pause | Wait:
-    """Returns a step that ends when one of the tasks can go on, or earlier."""
+    """Returns a wait that ends when one of the tasks can resume, or earlier."""
     seconds = max(seconds, 0)
     if len(tasks) == 1 and isinstance(step := tasks[0].step, Wait):
         return Wait(step.future, min(seconds, max(tasks[0].wait_ends_at - time.monotonic(), 0)))
@@ -183,13 +183,15 @@ async def run_async(steps: Steps[T]) -> T:
 
 
 def may_start_threads() -> bool:
-    """uWSGI imports the application, and then forks without Python's hooks. A busy thread would hang the workers."""
+    """Whether threads may be started. False in uWSGI's master process, where a thread could hang the workers, because
+    uWSGI forks without running Python's fork hooks.
+    """
     uwsgi = sys.modules.get("uwsgi")
     return not (uwsgi and hasattr(uwsgi, "worker_id")) or bool(uwsgi.worker_id() or uwsgi.mule_id())
 
 
 class PerProcess(Generic[T]):
-    """A value that the child of a fork makes anew. It goes by the process id, because servers in C skip the hooks."""
+    """A value that is recreated after a fork. Checks the pid, because servers in C skip Python's fork hooks."""
 
     def __init__(self, make: Callable[[], T]) -> None:
         self._make = make

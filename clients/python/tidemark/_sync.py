@@ -1,4 +1,4 @@
-"""The client for threads. _async.py has the same methods."""
+"""The blocking client. _async.py has the same methods."""
 
 import contextlib
 import functools
@@ -22,7 +22,7 @@ class Scan(Iterator[Entry]):
 
     @property
     def since(self) -> str | None:
-        """The position of the first page, for `changes`. It is known once the iteration has begun."""
+        """The position at which the scan began, to pass to `changes`. None until the first page is fetched."""
         return self._scanner.since
 
     def __next__(self) -> Entry:
@@ -33,14 +33,14 @@ class Scan(Iterator[Entry]):
 
 
 class Changes(Iterator[Change]):
-    """Ends when it or its client is closed. After an error it can be used again, and goes on where it was."""
+    """An iterator over changes, which ends when it or its client is closed. After an error, it can resume."""
 
     def __init__(self, watcher: Watcher) -> None:
         self._watcher = watcher
 
     @property
     def since(self) -> str | None:
-        """The position from which another iterator continues this one."""
+        """The position to pass to `changes` to resume where this iterator is."""
         return self._watcher.since
 
     def __next__(self) -> Change:
@@ -50,21 +50,21 @@ class Changes(Iterator[Change]):
         return change
 
     def close(self) -> None:
-        """Ends the iteration, also in another thread or task that is waiting for a change."""
+        """Ends the iteration, even if another thread or task is waiting for a change."""
         self._watcher.close()
 
 
 class Mirror(BaseMirror):
     def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
-        """Like `Client.get`, but from memory if the copy covers the session and is within its bound."""
+        """Like `Client.get`, but from memory if the copy is fresh enough and has all that the session has seen."""
         return run(self._follower.get(key, default, *self._reader(session)))
 
     def items(self, *, session: Session | None = None) -> dict[str, Any]:
-        """Returns all keys of the prefix with their values, by the same rule."""
+        """Returns all mirrored keys with their values. Like `get`, uses memory if the copy is recent enough."""
         return run(self._follower.items(*self._reader(session)))
 
     def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
-        """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
+        """Waits until the mirror has caught up with the session. Returns False on timeout. Reads do not need this."""
         return run(self._follower.wait(timeout, chosen(session)))
 
 
@@ -79,7 +79,7 @@ class HeldLock(BaseHeldLock):
 
 
 class _Locking(contextlib.AbstractContextManager[HeldLock]):
-    """A context manager, and a decorator for functions that have done their work when they return."""
+    """Holds a lock, as a context manager or as a decorator (but not of async functions or generators)."""
 
     def __init__(self, make: Callable[[], contextlib.AbstractContextManager[HeldLock]]) -> None:
         self._make, self._block = make, make()
@@ -110,7 +110,7 @@ class _Locking(contextlib.AbstractContextManager[HeldLock]):
 
 
 class Client(BaseClient):
-    """One client serves all users, threads and forked children of a process."""
+    """The blocking client. All users, threads and forked children of a process can share one."""
 
     def get(self, key: str, default: Any = None, *, max_staleness: Duration | None = None,
             stale_if_error: MaxAge = None, session: Session | None = None) -> Any:
@@ -125,21 +125,24 @@ class Client(BaseClient):
 
     def get_many(self, keys: Iterable[str], *, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
                  session: Session | None = None) -> dict[str, Any]:
-        """Reads up to 1,000 keys from one state. Returns those that exist, with their values."""
+        """Reads up to 1,000 keys from one consistent snapshot. Returns those that exist, with their values."""
         return run(self._operations.get_many(keys, max_staleness, chosen(session), stale_if_error))
 
     def put(self, key: str, value: Any, *, ttl: Duration | None = None, if_version: str | int | None = None,
             if_absent: bool = False, session: Session | None = None) -> Entry:
-        """Writes once, however often it is sent. `if_version="*"` demands only that the key exists."""
+        """Writes the value at most once, even if retried. `if_version="*"` requires only that the key exists."""
         return run(self._operations.put(key, value, ttl, if_version, if_absent, chosen(session)))
 
     def delete(self, key: str, *, if_version: str | int | None = None, session: Session | None = None) -> bool:
-        """Returns whether the key existed."""
+        """Deletes the key. Returns whether it existed."""
         return run(self._operations.delete(key, if_version, chosen(session)))
 
     def compare_and_set(self, key: str, expected: Entry | None, value: Any, *, ttl: Duration | None = None,
                         session: Session | None = None) -> Entry:
-        """Raises ConditionFailed unless the key is unchanged since `expected` was read. None expects no key."""
+        """Writes the value if the key is unchanged since `expected` was read, and otherwise raises ConditionFailed.
+
+        If `expected` is None, the key must not exist.
+        """
         return self.put(key, value, ttl=ttl, if_version=version_of(key, expected), session=session)
 
     def compare_and_delete(self, key: str, expected: Entry | None, *, session: Session | None = None) -> bool:
@@ -147,7 +150,7 @@ class Client(BaseClient):
         return self.delete(key, if_version=version_of(key, expected), session=session)
 
     def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None, session: Session | None = None) -> int:
-        """Adds to an integer, or to 0, and returns the sum. `ttl` applies only if the key has no lifetime yet."""
+        """Adds `by` to the value (0 if absent) and returns the sum. `ttl` applies only if the key has no TTL yet."""
         return run(self._operations.increment(key, by, ttl, chosen(session)))
 
     def expire(self, key: str, ttl: Duration, *, session: Session | None = None) -> bool:
@@ -167,11 +170,11 @@ class Client(BaseClient):
         return run(self._operations.update(key, function, default, ttl, chosen(session)))
 
     def delete_prefix(self, prefix: str, *, session: Session | None = None) -> int:
-        """Deletes page by page, so not atomically. Returns the number of deleted keys."""
+        """Deletes all keys with the prefix, in batches and so not atomically. Returns the number deleted."""
         return run(self._operations.delete_prefix(prefix, chosen(session)))
 
     def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
-        """Carries out all operations or none, and returns them with the values that were read."""
+        """Executes the operations atomically, and returns them with the values that were read."""
         return run(self._operations.txn(operations, chosen(session)))
 
     def count(self, prefix: str = "", *, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
@@ -182,21 +185,21 @@ class Client(BaseClient):
              after: str | None = None, limit: int | None = None, reverse: bool = False, keys_only: bool = False,
              page_size: int = 1000, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
              session: Session | None = None) -> Scan:
-        """Iterates over a prefix, or from `start` to before `end`. No page is older than the one before."""
+        """Iterates over a prefix or the range [start, end). Each page is at least as recent as the previous one."""
         return Scan(Scanner(self._operations, chosen(session), prefix, start, end, after, limit, reverse, keys_only,
                             page_size, max_staleness, stale_if_error))
 
     def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
                 keys_only: bool = False, max_staleness: Duration | None = None,
                 session: Session | None = None) -> Changes:
-        """Iterates over the changes after `since`, or else from now on, with none missing and none twice."""
+        """Iterates over the changes after `since` (default: from now on), without gaps or duplicates."""
         watcher = Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness)
         run(watcher.begin())
         return Changes(watcher)
 
     def mirror(self, prefix: str, *, max_staleness: Duration | None = None, assume_new: bool = False,
                stale_if_error: MaxAge = None) -> Mirror:
-        """Keeps a prefix in this process. Calls with the same prefix and bound share one copy.
+        """Keeps an in-memory copy of a prefix. Calls with the same `prefix` and `max_staleness` share one copy.
 
         With `assume_new`, the mirror treats a session without a token as `Session("new")`. During an outage, it answers
         from a copy that is up to `stale_if_error` old.
@@ -206,7 +209,7 @@ class Client(BaseClient):
 
     def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
              session: Session | None = None) -> _Locking:
-        """Waits for the lock, and renews it until the block ends. Raises LockLost then if it may have been lost."""
+        """Acquires the lock, and renews it until the block ends. Raises LockLost on exit if it may have been lost."""
         return _Locking(lambda: self._hold(name, ttl, timeout, session))
 
     @contextlib.contextmanager
@@ -226,7 +229,7 @@ class Client(BaseClient):
         return run(self._operations.describe("members"))
 
     def close(self) -> None:
-        """Ends the mirrors and the iterators of `changes`, and closes the kept connections."""
+        """Stops the mirrors and the `changes` iterators, and closes the idle connections."""
         try:
             run(self._operations.caller.forget_deletions())
         finally:

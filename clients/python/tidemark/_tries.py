@@ -11,7 +11,7 @@ from ._steps import Ready, Steps, Task, any_of
 from ._waiting import Semaphore
 
 # If an address has not accepted a connection after this time, a second try goes to the other IP family. The first try
-# stays open, because its address may only be far away, while the other one accepts connections and then fails.
+# continues, because its address may just be slow, and the second try may still fail.
 _DIAL_SECONDS = 0.25
 
 
@@ -23,7 +23,7 @@ class Try:
     key_in_path: bool
     was_lazy: bool
     dial: Dial
-    is_fallback: bool  # it runs beside a try that is still connecting
+    is_fallback: bool  # whether this try uses another address of an endpoint whose earlier try is slow
     task: Task[Response | Broken]
 
     @property
@@ -31,7 +31,7 @@ class Try:
         return self.task.result.error if isinstance(self.task.result, Broken) else "no answer in time"
 
     def cancel(self) -> bool:
-        """Returns whether the request may have arrived."""
+        """Cancels the try. Returns whether the request may have reached the server."""
         self.task.expire()
         return not isinstance(self.task.result, Broken) or self.task.result.sent
 
@@ -41,7 +41,7 @@ class Tries:
 
     def __init__(self, routing: Routing, attempts: Attempts, writes: bool) -> None:
         self._routing, self.attempts, self._writes = routing, attempts, writes
-        self.open: list[Try] = []  # the oldest first
+        self.open: list[Try] = []  # the tries in flight, oldest first
         self._is_watching = False
         self._dial_check_at = math.nan
 
@@ -50,7 +50,7 @@ class Tries:
         return len(self._routing.endpoints) == 1
 
     def choose(self, now: float) -> tuple[int, Endpoint, bool] | None:
-        """Returns the endpoint to ask now, if there is one, and whether the try is a fallback."""
+        """Returns (endpoint id, endpoint, whether to use its other IP family) for a try to start now, or None."""
         routing, attempts = self._routing, self.attempts
         if attempts.next_at == self._dial_check_at and self.open and now < self.open[-1].attempt.overdue_at:
             return self._check_dial(self.open[-1], now)
@@ -77,11 +77,12 @@ class Tries:
         return at, endpoint, False
 
     def taken_addresses(self, now: float) -> list[Address | None]:
-        """Returns the addresses whose answer is not overdue yet."""
+        """Returns the addresses of the tries in flight that are not overdue yet."""
         return [one.dial.address for one in self.open if now < one.attempt.overdue_at]
 
     def add(self, one: Try) -> None:
-        if one.is_fallback:  # both IP families share the endpoint's time, so that the next endpoint is asked no later
+        # A try at the other IP family shares the previous try's timeout, so that the next endpoint is not delayed.
+        if one.is_fallback:
             one.attempt.overdue_at = self.attempts.next_at = self.open[-1].attempt.overdue_at
         self.open.append(one)
         resolver, now = one.endpoint.resolver, one.attempt.began
@@ -91,12 +92,14 @@ class Tries:
 
     def _check_dial_soon(self, now: float) -> None:
         slow = self.open[-1].attempt
-        pause = min(_DIAL_SECONDS, (slow.overdue_at - slow.began) / 2)  # a short timeout leaves time for both families
+        # Check the connection after at most half of the try's timeout, to leave time for the other IP family.
+        pause = min(_DIAL_SECONDS, (slow.overdue_at - slow.began) / 2)
         self.attempts.next_at = self._dial_check_at = min(now + pause, slow.overdue_at)
 
     def _check_dial(self, slow: Try, now: float) -> tuple[int, Endpoint, bool] | None:
         self.attempts.next_at, endpoint = slow.attempt.overdue_at, slow.endpoint
-        # With several endpoints, the last round may not return to this one, so try its other IP family now.
+        # Try the other IP family only if this try is still connecting. Exception: near the deadline, a call with
+        # several endpoints may never return to this one, so try it anyway.
         if not slow.dial.is_connecting and (self._has_one_endpoint or not self.attempts.is_last_round(now)):
             return None
         if not slow.dial.address:  # the name is being looked up
@@ -114,11 +117,13 @@ class Tries:
         routing, now = self._routing, self._routing.clock()
         own = [one for one in self.open if one.endpoint is endpoint]
         holders = [place for place, one in enumerate(own) if one.permits]
-        oldest = own[:holders[1]] if holders[1:] else own  # a try and its fallbacks share one permit
+        # The oldest try at this endpoint, plus its tries at the other IP family. They share one connection permit.
+        oldest = own[:holders[1]] if holders[1:] else own
         if oldest and now < (until := self._replaceable_at(oldest, timeout)):
             self.attempts.skip(at, min(now + timeout / 5, until))
             return None
-        # Reusing that permit jumps the queue, so do it only to keep the tries at other endpoints open.
+        # Cancel the oldest try at this endpoint and reuse its connection permit. This skips the queue for permits, so
+        # do it only if the call also has tries at other endpoints, which queueing would cancel.
         if holders and len(own) < len(self.open):
             for one in oldest:
                 self.attempts.replaced(one.attempt, one.cancel())
@@ -140,13 +145,13 @@ class Tries:
         return None if now < deadline else False
 
     def _replaceable_at(self, tries: list[Try], timeout: float) -> float:
-        """The node may only be far or slow, so connecting and answering each get half of the timeout."""
+        """Returns when these tries may be cancelled and resent. Connecting and replying each get half the timeout."""
         if sent_at := [max(one.attempt.began, one.dial.connected_at) for one in tries if not one.dial.is_connecting]:
             return min(sent_at) + timeout / 2
         return min(tries[0].attempt.began + timeout / 2, self.attempts.last_round_at)
 
     def wait(self, until: float) -> Steps[Try | None]:
-        """Returns a try that has ended, or None when the time has come."""
+        """Waits for a try to finish and returns it, or returns None at time `until`."""
         while True:
             for one in self.open:
                 if not one.task.step:
@@ -186,11 +191,13 @@ class Tries:
             routing.look_at = min(routing.look_at, now)
         if outcome == "served":
             one.endpoint.resolver.fallbacks.served()
-            for other in self.open:  # a later try has had less time to connect
+            # A try that began after the successful one had less time to connect. Do not count it as a failure of its IP
+            # family.
+            for other in self.open:
                 other.dial.counts &= other.attempt.began < one.attempt.began
         elif one.is_fallback and self.taken_addresses(now) and (
                 outcome == "broken" or (outcome == "busy" and self._has_one_endpoint and not retry_after)):
-            # The endpoint has not failed while its other address may still answer.
+            # Do not count this as a failure of the endpoint, because a try at its other address may still succeed.
             attempts.ended(one.attempt, "again", may_have_effect, 0, now)
             attempts.skip(one.attempt.at, now)
             self._check_dial_soon(now)

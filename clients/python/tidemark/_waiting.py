@@ -1,4 +1,4 @@
-"""Coordination between calls, whichever threads, event loops or greenlets run them."""
+"""Synchronization primitives that work across threads, event loops and greenlets."""
 
 import collections
 import concurrent.futures
@@ -30,7 +30,7 @@ class Semaphore:
             return True
 
     def acquire(self, deadline: float) -> Steps[bool]:
-        """Returns whether it got a permit in time."""
+        """Waits for a permit until `deadline`. Returns whether one was acquired."""
         with self._lock:
             if self.try_acquire():
                 return True
@@ -57,7 +57,7 @@ class Semaphore:
 
 
 def within(seconds: float, steps: Steps[T]) -> Steps[T]:
-    """Cancels a call that takes longer."""
+    """Runs `steps`, but cancels them and raises Unavailable after `seconds`."""
     deadline = time.monotonic() + seconds
     answer: Any = None
     with contextlib.closing(steps):
@@ -71,11 +71,11 @@ def within(seconds: float, steps: Steps[T]) -> Steps[T]:
 
 
 class Stopped(Exception):
-    """The call was ended by its `Stop`."""
+    """Raised when a `Stop` cancels a call."""
 
 
 class Stop:
-    """Ends the calls that it guards, even while they wait for a long poll."""
+    """Cancels the calls wrapped in `guard`, even while they are blocked in a long poll."""
 
     def __init__(self) -> None:
         self.is_set = False
@@ -105,7 +105,7 @@ class Stop:
                 try:
                     answer = None if self.is_set else (yield step)
                 finally:
-                    # From here on, the socket may return to the pool and serve another call.
+                    # Unregister the socket, since it may now return to the pool and serve another call.
                     with lock:
                         sockets -= waits_for
         raise Stopped

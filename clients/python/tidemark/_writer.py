@@ -1,19 +1,23 @@
-"""The ids under which writes happen once."""
+"""Generates the write ids with which the cluster deduplicates retries."""
 
 import threading
 
 
 class Writer:
-    """Each write lets the cluster forget the outcomes of the writes before the first one that is still open."""
+    """Numbers a client's writes.
+
+    Each write id also carries the number of the oldest unfinished write, so that the cluster can drop older results.
+    """
 
     def __init__(self, client: int, key: str) -> None:
         self._last = 0
-        self.last_deletion = 0  # the last write whose outcome contains deleted values
-        self.forgotten = 0  # up to this write, the cluster has no outcomes, and refuses copies that arrive late
-        self.cleaning = threading.Lock()  # held by the thread that has the deleted values forgotten
+        self.last_deletion = 0  # the sequence number of the last write whose result contains deleted values
+        self.forgotten = 0  # the cluster has dropped the results of writes up to this number, and rejects their retries
+        self.cleaning = threading.Lock()  # held by the thread that purges deleted values from the stored results
         self._client, self._key = client, key
         self._lock = threading.Lock()
-        self._open: dict[int, int] = {}  # in ascending order, each with the first write that was open at its start
+        # Maps each unfinished write, in ascending order, to the oldest write that was unfinished when it began.
+        self._open: dict[int, int] = {}
 
     @property
     def last(self) -> int:

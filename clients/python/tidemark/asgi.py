@@ -12,26 +12,29 @@ from ._exchange import Exchange
 from ._session import session as entered
 
 _WITH_HEADERS = ("http.response.start", "websocket.accept", "websocket.http.response.start")
-# How long headers with a length wait for their body. A middleware such as Starlette's passes it on some turns later.
+# How long to delay response headers that have a Content-Length, to see whether the whole body follows. Starlette's
+# middleware sends the body a little late.
 _BODY_WAIT_SECONDS = 0.1
-# Compression of such a body drops its length, and sends it as a first part and an end.
+# How long to delay a compressed response's headers, to see whether the whole body follows. Compression drops
+# Content-Length and sends the body in two messages.
 _COMPRESSED_WAIT_SECONDS = 0.025
 
 
 def _decoded(message: Any) -> list[tuple[str, str]]:
     def text(part: Any) -> str:
-        return part.decode("latin-1") if isinstance(part, bytes | bytearray) else str(part)  # some servers take that
+        # Some servers accept headers that are not bytes.
+        return part.decode("latin-1") if isinstance(part, bytes | bytearray) else str(part)
 
     return [(text(name), text(value)) for name, value in message.get("headers", ())]
 
 
 async def _send_error(error: Exception, scope: Any, receive: Any, send: Callable[[Any], Awaitable[None]]) -> None:
-    """Sends the error page that would otherwise come from further out, and so without the cookie."""
+    """Sends the error page from here, because an outer layer's error page would lack the session cookie."""
 
     async def fail(*_: Any) -> None:
         raise error
 
-    # Starlette and FastAPI put this layer, which has the application's own page, around all that add_middleware adds.
+    # Starlette and FastAPI render the application's error page in their outermost layer, so reuse that layer.
     outermost: Any = getattr(scope.get("app"), "middleware_stack", None)
     if type(outermost).__name__ == "ServerErrorMiddleware":
         renderer = copy.copy(outermost)
@@ -43,7 +46,7 @@ async def _send_error(error: Exception, scope: Any, receive: Any, send: Callable
 
 
 class Middleware:
-    """`app = Middleware(app, secret)`. The request's session is current, and is `scope["tidemark.session"]`."""
+    """Use as `app = Middleware(app, secret)`. Sets each request's current session and `scope["tidemark.session"]`."""
 
     def __init__(self, app: Callable[..., Awaitable[None]], secret: Secret, **options: Any) -> None:
         self._app, self._cookie = app, Cookie(secret, **options)
@@ -64,7 +67,7 @@ class Middleware:
                 await self._app(scope, receive, response.send)
                 await response.flush(is_finished=True)
             except Exception as error:
-                with contextlib.suppress(Exception):  # the server is to log the first error
+                with contextlib.suppress(Exception):  # let the server log the original error instead
                     await response.flush(is_finished=True)
                     await exchange.await_writes()
                     if exchange.owes_cookie() and scope["type"] == "http":
@@ -76,13 +79,13 @@ class Middleware:
 
 
 class _Response:
-    """Holds the headers back for the writes in flight, and for a moment to see whether the whole body follows."""
+    """Delays the headers until pending writes finish, and briefly longer to see whether the whole body follows."""
 
     def __init__(self, cookie: Cookie, exchange: Exchange, is_https: bool,
                  send: Callable[[Any], Awaitable[None]]) -> None:
         self._cookie, self._exchange, self._is_https, self._send = cookie, exchange, is_https, send
         self._held: Any = None
-        self._first_part: Any = None  # of the body, if that is held too
+        self._first_part: Any = None  # the body's first message, if it is held back with the headers
         self._is_compressed = False
         self._timer: asyncio.Task[None] | None = None
 
@@ -91,7 +94,8 @@ class _Response:
         if message["type"] not in _WITH_HEADERS:
             is_last = not message.get("more_body")
             if self._held and self._is_compressed and not (is_last or self._first_part):
-                self._first_part = {**message, "body": bytes(message.get("body", b""))}  # a buffer may be used again
+                # Copy, as the application may reuse its buffer.
+                self._first_part = {**message, "body": bytes(message.get("body", b""))}
                 return
             await self.flush(is_last or len(message.get("body", b"")) >= exchange.length)
             if is_last and message["type"] == "http.response.body":
@@ -118,7 +122,7 @@ class _Response:
             await self._send_held(is_finished)
         elif timer := self._timer:
             self._timer = None
-            await timer  # which is sending the headers, and has the server's error
+            await timer  # this task is sending the headers; propagate any error from the server
 
     def cancel(self) -> None:
         if self._timer:

@@ -38,9 +38,9 @@ _MAX_TTL = 3650 * 86400
 _BACKOFF_SECONDS = 30
 _MAX_NEW_IDS = 3
 _IMMUTABLE = (str, bytes, int, float, type(None))
-_Stored = tuple[str, str | None, dict[str, Any]]  # key, version and value
+_Stored = tuple[str, str | None, dict[str, Any]]  # (key, version, value) of a stored session
 
-history_lost = Signal()  # with `request` and `error`, when the cluster refuses a user's token
+history_lost = Signal()  # sent with `request` and `error` when the cluster rejects a user's session token
 
 
 def _options() -> dict[str, Any]:
@@ -51,7 +51,7 @@ def _options() -> dict[str, Any]:
 
 @functools.cache
 def client() -> Client:
-    """Returns the client of this process, whose arguments are the setting TIDEMARK."""
+    """Returns this process's client, created with the arguments in `settings.TIDEMARK`."""
     return Client(**_options())
 
 
@@ -71,12 +71,12 @@ signals.setting_changed.connect(_setting_changed)
 
 @sync_and_async_middleware
 def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Makes the user's session current for the request, and `request.tidemark`."""
+    """Makes the user's Tidemark session current during the request, and stores it in `request.tidemark`."""
     names = list(settings.MIDDLEWARE or ())
     before = names[:names.index(f"{__name__}.middleware")] if f"{__name__}.middleware" in names else []
     is_our_engine = settings.SESSION_ENGINE in (__name__, "tidemark.django_move")
     if is_our_engine and any(name.endswith(".SessionMiddleware") for name in before):
-        # The cookie would leave with a token from before the login.
+        # SessionMiddleware would save the login after our cookie is set, so the cookie's token would miss that write.
         raise exceptions.ImproperlyConfigured(f"{__name__}.middleware must stand before SessionMiddleware")
     if settings.SESSION_ENGINE == "tidemark.django_move":
         importlib.import_module(settings.SESSION_ENGINE).check_settings()
@@ -84,7 +84,8 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
         "secret": [settings.SECRET_KEY, *getattr(settings, "SECRET_KEY_FALLBACKS", ())],
         "domain": settings.SESSION_COOKIE_DOMAIN,
         "secure": settings.SESSION_COOKIE_SECURE or None,
-        # A request with the session's cookie alone would be slower, and could not tell that data was lost.
+        # Match Django's SameSite, so that browsers send our cookie whenever they send Django's. Without our cookie,
+        # reads are slower and cannot detect lost data.
         "same_site": "None" if str(settings.SESSION_COOKIE_SAMESITE).lower() == "none" else "Lax",
         "login_cookies": [settings.SESSION_COOKIE_NAME, *LOGIN_COOKIES],
         "on_lost": lambda request, error: history_lost.send(sender=middleware, request=request, error=error),
@@ -128,18 +129,21 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
             await exchange.await_writes()
             return finish(request, exchange, response)
 
-    # Before Python 3.12, Django marks its handlers in a way that only asyncio knows.
+    # Before Python 3.12, only asyncio's `iscoroutinefunction` recognizes Django's async handlers.
     judge: Any = inspect if hasattr(inspect, "markcoroutinefunction") else asyncio
     return handle_async if judge.iscoroutinefunction(get_response) else handle
 
 
 class _Data(dict):
-    """The entries of a loaded session. It records writes, because a write may equal a value that was loaded stale."""
+    """A Django session's entries, with a record of which were assigned.
+
+    Comparing with the loaded data is not enough: that data may be stale, and happen to equal the assigned value.
+    """
 
     def __init__(self, *entries: Any) -> None:
         super().__init__(*entries)
-        self.written: set[Any] = set()  # assigned or removed
-        self.lent: set[Any] = set()  # read, and the view may have changed the value in place
+        self.written: set[Any] = set()  # names that were assigned or removed
+        self.lent: set[Any] = set()  # names of mutable values that were read, and may have been changed in place
 
     def __reduce__(self) -> tuple[Any, ...]:
         return dict, (dict(self),)
@@ -170,7 +174,7 @@ class _Data(dict):
 
 
 def _is_same(one: Any, other: Any) -> bool:
-    # Unlike ==, this tells 1 from True, and looks into objects that a custom serializer has made.
+    # Compare pickles: unlike ==, this distinguishes 1 from True, and compares custom objects by content.
     try:
         return pickle.dumps(one) == pickle.dumps(other)
     except (pickle.PicklingError, TypeError, AttributeError):
@@ -178,31 +182,33 @@ def _is_same(one: Any, other: Any) -> bool:
 
 
 class SessionStore(base.SessionBase):
-    """An existing session is only ever written on condition of its version, so nothing undoes a logout."""
+    """Stores Django sessions in Tidemark. Updates are conditional writes, so they cannot undo a logout."""
 
-    # After a failure, so that not every page view waits for one.
+    # After a failure, page views skip renewing and rereading sessions until these times, so that they do not all stall.
     _renews_from = _checks_from = 0.0
 
     def __init__(self, session_key: str | None = None) -> None:
         super().__init__(session_key)
-        self._stored: _Stored | None = None  # as last seen
-        self._may_be_replaced = False  # by a login. Then the middleware keeps Django from setting the old id again
+        self._stored: _Stored | None = None  # the stored session as last read or written
+        # Whether a login may have replaced the session id. If so, the middleware does not resend the old id.
+        self._may_be_replaced = False
 
     @staticmethod
     def _key(session_key: str) -> str:
-        # Who may list keys does not learn the cookies.
+        # Hash the session id, so that listing the keys does not reveal login cookies.
         prefix = getattr(settings, "TIDEMARK_SESSION_PREFIX", "sessions/")
         return prefix + hashlib.sha256(session_key.encode(errors="replace")).hexdigest()
 
     def _fetch(self, key: str, **options: Any) -> _Stored | None:
-        # Overrides a node's --stale-if-error-ms, which would keep a session alive after its logout.
+        # `stale_if_error=0` overrides the node's --stale-if-error-ms, which could keep a logged-out session alive.
         entry = client().read(key, stale_if_error=0, **options)
-        # A key outlives its time while the cluster has no leader.
+        # Check the expiry here too, because keys do not expire while the cluster has no leader.
         return (key, entry.version, entry.value) if entry and entry.value["expires"] > time.time() else None
 
     @staticmethod
     def _value_and_ttl(encoded: str, age: float) -> tuple[dict[str, Any], float]:
-        # A fraction would vary in length, and a full store refuses a renewal that grows by even a byte.
+        # Round the expiry to whole seconds, so that a renewal never makes the value longer. A full store would reject
+        # that.
         return {"data": encoded, "expires": math.ceil(time.time() + age)}, min(max(age, 0.001), _MAX_TTL)
 
     def _put(self, key: str, encoded: str, age: float, **options: Any) -> _Stored:
@@ -210,13 +216,15 @@ class SessionStore(base.SessionBase):
         return key, client().put(key, value, ttl=ttl, **options).version, value
 
     def _find(self, key: str) -> _Stored | None:
-        # Whoever has a login cookie is not new.
+        # Do not trust the token "new": a user with a login cookie has written before.
         if (token := chosen(None).token) not in (None, "new"):
-            # In a session of its own. Otherwise every request would be ahead of the mirrors.
+            # Read with a copy of the user's token. If the read advanced the real token, the in-memory mirrors could be
+            # behind it and unable to serve this request.
             with contextlib.suppress(HistoryLost):
                 if stored := self._fetch(key, session=Session(token)):
                     return stored
-        # A write that overlapped the login may have left an older token, and Django would remove the session's cookie.
+        # Before reporting the session as missing, which makes Django delete its cookie, read linearizably: the user's
+        # token may be older than the login.
         return self._fetch(key, max_staleness=0)
 
     def load(self) -> dict[str, Any]:
@@ -228,17 +236,17 @@ class SessionStore(base.SessionBase):
 
     def clear(self) -> None:
         super().clear()
-        self._stored = None  # so the save also removes the entries that this request has not seen
+        self._stored = None  # makes the next save overwrite everything, including entries this request has not seen
 
     def exists(self, session_key: str | None) -> bool:
         return bool(session_key and self._find(self._key(session_key)))
 
     def _get_new_session_key(self) -> str:
-        # Django would first ask whether the id exists. Its creation is conditional, so a login need not wait for that.
+        # Skip Django's check that the id is unused. The write that creates the session is conditional anyway.
         return get_random_string(32, base.VALID_KEY_CHARS)
 
     def create(self) -> None:
-        # A login copies the session to a new id, and the loaded session may be stale.
+        # A login copies the session to a new id, so first refresh the loaded data, which may be stale.
         if self._stored and (present := self._fetch(self._stored[0], max_staleness=0)):
             self._rebase(present, self._changes(self._stored))
         for _ in range(_MAX_NEW_IDS):
@@ -247,7 +255,7 @@ class SessionStore(base.SessionBase):
                 self.save(must_create=True)
                 self.modified = True
                 return
-        # During a move, a cache that ignores its errors reports every id as taken.
+        # Limit the attempts: during a migration, a failing cache that ignores errors reports every id as taken.
         raise RuntimeError("no session could be created, probably because the session store is unavailable")
 
     def save(self, must_create: bool = False) -> None:
@@ -259,7 +267,7 @@ class SessionStore(base.SessionBase):
         try:
             if must_create:
                 self._write(key, if_absent=True)
-            elif self._stored is None or self._stored[0] != key:  # it was cleared
+            elif self._stored is None or self._stored[0] != key:  # `clear` was called
                 self._write(key, if_version="*")
             elif changes := self._changes(self._stored):
                 self._update(self._stored, changes)
@@ -279,14 +287,14 @@ class SessionStore(base.SessionBase):
         changes = before.keys() ^ after.keys()
         changes |= {name for name in before.keys() & after.keys() if not _is_same(before[name], after[name])}
         if self.modified and isinstance(data, _Data):
-            # If nothing else explains `modified`, the view has set it after a change in place.
+            # If `modified` is set but no change is visible, assume that the mutable values read were changed in place.
             return changes | data.written or set(data.lent)
         return changes
 
     def _rebase(self, present: _Stored, changes: set[Any]) -> None:
-        """Puts only this request's changes on top of what other requests have saved."""
+        """Reapplies this request's changes on top of `present`, the session as other requests have saved it."""
         data, serializer = self._session, self.serializer()
-        # A name may come back in another form: JSON turns 1 into "1".
+        # Include the names in both forms, because serialization may change them: JSON turns 1 into "1".
         own = serializer.loads(serializer.dumps(dict(data))) | data
         merged = {name: one for name, one in self.decode(present[2]["data"]).items() if name not in changes}
         merged |= {name: one for name, one in own.items() if name in changes}
@@ -305,8 +313,12 @@ class SessionStore(base.SessionBase):
             self._rebase(stored := present, changes)
 
     def _touch(self, stored: _Stored) -> None:
-        """Saves a session without changes. Its calls are outside the user's session, so a page view sets no token."""
-        # Django sets the session's cookie after each save. If a login has replaced the id, that would undo the login.
+        """Extends the expiry of an unchanged Django session, if that is due.
+
+        Uses a separate Tidemark Session, so that a plain page view does not set the token cookie.
+        """
+        # Do not resend the session cookie until the session is confirmed to exist. A concurrent login may have replaced
+        # the id, and the old cookie would undo that login.
         self._may_be_replaced = True
         if current_session() and time.monotonic() < self._checks_from:
             return
@@ -322,12 +334,12 @@ class SessionStore(base.SessionBase):
         self._may_be_replaced, age = False, self.get_expiry_age()
         if abs(time.time() + age - value["expires"]) <= age / 10 or time.monotonic() < self._renews_from:
             return
-        # A new encoding has the present SECRET_KEY. But a renewal must not grow, as it may with a custom serializer.
+        # Re-encode to sign with the current SECRET_KEY, unless the value would grow (as with a custom serializer).
         encoded = min(self.encode(dict(self._session)), value["data"], key=len)
         try:
             self._stored = self._put(key, encoded, age, if_version=version or "*", session=Session())
         except ConditionFailed as error:
-            # Another write was later. It has renewed the session, unless it has deleted it.
+            # A concurrent write has either renewed the session or deleted it. Fail only if it was deleted.
             if not error.problem.get("mod_index"):
                 raise
         except Error as error:
@@ -341,4 +353,4 @@ class SessionStore(base.SessionBase):
 
     @classmethod
     def clear_expired(cls) -> None:
-        """Keys expire by themselves."""
+        """Does nothing, because the keys expire automatically."""

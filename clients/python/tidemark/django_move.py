@@ -69,7 +69,7 @@ def _warn_once(text: str) -> None:
 
 
 def check_settings() -> None:
-    """Refuses a move that cannot work, and warns of what does not carry over. The middleware's start calls this."""
+    """Rejects an impossible migration, and warns about features that will be lost. Called at middleware startup."""
     store, _ = _move()
     if issubclass(store, db.SessionStore):
         _warn_once("from step 2 on, the database's table of sessions is out of date: deleting a row logs nobody out")
@@ -95,7 +95,10 @@ def _is_final(marker: Entry | None) -> bool:
 
 
 def _is_of_real_id(marker: Entry | None) -> bool:
-    """Only a marker that is True and expires, as a logout leaves while the old store fails, can be of a made-up id."""
+    """Whether this migration marker proves that a session with its id has existed.
+
+    A True marker with a TTL proves nothing, because a logout writes one for any id while the old store is failing.
+    """
     return bool(marker and (marker.ttl is None or not marker.value))
 
 
@@ -104,7 +107,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         super().__init__(session_key)
         self._old, self._step = _move()
         self._in_old_store: dict[str, Any] | None = None  # the data as last seen in the old store
-        # The id that `load` was given, and whether a store has had that session.
+        # The id that `load` looked up, and whether either store had that session.
         self._loaded: tuple[str | None, bool] = None, False
 
     def _marker_key(self, session_key: str) -> str:
@@ -115,10 +118,11 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         return plain.client().read(self._marker_key(session_key), max_staleness=0, session=Session())
 
     def _exists_old(self, session_key: str) -> bool | None:
-        """Returns None if the old store has ignored an error, as django-redis does with IGNORE_EXCEPTIONS."""
+        """Whether the old store has the session. None if it ignored an error, as django-redis can."""
         old = self._old(session_key)
         try:
-            if type(old).exists is cache.SessionStore.exists:  # which would turn None into False
+            # Query the cache directly, because Django's `exists` turns None (an ignored error) into False.
+            if type(old).exists is cache.SessionStore.exists:
                 return old._cache.has_key(old.cache_key_prefix + session_key)
             return bool(old.exists(session_key))
         except exceptions.SuspiciousOperation:  # the file engine refuses some characters
@@ -134,14 +138,14 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             # raises an error in an outage, so it tells the two cases apart.
             if not self._exists_old(session_key):
                 return None
-        # The session exists, but did not load. Reads may fail now and then, as when one of Redis's replicas is down.
+        # The session exists but did not load, perhaps because a Redis replica is down. Read again, raising errors.
         return _read_cache(old, session_key) if type(old).load is cache.SessionStore.load else None
 
     def load(self) -> dict[str, Any]:
         self._stored = self._in_old_store = None
         if not (session_key := self.session_key):
             return {}
-        # If a store fails here, the id has to stay. Otherwise Django's error page would delete the login cookie.
+        # If a store raises here, keep the session id. Otherwise Django's error page would delete the login cookie.
         data = self._load_from_either(session_key)
         self._loaded = session_key, data is not None
         if data is None:
@@ -178,7 +182,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         return True
 
     def _advance_copy(self, session_key: str, data: dict[str, Any], marker: Entry | None) -> bool:
-        """Creates the marker if there is none, and otherwise copies the session to Tidemark.
+        """Creates the session's migration marker key if there is none, and otherwise copies the session to Tidemark.
 
         Returns False if the session has to stay in the old store.
         """
@@ -224,7 +228,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         elif must_create or self._stored:
             super().save(must_create)
         elif self._in_old_store is None and self._fetch(self._key(self.session_key), max_staleness=0):
-            super().save()  # after `clear`, which must not depend on the old store either
+            super().save()  # the session was cleared but exists in Tidemark, so skip the old store
         else:
             self._update_old(self.session_key, data)
 
@@ -252,7 +256,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         if (stored := self._fetch(self._key(session_key), max_staleness=0)) is None:
             # The session has ended (by a logout, for example), but `_write_old` above may have recreated it in the old
             # store. Delete it there, or servers that use only the old store would still accept it.
-            if _is_final(self._marker(session_key)):  # otherwise the old store may only have hidden an outage
+            # Do so only if the marker confirms the end. Otherwise the old store may just be down.
+            if _is_final(self._marker(session_key)):
                 self._old().delete(session_key)
             raise base.UpdateError
         if before is None:
@@ -281,16 +286,18 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         return False
 
     def delete(self, session_key: str | None = None) -> None:
-        """Ends a session in each store that can be reached. The old store comes last, because it may never answer."""
-        # After a miss, Django has forgotten the id. But the miss may have been an outage that the old store has hidden.
+        """Deletes the session from each reachable store. The old store comes last, because it may hang."""
+        # Django clears `session_key` if `load` found no session. Delete the id that was looked up anyway, because the
+        # old store may have reported an outage as a missing session.
         if session_key is None:
             session_key = self.session_key or self._loaded[0]
         if not session_key:
             return
         try:
             if self._loaded == (session_key, True) or self._needs_marker(session_key):
-                # The marker has no TTL, because the session's expiry in the old store is unknown. In a full store, the
-                # deletion makes room for the marker.
+                # Write the marker key that makes later loads ignore the old store. It has no TTL, because the session's
+                # expiry in the old store is unknown. If Tidemark is full, deleting the session frees space for the
+                # marker.
                 plain.client().txn([("w", self._marker_key(session_key), True), ("delete", self._key(session_key))])
         except Error:
             super().delete(session_key)
@@ -300,7 +307,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
                 self._old().delete(session_key)
 
     def _needs_marker(self, session_key: str) -> bool:
-        """Whether the id is real. A client can make up any number of ids, whose markers would fill the store."""
+        """Whether a logout should write a marker key: only for a real id, as made-up ids could fill the store."""
         marker = self._marker(session_key)
         if _is_of_real_id(marker) or self._fetch(self._key(session_key), max_staleness=0):
             return True
@@ -308,15 +315,16 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             if (exists := self._exists_old(session_key)) is None:
                 raise ConnectionError("the logout may not be final, because the old session store has failed")
         except Exception:
-            # The id may be real, so hide the session for as long as sessions usually live. The error is not enough:
-            # after a miss, Django deletes the cookie, and a repeated logout then succeeds without knowing the id.
+            # The old store has failed, so it is unknown whether the session exists. Block its id for a normal session
+            # lifetime. Raising alone is not enough: Django may delete the cookie, and a repeated logout would then lack
+            # the id.
             try:
                 plain.client().compare_and_set(self._marker_key(session_key), marker, True,
                                                ttl=min(settings.SESSION_COOKIE_AGE, plain._MAX_TTL))
             except ConditionFailed:
                 return True  # another request has copied or saved the session
             raise
-        return exists or _is_of_real_id(self._marker(session_key))  # a copy may have begun meanwhile
+        return exists or _is_of_real_id(self._marker(session_key))  # a copy to Tidemark may have begun meanwhile
 
     @classmethod
     def clear_expired(cls) -> None:

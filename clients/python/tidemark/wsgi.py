@@ -11,7 +11,7 @@ from ._session import enter
 
 
 class Middleware:
-    """`app = Middleware(app, secret)`. The request's session is current, and is `environ["tidemark.session"]`."""
+    """Use as `app = Middleware(app, secret)`. Sets each request's current session and `environ["tidemark.session"]`."""
 
     def __init__(self, app: Callable[..., Iterable[bytes]], secret: Secret, **options: Any) -> None:
         self._app, self._cookie = app, Cookie(secret, **options)
@@ -21,9 +21,9 @@ class Middleware:
         exchange = Exchange(self._cookie, environ.get("HTTP_COOKIE", ""), environ, environ.get("REQUEST_METHOD", "GET"),
                             is_websocket)
         if is_websocket:
-            exchange.covered_until = -math.inf  # the handshake bypasses start_response
+            exchange.covered_until = -math.inf  # a WebSocket handshake bypasses start_response, so no cookie is set
         session = environ["tidemark.session"] = exchange.session
-        # The thread goes on to other users, perhaps between two parts of this body.
+        # Use a separate context, because the thread may serve other users between two chunks of this body.
         context = contextvars.copy_context()
         context.run(enter, session)
 
@@ -49,7 +49,7 @@ class Middleware:
 
 
 class _Response:
-    """Holds the headers back until the body begins, because an application may write after `start_response`."""
+    """Delays the headers until the body begins, because the application may write keys after `start_response`."""
 
     def __init__(self, context: contextvars.Context, exchange: Exchange, start_response: Callable[..., Any]) -> None:
         self.body: Iterable[bytes] = ()
@@ -74,7 +74,7 @@ class _Response:
         self._write(data)
 
     def error_page(self, error: Exception) -> Iterator[bytes]:
-        """The server's own page would lack the cookie. The server gets the error afterwards, and logs it."""
+        """Yields a 500 page with the session cookie, then re-raises `error` so that the server logs it."""
         text = b"Internal Server Error"
         self.start("500 Internal Server Error", [("Content-Type", "text/plain"), ("Content-Length", str(len(text)))])
         self.flush(is_finished=True)
@@ -82,7 +82,8 @@ class _Response:
         raise error
 
     def __iter__(self) -> Iterator[bytes]:
-        # A look at the second part would delay the first. Django's responses say whether they are streams.
+        # Guess from the body's type whether its first chunk is all of it. Waiting for a second chunk to find out would
+        # delay the first.
         is_whole = isinstance(self.body, Sized) or getattr(self.body, "streaming", None) is False
         try:
             parts = self._context.run(lambda: iter(self.body))
