@@ -1,4 +1,5 @@
-// The receiver's side of a backup: which piece to ask for, and whether the pieces are its file.
+// The receiving side of a backup download: tracks which chunk to request next, and verifies the
+// chunks.
 #ifndef TIDEMARK_PROTOCOL_BACKUP_PIECES_H_
 #define TIDEMARK_PROTOCOL_BACKUP_PIECES_H_
 
@@ -15,10 +16,11 @@ class BackupPieces {
   BackupPieces();
   ~BackupPieces();
 
-  // All requests must go to one node. REQUIRES: not complete().
+  // Returns the request for the next chunk. Send all requests to the same node. REQUIRES:
+  // !complete().
   const BackupRequest& request() const { return request_; }
-  // Takes the reply to request(), and returns the next bytes of the file. The last ones are
-  // returned only if the whole file has its checksum. Errors: DataLoss.
+  // Consumes the reply to request(), and returns the next bytes of the file. The last chunk is
+  // returned only if the whole file matches its checksum. Errors: DataLoss.
   absl::StatusOr<std::string> Take(const BackupOk& piece);
   bool complete() const { return complete_; }
 

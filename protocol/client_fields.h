@@ -1,5 +1,5 @@
-// What the descriptions (common/base/described.h) of requests and replies are made of. The JSON of
-// clients leaves out a field that has its default, and bytes have every field.
+// Building blocks for the Describe functions (common/base/described.h) that serialize requests and
+// replies, both as JSON for clients and in a binary form.
 #ifndef TIDEMARK_PROTOCOL_CLIENT_FIELDS_H_
 #define TIDEMARK_PROTOCOL_CLIENT_FIELDS_H_
 
@@ -11,29 +11,29 @@
 
 namespace tidemark {
 
-// The visitors that write and read the JSON of clients. ClientJsonWriter (client_json.h) documents
-// their further calls.
+// Matches the visitors that read or write the client protocol's JSON. ClientJsonWriter
+// (client_json.h) documents their extra methods.
 template <typename Visitor>
 concept OfClients = Visitor::kOfClients;
 
-// Returns whether `visit` has the fields that came with this version of the messages between nodes.
-// Only bytes have versions. In JSON such fields are optional.
+// Returns whether `visit` handles the fields that were added in `version` of the binary format,
+// which peers and recordings use. Always true for JSON, where such fields are optional.
 template <typename Visitor>
 bool HasVersion(const Visitor& visit, uint8_t version) {
   if constexpr (requires { visit.version(); }) return visit.version() >= version;
   return true;
 }
 
-// Returns whether to describe a field that the JSON of clients may lack. Who writes that JSON
-// leaves it out unless `needed`.
+// Returns whether to visit a field that is optional in the client JSON. A JSON writer omits the
+// field unless `needed`. Other formats always include it.
 template <typename Visitor>
 bool IncludesField(Visitor& visit, std::string_view name, bool needed) {
   if constexpr (OfClients<Visitor>) return visit.Has(name, needed);
   return true;
 }
 
-// Calls `describe`. Returns false if that has met a word of a later release in a reply, which does
-// not spoil the rest of the reply then.
+// Calls `describe`, and returns false if that finds an unparsable value in a reply, such as an enum
+// name from a later release. The rest of the reply remains usable.
 template <typename Visitor, typename Describing>
 bool TryDescribe(Visitor& visit, const Describing& describe) {
   if constexpr (requires { visit.Try(describe); }) return visit.Try(describe);
@@ -51,7 +51,7 @@ struct AsCount {
   }
 };
 
-// A number that may be negative. A request may have one from `low` to `high`.
+// Serializes a signed integer. In a request, it must be from `low` to `high`.
 struct AsSigned {
   int64_t low = INT64_MIN;
   int64_t high = INT64_MAX;
@@ -73,7 +73,7 @@ struct AsMicros {
   }
 };
 
-// A duration in a request, which its client gives in milliseconds from `low` to `high`.
+// Serializes a duration, which clients give in milliseconds from `low` to `high`.
 struct AsMillis {
   int64_t low = 0;
   int64_t high = int64_t{24} * 60 * 60 * 1000;
@@ -99,8 +99,8 @@ struct AsObject {
 
 // --- Optional fields ----------------------------------------------------------------------------
 
-// Describes the value of a std::optional that is known to have one. `as` is one of the kinds above,
-// or a lambda with their parameters.
+// Serializes the value of a std::optional that is known to be present. `as` is a functor such as
+// AsCount, or a lambda with the same parameters.
 template <typename Visitor>
 void DescribePresent(Visitor& visit, std::string_view name, auto& optional, const auto& as) {
   if constexpr (Visitor::kFills) {
@@ -110,19 +110,20 @@ void DescribePresent(Visitor& visit, std::string_view name, auto& optional, cons
   }
 }
 
-// Describes a std::optional that is added to a struct. Without a value it is in no form, so stored
-// bytes stay valid and need no new format. It must come after the fields that the struct had.
+// Serializes a std::optional field that was added to an existing struct. An empty optional is
+// omitted from every format, so stored bytes stay valid. The field must come after the struct's
+// older fields.
 void DescribeAdded(auto& visit, std::string_view name, auto& optional, const auto& as) {
   if (visit.Has(name, optional.has_value())) DescribePresent(visit, name, optional, as);
 }
 
-// The same for a key or value, which is absent if it is empty.
+// Like DescribeAdded, but for a key or value, which is omitted if it is empty.
 void DescribeAddedValue(auto& visit, std::string_view name, auto& canonical) {
   if (visit.Has(name, !canonical.empty())) visit.Value(name, canonical);
 }
 
-// The same for a bool, which is absent if it is false. Only clients may say false, because a
-// command has one encoding.
+// Like DescribeAdded, but for a bool, which is omitted if it is false. An explicit false is
+// accepted only from clients, because a command in the log must have a unique encoding.
 template <typename Visitor>
 void DescribeAddedFlag(Visitor& visit, std::string_view name, auto& flag) {
   if (!visit.Has(name, flag)) return;
@@ -130,7 +131,8 @@ void DescribeAddedFlag(Visitor& visit, std::string_view name, auto& flag) {
   if (!OfClients<Visitor> && !flag) visit.Refuse(name, "true or nothing");
 }
 
-// Describes a std::optional that a struct has had from its beginning. It always takes a byte.
+// Serializes a std::optional field, with a presence byte in the binary form. For a field that is
+// added to an existing struct, use DescribeAdded.
 template <typename Visitor>
 void DescribeOptional(Visitor& visit, std::string_view name, auto& optional, const auto& as) {
   if constexpr (OfClients<Visitor>) return DescribeAdded(visit, name, optional, as);
@@ -139,7 +141,7 @@ void DescribeOptional(Visitor& visit, std::string_view name, auto& optional, con
   if (present) DescribePresent(visit, name, optional, as);
 }
 
-// Describes a bool that clients leave out if it is false.
+// Serializes a bool that the client JSON omits if it is false.
 void DescribeFlag(auto& visit, std::string_view name, auto& flag) {
   if (IncludesField(visit, name, flag)) visit.Bool(name, flag);
 }

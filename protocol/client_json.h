@@ -1,6 +1,5 @@
-// The visitor (common/base/described.h) that writes the JSON of requests and replies. Its readers
-// are in request_codec.cc and reply_reader.cc: a node refuses what is wrong in a request, and a
-// client takes what it understands of a reply.
+// The visitor (common/base/described.h) that writes the JSON of requests and replies. The matching
+// readers are in request_codec.cc (strict, for nodes) and reply_reader.cc (lenient, for clients).
 #ifndef TIDEMARK_PROTOCOL_CLIENT_JSON_H_
 #define TIDEMARK_PROTOCOL_CLIENT_JSON_H_
 
@@ -33,18 +32,19 @@ class ClientJsonWriter : public json::JsonFieldWriter {
   void Signed(std::string_view name, int64_t number, int64_t /*low*/, int64_t /*high*/) {
     object()->Integer(name, number);
   }
-  // Returns whether the field is null and not `known`. Otherwise the caller describes it.
+  // If `known` is false, writes null and returns true. Otherwise the caller must write the field.
   bool Null(std::string_view name, bool known) {
     if (!known) object()->StringOrNull(name, "");
     return !known;
   }
-  // Returns whether the field is the string `word`, as it is to be if `chosen`. Otherwise the
-  // caller describes it.
+  // If `chosen`, writes the string `word` and returns true. Otherwise the caller must write the
+  // field.
   bool Word(std::string_view name, std::string_view word, bool chosen) {
     if (chosen) object()->CaseLabel(name, word);
     return chosen;
   }
-  // A case of an enumeration, which `spell` gives a word. The values after the last one have none.
+  // Writes an enum as the name that `spell` returns. `spell` returns "" for values past the last
+  // enumerator.
   template <typename Enum>
   void EnumName(std::string_view name, Enum value, std::string_view (*spell)(Enum)) {
     object()->CaseLabel(name, spell(value));
@@ -55,7 +55,7 @@ class ClientJsonWriter : public json::JsonFieldWriter {
     Describe(*this, part);
     object()->Close();
   }
-  // From 1 to `high` keys or values.
+  // Writes a JSON array of keys or values, which must have from 1 to `high` elements.
   void Values(std::string_view name, const std::vector<std::string>& values, size_t /*high*/) {
     std::string* const out = object()->Begin(name);
     std::string_view separator = "[";
@@ -65,7 +65,7 @@ class ClientJsonWriter : public json::JsonFieldWriter {
     }
     out->push_back(']');
   }
-  // A session token, or `{}`.
+  // Writes a session token, or `{}` for nullopt.
   void Token(std::string_view name, const std::optional<Session>& token) {
     AppendClientSession(token, object()->Begin(name));
   }
@@ -101,8 +101,9 @@ class ClientJsonWriter : public json::JsonFieldWriter {
   bool stock_;
 };
 
-// Writes keys and values as they are stored, because inserting spaces would be most of a reply's
-// cost. It is for HTTP and the feed. Other replies on the line protocol promise these spaces.
+// A JSON writer that copies keys and values as they are stored, because inserting spaces after ':'
+// and ',' would be most of a reply's cost. Used for HTTP and for the data sent to read replicas.
+// All other replies on the native TCP protocol must have the spaces.
 class VerbatimJsonWriter : public ClientJsonWriter {
  public:
   using ClientJsonWriter::ClientJsonWriter;

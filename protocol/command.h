@@ -1,6 +1,6 @@
 // The commands of the state machine, and their results.
 //
-// Keys and values are canonical JSON texts, which the gateway produces: two values are equal
+// Keys and values are canonical JSON texts, produced by the request parser: two values are equal
 // exactly if their texts are.
 #ifndef TIDEMARK_PROTOCOL_COMMAND_H_
 #define TIDEMARK_PROTOCOL_COMMAND_H_
@@ -20,11 +20,12 @@
 
 namespace tidemark::protocol {
 
-// What must hold of a key for a write or a deletion to be executed.
+// A precondition on the key of a write or deletion.
 struct Condition {
-  std::optional<LogIndex> index;  // its mod_index; 0: it is missing
-  std::optional<uint32_t>
-      stamp;  // of the term of `index`, which a restore may have given out again
+  std::optional<LogIndex> index;  // the required mod_index; 0: the key must be missing
+  // The random id (stamp) of the term that contains `index`. It tells apart entries that have the
+  // same index before and after a restore from a backup.
+  std::optional<uint32_t> stamp;
   bool exists = false;
   bool empty() const { return !index && !exists; }
   bool operator==(const Condition&) const = default;
@@ -58,16 +59,19 @@ struct TxnOp {
   enum class Kind { kRead, kWrite, kAppend, kIfIndex, kAdd, kDelete, kSetTtl, kSetTtlIfNone };
   Kind kind = Kind::kRead;
   std::string key;
-  // For a read: empty in a request; in a result the value that was read, or "null" if the key is
-  // missing. For kIfIndex: the mod_index that the key must have before the transaction, or 0.
-  // In a request, kAdd has an integer, kDelete nothing, and the last two have milliseconds. In a
-  // result they have the sum, the old value and the remaining lifetime, or nothing if they found
-  // the key missing.
+  // The operand in a request, or the outcome in a result:
+  // - kRead: empty in a request. In a result, the value read, or "null" for a missing key.
+  // - kIfIndex: the mod_index that the key must have before the transaction, or 0.
+  // - kAdd: the integer to add. In a result, the sum.
+  // - kDelete: empty. In a result, the old value, or empty for a missing key.
+  // - kSetTtl, kSetTtlIfNone: milliseconds. In a result, the remaining TTL, or empty for a missing
+  //   key.
   std::string value;
   bool operator==(const TxnOp&) const = default;
 };
 
-// Whether the result of such an operation has another value than the request.
+// Returns whether this kind of operation returns a value of its own, instead of echoing the
+// request's value.
 constexpr bool HasResult(TxnOp::Kind kind) {
   switch (kind) {
     case TxnOp::Kind::kWrite:
@@ -89,11 +93,11 @@ struct Txn {
   bool operator==(const Txn&) const = default;
 };
 
-// Opens a writer for a node. A writer is what the dissertation (§6.3) calls a client session: it
-// numbers its writes, so that none is executed twice. Its name is the log index of this entry.
-// `number` is stored on disk and rises with each opening of this incarnation; a node whose
-// directory was rolled back may use a number again. `bits` are random and distinguish this opening
-// from all others.
+// Opens a writer for a node. A writer numbers its writes so that none is executed twice (a client
+// session in the Raft dissertation, §6.3). Its id is the log index of this entry.
+//
+// `number` counts the node's OpenWriter commands. It may repeat if the node's directory was rolled
+// back, so the random `bits` make the command unique.
 struct OpenWriter {
   std::string node;
   uint64_t incarnation = 0;
@@ -102,16 +106,15 @@ struct OpenWriter {
   bool operator==(const OpenWriter&) const = default;
 };
 
-// Opens a writer for a client. Its name is the log index where this command first takes effect. The
-// id of the command itself belongs to a node's writer, as with an ordinary write, so proposing it
-// again does not open a second writer. `bits` are random; the client receives them as the key to
-// its writer.
+// Opens a writer (a session that deduplicates writes) for a client. The writer's id is the log
+// index at which this command is first applied. The command is itself deduplicated, so proposing it
+// again opens no second writer. `bits` are random, and become the client's secret key.
 struct OpenClient {
   uint64_t bits = 0;
   bool operator==(const OpenClient&) const = default;
 };
 
-// The name of a write: its writer, and its number there.
+// Identifies a write by its writer's id and its sequence number within that writer.
 struct WriteName {
   LogIndex writer = 0;
   uint64_t seq = 0;
@@ -122,8 +125,8 @@ struct WriteName {
   }
 };
 
-// The name of a write as a client receives it when the outcome is open. The tag (TagOf) proves that
-// the client did not guess the name.
+// The id of a write, as a client receives it when the outcome is unknown. The tag (TagOf) proves
+// that the client did not guess the id.
 struct TaggedWriteName {
   LogIndex writer = 0;
   uint64_t seq = 0;
@@ -132,59 +135,60 @@ struct TaggedWriteName {
   auto operator<=>(const TaggedWriteName&) const = default;
 };
 
-// Asks for the outcome of the write `of`. If that write has not arrived by this place in the log,
-// it is cancelled here and will never be executed. The id of the command itself belongs to a node's
-// writer, as with an ordinary write.
+// Asks for the outcome of the write `of`. If that write is not in the log before this entry, it is
+// cancelled and will never be executed. The Fate command is itself deduplicated like an ordinary
+// write.
 struct Fate {
   TaggedWriteName of;
   bool operator==(const Fate&) const = default;
 };
 
-// Changes which nodes the cluster is to consist of (docs/internals/consensus.md, membership).
+// Changes the cluster's desired membership (docs/internals/consensus.md, membership).
 struct ChangeMember {
   enum class Kind { kAdd, kRemove, kReplace, kPromote, kDemote };
   Kind kind = Kind::kAdd;
   std::string node;  // the member that the change is about
-  std::string by;    // of kReplace: the new member, which takes the other one's place and role
-  // Of the new member. Its role is only for kAdd.
+  std::string by;    // only for kReplace: the new member, which takes over the role of `node`
+  // The new member's role (only for kAdd) and addresses.
   MemberRole role = MemberRole::kVoter;
   std::string peer_address;
   std::string client_address;
-  // The change is only for the membership that was changed last at this index; 0: for any.
+  // If not 0, the change applies only if the membership was last changed at this index.
   LogIndex of = 0;
-  // The leader accepts it even if too few voters are left that answer it.
+  // If true, the leader accepts the change even if too few responsive voters would remain.
   bool force = false;
   bool operator==(const ChangeMember&) const = default;
 };
 
-// Moves the time of the state, and deletes keys that are due. Only a leader appends one.
+// Advances the replicated clock, and deletes expired keys. Only a leader appends a Tick.
 struct Tick {
-  uint64_t elapsed_ms = 0;  // since its last tick in this term
+  uint64_t elapsed_ms = 0;  // time since the leader's previous tick; 0 in a term's first tick
   bool operator==(const Tick&) const = default;
 };
 
-// Sets the limit for the cluster's data, beyond which no write may let it grow.
+// Sets the limit for the total size of the cluster's data. Writes that would grow the data beyond
+// it are refused.
 struct SetLimit {
-  uint64_t max_data_bytes = 0;  // 0: there is none
+  uint64_t max_data_bytes = 0;  // 0 means no limit
   bool operator==(const SetLimit&) const = default;
 };
 
-// Sets how many bytes of the values that clients' transactions have read are kept for retries. Only
-// a node's memory guard asks for this.
+// Limits how many bytes of transactions' read results are kept to answer clients' retries. Nodes
+// issue this command to protect their memory.
 struct LimitKeptReads {
-  uint64_t max_bytes = 0;  // 0: only the limit for all outcomes applies
+  uint64_t max_bytes = 0;  // 0: only the overall limit for stored outcomes applies
   bool operator==(const LimitKeptReads&) const = default;
 };
 
-// Identifies one write for good: proposing the write again does not execute it again.
+// Identifies one write permanently, so that proposing the write again does not execute it again.
 struct WriteId {
   LogIndex writer = 0;
   uint64_t seq = 0;
-  // No write with a lower seq is executed from now on, and its outcome need not be kept: whoever
-  // sent it knows the outcome or has given up.
+  // The lowest sequence number whose reply the sender still waits for. From now on, writes with a
+  // lower number are not executed, and their outcomes may be dropped.
   uint64_t first_unanswered = 0;
-  // The `bits` of the writer's opening, which only its owner knows. After a restore from a backup
-  // another writer may have the same index; its bits differ.
+  // The secret key of the writer (the session that numbers the writes). It tells apart writers that
+  // have the same id before and after a restore from a backup.
   uint64_t key = 0;
   WriteName name() const { return {writer, seq}; }
   TaggedWriteName Tagged() const { return {writer, seq, TagOf(key, writer, seq)}; }
@@ -197,19 +201,18 @@ using Operation = std::variant<Write, Cas, Delete, Txn, OpenWriter, OpenClient, 
 struct Command {
   WriteId id;  // `writer` is 0 for OpenWriter and Tick only
   Operation operation;
-  // The id is not one of the node that proposes the command, but of its client, which has sent it
-  // as `once`. Its writer must have been opened by a client; the writer of any other command must
-  // have been opened by a node.
+  // True if `id` belongs to a client (it came in the request's `once` field), and false if it
+  // belongs to the proposing node. The id is looked up only among the writers that were opened for
+  // clients or for nodes, respectively.
   bool has_clients_id = false;
-  // What the client has seen. It is checked when the command is applied, after the id has been
-  // looked up.
+  // The client's session token. It is checked when the command is applied, after the check for a
+  // duplicate id.
   std::optional<Session> session;
   bool operator==(const Command&) const = default;
 };
 
-// The results of commands. Each is decided by the state at the command's place in the log, and by
-// nothing else.
-struct Done {  // for Write, Cas, Delete, ChangeMember, SetLimit and LimitKeptReads
+// The results of commands. Each depends only on the state at the command's log index.
+struct Done {  // for Write, Cas, Delete, ChangeMember, Tick, SetLimit and LimitKeptReads
   bool operator==(const Done&) const = default;
 };
 struct TxnDone {
@@ -219,26 +222,27 @@ struct TxnDone {
 struct KeyMissing {
   bool operator==(const KeyMissing&) const = default;
 };
-// The outcome is kept on every node, so it has no more of the value than the answer shows.
+// The result of a Cas that found another value. Every node stores this result, so it holds only the
+// start of that value.
 struct CasMismatch {
-  std::string current;  // as Quote (node/kv/commands/quote.h) returns it
+  std::string current;  // the key's value; if over 64 bytes, its start followed by "…"
   bool operator==(const CasMismatch&) const = default;
 };
-// A condition does not hold. Nothing was done.
+// A condition on a key's mod_index or existence failed. Nothing was changed.
 struct IndexMismatch {
-  LogIndex mod_index = 0;  // 0: the key is missing
-  uint32_t op = 0;         // of a transaction: the place of that condition
+  LogIndex mod_index = 0;  // the key's actual mod_index; 0 if the key is missing
+  uint32_t op = 0;         // in a transaction, the position of the failed operation
   bool operator==(const IndexMismatch&) const = default;
 };
-// Append to a value that is not a list. Nothing of the transaction was done.
+// An append found a value that is not a list. The transaction had no effect.
 struct NotAList {
-  std::string key;  // as Quote returns it
+  std::string key;  // if over 64 bytes, the key's start followed by "…"
   bool operator==(const NotAList&) const = default;
 };
-// Add to a value that is no integer of 64 bits, or whose sum is none. Nothing of the transaction
-// was done.
+// An add found a value that is not a 64-bit integer, or the sum would overflow. The transaction had
+// no effect.
 struct AddRefused {
-  std::string key;  // as Quote returns it
+  std::string key;  // if over 64 bytes, the key's start followed by "…"
   bool overflows = false;
   bool operator==(const AddRefused&) const = default;
 };
@@ -259,8 +263,8 @@ struct MemberRefused {
     kIsMember,      // the node to be added is a member already
     kNoMember,      // the cluster has no member with this name
     kLastVoter,     // no voter would be left
-    kChangedSince,  // the membership is not the one that the change was for
-    kTooMany,       // the cluster has kMaxMembers
+    kChangedSince,  // the membership has changed since ChangeMember::of
+    kTooMany,       // the cluster already has kMaxMembers members
   };
   Why why = Why::kIsMember;
   bool operator==(const MemberRefused&) const = default;
@@ -268,37 +272,42 @@ struct MemberRefused {
 struct Opened {
   bool operator==(const Opened&) const = default;
 };
-struct OpeningVoid {  // this incarnation has already opened an equal or higher number
+// The result of an outdated OpenWriter command: the node has already opened a writer (a session
+// that numbers writes) with an equal or higher number, in the same incarnation.
+struct OpeningVoid {
   bool operator==(const OpeningVoid&) const = default;
 };
-// Not executed, and it never will be under this id.
+// The write was not executed, and never will be under this id, because its writer (the session that
+// numbers the writes) is closed.
 struct WriterClosed {
   bool operator==(const WriterClosed&) const = default;
 };
-// Not executed here, but possibly earlier: the writer or this outcome is no longer known, or the
-// id's key is not that of the writer.
+// The write was not executed now, but may have been earlier: the cluster no longer remembers the
+// write's session (writer) or outcome, or the write id has the wrong secret key.
 struct OutcomeForgotten {
   bool operator==(const OutcomeForgotten&) const = default;
 };
-// A transaction that was executed at the index of the outcome. What it has read is no longer known.
+// The transaction was executed at Outcome::index, but the values that it read are no longer stored.
 struct ReadsForgotten {
   bool operator==(const ReadsForgotten&) const = default;
 };
 
-// Not executed: another command has already used this id.
+// The write was not executed, because a different command has already used its write id.
 struct SeqReused {
   bool operator==(const SeqReused&) const = default;
 };
-// Not executed, and never will be: a Fate for it was applied before it arrived.
+// The write was not executed and never will be, because a Fate request cancelled it before it
+// arrived.
 struct Cancelled {
   bool operator==(const Cancelled&) const = default;
 };
-// Not executed: the command's session does not belong to this history. `verdict` is never kHolds.
+// The command was not executed, because its session token does not belong to this log. `verdict`
+// says why, and is never kHolds.
 struct SessionRefused {
   Verdict verdict = Verdict::kLostHistory;
   bool operator==(const SessionRefused&) const = default;
 };
-// The answer to Fate: what became of the write.
+// The result of a Fate command: the outcome of the write that it asked about.
 struct Fated {
   enum class Kind { kCommitted, kRefused, kCancelled, kUnknown };
   Kind kind = Kind::kUnknown;
@@ -328,20 +337,19 @@ using Result =
                  WriterClosed, OutcomeForgotten, SeqReused, Cancelled, SessionRefused, Fated,
                  TooLarge, MemberRefused, ReadsForgotten, IndexMismatch, DataFull, AddRefused>;
 
-// `index` is the place where the command was first executed or refused.
+// A command's result, with the log index at which the command was first executed or refused.
 struct Outcome {
   LogIndex index = 0;
   Result result;
   bool operator==(const Outcome&) const = default;
 };
 
-// The result of applying a command at one place in the log. If the command has been applied before,
-// the outcome is that of the first time.
+// The result of applying a command. If the command is a duplicate, `outcome` is from its first
+// application.
 struct ApplyResult {
   Outcome outcome;
-  // Covers everything up to this place in the log. nullopt if the command's own session does not
-  // belong to this history: a client that is refused must not receive a session of the history that
-  // refused it.
+  // A session token for the log up to this entry. nullopt if the client's token was rejected, so
+  // that the client does not switch to a log that conflicts with what it has seen.
   std::optional<Session> session;
   bool operator==(const ApplyResult&) const = default;
 };

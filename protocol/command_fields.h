@@ -1,6 +1,6 @@
-// The descriptions (common/base/described.h) of commands, sessions and results. They define names
-// in JSON, numbers in bytes, and the order of fields in both. Operations and ids are in the
-// requests of clients too (client_fields.h).
+// The Describe functions (common/base/described.h) that serialize commands, sessions and results.
+// They define the JSON names, the binary tags, and the order of fields. Client requests use the
+// same functions for operations and ids (client_fields.h).
 #ifndef TIDEMARK_PROTOCOL_COMMAND_FIELDS_H_
 #define TIDEMARK_PROTOCOL_COMMAND_FIELDS_H_
 
@@ -27,7 +27,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Session> session) {
   visit.Bits("stamp", stamp);
 }
 
-// Why a session is refused. No message contains kHolds.
+// Returns the wire tag and name of the reason why a session token is refused. kHolds is never sent.
 constexpr CaseLabel LabelOf(Verdict verdict) {
   switch (verdict) {
     case Verdict::kHolds:
@@ -83,7 +83,7 @@ inline constexpr Alternatives<Operation> kOperations([](const auto* operation) {
   return LabelOf(operation);
 });
 
-// The level that a cluster must have reached before the operation may be in its log
+// Returns the feature level that a cluster must have reached before the operation may be in its log
 // (docs/internals/consensus.md, levels).
 inline uint32_t LevelOf(const Write* write) {
   return write->condition.empty() && !write->ttl_ms ? 1 : 2;
@@ -119,7 +119,7 @@ constexpr uint32_t LevelOf(const Tick*) { return 2; }
 constexpr uint32_t LevelOf(const SetLimit*) { return 2; }
 constexpr uint32_t LevelOf(const LimitKeptReads*) { return 4; }
 
-// Its fields are among those of the operation, and of its reply.
+// A Condition's fields are inlined into the enclosing operation or reply.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Condition> condition) {
   auto& [index, stamp, exists] = condition;
@@ -185,7 +185,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, OpenWriter> opening) {
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, OpenClient> opening) {
   auto& [bits] = opening;
-  if (!OfClients<Visitor>) visit.Bits("bits", bits);  // the node draws them
+  // Clients do not send the bits; the node generates them.
+  if (!OfClients<Visitor>) visit.Bits("bits", bits);
 }
 
 template <typename Visitor>
@@ -240,7 +241,8 @@ inline constexpr Cases<ChangeMember::Kind> kMemberChanges(LabelOf);
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ChangeMember> change) {
   auto& [kind, node, by, role, peer_address, client_address, of, force] = change;
-  constexpr bool kOfClient = OfClients<Visitor>;  // whose `type` has said the kind
+  // In a client's request, the `type` field already gives the kind of change.
+  constexpr bool kOfClient = OfClients<Visitor>;
   if (!kOfClient) DescribeCase(visit, "change", kind, kMemberChanges);
   visit.Name("node", node);
   const bool replaces = kind == ChangeMember::Kind::kReplace;
@@ -270,7 +272,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, ChangeMember> change) {
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, WriteId> id) {
   auto& [writer, seq, first_unanswered, key] = id;
-  if constexpr (OfClients<Visitor>) {  // a `once`
+  if constexpr (OfClients<Visitor>) {  // a client's `once` field
     visit.Count("client", writer, 1);
     visit.Count("seq", seq);
     visit.Bits("key", key);
@@ -286,7 +288,6 @@ void Describe(Visitor& visit, FieldRef<Visitor, WriteId> id) {
 
 // --- Results ------------------------------------------------------------------------------------
 
-// The outcome of a write.
 constexpr CaseLabel LabelOf(Fated::Kind fate) {
   switch (fate) {
     case Fated::Kind::kCommitted:
@@ -302,7 +303,7 @@ constexpr CaseLabel LabelOf(Fated::Kind fate) {
 }
 inline constexpr Cases<Fated::Kind> kFates(LabelOf);
 
-// Why a write was refused. No message contains kNone.
+// Returns the wire tag and name of the reason why a write was refused. kNone is never sent.
 constexpr CaseLabel LabelOf(Fated::Refusal refusal) {
   using Refusal = Fated::Refusal;
   switch (refusal) {
@@ -460,7 +461,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, MemberRefused> refused) {
   DescribeCase(visit, "why", why, kMemberRefusals);
 }
 
-// The answer to a forwarded write. node/wire/peer/question_fields.h has the other answers.
+// The wire tag and name of the leader's answer to a forwarded write.
+// node/wire/peer/question_fields.h has the other answers.
 constexpr CaseLabel LabelOf(const ApplyResult*) { return {64, "outcome"}; }
 
 template <typename Visitor>

@@ -14,7 +14,8 @@ namespace tidemark::protocol {
 namespace {
 
 constexpr std::string_view kPrefix = "TIDEMARK_";
-// One for each flag of `node serve`, and for those of `node replica` that the client lacks.
+// The names of the node's environment variables, one for each flag of `node serve` and `node
+// replica`. Those shared with the client are in kOfClient.
 constexpr char kOfNode[] =
     "ADVERTISE_CLIENT ADVERTISE_PEER BOOTSTRAP CHANGE_HISTORY_BYTES MAX_WAITING_CHANGES "
     "CLIENT_CA CLIENT_CERT CLIENT_KEY "
@@ -28,8 +29,8 @@ constexpr char kOfNode[] =
     "SNAPSHOT_SEND_BYTES_PER_S STALE_IF_ERROR_MS TOKENS FROM PREFIX "
     "MEMORY_GUARD REPLICAS LAZY_REPLICAS LAZY BOOTSTRAP_UNTIL MONITOR_LISTEN PREFER_LEADER";
 constexpr char kOfClient[] = "CA CERT CONNECT KEY KEY_PASSWORD_FILE ROUTE SESSION_FILE TOKEN_FILE";
-constexpr char kOfPackages[] = "URL";                      // for Python and JavaScript
-constexpr char kOfLock[] = "FENCING_TOKEN SESSION_TOKEN";  // the client sets them for a command
+constexpr char kOfPackages[] = "URL";  // read by the Python and JavaScript clients
+constexpr char kOfLock[] = "FENCING_TOKEN SESSION_TOKEN";  // set for a command run under a lock
 
 std::vector<std::string> NamesIn(const char* list) { return absl::StrSplit(list, ' '); }
 
@@ -37,8 +38,9 @@ bool IsIn(const char* list, std::string_view name) {
   return Concat(" ", list, " ").find(Concat(" ", name, " ")) != std::string::npos;
 }
 
-// Kubernetes gives each container variables for all services, and these may be called "tidemark" or
-// "tidemark-peers": …_SERVICE_HOST, …_SERVICE_PORT_NAME, …_PORT, …_PORT_7411_TCP_ADDR.
+// Returns whether this looks like a variable that Kubernetes generates for a service, which may be
+// named "tidemark" or "tidemark-peers": …_SERVICE_HOST, …_SERVICE_PORT_NAME, …_PORT,
+// …_PORT_7411_TCP_ADDR.
 bool IsOfAService(std::string_view variable) {
   if (variable.ends_with("_SERVICE_HOST") || variable.ends_with("_PORT")) return true;
   if (variable.find("_SERVICE_PORT_") != std::string_view::npos) return true;
@@ -48,10 +50,10 @@ bool IsOfAService(std::string_view variable) {
   return variable.substr(port + kPort.size()).find_first_of("0123456789") == 0;
 }
 
-// The share of the letters that both have in the same order. By the number of edits, TOKEN would be
-// nearer to KEY than to TOKEN_FILE.
+// Returns the length of the longest common subsequence, divided by the total length. Edit distance
+// would rate TOKEN as closer to KEY than to TOKEN_FILE.
 double Likeness(std::string_view typed, std::string_view known) {
-  std::vector<int> common(known.size() + 1);  // with each beginning of `known`
+  std::vector<int> common(known.size() + 1);  // the LCS length for each prefix of `known`
   for (const unsigned char letter : typed) {
     const std::vector<int> before = common;
     for (size_t i = 0; i < known.size(); ++i) {

@@ -1,5 +1,5 @@
-// The variables that our programs take from the environment. A node and a client often share one,
-// so each has to know those of the other.
+// The environment variables that Tidemark's programs read. Nodes and clients often share an
+// environment, so each must recognize the other's variables.
 #ifndef TIDEMARK_PROTOCOL_ENVIRONMENT_H_
 #define TIDEMARK_PROTOCOL_ENVIRONMENT_H_
 
@@ -10,8 +10,8 @@ namespace tidemark::protocol {
 
 enum class VariablesOf { kNode, kClient };
 
-// Returns a warning for each TIDEMARK_* variable that is set and that no program reads. It names
-// the nearest one of `program`, and never a value, which may be a secret.
+// Returns a warning for each TIDEMARK_* variable that is set but that no program reads. The warning
+// suggests the most similar variable of `program`, and omits the value, which may be a secret.
 std::vector<std::string> UnknownVariables(VariablesOf program);
 
 }  // namespace tidemark::protocol

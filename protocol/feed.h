@@ -1,4 +1,4 @@
-// What a read replica asks of its upstream, which is a node or another replica
+// The messages between a read replica and its upstream, which is a node or another replica
 // (docs/internals/replicas.md).
 #ifndef TIDEMARK_PROTOCOL_FEED_H_
 #define TIDEMARK_PROTOCOL_FEED_H_
@@ -17,139 +17,159 @@
 
 namespace tidemark::protocol {
 
-// What a replica has last reported of itself. Its texts are not trustworthy.
+// The status that a read replica last reported. Treat its strings as untrusted input.
 struct ReplicaReport {
   std::string name;
-  Incarnation incarnation;  // differs for each start, also if names do not
+  Incarnation incarnation;  // a random id that differs for each start of the replica
   std::string upstream;     // the name of the node or replica that feeds it
   Incarnation upstream_incarnation;
-  std::string prefix;  // a string, or absent for all keys
+  std::string prefix;  // the replicated key prefix, as a JSON string; empty for all keys
   uint64_t uptime_ms = 0;
-  LogIndex applied_index = 0;      // zero if it has no copy
-  uint64_t lag = 0;                // the entries that its upstream had beyond that
-  std::optional<uint64_t> age_ms;  // of its copy, at most; nullopt if that is not known
+  LogIndex applied_index = 0;      // zero if the replica has no data yet
+  uint64_t lag = 0;                // how many entries the replica is behind its upstream
+  std::optional<uint64_t> age_ms;  // upper bound on the data's age; nullopt if unknown
   bool loading = false;
   uint64_t reads_per_second = 0;
-  uint64_t forwarded_per_second = 0;  // of those reads
-  // The totals of the replicas below it for whose reports there was no room.
+  uint64_t forwarded_per_second = 0;  // how many of the reads were forwarded upstream
+  // Totals for the downstream replicas whose own reports were dropped because of a size limit.
   uint64_t unlisted = 0;
   uint64_t unlisted_reads_per_second = 0;
   uint64_t unlisted_forwarded_per_second = 0;
-  // These are set by those who keep the report.
+  // The node or replica that stores the report sets the following fields.
   uint64_t reported_ms_ago = 0;
   bool silent = false;  // the next report is overdue
   bool operator==(const ReplicaReport&) const = default;
 };
 
-// The upper limits for the reports in a request, and for those that a node or replica keeps.
+// The maximum number of replica reports in one request, and the maximum that a node or replica
+// stores.
 inline constexpr size_t kMaxSentReports = 256;
 inline constexpr size_t kMaxKeptReports = 4'096;
 
-// A subscriber sends requests ahead of time. Each is a credit for one page, which the upstream
-// pushes as soon as it has something new. A connection has one subscription.
+// A read replica's request to its upstream. The replica requests pages of data in advance, and the
+// upstream answers each request (a "credit") as soon as it has new data. A connection has one
+// subscription.
 struct FeedRequest {
-  // kReplicas is for operators. It is answered at once, with FreshnessOk::replicas.
+  // kReplicas lists the replicas for an operator. It is answered at once, with
+  // FreshnessOk::replicas.
   enum class Kind { kSubscribe, kCredit, kFreshness, kReplicas };
   Kind kind = Kind::kSubscribe;
-  std::string prefix;  // a string, or absent for all keys; the same in all requests
-  // Of kSubscribe. The upstream waits until it has `since`. With `resumes` the changes after that
-  // position follow, and otherwise the feed begins wherever the upstream is.
+  std::string prefix;  // a JSON string, or empty for all keys; constant during a subscription
+  // Only for kSubscribe: a log position that the upstream must reach before it answers. With
+  // `resumes`, the changes are sent from this position on, and otherwise from the upstream's
+  // current position.
   std::optional<Session> since;
   bool resumes = false;
-  bool loads = false;  // the pages also have the keys after `after`, or all if that is absent
+  // If true, the upstream also sends the existing keys that follow `after`, or all keys if `after`
+  // is empty.
+  bool loads = false;
   std::string after;
-  uint64_t received = 0;  // of kCredit: the number of pages that have arrived
-  Duration max_age;       // of kFreshness: the upstream renews its freshness if it is older
+  uint64_t received = 0;  // only for kCredit: the number of pages that have arrived
+  // For kFreshness: if the upstream's data may be older than this, the upstream first confirms that
+  // it is current. For kCredit: how long the upstream may batch changes for a page.
+  Duration max_age;
   // Release 0.4 ignores the remaining fields.
-  bool deltas = false;   // of kSubscribe: the subscriber understands FeedChange::base
-  uint64_t window = 0;   // of kCredit: the bytes that may be unacknowledged; zero for kFeedWindow
-  bool confirm = false;  // of kFreshness: asks for FreshnessOk::confirmed
-  std::vector<ReplicaReport> reports;  // of kFreshness: the sender, and then the replicas below it
+  bool deltas = false;  // only for kSubscribe: the subscriber supports deltas (FeedChange::base)
+  uint64_t window = 0;  // only for kCredit: the limit for unacknowledged bytes; 0 means kFeedWindow
+  bool confirm = false;  // only for kFreshness: asks for FreshnessOk::confirmed
+  // Only for kFreshness: the sender's report, then those of its downstream replicas.
+  std::vector<ReplicaReport> reports;
   // In a kSubscribe request: whether the subscriber accepts pages of keys compressed with zstd.
   // Only the network layer (node/net) uses this flag.
   bool zstd = false;
   bool operator==(const FeedRequest&) const = default;
 };
 
-// The upper limit for the credits that a subscriber may have open.
+// The maximum number of unanswered page requests (credits) per subscriber.
 inline constexpr uint64_t kMaxFeedCredits = 1'024;
 // The default and the upper limit of FeedRequest::window.
 inline constexpr uint64_t kFeedWindow = uint64_t{1} << 20;
 inline constexpr uint64_t kMaxFeedWindow = uint64_t{16} << 20;
-// A subscriber must acknowledge its pages when they have this many bytes. No window is smaller.
+// The smallest flow-control window, in bytes. A subscriber must acknowledge its pages by the time
+// they total this size.
 inline constexpr uint64_t kMinFeedWindow = uint64_t{128} << 10;
-// An upstream pushes no more often than this while it has nothing left to send.
+// The minimum interval, in microseconds, between pushes to a subscriber that has caught up.
 inline constexpr Duration kFeedInterval{500};
-// After this time an upstream answers with the age that it has, whatever `max_age` is.
+// After this time, an upstream answers a freshness request with its data's current age, even if
+// that exceeds `max_age`.
 inline constexpr Duration kFreshnessTimeout = Duration::Millis(1'000);
 
 struct FeedChange {
   LogIndex index = 0;
   Change::Kind kind = Change::Kind::kWrite;
   std::string key;
-  std::string value;  // of kWrite
-  // A key that expires has the first until a tick fixes its deadline, and then the second.
+  std::string value;  // only for kWrite
+  // The key's TTL. Once a clock tick in the log has converted it to a deadline, `deadline_ms` is
+  // set instead.
   uint64_t ttl_ms = 0;
   uint64_t deadline_ms = 0;
-  // If not zero, this is a delta on the version of the key with that mod_index. `value` is then a
-  // list of the appended elements, or absent if only the lifetime is new.
+  // If not zero, this change is a delta against the key's version with this mod_index. `value` is
+  // then a list of the appended elements, or empty if only the TTL changed.
   LogIndex base = 0;
   bool operator==(const FeedChange&) const = default;
 };
 
-// The entry at `index` has set the state's clock. Then it has fixed the deadlines of the keys that
-// come before `unfixed_index` and `unfixed_key`, in the order of mod_index and then of key.
+// A clock tick: the log entry at `index` set the replicated clock to `clock_ms`. It also converted
+// TTLs to deadlines, for all keys whose (mod_index, key) is less than (`unfixed_index`,
+// `unfixed_key`).
 struct FeedTick {
   LogIndex index = 0;
   uint64_t clock_ms = 0;
   LogIndex unfixed_index = 0;
-  std::string unfixed_key;  // absent: before all keys
+  std::string unfixed_key;  // empty sorts before all keys
   bool operator==(const FeedTick&) const = default;
 };
 
-// A cluster whose backup, which ended at `last`, was restored.
+// An ancestor cluster, from whose backup a cluster was restored. `last` is the backup's last index.
 struct FeedParent {
   uint32_t cluster = 0;
   LogIndex last = 0;
   bool operator==(const FeedParent&) const = default;
 };
 
-// It is in the first page of a subscription, and in each one for which it has changed.
+// Cluster metadata for a read replica. Sent in the first page of a subscription, and again whenever
+// `terms`, `parents` or `limits` change.
 struct FeedHeader {
-  std::vector<Session> terms;  // the first entry of each
+  std::vector<Session> terms;  // the first log entry of each term
   std::vector<FeedParent> parents;
   Limits limits;
-  uint64_t clock_ms =
-      0;  // at the upstream's own position, where a feed begins that does not resume
+  // The replicated clock at the upstream's current log position. A replica that starts a new copy
+  // of the data begins with this clock.
+  uint64_t clock_ms = 0;
   bool operator==(const FeedHeader&) const = default;
 };
 
-// Takes a copy from the index `after` to `position`.
+// One page of the data that an upstream sends to a read replica. It advances the replica's data
+// from the log index `after` to `position`.
 struct FeedOk {
   LogIndex after = 0;
   Session position;
   bool complete = false;  // nothing is left to send for now
   std::vector<FeedChange> changes;
   std::vector<FeedTick> ticks;
-  std::vector<FeedChange> keys;  // the next ones of the load, as they are at `position`
-  bool loaded = false;           // there are no more
+  std::vector<FeedChange> keys;  // the next keys of the initial load, as of `position`
+  bool loaded = false;           // the initial load has no more keys
   std::optional<FeedHeader> header;
   bool operator==(const FeedOk&) const = default;
 };
 
-// The state at `position` includes every write that was acknowledged more than `age` before the
-// question arrived. Like each clock, the one that measured this may be a tenth too slow.
+// The reply to a freshness request. The state at `position` includes every write that was
+// acknowledged more than `age` before the request arrived. The clock that measured `age` may run up
+// to 10 % slow.
 struct FreshnessOk {
   Session position;
-  std::optional<Duration> age;  // nullopt: it is not known
-  Duration waited;              // from the question's arrival to this answer
-  uint32_t level = 0;           // of the cluster
+  std::optional<Duration> age;  // nullopt if unknown
+  Duration waited;              // from the request's arrival to this reply
+  uint32_t level = 0;           // the cluster's feature level
   NodeId leader;                // empty if not known
-  // The incarnations of the replicas from the one that answers up to a node, sorted.
+  // The sorted ids (incarnations) of all replicas between the requester and the cluster, including
+  // the one that replies.
   std::vector<std::string> chain;
-  // `position` covers a read index of the leader that was asked for after the question arrived.
+  // True if `position` is at least a read index that the leader gave out after this request
+  // arrived.
   bool confirmed = false;
-  // For kReplicas: the replica that answers, if it is one, and all below. Sorted by name.
+  // Only in a reply to kReplicas: the reports of all downstream replicas, plus that of the replying
+  // process if it is a replica. Sorted by name.
   std::vector<ReplicaReport> replicas;
   bool operator==(const FreshnessOk&) const = default;
 };

@@ -1,4 +1,4 @@
-// The descriptions (common/base/described.h) of feed.h.
+// The Describe functions (common/base/described.h) that serialize the structs of feed.h.
 #ifndef TIDEMARK_PROTOCOL_FEED_FIELDS_H_
 #define TIDEMARK_PROTOCOL_FEED_FIELDS_H_
 
@@ -27,13 +27,13 @@ constexpr CaseLabel LabelOf(FeedRequest::Kind kind) {
 }
 inline constexpr Cases<FeedRequest::Kind> kFeedRequestKinds(LabelOf);
 
-// Describes a number that the JSON leaves out if it is zero.
+// Serializes a number that the client JSON omits if it is zero.
 void DescribeUnlessZero(auto& visit, std::string_view name, auto& number,
                         uint64_t high = kMaxCount) {
   if (IncludesField(visit, name, number != 0)) visit.Count(name, number, 0, high);
 }
 
-// The same for a list that is empty.
+// Serializes a list that the client JSON omits if it is empty.
 void DescribeUnlessEmpty(auto& visit, std::string_view name, auto& parts) {
   if (IncludesField(visit, name, !parts.empty())) visit.List(name, parts, 0, SIZE_MAX);
 }

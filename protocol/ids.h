@@ -1,4 +1,4 @@
-// The names and numbers of consensus that clients see too.
+// The Raft identifiers and counters that are also visible to clients.
 #ifndef TIDEMARK_PROTOCOL_IDS_H_
 #define TIDEMARK_PROTOCOL_IDS_H_
 
@@ -15,18 +15,19 @@ namespace tidemark {
 using Term = Strong<struct TermTag>;
 using Index = Strong<struct IndexTag>;
 
-// A node's name, from `init`.
+// A node's name, such as "n1".
 using NodeId = std::string;
 
-// 64 random bits that identify the data of a node. Each start without data is a new incarnation.
-// Zero: not known.
+// 64 random bits that identify the data of a node. A node that loses its data gets a new
+// incarnation. Zero means unknown.
 using Incarnation = Strong<struct IncarnationTag>;
 
-// The cluster to which a history belongs; zero if there is none yet. Written as eight hex digits.
+// A cluster's random id, written as eight hex digits; zero if there is no cluster yet.
 using ClusterId = Strong<struct ClusterIdTag, uint32_t>;
 
-// A name and an incarnation. Votes and acknowledgements belong to members and not to names, because
-// a node that has lost its data has forgotten what it promised.
+// A node's name plus the random id of its data (incarnation). Votes and acknowledgements belong to
+// a Member rather than a name, because a node that has lost its data has forgotten what it
+// promised.
 struct Member {
   NodeId id;
   Incarnation incarnation;

@@ -8,10 +8,10 @@
 namespace tidemark::protocol {
 namespace {
 
-constexpr size_t kMaxEscape = 6;  // \u001f
+constexpr size_t kMaxEscape = 6;  // the length of an escape such as \u001f
 
-// Removes one byte, or one escape, from the inside of a string, and returns the byte that it stands
-// for; -1 at the end. Canonical texts escape only ASCII.
+// Consumes one byte or escape sequence from the contents of a JSON string, and returns the
+// unescaped byte, or -1 at the end. Canonical JSON escapes only ASCII.
 int TakeByte(std::string_view* text) {
   if (text->empty()) return -1;
   const std::string_view taken = text->substr(0, text->front() != '\\'      ? 1
@@ -32,7 +32,8 @@ int TakeByte(std::string_view* text) {
 int CompareInsides(std::string_view a, std::string_view b) {
   auto same =
       static_cast<size_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first - a.begin());
-  // The texts may begin to differ within an escape.
+  // If the first difference may be inside an escape sequence, compare again from the string's first
+  // backslash.
   const size_t near = std::min(same, kMaxEscape - 1);
   if (a.substr(same - near, near).find('\\') != std::string_view::npos) same = a.find('\\');
   a.remove_prefix(same);

@@ -1,5 +1,6 @@
-// The order of keys, which are canonical JSON texts. Strings come first, by the UTF-8 bytes that
-// they stand for. All other keys follow by length and then by bytes, which sorts natural numbers.
+// The order of keys, which are canonical JSON texts. Strings come first, ordered by their unescaped
+// UTF-8 bytes. All other keys follow, by length and then by bytes, which sorts natural numbers
+// numerically.
 #ifndef TIDEMARK_PROTOCOL_KEY_ORDER_H_
 #define TIDEMARK_PROTOCOL_KEY_ORDER_H_
 
@@ -13,8 +14,9 @@ inline bool IsStringKey(std::string_view key) { return key.size() >= 2 && key.fr
 int CompareKeys(std::string_view a, std::string_view b);
 inline bool KeyLess(std::string_view a, std::string_view b) { return CompareKeys(a, b) < 0; }
 
-// Whether `key` is a string that begins with the string `prefix`. Such keys are adjacent in the
-// order, and none comes before `prefix`. A character has one spelling, so the texts decide.
+// Returns whether `key` is a string that begins with the JSON string `prefix`. Such keys are
+// adjacent in key order, and none sorts before `prefix`. Comparing the escaped texts suffices,
+// because canonical JSON has one spelling per character.
 inline bool HasKeyPrefix(std::string_view key, std::string_view prefix) {
   return key.starts_with(prefix.substr(0, prefix.size() - 1));
 }

@@ -1,6 +1,5 @@
-// The size limits of a cluster, in bytes. They are part of each configuration entry, so all nodes
-// have the same ones: a command that one replica refuses when it applies it, all replicas must
-// refuse.
+// The size limits of a cluster, in bytes. They are stored in each configuration entry, because all
+// nodes must refuse the same commands when applying the log.
 #ifndef TIDEMARK_PROTOCOL_LIMITS_H_
 #define TIDEMARK_PROTOCOL_LIMITS_H_
 
@@ -28,10 +27,11 @@ constexpr std::string_view NameOf(Limit limit) {
 }
 
 struct Limits {
-  uint64_t line = uint64_t{1} << 20;    // the longest message of a client
-  uint64_t key = uint64_t{1} << 20;     // the largest key, as canonical text
-  uint64_t value = uint64_t{1} << 20;   // the largest value, which also bounds a list
-  uint64_t answer = uint64_t{2} << 20;  // the largest answer of a txn: the sum of AnswerBytesOf
+  uint64_t line = uint64_t{1} << 20;   // the longest message of a client
+  uint64_t key = uint64_t{1} << 20;    // the largest key, as canonical text
+  uint64_t value = uint64_t{1} << 20;  // the largest value, including a list that grows by appends
+  // The largest reply to a transaction, measured as the sum of AnswerBytesOf over its operations.
+  uint64_t answer = uint64_t{2} << 20;
   bool operator==(const Limits&) const = default;
 
   constexpr uint64_t Of(Limit limit) const {
@@ -65,22 +65,21 @@ constexpr bool Within(const Limits& limits, const Limits& min, const Limits& max
 // Whether a cluster may have these limits.
 constexpr bool IsPossible(const Limits& limits) { return Within(limits, kMinLimits, kMaxLimits); }
 
-// What one operation of a txn adds to the txn's answer: its key, its value and the JSON around
-// them.
+// Returns how many bytes one operation adds to a txn's reply: its key, its value and the JSON
+// around them.
 constexpr uint64_t AnswerBytesOf(uint64_t key_bytes, uint64_t value_bytes) {
   constexpr uint64_t kAround = 16;
   return key_bytes + value_bytes + kAround;
 }
 
-// What a key counts towards the limit for a cluster's data (protocol::SetLimit), beside its text
-// and its value: about the memory of its head and of its places in the indexes. This decides which
-// writes are executed, so another number needs a new level.
+// The per-key overhead that counts towards the cluster's data limit (protocol::SetLimit), in
+// addition to the key and value. It approximates the memory of the key's header and index entries.
+// It affects which writes are executed, so changing it needs a new feature level.
 inline constexpr uint64_t kDataBytesPerKey = 100;
 
-// The longest line that a node sends to another node in a cluster with these limits. Values are
-// written with spaces there, which makes them at most half as long again. The additional MiB is for
-// everything else in a message: the entries of a batch before its last one, a piece of a snapshot,
-// names.
+// Returns the longest line that one node may send to another in a cluster with these limits. Values
+// are written with spaces, which adds at most 50 %. The extra MiB covers the rest of a message: a
+// batch's earlier entries, a snapshot chunk, names.
 constexpr uint64_t MaxPeerLineBytes(const Limits& limits) {
   const uint64_t longest = std::max({limits.line, limits.key, limits.value, limits.answer});
   return longest + longest / 2 + (uint64_t{1} << 20);

@@ -1,4 +1,4 @@
-// The description (described.h) of a cluster's limits.
+// The Describe function (described.h) that serializes a cluster's limits.
 #ifndef TIDEMARK_PROTOCOL_LIMITS_FIELDS_H_
 #define TIDEMARK_PROTOCOL_LIMITS_FIELDS_H_
 

@@ -1,5 +1,5 @@
-// Which nodes a cluster is to consist of. The state machine contains this, and operators change it
-// with commands. The leader then changes the configuration, step by step, until it agrees
+// The desired membership of a cluster. It is part of the state machine, and operators change it
+// with commands. The leader then changes the Raft configuration step by step until it matches
 // (docs/internals/consensus.md, membership).
 #ifndef TIDEMARK_PROTOCOL_MEMBERSHIP_H_
 #define TIDEMARK_PROTOCOL_MEMBERSHIP_H_
@@ -20,11 +20,11 @@ enum class MemberRole { kVoter, kLearner };
 struct WantedMember {
   std::string node;
   MemberRole role = MemberRole::kVoter;
-  // Where the other members and the clients reach it: HOST:PORT. Empty if that is not known, or if
-  // nodes have no addresses.
+  // The member's addresses (HOST:PORT) for peers and for clients. Empty if unknown, or if nodes
+  // have no addresses.
   std::string peer_address;
   std::string client_address;
-  // This member leaves as soon as the one with this name has taken its place. Empty: it stays.
+  // If not empty, this member is removed as soon as the named node has replaced it.
   std::string replaced_by;
   bool operator==(const WantedMember&) const = default;
 };
@@ -33,10 +33,10 @@ struct WantedMember {
 inline constexpr size_t kMaxMembers = 100;
 
 struct Membership {
-  uint64_t changed_at = 0;            // the log index of the last change that was asked for
+  uint64_t changed_at = 0;            // the log index of the last requested change
   std::vector<WantedMember> members;  // sorted by name, each once
 
-  // Returns null if there is none with this name.
+  // Returns the member with this name, or null.
   const WantedMember* Find(std::string_view node) const {
     const auto found = std::lower_bound(
         members.begin(), members.end(), node,

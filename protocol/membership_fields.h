@@ -1,4 +1,4 @@
-// The descriptions (described.h) of a membership.
+// The Describe functions (described.h) that serialize a membership.
 #ifndef TIDEMARK_PROTOCOL_MEMBERSHIP_FIELDS_H_
 #define TIDEMARK_PROTOCOL_MEMBERSHIP_FIELDS_H_
 

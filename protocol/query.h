@@ -1,6 +1,7 @@
-// What can be asked of a state besides one key's value: versions, scans and changes.
+// Types for queries beyond a single key's value: versions, scans and changes.
 //
-// Keys and values are canonical JSON texts. No such text is empty, so an empty one is absent.
+// Keys and values are canonical JSON texts. No such text is empty, so an empty string means
+// "absent".
 #ifndef TIDEMARK_PROTOCOL_QUERY_H_
 #define TIDEMARK_PROTOCOL_QUERY_H_
 
@@ -14,28 +15,28 @@
 
 namespace tidemark::protocol {
 
-// The `limit` of a scan or of a request for changes.
+// The default and maximum `limit` of a scan or a `changes` request.
 inline constexpr uint64_t kDefaultPageLimit = 1'000;
 inline constexpr uint64_t kMaxPageLimit = 100'000;
 inline constexpr uint64_t kMaxBatchKeys = 1'000;
 
 struct KeyMeta {
-  LogIndex mod_index = 0;          // the entry that changed the key last
-  uint32_t mod_stamp = 0;          // of that entry's term
-  std::optional<uint64_t> ttl_ms;  // what remains of its lifetime, if it expires
+  LogIndex mod_index = 0;          // the log index of the key's last change
+  uint32_t mod_stamp = 0;          // the random id of the term that contains `mod_index`
+  std::optional<uint64_t> ttl_ms;  // the remaining TTL, if the key has one
   bool operator==(const KeyMeta&) const = default;
 };
 
 // Selects keys by `prefix` or by `start` and `end`, in the order of key_order.h.
 struct Scan {
-  std::string prefix;  // a string
-  std::string start;   // inclusive
-  std::string end;     // exclusive
-  std::string after;   // exclusive, in the direction of the scan
+  std::string prefix;  // a JSON string
+  std::string start;   // the first key (inclusive)
+  std::string end;     // the end key (exclusive)
+  std::string after;   // resume after this key, in the direction of the scan
   uint64_t limit = kDefaultPageLimit;
   bool reverse = false;
   bool keys_only = false;
-  bool count_only = false;  // no items, and `limit` does not apply
+  bool count_only = false;  // return only a count, ignoring `limit`
   bool meta = false;
   bool operator==(const Scan&) const = default;
 };
@@ -47,34 +48,36 @@ struct BatchRead {
   bool operator==(const BatchRead&) const = default;
 };
 
-// The keys of a page.
+// Selects the keys that a page returns.
 using Selection = std::variant<Scan, BatchRead>;
 
 struct PageItem {
   std::string key;
-  std::string value;  // absent for keys_only, and for a missing key of a batch read
+  std::string value;  // empty with keys_only, or for a missing key of a batch read
   std::optional<KeyMeta> meta;
   bool operator==(const PageItem&) const = default;
 };
 
-// Returns what the JSON of a reply adds to an item's key and value, at most.
+// Returns an upper bound on the bytes that a reply's JSON adds around an item's key and value.
 constexpr uint64_t BytesAroundItem(bool meta) { return meta ? 104 : 24; }
 
-// That of a batch read has an item for each of its keys. If these exceed the limit for an answer,
-// it has none, and `next` is the first key that does not fit.
+// The result of a scan or batch read. A batch read has one item per key. If those items exceed the
+// reply size limit, the page is empty and `next` is the first key that does not fit.
 struct Page {
   std::vector<PageItem> items;
-  uint64_t count = 0;  // the keys that this page covers
-  std::string next;    // the `after` of the next page; absent if this is the last
+  uint64_t count = 0;  // the number of keys that this page covers
+  std::string next;    // Scan::after for the next page; empty on the last page
   bool operator==(const Page&) const = default;
 };
 
 // Selects the changes of `key`, of the keys with `prefix`, or of all keys.
 struct Watch {
   std::string key;
-  std::string prefix;            // a string
-  std::optional<Session> since;  // nullopt: from now on, or `from_start`
-  bool from_start = false;       // `"since": {}`, the position of who has seen nothing
+  std::string prefix;  // a JSON string
+  // Selects the changes after this position. If nullopt, selects those from now on, unless
+  // `from_start` is set.
+  std::optional<Session> since;
+  bool from_start = false;  // start at the beginning of the log (`"since": {}`)
   uint64_t limit = kDefaultPageLimit;
   bool keys_only = false;
   bool meta = false;
@@ -86,16 +89,17 @@ struct Change {
   LogIndex index = 0;
   Kind kind = Kind::kWrite;
   std::string key;
-  std::string value;             // of kWrite; absent for keys_only, or if the entry is too large
-  std::optional<Session> since;  // for `meta`: the position of its entry
+  std::string value;  // only for kWrite; empty with keys_only, or if the entry is too large
+  std::optional<Session> since;  // with `meta`, the log position of this change
   bool operator==(const Change&) const = default;
 };
 
-// All selected changes up to `since`, as whole entries in the order of the log.
+// All selected changes up to the position `since`, in log order. A log entry is never split across
+// pages.
 struct ChangePage {
   std::vector<Change> changes;
   Session since;
-  bool complete = false;  // `since` is the state of the node that answers
+  bool complete = false;  // if true, `since` is the replying node's latest position
   bool operator==(const ChangePage&) const = default;
 };
 

@@ -1,4 +1,5 @@
-// The descriptions (common/base/described.h) of query.h, for clients and between nodes.
+// The Describe functions (common/base/described.h) that serialize the structs of query.h, for
+// clients and between nodes.
 #ifndef TIDEMARK_PROTOCOL_QUERY_FIELDS_H_
 #define TIDEMARK_PROTOCOL_QUERY_FIELDS_H_
 
@@ -19,7 +20,7 @@
 
 namespace tidemark::protocol {
 
-// In JSON its fields are among those of the key.
+// Serializes an optional KeyMeta. In JSON, its fields are inlined into the enclosing object.
 void DescribeMeta(auto& visit, auto& optional) {
   DescribeAdded(visit, "mod_index", optional, [](auto& fields, std::string_view name, auto& meta) {
     auto& [mod_index, mod_stamp, ttl_ms] = meta;
@@ -40,7 +41,8 @@ void DescribePageLimit(auto& visit, auto& limit) {
   }
 }
 
-// Only clients have lists of plain values. In the other forms a list has structs.
+// Wraps a key in a struct, because formats other than the client JSON support only lists of
+// structs.
 struct BatchKey {
   std::string key;
 };
@@ -79,7 +81,8 @@ void DescribeScan(Visitor& visit, FieldRef<Visitor, Scan> scan) {
     visit.Refuse("end", "a key that is not before start, also in a reverse scan");
   }
   DescribeAddedValue(visit, "after", after);
-  // null is a key after all strings, so a loop that begins with it would find nothing.
+  // Reject `"after": null` in a prefix scan. null sorts after all strings, so the scan would
+  // silently find nothing.
   if (OfClients<Visitor> && !prefix.empty() && after == "null") {
     visit.Refuse("after", "a string in a scan that has a prefix, or none for the first page");
   }
@@ -90,8 +93,8 @@ void DescribeScan(Visitor& visit, FieldRef<Visitor, Scan> scan) {
   DescribeFlag(visit, "meta", meta);
 }
 
-// A client names the case in the `type` of its request. The other forms have no tag: they have the
-// fields of a scan, and then keys if it is a batch read.
+// Serializes a scan or batch read. In the client JSON, the request's `type` says which. The other
+// formats have no tag: they write a scan's fields, followed by keys for a batch read.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Selection> selection) {
   if constexpr (OfClients<Visitor>) {
@@ -117,7 +120,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Selection> selection) {
                           },
                           [&](const BatchRead& batch) {
                             const auto& [keys, meta] = batch;
-                            TM_ASSERT(!keys.empty());  // it would be read as a scan of all keys
+                            // An empty batch would parse as a scan of all keys.
+                            TM_ASSERT(!keys.empty());
                             DescribeScan(visit, Scan{.meta = meta});
                             DescribeBatchKeys(visit, keys);
                           }},
@@ -188,7 +192,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Change> change) {
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ChangePage> page) {
   auto& [changes, since, complete] = page;
-  // The last entry is whole, and may exceed the limit.
+  // A page may exceed the limit, because its last log entry is never split.
   visit.List("changes", changes, 0, 2 * kMaxPageLimit);
   visit.Object("since", since);
   visit.Bool("complete", complete);

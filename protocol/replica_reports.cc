@@ -17,7 +17,8 @@ std::vector<ReplicaReport> NewestReports(std::vector<ReplicaReport> reports) {
     uint64_t last_start_ms_ago = UINT64_MAX;
     for (; end != reports.end() && end->name == at->name; ++end)
       last_start_ms_ago = std::min(last_start_ms_ago, end->reported_ms_ago + end->uptime_ms);
-    // Two replicas that run with one name both go on reporting.
+    // Drop reports that predate the latest start of a replica with this name. Two running replicas
+    // with the same name both stay listed, because both keep reporting.
     for (Incarnation previous; at != end; ++at) {
       const bool is_first = std::exchange(previous, at->incarnation) != at->incarnation;
       if (is_first && at->reported_ms_ago <= last_start_ms_ago) newest.push_back(std::move(*at));

@@ -1,4 +1,4 @@
-// Puts together the reports of read replicas that several nodes or replicas have.
+// Merges the reports on read replicas that were collected from several nodes or replicas.
 #ifndef TIDEMARK_PROTOCOL_REPLICA_REPORTS_H_
 #define TIDEMARK_PROTOCOL_REPLICA_REPORTS_H_
 
@@ -9,10 +9,11 @@
 
 namespace tidemark::protocol {
 
-// A report of this age is no longer listed.
+// A replica's report is no longer listed once it is this old.
 inline constexpr uint64_t kReportExpiresMs = 120'000;
 
-// A replica signs off with a newer report that has expired already. Release 0.5 understands that.
+// Turns `report` into a notice that the replica is shutting down. The notice is encoded as a newer
+// report that has already expired, so that release 0.5 understands it too.
 inline void MakeSignOff(ReplicaReport* report) {
   ++report->uptime_ms;
   report->reported_ms_ago = kReportExpiresMs;

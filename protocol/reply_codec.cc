@@ -23,7 +23,7 @@ using json::ObjectWriter;
 
 namespace {
 
-// What the descriptions do not say about the fields.
+// Asserts the invariants between a reply's fields that Describe does not check.
 void AssertValid(const auto& /*ok*/) {}
 void AssertValid(const Error& error) {
   TM_ASSERT(!error.limit || error.reason == Reason::kTooLarge);
@@ -39,14 +39,15 @@ void AssertValid(const StatusOk& ok) {
   TM_ASSERT(ok.snapshot_index <= ok.applied_index);
 }
 
-// Flattened, because a name is copied much faster where it is known.
+// All calls in this function are inlined (flatten), because copying a field name is much faster if
+// it is a compile-time constant.
 [[gnu::flatten, gnu::noinline]] void WriteFields(const auto& body, auto* fields) {
   AssertValid(body);
   Describe(*fields, body);
 }
 
-// Writes what all replies begin with. More members may follow, and then EndReply. `to` is null if
-// it is not known which request is answered.
+// Writes the fields that start every reply. The caller may add more, and then calls EndReply. `to`
+// is null if the request is unknown.
 void BeginReply(std::string_view src, const ClientRef* to, std::string_view type,
                 ObjectWriter* message, bool bare = false) {
   if (!bare) {
@@ -86,7 +87,7 @@ void AppendReply(const NodeId& src, ReplyNumber msg_id, const Reply& reply, bool
   } else {
     BeginReply(src, &reply.to, kReplies.words().names[reply.body.index()], msg_id, &body);
   }
-  // A client that sends a session knows all fields of the reply.
+  // A client that sends a session is not Maelstrom's, so it accepts all fields.
   ClientJsonWriter fields(&body, stock && !reply.to.in_session);
   std::visit(Overloaded{[&body](const FeedOk& page) {
                           VerbatimJsonWriter verbatim(&body);

@@ -1,4 +1,4 @@
-// Writes replies to clients as JSON, without a newline, and reads them. reply_fields.h describes
+// Serializes replies to clients as JSON, without a newline, and parses them. reply_fields.h defines
 // their fields.
 #ifndef TIDEMARK_PROTOCOL_REPLY_CODEC_H_
 #define TIDEMARK_PROTOCOL_REPLY_CODEC_H_
@@ -15,37 +15,41 @@
 
 namespace tidemark::protocol {
 
-// The `msg_id` of a reply. A reply without one is a bare body, with no envelope.
+// The `msg_id` of a reply. A reply without one is written as a bare body, without the {"body": ...}
+// envelope.
 using ReplyNumber = std::optional<int64_t>;
 
-// With `stock`, omits the fields that Maelstrom's own schemas do not allow, unless the request had
-// a session, which only other clients send. If `reply.to.client` is empty, the text has neither
-// `src` nor `dest`.
+// Appends `reply` as JSON. With `stock`, omits the fields that Maelstrom's schemas do not allow,
+// unless the request had a session (Maelstrom's clients send none). If `reply.to.client` is empty,
+// omits `src` and `dest`.
 void AppendReply(const NodeId& src, ReplyNumber msg_id, const Reply& reply, bool stock,
                  std::string* out);
 void AppendInitOk(const NodeId& src, int64_t msg_id, const ClientRef& to, std::string* out);
-// `access` says what the client may do from now on.
+// Appends the reply to a successful `auth` request. `access` says what the client may do from now
+// on.
 void AppendAuthOk(const NodeId& src, ReplyNumber msg_id, const ClientRef& to,
                   std::string_view access, std::string* out);
-// Writes the error for a line whose msg_id could not be read, on the client's own connection.
+// Appends an error without `in_reply_to`, as for a line whose msg_id is unreadable or a connection
+// that the node is closing.
 void AppendRefusal(ReplyNumber msg_id, const Error& error, std::string* out);
-// `next_ms` is the time of the next deadline; omitted if there is none.
+// Appends the reply to `advance`, which moves the virtual clock. `next_ms` is the time of the
+// node's next deadline; omitted if there is none.
 void AppendAdvanceOk(std::string_view src, const ClientRef& to, int64_t now_ms,
                      std::optional<int64_t> next_ms, std::string* out);
 
-// Reads the body of a reply, also of a node of another release, and leaves `to` empty. Fields that
-// are missing or wrong are empty or zero, and an error's code may be any number. A reason, a limit,
-// an explanation or a session that cannot be read is left out. Returns nullopt if the reply does
-// not say what has happened: its type or outcome is unknown, or a value or a secret is missing.
+// Parses the body of a reply leniently, because it may come from another release. Missing or
+// invalid fields become empty or zero, and an error's code may be any number. `Reply::to` stays
+// empty. Returns nullopt if the reply's type or a write's outcome is unrecognized, or if a stored
+// value or secret key is missing.
 std::optional<Reply> ReadReply(const json::Json& body);
 
 struct ReplyLine {
   std::optional<int64_t> in_reply_to;
-  std::optional<Reply> reply;  // as of ReadReply
+  std::optional<Reply> reply;  // as ReadReply returns it
 };
 
-// Reads a whole line, with or without an envelope, and builds no tree. Keys and values are
-// canonical, however the line spells them. Both members are empty if the line is not valid JSON.
+// Parses a whole line, with or without an envelope, without building a JSON tree. Keys and values
+// are canonicalized. Both fields of the result are empty if the line is not valid JSON.
 ReplyLine ReadReplyLine(std::string_view line);
 
 }  // namespace tidemark::protocol

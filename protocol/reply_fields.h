@@ -1,5 +1,5 @@
-// The descriptions (common/base/described.h) of replies to clients. Their JSON, as nodes write it
-// and clients read it, and their bytes in recordings follow from these.
+// The Describe functions (common/base/described.h) for replies to clients. They define both the
+// JSON on the wire and the binary form in recordings.
 #ifndef TIDEMARK_PROTOCOL_REPLY_FIELDS_H_
 #define TIDEMARK_PROTOCOL_REPLY_FIELDS_H_
 
@@ -24,7 +24,7 @@ namespace tidemark::protocol {
 
 // --- Kinds of fields ----------------------------------------------------------------------------
 
-// An enumeration of reply_names.h: its word in JSON, its value in bytes.
+// Serializes an enum of reply_names.h: as its name in JSON, and as its number in the binary form.
 struct AsEnumName {
   template <typename Visitor, typename Enum>
   void operator()(Visitor& visit, std::string_view name, Enum& value) const {
@@ -42,12 +42,13 @@ struct AsEnumName {
   }
 };
 
-// Such an enumeration, which keeps its default if a later release has sent another word.
+// Serializes an enum like AsEnumName, but keeps the default value if a later release sent an
+// unknown name.
 void DescribeIfKnown(auto& visit, std::string_view name, auto& value) {
   TryDescribe(visit, [&] { AsEnumName{}(visit, name, value); });
 }
 
-// As DescribeOptional, but clients get a null instead of nothing.
+// Like DescribeOptional, but the client JSON has null instead of omitting the field.
 template <typename Visitor>
 void DescribeOrNull(Visitor& visit, std::string_view name, auto& optional, const auto& as) {
   if constexpr (OfClients<Visitor>) {
@@ -56,7 +57,7 @@ void DescribeOrNull(Visitor& visit, std::string_view name, auto& optional, const
   DescribeOptional(visit, name, optional, as);
 }
 
-// Names of nodes, which clients are told only if there are any.
+// Serializes a list of node names, which the client JSON omits if it is empty.
 template <typename Visitor>
 void DescribeTexts(Visitor& visit, std::string_view name,
                    FieldRef<Visitor, std::vector<NodeId>> texts) {
@@ -114,7 +115,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, ServedByLeader> served) {
   DescribeIfKnown(visit, "reason", reason);
 }
 
-// In JSON its fields are among those of the reply.
+// Serializes which node served a read. In JSON, the fields are inlined into the reply.
 struct AsServed {
   template <typename Visitor>
   void operator()(Visitor& visit, std::string_view name, FieldRef<Visitor, Served> served) const {
@@ -146,8 +147,8 @@ void DescribeHonoured(Visitor& visit, FieldRef<Visitor, ReadBounds> bounds) {
 
 inline constexpr std::string_view kBatchReadOk = "batch_read_ok";
 
-// The name is the `type`, except that the replies to a change of the members and to a batch read
-// have that of their request and "_ok".
+// Each label's name is the reply's `type`. Exceptions: replies to membership changes and batch
+// reads use the request's type plus "_ok".
 constexpr CaseLabel LabelOf(const EchoOk*) { return {1, "echo_ok"}; }
 constexpr CaseLabel LabelOf(const ReadOk*) { return {2, "read_ok"}; }
 constexpr CaseLabel LabelOf(const WriteOk*) { return {3, "write_ok"}; }
@@ -195,7 +196,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, RywReadOk> ok) {
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ScanOk> ok) {
   auto& [page, since, served, bounds, is_batch] = ok;
-  if (OfClients<Visitor> && is_batch) {  // the type has said so
+  if (OfClients<Visitor> && is_batch) {  // the reply's `type` already marks a batch
     visit.List("items", page.items, 1, kMaxBatchKeys);
     if constexpr (Visitor::kFills) page.count = page.items.size();
   } else {
@@ -281,14 +282,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, OpenOk> ok) {
   visit.Bits("key", key);
 }
 
-// Clients are told a refusal as the code and the reason of the error that the write got.
+// Serializes why a write was refused, as the `code` and `reason` of the matching error.
 template <typename Visitor>
 void DescribeAsError(Visitor& visit, FieldRef<Visitor, Fated::Refusal> refusal) {
   Error told = Visitor::kFills ? Error() : ErrorOf(refusal);
   DescribeCode(visit, told.code);
   DescribeOptional(visit, "reason", told.reason, AsEnumName{});
   if constexpr (Visitor::kFills) {
-    if (!told.reason && visit.Has("reason", false)) return;  // one of a later release
+    // If the reply has a reason that this release does not know, leave `refusal` unchanged.
+    if (!told.reason && visit.Has("reason", false)) return;
     for (size_t i = 0; i < kRefusals.words().names.size(); ++i) {
       if (ErrorOf(kRefusals[i]) == told) refusal = kRefusals[i];
     }
@@ -340,7 +342,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   if constexpr (Visitor::kFills) {
     visit.Bool("unlisted", unlisted);
   } else {
-    // In recordings of format 3 only a node with a log is unlisted.
+    // In version 3 of the recording format, `unlisted` is set only for a node whose log is not
+    // empty.
     visit.Bool("unlisted", unlisted && (!is_format_3 || last_index));
   }
   if (OfClients<Visitor>) visit.Bool("learner", learner);
@@ -350,7 +353,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   visit.Count("commit_index", commit_index);
   visit.Count("applied_index", applied_index);
   visit.Rows("peers", peers);
-  // A recording is rerun by later versions too.
+  // Only clients get the version. Recordings of a node's outputs omit it, so that later releases
+  // can replay them.
   if (OfClients<Visitor>) visit.Name("version", version);
   AsSigned{}(visit, "uptime_ms", uptime_ms);
   visit.Count("rejected_messages", rejected_messages);
@@ -360,7 +364,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   DescribeFlag(visit, "diverged", diverged);
   DescribeTexts(visit, "bootstrap_awaits", awaits);
   if (!OfClients<Visitor> && !is_format_3) visit.Bool("learner", learner);
-  if constexpr (OfClients<Visitor>) {  // as the version
+  if constexpr (OfClients<Visitor>) {  // only clients get these fields; recordings omit them
     if (visit.Has("level", level != 0)) visit.Count("level", level);
     if (visit.Has("knows_level", knows_level != 0)) visit.Count("knows_level", knows_level);
     DescribeAdded(visit, "data_bytes", data_bytes, AsCount{});
@@ -380,7 +384,7 @@ void DescribeRole(Visitor& visit, std::string_view name,
   if constexpr (OfClients<Visitor> && !Visitor::kFills) {
     if (!role) return visit.Name(name, "none");
   }
-  DescribeOptional(visit, name, role, as_role);  // to a reader, "none" is no role that it knows
+  DescribeOptional(visit, name, role, as_role);  // "none" is parsed as nullopt
 }
 
 template <typename Visitor>
@@ -444,7 +448,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Explanation> explanation) {
   DescribeOrNull(visit, "expected_redirect_us", expected_redirect, AsMicros{});
 }
 
-// For recordings.
+// Serializes a whole reply, for recordings of a node's inputs and outputs.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Reply> reply) {
   auto& [to, body, session, explanation] = reply;

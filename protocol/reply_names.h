@@ -1,4 +1,4 @@
-// The words that replies have for the cases of enumerations.
+// The names that enum values have in replies.
 #ifndef TIDEMARK_PROTOCOL_REPLY_NAMES_H_
 #define TIDEMARK_PROTOCOL_REPLY_NAMES_H_
 
@@ -9,7 +9,7 @@
 
 namespace tidemark::protocol {
 
-// Return, for example, "token_from_future"; nothing for a value that is no case.
+// These return the value's name, such as "token_from_future", or "" if the value is out of range.
 std::string_view EnumName(Reason reason);
 std::string_view EnumName(Role role);
 std::string_view EnumName(Explanation::Decision decision);

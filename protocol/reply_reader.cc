@@ -35,8 +35,9 @@ using json::ViewsOf;
 
 namespace {
 
-// Nodes of other releases have other fields, so one that is missing or wrong is empty or zero. Only
-// a value, a case and a secret have no such substitute.
+// Parses a reply leniently, because other releases have other fields: a missing or invalid field
+// becomes empty or zero. There is no safe default for a stored value, an enum or a secret, so an
+// error in one of those sets `*understood` to false.
 class ReplyReader : public JsonFieldReader {
  public:
   static constexpr bool kOfClients = true;
@@ -87,7 +88,8 @@ class ReplyReader : public JsonFieldReader {
     ForItems(name, [&](const Checked& item) { nodes.push_back(item.Name()); });
   }
   void Object(std::string_view name, auto& part) { Read(object().Field(name), part); }
-  // A part of a token would claim something else than the node has said.
+  // Parses a session token strictly, because a partial token would claim something that the node
+  // did not say.
   void Object(std::string_view name, Session& token) {
     const JsonView* const field = object().Field(name).json();
     Problem problem;
@@ -124,7 +126,7 @@ class ReplyReader : public JsonFieldReader {
   bool* understood_;
 };
 
-// Makes `body` an empty reply of this type. Returns false if there is none.
+// Sets `body` to an empty reply of this type. Returns false if the type is unknown.
 bool BeginReplyOf(std::string_view type, ReplyBody* body) {
   const auto names = kReplies.words().names;
   if (const auto found = std::find(names.begin(), names.end(), type); found != names.end()) {
@@ -164,7 +166,7 @@ std::optional<Reply> ReadReply(const Json& body) {
 }
 
 ReplyLine ReadReplyLine(std::string_view line) {
-  // A value lies this much deeper in a reply than in the request that wrote it.
+  // A value is nested up to 8 levels deeper in a reply than in the request that wrote it.
   constexpr int kMaxReplyDepth = json::ParseLimits().max_depth + 8;
   const std::optional<json::JsonScan> scan = json::ScanJsonKeeping("value", line, kMaxReplyDepth);
   if (!scan) return {};

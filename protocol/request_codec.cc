@@ -40,10 +40,12 @@ using json::Shortened;
 
 namespace {
 
-// Names and addresses stay in the configuration, which each node keeps in memory and sends around.
+// The maximum bytes of a name or address. They are stored in the configuration, which each node
+// keeps in memory and sends to its peers.
 constexpr size_t kMaxName = 255;
 
-// Refuses the first field that is wrong. A missing field that is optional keeps its default.
+// Parses a request strictly, and reports the first invalid field. A missing optional field keeps
+// its default.
 class RequestReader : public JsonFieldReader {
  public:
   static constexpr bool kOfClients = true;
@@ -77,7 +79,7 @@ class RequestReader : public JsonFieldReader {
     const size_t size = list.Items(1, high);
     for (size_t i = 0; i < size && list.ok(); ++i) values.push_back(list.Item(i).Canonical());
   }
-  // A session token, as an object or a text. `{}` is none.
+  // Parses a session token, given as an object or a string. `{}` means no token.
   void Token(std::string_view name, std::optional<Session>& token) {
     const Checked field = object().Field(name);
     if (!field.json()->is_string()) {
@@ -106,7 +108,8 @@ class RequestReader : public JsonFieldReader {
 
  private:
   void Read(auto& part) { Describe(*this, part); }
-  // A client may give its key instead of the tag, which can be computed from it.
+  // Parses a write id, which needs a tag (a keyed hash) as proof. A client may instead send its
+  // secret key, from which the tag is computed.
   void Read(TaggedWriteName& reported) {
     WriteId id;
     Count("writer", id.writer, 1);
@@ -121,7 +124,8 @@ class RequestReader : public JsonFieldReader {
   }
 };
 
-// Flattened, because a name is looked up much faster where it is known.
+// All calls in this function are inlined (flatten), because looking up a field name is much faster
+// if it is a compile-time constant.
 [[gnu::flatten, gnu::noinline]] void DecodeFields(const Checked& body, auto& request) {
   RequestReader fields(body);
   Describe(fields, request);
@@ -179,7 +183,7 @@ struct RequestType {
   enum class Known { kEverywhere, kOnStdin, kWithVirtualClock, kOnConnections };
 
   std::string_view name;
-  // Null: see DecodeConnectionRequest.
+  // Null for the requests that DecodeConnectionRequest parses.
   void (*decode)(const Checked& body, RequestBody* request) = nullptr;
   unsigned traits = 0;
   Known known = Known::kEverywhere;
@@ -189,10 +193,10 @@ namespace {
 
 using Known = RequestType::Known;
 
-constexpr unsigned kTakesSession = 1;  // all others ignore it
-// Its client could otherwise believe that a `once` has an effect.
+constexpr unsigned kTakesSession = 1;  // requests without this trait ignore `session`
+// Rejects a `once` field, so that the client does not assume that the request is deduplicated.
 constexpr unsigned kRefusesOnce = 2;
-// The same for a condition, a lifetime and a range.
+// These traits reject a condition, a TTL or a key range, which would otherwise be silently ignored.
 constexpr unsigned kRefusesCondition = 4;
 constexpr unsigned kRefusesTtl = 8;
 constexpr unsigned kRefusesRange = 16;
@@ -248,10 +252,11 @@ bool IsKnown(const RequestType& type, Source source) {
   return false;
 }
 
-// Reads a session token as clients print it.
+// Parses a session token in its text form.
 void TakeSessionText(const Checked& session, ClientRequest* request) {
   const std::string_view text = Trimmed(session.json()->string_value());
-  // To take only the newest would hide that a restore has lost what another one has seen.
+  // Reject a text with several tokens. Checking only the newest could miss that a restore from a
+  // backup has lost the entry of an older token.
   if (HasSeveralTokens(text)) {
     return session.ReportError(
         "a request takes one session token, and this text has several: let the client that wrote "
@@ -271,17 +276,19 @@ bool HasLastWriteIndex(const RequestBody& request) {
   return std::visit(has_own, request);
 }
 
-// A read has such a field of its own. Beside a token, any other request takes it too.
+// Parses `last_write_index` for a request type whose struct has no such field. The index is used
+// only if the request also has a session token.
 void TakeLastWriteIndex(const Checked& body, ClientRequest* request) {
   if (!request->session || HasLastWriteIndex(request->body)) return;
   const Checked field = body.Field("last_write_index");
   if (!field.present()) return;
-  // Programs may rely on other values being ignored.
+  // Ignore an invalid value instead of rejecting it, because existing programs may rely on that.
   const uint64_t index = field.json()->AsUint64().value_or(0);
   if (index <= uint64_t{kMaxSafeInteger}) AddSeenIndex(index, request);
 }
 
-// Flattened as DecodeFields is.
+// Rejects fields that this request type would ignore. All calls are inlined (flatten), to speed up
+// the field look-ups.
 [[gnu::flatten]] void RefuseWhatHasNoEffect(const RequestType& type, const Checked& body) {
   const auto refuse = [&](std::string_view name, std::string_view who) {
     const Checked field = body.Field(name);
@@ -311,7 +318,8 @@ void WriteRequestBody(const RequestBody& request, ObjectWriter* body) {
   std::visit(write, request);
 }
 
-// The reverse of TakeSessionText and TakeLastWriteIndex.
+// Serializes the request's session token and seen index, as TakeSessionText and TakeLastWriteIndex
+// parse them.
 void WriteSession(const ClientRequest& request, ObjectWriter* body) {
   const uint64_t seen = request.seen_index.value_or(Index()).value();
   if (request.session && seen > request.session->index) {
@@ -342,7 +350,8 @@ ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
   RefuseWhatHasNoEffect(type, body);
   const Checked accept_restored = body.Field("accept_restored");
   if (accept_restored.present()) request.accept_restored = accept_restored.Bool();
-  // Programs may rely on other values being ignored.
+  // Ignore an invalid `replica_hops` instead of rejecting it, because existing programs may rely on
+  // that.
   if (const Checked hops = body.Field("replica_hops"); hops.present()) {
     request.hops = std::min<uint64_t>(hops.json()->AsUint64().value_or(0), kMaxSafeInteger);
     if (const Checked left = body.Field("replica_timeout_ms"); left.present())

@@ -1,4 +1,4 @@
-// Reads clients' requests from JSON, and writes them. request_fields.h describes their fields.
+// Parses and serializes clients' requests as JSON. request_fields.h defines their fields.
 #ifndef TIDEMARK_PROTOCOL_REQUEST_CODEC_H_
 #define TIDEMARK_PROTOCOL_REQUEST_CODEC_H_
 
@@ -26,45 +26,46 @@ struct AdvanceRequest {
   int64_t ms = 0;
 };
 
-// A client's token for node/net/clients/tokens.h.
+// Authenticates a connection with an access token (node/net/clients/tokens.h).
 struct AuthRequest {
   ClientRef from;
   std::string token;
 };
 
-// What the node's front end does itself.
+// The requests that the node's I/O layer handles itself, without passing them to the server.
 using ConnectionRequest = std::variant<InitRequest, AdvanceRequest, AuthRequest>;
 
 // Where requests come from.
 enum class Source {
   kStdin,
-  kStdinWithVirtualClock,  // `advance` is a request there
-  kClient,  // a client's own connection, where `auth` is a request, and `init` and `advance` are
-            // not
+  kStdinWithVirtualClock,  // also accepts `advance`
+  kClient,                 // a client's own connection; accepts `auth`, but not `init` or `advance`
 };
 
 struct RequestType;
 
-// Returns the type with this name, or null if no such request may come from there.
+// Returns the request type with this name, or null if `source` does not accept such a request.
 const RequestType* FindRequest(std::string_view name, Source source);
-// Returns whether requests of this type are for the server, and not for the front end.
+// Returns whether requests of this type go to the server, rather than being handled by the I/O
+// layer.
 bool IsForServer(const RequestType& type);
 
-// Each of these reads the body of a request of this type. If that reports an error in the body, the
-// result is invalid.
+// The Decode functions parse the body of a request of this type. If they report an error through
+// `body`, the result is invalid.
 ClientRequest DecodeClientRequest(const RequestType& type, const json::Checked& body,
                                   std::string_view client, int64_t msg_id);
-// The request's session has seen `index` too, beyond what its token proves. Zero is no index.
+// Records that the request's session has seen `index`, which may exceed its token's index. Does
+// nothing if `index` is zero.
 void AddSeenIndex(uint64_t index, ClientRequest* request);
 ConnectionRequest DecodeConnectionRequest(const RequestType& type, const json::Checked& body,
                                           ClientRef from);
 
-// Returns the names of the requests that may come from there: "init, echo, …".
+// Returns the names of the requests that `source` accepts: "init, echo, …".
 std::string KnownRequests(Source source);
 
 // Returns the body of a message with this request, without `msg_id` and `session`.
 std::string RequestText(const RequestBody& request);
-// Appends the value of a `once`.
+// Appends `id` as the JSON value of a request's `once` field.
 void AppendOnce(const WriteId& id, std::string* out);
 // Returns a whole message: {"src": "c1", "dest": "n1", "body": {"msg_id": 1, …}}.
 std::string RequestLine(const NodeId& node, const ClientRequest& request);

@@ -1,6 +1,6 @@
-// The descriptions (common/base/described.h) of clients' requests. Their JSON, as nodes read it and
-// clients write it, and their bytes in recordings follow from these. The operations of a
-// WriteRequest are in the log too, so command_fields.h describes them.
+// The Describe functions (common/base/described.h) for clients' requests. They define both the JSON
+// on the wire and the binary form in recordings. The operations of a WriteRequest also appear in
+// the log, so they are in command_fields.h.
 #ifndef TIDEMARK_PROTOCOL_REQUEST_FIELDS_H_
 #define TIDEMARK_PROTOCOL_REQUEST_FIELDS_H_
 
@@ -32,7 +32,7 @@ inline constexpr Alternatives<RequestBody> kRequests([](const auto* request) {
   return LabelOf(request);
 });
 
-// The `type` of a request or an operation. Each kind of change of the members has its own.
+// Returns the `type` of a request or operation. Each kind of membership change has its own type.
 constexpr std::string_view TypeOf(const auto* part) { return LabelOf(part).name; }
 constexpr std::string_view TypeOf(const OpenClient*) { return "open"; }
 constexpr std::string_view TypeOf(ChangeMember::Kind kind) {
@@ -73,7 +73,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, ReadRequest> read) {
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, WriteRequest> write) {
   auto& [operation, once, wait] = write;
-  if constexpr (OfClients<Visitor>) {  // the type has said which operation it is
+  if constexpr (OfClients<Visitor>) {  // the request's `type` selects the operation
     std::visit([&visit](auto& part) { Describe(visit, part); }, operation);
     if (std::holds_alternative<OpenClient>(operation)) return;
     if (std::holds_alternative<Fate>(operation)) return;
@@ -115,7 +115,7 @@ struct AsAge {
   }
 };
 
-// Its fields are among those of the read. DescribeHonoured is for a reply.
+// The fields of ReadBounds are inlined into the read request. Replies use DescribeHonoured instead.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ReadBounds> bounds) {
   auto& [max_staleness, if_behind, stale_if_error, stale] = bounds;
@@ -126,7 +126,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, ReadBounds> bounds) {
   DescribeAdded(visit, "stale_if_error_ms", stale_if_error, AsAge{});
 }
 
-// `linearizable` is a client's word for a bound of zero, and is in no other form.
+// Parses a client's `linearizable` flag, which is shorthand for a max_staleness of zero. Returns
+// `by_default` if the flag is absent, or if `visit` is not reading client JSON.
 template <typename Visitor>
 bool IncludesLinearizable([[maybe_unused]] Visitor& visit, bool by_default) {
   if constexpr (OfClients<Visitor> && Visitor::kFills)
@@ -139,13 +140,14 @@ void Describe(Visitor& visit, FieldRef<Visitor, RywReadRequest> read) {
   auto& [key, last_write_index, prefer_follower, max_wait, explain, meta, bounds] = read;
   visit.Value("key", key);
   const bool linearizable = IncludesLinearizable(visit, /*by_default=*/false);
-  // A session or a bound says what the answer must include, too.
+  // `last_write_index` is required, unless a session or a staleness bound says what the read must
+  // include.
   if (IncludesField(visit, "last_write_index", true) ||
       !(IncludesField(visit, "session", false) || IncludesField(visit, "max_staleness_ms", false) ||
         linearizable)) {
     visit.Count("last_write_index", last_write_index);
   }
-  // A client that sends a ryw_read wants followers to serve it, unless it says otherwise.
+  // For a ryw_read, `prefer_follower` defaults to true.
   if constexpr (Visitor::kFills) prefer_follower = true;
   if (IncludesField(visit, "prefer_follower", true)) visit.Bool("prefer_follower", prefer_follower);
   DescribeOptional(visit, "max_wait_ms", max_wait, AsMillis{});
@@ -157,8 +159,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, RywReadRequest> read) {
   }
 }
 
-// Describes what the answer to a scan or to `changes` must include. If the client says nothing
-// about that, the read is linearizable: to forget a field costs time, and never truth.
+// Serializes the freshness requirements of a scan or `changes` request. If the client gives none,
+// the read is linearizable, so that a forgotten field costs time but not correctness.
 template <typename Visitor>
 void DescribeNeed(Visitor& visit, FieldRef<Visitor, Index> last_write_index,
                   FieldRef<Visitor, ReadBounds> bounds,
@@ -223,7 +225,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, TransferRequest> transfer) {
   visit.OptionalText("to", to);
 }
 
-// For recordings.
+// This and the next function serialize a whole request, for recordings of a node's inputs.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ClientRef> ref) {
   auto& [client, request, in_session] = ref;

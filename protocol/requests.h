@@ -1,7 +1,7 @@
 // The requests of clients and the replies to them.
 //
 // Keys and values are canonical JSON texts: without white space, with sorted object keys, and with
-// numbers as they were written. The gateway (node/wire) produces them.
+// numbers as they were written. The request parser (request_codec.h) produces them.
 #ifndef TIDEMARK_PROTOCOL_REQUESTS_H_
 #define TIDEMARK_PROTOCOL_REQUESTS_H_
 
@@ -20,56 +20,60 @@
 
 namespace tidemark::protocol {
 
-// Identifies a client and its request. The reply repeats it; the node does not interpret it.
+// Identifies a client and its request. The reply repeats it, so that it reaches that client.
 struct ClientRef {
   std::string client;
   int64_t request = 0;
-  // The request had a `session`, perhaps an empty one, so the reply gets one too if it may.
+  // The request had a `session` field, perhaps empty, so the reply may carry a session token too.
   bool in_session = false;
   auto operator<=>(const ClientRef&) const = default;
 };
 
 // --- Requests -----------------------------------------------------------------------------------
 
-struct ReadRequest {  // linearizable
+struct ReadRequest {  // a linearizable read
   std::string key;
   bool meta = false;
   bool operator==(const ReadRequest&) const = default;
 };
 
-// A write, cas, delete, txn, open (OpenClient; the node draws its bits), fate, set_limit or change
-// of the members. Never an OpenWriter or a Tick, which only nodes use.
+// A request that goes through the log: write, cas, delete, txn, open, fate, set_limit, a membership
+// change, or a node's own LimitKeptReads. Never an OpenWriter or a Tick.
 struct WriteRequest {
   Operation operation;
-  // The id that the client has chosen, with the secret of its writer. Never for OpenClient and
-  // Fate.
+  // The id under which a client's write is deduplicated, including the client's secret key. Never
+  // set for OpenClient or Fate.
   std::optional<WriteId> once;
-  // Of a change of the members: the client waits until it is carried out.
+  // Only for membership changes: reply when the change is complete.
   bool wait = false;
   bool operator==(const WriteRequest&) const = default;
 };
 
-// What a follower does that has not applied what a read needs.
+// What a follower does if it has not yet applied the entries that a read needs.
 enum class IfBehind { kWait, kRedirect, kFail };
 
-// As stale_if_error: any age will do, also an unknown one.
+// A value for stale_if_error that accepts data of any age, even an unknown age.
 inline constexpr Duration kAnyAge{INT64_MAX};
 
 // Marks an answer that may be older than the read's max_staleness.
 struct Staleness {
-  std::optional<Duration> age;  // at most; nullopt if it is not known
+  std::optional<Duration> age;  // an upper bound; nullopt if unknown
   bool operator==(const Staleness&) const = default;
 };
 
-// How old an answer may be. A reply repeats this, because earlier releases ignore it.
+// Limits on how stale a read's answer may be. The reply echoes them, so that a client can detect an
+// earlier release that ignores them.
 struct ReadBounds {
-  // The answer includes all writes that were acknowledged longer ago. Zero: it is linearizable.
+  // The answer includes all writes that were acknowledged longer ago than this. Zero makes the read
+  // linearizable.
   std::optional<Duration> max_staleness;
   std::optional<IfBehind> if_behind;  // nullopt: whatever is expected to be faster
-  // Takes the place of a max_staleness above zero during an outage.
+  // A looser staleness limit. It replaces a non-zero max_staleness if the node cannot confirm that
+  // its data is fresh enough, as in an outage.
   std::optional<Duration> stale_if_error;
-  std::optional<Staleness>
-      stale;  // only in a reply that has relied on it, and has no max_staleness
+  // Set only in a reply whose data was accepted under stale_if_error. That reply has no
+  // max_staleness.
+  std::optional<Staleness> stale;
   bool operator==(const ReadBounds&) const = default;
 };
 
@@ -84,7 +88,8 @@ struct RywReadRequest {
   bool operator==(const RywReadRequest&) const = default;
 };
 
-// A scan or a batch read. It is decided as a RywReadRequest is, but never proved.
+// A scan or a batch read. It waits or is redirected like a RywReadRequest, but is never served from
+// unapplied log entries.
 struct ScanRequest {
   Selection scan;
   Index last_write_index;
@@ -98,20 +103,20 @@ struct ScanRequest {
 struct ChangesRequest {
   Watch watch;
   Index last_write_index;
-  Duration max_wait;  // for the first change
+  Duration max_wait;  // how long to wait for the first change
   ReadBounds bounds;
   bool operator==(const ChangesRequest&) const = default;
 };
 
-// Asks for a piece of a snapshot's file. Without `checksum` it is the first piece of one that
-// includes all writes that were acknowledged before.
+// Requests a chunk of a snapshot file. Without `checksum`, requests the first chunk of a snapshot
+// that includes all writes acknowledged so far.
 struct BackupRequest {
-  std::optional<uint64_t> checksum;  // from the reply with the first piece
+  std::optional<uint64_t> checksum;  // identifies the snapshot; taken from the first chunk's reply
   uint64_t offset = 0;
   bool operator==(const BackupRequest&) const = default;
 };
 
-// The leadership is to go to `to`, or, if that is empty, to any other voter.
+// Transfers the leadership to `to` or, if that is empty, to any other voter.
 struct TransferRequest {
   NodeId to;
   bool operator==(const TransferRequest&) const = default;
@@ -122,7 +127,9 @@ struct MembersRequest {
 };
 
 struct StatusRequest {
-  bool meta = false;  // asks for the fields that golden transcripts of earlier releases lack
+  // Asks for extra status fields. They are opt-in, so that the default reply still matches those
+  // recorded with earlier releases.
+  bool meta = false;
   bool operator==(const StatusRequest&) const = default;
 };
 
@@ -138,24 +145,25 @@ using RequestBody = std::variant<ReadRequest, WriteRequest, RywReadRequest, Stat
 struct ClientRequest {
   ClientRef from;
   RequestBody body;
-  // What the client has seen; nullopt if it has seen nothing yet (`"session": {}`) or has no
-  // session.
+  // The client's session token; nullopt if the client has seen nothing yet (`"session": {}`) or has
+  // no session.
   std::optional<Session> session;
-  // The client can go on with a token of a cluster that was restored from that of its tokens.
+  // Whether the client's session may continue in a cluster that was restored from a backup of the
+  // session's cluster.
   bool accept_restored = false;
-  // An index that the session has seen, and that its token may not prove: the second index of a
-  // token's text, or a `last_write_index` beside the token.
+  // A log index that the session has seen, which may exceed its token's index. The client sends it
+  // in the token's text (INDEX-UP_TO) or as `last_write_index`.
   std::optional<Index> seen_index;
   // How many read replicas have forwarded the request.
   uint64_t hops = 0;
-  // The last of them needs the answer to a write within this time. Zero: it has not said.
+  // How long the last forwarding replica will wait for the reply to a write. Zero if not given.
   Duration time_left;
 };
 
 // --- Replies ------------------------------------------------------------------------------------
 
-// Maelstrom's error codes. All except kIndefinite (13) and kTimeout (0) are definite: the request
-// was not executed and never will be.
+// Maelstrom's error codes. All except kIndefinite (13) are definite: this attempt was not executed
+// and never will be. An earlier attempt with the same write id may have been executed.
 enum class ErrorCode : int {
   kNotSupported = 10,
   kUnavailable = 11,
@@ -166,51 +174,53 @@ enum class ErrorCode : int {
   kPreconditionFailed = 22,
 };
 
-// All values of `reason`, in replies and in errors. reply_names.h has their texts.
-// Recordings contain their numbers, so a new one goes at the end.
+// All values of the `reason` field, in replies and errors. reply_names.h has their names.
+// Recordings store the numbers, so add new values at the end.
 enum class Reason {
-  // Of a ryw_read_ok:
+  // Reasons that say how a read was served:
   kFollowerBehind,   // "follower_behind_redirected_to_leader"
   kLeaderPreferred,  // "leader_preferred"
   kServedByLeader,   // "served_by_leader"
   kProvedByToken,    // "proved_by_token"
-  // Of an error:
+  // Reasons in an error:
   kTokenOtherCluster,   // "token_other_cluster"
   kTokenLostHistory,    // "token_lost_history"
   kTokenFromFuture,     // "token_from_future"
-  kNoLeader,            // "no_leader": nobody led within the time the request had
+  kNoLeader,            // "no_leader": no leader is known or reachable
   kNotBootstrapped,     // "not_bootstrapped": there is no cluster yet
   kTimedOut,            // "timed_out": the text says what the request was waiting for
-  kOverloaded,          // "overloaded": this node has too many open requests
+  kOverloaded,          // "overloaded": too many open requests or connections, for example
   kNotInitialized,      // "not_initialized"
   kAlreadyInitialized,  // "already_initialized"
   kOutcomeForgotten,    // "outcome_forgotten"
   kSeqReused,           // "seq_reused"
   kCancelled,           // "cancelled"
-  kNoRoom,              // "no_room": the leader's disk is full
-  kStateDiverged,       // "state_diverged": this node's state is not the others', or may not be
-  kNotAList,            // "not_a_list"
-  kTooLarge,            // "too_large": exceeds one of the cluster's limits, which `limit` names
-  kMembershipRefused,   // "membership_refused": the members cannot be changed like this
-  kNoQuorum,            // "no_quorum": too few voters would answer after this change
-  kRemoved,             // "removed": this node is no member of the cluster any more
-  kAccessDenied,        // "access_denied": the client's access token or certificate is not enough
-  kIndexMismatch,       // "index_mismatch": a condition on a key's version does not hold
-  kCompacted,           // "compacted": the changes since that position are no longer known
-  kStale,               // "stale": the node cannot show that it is as fresh as the read demands
-  kBehind,              // "behind": the node lacks entries, and `if_behind` forbids a redirect
-  kLevelTooLow,         // "level_too_low": not all members know such requests yet
-  kDataFull,            // "data_full": the write would let the data grow beyond its limit
-  kNotAnInteger,        // "not_an_integer": `add` has found another kind of value
-  kOverflow,            // "overflow": the sum of an `add` does not fit into 64 bits
+  kNoRoom,              // "no_room": a disk is too full for a write or a backup
+  kStateDiverged,  // "state_diverged": this node's state differs, or may differ, from the others'
+  kNotAList,       // "not_a_list"
+  kTooLarge,       // "too_large": the request or its reply exceeds a size limit
+  kMembershipRefused,  // "membership_refused": the members cannot be changed like this
+  kNoQuorum,           // "no_quorum": too few voters would answer after this change
+  kRemoved,            // "removed": this node is no member of the cluster any more
+  kAccessDenied,       // "access_denied": the client's access token or certificate is not enough
+  kIndexMismatch,      // "index_mismatch": a condition on a key's version does not hold
+  kCompacted,          // "compacted": the requested changes or backup file are no longer kept
+  kStale,              // "stale": the node cannot confirm that its data is fresh enough
+  kBehind,             // "behind": the node lacks entries that the request needs
+  kLevelTooLow,        // "level_too_low": not all members know such requests yet
+  kDataFull,           // "data_full": the write would let the data grow beyond its limit
+  kNotAnInteger,       // "not_an_integer": `add` has found another kind of value
+  kOverflow,           // "overflow": the sum of an `add` does not fit into 64 bits
 };
 
-// How a ryw_read was served. Its value and its error 20 both carry this.
+// Says which follower or read replica served a read. Both a success and error 20 (missing key)
+// carry this.
 struct ServedByFollower {
   NodeId served_by;
   Index follower_applied_index;
   int64_t waited_ms = 0;
-  // The value was read after this entry, which the session proves to be committed (kProvedByToken).
+  // Set if the session token proved that this log index is committed, and the follower read the
+  // value as of that index (kProvedByToken).
   std::optional<Index> proved_index;
   bool operator==(const ServedByFollower&) const = default;
 };
@@ -232,7 +242,9 @@ struct ReadOk {
 };
 struct WriteOk {
   Index commit_index;
-  Condition condition;  // repeated from the request, because earlier releases ignore them
+  // The request's condition. The reply echoes it and `ttl_ms`, so that a client can detect an
+  // earlier release that ignores them.
+  Condition condition;
   std::optional<uint64_t> ttl_ms;
   bool operator==(const WriteOk&) const = default;
 };
@@ -248,7 +260,7 @@ struct DeleteOk {
 struct ChangeMemberOk {
   ChangeMember::Kind change = ChangeMember::Kind::kAdd;
   Index commit_index;
-  bool changing = false;  // the client has waited, and the change is not carried out yet
+  bool changing = false;  // the client asked to wait, but the change is not complete yet
   bool operator==(const ChangeMemberOk&) const = default;
 };
 struct SetLimitOk {
@@ -282,10 +294,10 @@ struct RywReadOk {
 };
 struct ScanOk {
   Page page;
-  Session since;  // the state that the page shows
+  Session since;  // the log position that the page reflects
   Served served;
   ReadBounds bounds;
-  bool is_batch = false;  // clients get it as a batch_read_ok
+  bool is_batch = false;  // if true, the reply's type is batch_read_ok
   bool operator==(const ScanOk&) const = default;
 };
 struct ChangesOk {
@@ -295,36 +307,39 @@ struct ChangesOk {
   bool operator==(const ChangesOk&) const = default;
 };
 struct BackupOk {
-  Session covers;         // the state in the snapshot
-  uint64_t bytes = 0;     // of the whole file
-  uint64_t checksum = 0;  // the same; XXH3
+  Session covers;         // the last log position in the snapshot
+  uint64_t bytes = 0;     // the size of the whole file
+  uint64_t checksum = 0;  // the XXH3 of the whole file
   uint64_t offset = 0;
-  std::string data;  // in Base64
+  std::string data;  // the chunk's bytes, in Base64
   bool operator==(const BackupOk&) const = default;
 };
 
 enum class Role {
   kFollower,
-  kCandidate,  // also in a pre-vote or a bootstrap
+  kCandidate,  // also while the node is in a pre-vote or bootstrap
   kLeader,
-  kReplica,  // a read replica, which is no member
+  kReplica,  // a read replica, which is not a member of the cluster
 };
 
 struct PeerProgress {  // what a leader knows of a peer
   Member peer;
   Index match_index;
-  // Whether its acknowledgements count: not if it is unlisted, or if its disk was rolled back.
+  // Whether the peer's acknowledgements count towards commitment. False for a learner, for a peer
+  // that is not a member yet, and if the peer's disk was rolled back.
   bool counts = false;
-  bool rolled_back = false;  // its disk was rolled back in this term
+  bool rolled_back = false;  // in this term, the peer was found to have lost acknowledged entries
   bool operator==(const PeerProgress&) const = default;
 };
 
-// A certificate or CA of a port that expires first, or needs renewal.
+// The expiry of a port's certificate or CA. Reported for the one that expires first, and for any
+// that need renewal.
 struct CertificateStatus {
-  std::string port;               // "clients", "peers" or "upstreams"
+  std::string port;               // which port: "clients", "peers" or "upstreams"
   int64_t remaining_seconds = 0;  // negative once it has expired
   int64_t lifetime_seconds = 0;
-  // An expired certificate of this port would keep the process from returning after a stop.
+  // Whether the process would fail to restart or rejoin the cluster, because a certificate of this
+  // port has expired.
   bool blocks_start = false;
   bool operator==(const CertificateStatus&) const = default;
 };
@@ -333,7 +348,8 @@ struct StatusOk {
   Member node;
   ClusterId cluster;
   Role role = Role::kFollower;
-  bool unlisted = false;  // the cluster does not count this incarnation, or not yet
+  // The cluster does not count this node (with its current data) as a member.
+  bool unlisted = false;
   Term term;
   NodeId leader;  // empty if not known
   Index last_index;
@@ -341,58 +357,64 @@ struct StatusOk {
   Index applied_index;
   std::vector<PeerProgress> peers;  // sorted by id; only a leader has them
   int64_t uptime_ms = 0;
-  // Messages of nodes that do not belong to the cluster. The front end adds those that it refused.
+  // The number of messages that the node refused, such as those from nodes outside the cluster, and
+  // clients' malformed lines.
   uint64_t rejected_messages = 0;
   Index snapshot_index;   // the last entry in this node's snapshot; zero if it has none
-  bool diverged = false;  // its state may differ from the others', so it serves nothing
+  bool diverged = false;  // the state may differ from the other nodes', so no data is served
   // If the cluster is not bootstrapped yet: the nodes that have not agreed to the bootstrap.
   std::vector<NodeId> bootstrap_awaits;
-  bool learner = false;  // it has no vote
+  bool learner = false;
   std::string version{kVersion};
-  // The level of the cluster, and the highest that this program knows. Zero: it has not said.
+  // The cluster's feature level, and the highest level that this node supports. Zero if not
+  // reported.
   uint32_t level = 0;
   uint32_t knows_level = 0;
-  // What the data counts towards its limit, if there is one or `meta` was asked for; and that
-  // limit.
+  // The data size that counts towards `max_data_bytes`. Set only if there is a limit or `meta` was
+  // requested.
   std::optional<uint64_t> data_bytes;
   uint64_t max_data_bytes = 0;
-  std::vector<CertificateStatus> certificates;  // the front end adds those of the ports with TLS
+  // The certificate expiries of the ports that use TLS. The I/O layer fills them in.
+  std::vector<CertificateStatus> certificates;
   bool operator==(const StatusOk&) const = default;
 };
 
 // A node that is a member, or is to become one.
 struct MemberState {
   NodeId node;
-  std::optional<MemberRole> role;    // in the configuration; nullopt: it is no member yet
-  std::optional<MemberRole> wanted;  // nullopt: it is to leave
+  std::optional<MemberRole> role;    // the current role; nullopt if not a member yet
+  std::optional<MemberRole> wanted;  // the target role; nullopt if being removed
   std::string peer_address;
   std::string client_address;
   bool operator==(const MemberState&) const = default;
 };
 struct MembersOk {
-  Index changed_at;                  // the last change that was asked for
-  bool changing = false;             // the configuration does not agree yet with what was asked for
-  NodeId leader;                     // empty if not known
+  Index changed_at;       // the log index of the last requested change
+  bool changing = false;  // the Raft configuration does not match the requested membership yet
+  NodeId leader;          // empty if not known
   std::vector<MemberState> members;  // sorted by name
   bool operator==(const MembersOk&) const = default;
 };
 
 struct Error {
   ErrorCode code = ErrorCode::kMalformed;
-  std::string text;  // for a person: what happened, to what, and what to do
+  std::string text;  // a human-readable message: what happened, and what to do
   std::optional<Served> served;
   std::optional<Reason> reason;
-  std::optional<TooLarge> limit;  // of kTooLarge
-  NodeId leader;                  // left out if empty
+  std::optional<TooLarge> limit;  // only for kTooLarge
+  NodeId leader;                  // the leader's name; omitted from the JSON if empty
   std::optional<Index> applied_index;
   std::optional<Index> need;
-  std::optional<TaggedWriteName>
-      write_id;  // of a write with an open outcome: its fate can be asked for
-  std::optional<int64_t> retry_after_ms;  // of kOverloaded
-  std::vector<NodeId> awaits;             // of kNotBootstrapped: the nodes that have not agreed
-  std::optional<LogIndex> mod_index;      // of kIndexMismatch, or 0 for a missing key with `meta`
-  std::string key;                        // of kIndexMismatch
-  ReadBounds bounds;                      // of kKeyMissing
+  // The write's id, for use in a `fate` request. Set if the write's outcome, or what it read, is
+  // unknown.
+  std::optional<TaggedWriteName> write_id;
+  std::optional<int64_t> retry_after_ms;  // a suggested pause before a retry
+  std::vector<NodeId> awaits;             // for kNotBootstrapped: the nodes that have not agreed
+  // For kIndexMismatch, the key's actual mod_index. Also set to 0 if a read with `meta` finds no
+  // key.
+  std::optional<LogIndex> mod_index;
+  std::string key;    // the offending key, if any; for kIndexMismatch, kAccessDenied or kTooLarge
+  ReadBounds bounds;  // only for kKeyMissing
   bool operator==(const Error&) const = default;
 };
 
@@ -400,13 +422,13 @@ using ReplyBody = std::variant<EchoOk, ReadOk, WriteOk, CasOk, DeleteOk, TxnOk, 
                                RywReadOk, StatusOk, ChangeMemberOk, TransferOk, MembersOk, Error,
                                ScanOk, ChangesOk, BackupOk, SetLimitOk, FeedOk, FreshnessOk>;
 
-// Explains the decision about a ryw_read with the numbers that led to it.
+// Explains how a node decided to handle a ryw_read or scan, with the numbers behind the decision.
 struct Explanation {
   enum class Decision {
     kServe,            // "serve": everything that the read needs is applied
     kProve,            // "prove": the session proves that entries in the log are committed
-    kWait,             // "wait": the missing entries are expected before a leader's answer
-    kRedirect,         // "redirect": the leader's answer is expected first
+    kWait,             // "wait": the read waits for this node to catch up
+    kRedirect,         // "redirect": the read is passed on to the leader or the upstream
     kLeaderPreferred,  // "leader_preferred"
     kLead,             // "lead": this node leads
     kNoLeader,         // "no_leader": the read waits for a leader
@@ -414,11 +436,11 @@ struct Explanation {
   Decision decision = Decision::kServe;
   Index applied_index;
   Index need;
-  Index last_index;           // of the log, committed or not
+  Index last_index;           // the log's last index, committed or not
   bool entry_in_log = false;  // last_index ≥ need
   // Measured values; nullopt if there is no measurement yet.
-  std::optional<Duration> round_trip;         // to the leader
-  std::optional<int64_t> entries_per_second;  // applied, while catching up
+  std::optional<Duration> round_trip;         // the round-trip time to the leader
+  std::optional<int64_t> entries_per_second;  // the apply rate while catching up
   // Predicted values; nullopt if they cannot be predicted.
   std::optional<Duration> expected_wait;
   std::optional<Duration> expected_redirect;

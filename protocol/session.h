@@ -1,6 +1,6 @@
-// A session says what its holder has seen, in a form that any node can check
-// (docs/internals/sessions.md, Sessions). It is not the client session of the dissertation's §6.3,
-// which makes a command execute once: that is a writer (writers.h).
+// A Session is a token that records what a client has seen, in a form that any node can check
+// (docs/internals/sessions.md, Sessions). It is not the client session of the Raft dissertation
+// (§6.3), which deduplicates commands; that is called a writer here (writers.h).
 #ifndef TIDEMARK_PROTOCOL_SESSION_H_
 #define TIDEMARK_PROTOCOL_SESSION_H_
 
@@ -8,12 +8,13 @@
 
 namespace tidemark::protocol {
 
-// A position in the log, counted from 1. It is Index for code that must not depend on Raft.
+// A position in the log, counted from 1. Used instead of Index by code that must not depend on
+// Raft.
 using LogIndex = uint64_t;
 
-// Claims: "In the history of `cluster` the entry at `index` is committed and belongs to `term`,
-// whose first entry carries `stamp`." By the Log Matching Property (paper §5.3) this identifies the
-// whole log up to `index`.
+// A session token. It states that the entry at `index` is committed in `cluster`, and has the term
+// `term`. `stamp` is a random id in that term's first entry. By the Log Matching Property (paper
+// §5.3), this identifies the whole log up to `index`.
 struct Session {
   uint32_t cluster = 0;
   LogIndex index = 0;
@@ -22,13 +23,13 @@ struct Session {
   bool operator==(const Session&) const = default;
 };
 
-// The result of checking a session. Except for kHolds, verdicts are final: no later entry makes the
-// session valid.
+// The result of checking a session token against a node's log. kFromFuture need not be final: a
+// node that merely lags may accept the token once it has applied more entries.
 enum class Verdict {
   kHolds,
   kOtherCluster,
-  kLostHistory,  // a different entry has its index
-  kFromFuture,   // no entry has its index
+  kLostHistory,  // the log has another entry at the token's index, or a restore skipped that index
+  kFromFuture,   // the token's index is beyond the applied entries
 };
 
 }  // namespace tidemark::protocol

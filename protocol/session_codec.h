@@ -13,10 +13,10 @@ namespace tidemark::protocol {
 
 // Reads a session, which must have all four keys. Index and term must be from 1 to `max_count`.
 Session DecodeSession(const json::Checked& session, uint64_t max_count);
-// Does the same if there is a session.
+// Like DecodeSession, but returns nullopt if the field is absent.
 std::optional<Session> DecodeOptionalSession(const json::Checked& session, uint64_t max_count);
-// Reads the session of a client's request. `{}` means, like no session, that the client has seen
-// nothing.
+// Parses the session of a client's request. Returns nullopt for `{}` or an absent field: the client
+// has seen nothing.
 std::optional<Session> DecodeClientSession(const json::Checked& session);
 
 void AppendSession(const Session& session, std::string* out);

@@ -51,7 +51,8 @@ size_t TakeDigits(std::string_view* text, uint64_t* number) {
   return count;
 }
 
-// Parses CLUSTER:INDEX:TERM:STAMP. Every read in a session passes here, so it allocates nothing.
+// Parses CLUSTER:INDEX:TERM:STAMP without allocating, because this runs for each read that has a
+// token in this form.
 std::optional<Session> WellFormedSession(std::string_view text) {
   const auto colon = [&text] {
     const bool found = text.starts_with(':');
@@ -83,7 +84,8 @@ std::vector<std::string_view> SplitAtColons(std::string_view text) {
   return parts;
 }
 
-// Returns a number only if JSON allows this spelling: no plus sign, no leading zero.
+// Returns `part` as a JSON number if it is digits without a leading zero, and otherwise as a JSON
+// string.
 Json NumberOrText(std::string_view part) {
   bool digits = std::all_of(part.begin(), part.end(), [](char c) { return c >= '0' && c <= '9'; });
   bool number = digits && !part.empty() && (part[0] != '0' || part.size() == 1);
@@ -95,7 +97,7 @@ size_t EndOfNumber(std::string_view text, size_t begin) {
   return std::min(text.find_first_not_of("0123456789", begin), text.size());
 }
 
-// Returns nullopt if `text` is not spelled as ToText would spell it.
+// Parses a decimal index. Returns nullopt if it is not in canonical form, or exceeds 2^53-1.
 std::optional<uint64_t> ParseIndex(std::string_view text) {
   uint64_t index = 0;
   std::from_chars(text.data(), text.data() + text.size(), index);
@@ -108,7 +110,8 @@ absl::Status NotASession(std::string_view why) {
       Concat("a session is written CLUSTER:INDEX:TERM:STAMP, as 9f3a1c20:12:2:5be1c09a; ", why));
 }
 
-// Lets the decoder of JSON find the fault, so that both forms of a session get the same errors.
+// Returns why `text` is not a valid token. Uses the JSON decoder, so that the text and JSON forms
+// get the same errors.
 absl::Status WhyNotASession(std::string_view text) {
   const auto count = std::count(text.begin(), text.end(), ':') + 1;
   if (count != 4) {

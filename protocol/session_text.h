@@ -1,4 +1,4 @@
-// Converts sessions to a text that can be copied, and back.
+// Converts session tokens to and from their text form.
 #ifndef TIDEMARK_PROTOCOL_SESSION_TEXT_H_
 #define TIDEMARK_PROTOCOL_SESSION_TEXT_H_
 
@@ -12,14 +12,15 @@
 
 namespace tidemark::protocol {
 
-// Appends CLUSTER:INDEX:TERM:STAMP, for example "9f3a1c20:12:2:5be1c09a". If its holder has seen
-// more than the session proves, `up_to` follows the index: "9f3a1c20:12-15:2:5be1c09a".
+// Appends CLUSTER:INDEX:TERM:STAMP, for example "9f3a1c20:12:2:5be1c09a". If `up_to`, the highest
+// index that the client has seen, exceeds INDEX, it follows after a dash:
+// "9f3a1c20:12-15:2:5be1c09a".
 void AppendSessionText(const Session& session, std::string* out, uint64_t up_to = 0);
-// Parses a text with one index. Returns InvalidArgument with a sentence that says what is wrong.
+// Parses CLUSTER:INDEX:TERM:STAMP. Returns InvalidArgument with a sentence that says what is wrong.
 absl::StatusOr<Session> ParseSessionText(std::string_view text);
-// Also takes a second index, and then sets `up_to`.
+// This overload also accepts INDEX-UP_TO as the index, and then sets `*up_to`.
 absl::StatusOr<Session> ParseSessionText(std::string_view text, uint64_t* up_to);
-// Returns whether the text is meant to be several of these, as clients join them: "2+…+…".
+// Returns whether `text` looks like several session tokens joined together: "2+…+…".
 inline bool HasSeveralTokens(std::string_view text) { return text.find('+') < text.find(':'); }
 
 }  // namespace tidemark::protocol

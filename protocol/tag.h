@@ -1,4 +1,4 @@
-// The tag of a write's name. It prevents a client that was told one name from guessing others
+// A tag is a keyed hash of a write's id. It keeps a client that knows one id from guessing others
 // (docs/internals/sessions.md, Ids of clients).
 #ifndef TIDEMARK_PROTOCOL_TAG_H_
 #define TIDEMARK_PROTOCOL_TAG_H_
@@ -10,7 +10,8 @@
 
 namespace tidemark::protocol {
 
-// The tag of write `seq` of the writer that was opened at `writer` with these `bits`.
+// Returns the tag (a keyed hash) for write number `seq` of the writer with the id `writer` and the
+// secret `bits`.
 inline uint64_t TagOf(uint64_t bits, LogIndex writer, uint64_t seq) {
   return SipHash24({bits, writer}, seq);
 }

@@ -25,7 +25,7 @@ using Kind = TxnOp::Kind;
 
 constexpr size_t kMaxOps = 10000;
 
-// Whether the result has no value if the key is missing.
+// Returns whether this operation's result has no value if its key is missing.
 bool MayLackValue(Kind kind) {
   return kind == Kind::kDelete || kind == Kind::kSetTtl || kind == Kind::kSetTtlIfNone;
 }
@@ -35,7 +35,7 @@ std::string RequestedValue(Kind kind, const Checked& op) {
     case Kind::kRead:
       return "";
     case Kind::kDelete:
-      // Its sender would believe that the value is a condition.
+      // Reject a delete with a value, because the sender may expect a conditional delete.
       if (op.Items(2, 3) == 3 && op.Item(2).Canonical() != "null") {
         op.Item(2).Refuse("null or nothing, because delete takes no value");
       }

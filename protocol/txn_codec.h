@@ -11,15 +11,16 @@
 
 namespace tidemark::protocol {
 
-// Whose operations these are. A read may have any value in a request; in a reply it has the value
-// that was read.
+// Which operations' values to parse. kOfWrites is for requests, where a read's value is ignored.
+// kOfAll is for replies, where it is the value that was read.
 enum class TxnValues { kOfWrites, kOfAll };
 
 std::vector<TxnOp> DecodeTxnOps(const json::Checked& ops, TxnValues values);
 
-// The empty value of a read is written as null. Any other one is left out.
+// Appends `ops` as JSON. An empty value is omitted for deletes and TTL operations, and written as
+// null otherwise.
 void AppendTxnOps(const std::vector<TxnOp>& ops, std::string* out);
-// The same, without inserting spaces into keys and values.
+// Like AppendTxnOps, but inserts no spaces into keys and values.
 void AppendVerbatimTxnOps(const std::vector<TxnOp>& ops, std::string* out);
 
 }  // namespace tidemark::protocol

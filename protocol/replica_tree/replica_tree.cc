@@ -12,7 +12,8 @@ namespace {
 
 using json::Json;
 
-// A replica that is fed renews its age about once a second.
+// A replica whose data is older than this is shown as stale. A healthy replica confirms its
+// freshness about once a second.
 constexpr uint64_t kStaleAfterMs = 10'000;
 
 Json RowAsJson(const ReplicaTree::Row& row) {
@@ -65,7 +66,8 @@ ReplicaTree ArrangeReplicas(std::vector<ReplicaReport> reports) {
   for (size_t i = 0; i < reports.size(); ++i) {
     if (!listed.contains(reports[i].upstream_incarnation)) add_subtree(i);
   }
-  // Reports of different ages can form a cycle, which has no root.
+  // Add the replicas that are still missing. Reports of different ages can form a cycle, which has
+  // no root.
   for (size_t i = 0; i < reports.size(); ++i) add_subtree(i);
   return tree;
 }

@@ -15,24 +15,25 @@ namespace tidemark::protocol {
 struct ReplicaTree {
   struct Row {
     ReplicaReport report;
-    uint64_t tier = 1;  // 1 if its upstream has no row
+    uint64_t tier = 1;  // depth in the tree; 1 if the upstream has no row
   };
   struct Totals {
     uint64_t replicas = 0;
     uint64_t reads_per_second = 0;
     uint64_t forwarded_per_second = 0;
   };
-  std::vector<Row> rows;  // each is followed by the replicas below it
+  std::vector<Row> rows;  // depth-first: each replica precedes its downstream replicas
   Totals unlisted;
 };
 
-// `reports` may come from several nodes, and name a replica more than once.
+// Builds the tree of replicas. `reports` may come from several nodes, and may name a replica more
+// than once.
 ReplicaTree ArrangeReplicas(std::vector<ReplicaReport> reports);
 
 // Returns "ok", "loading", "stale" or "silent".
 std::string_view ReplicaState(const ReplicaReport& report);
 
-// `unanswered` are the members whose reports are missing.
+// Returns the tree as JSON fields. `unanswered` lists the members whose reports are missing.
 std::vector<json::Json::Member> ReplicasAsJson(const ReplicaTree& tree,
                                                const std::vector<std::string>& unanswered);
 
