@@ -9,7 +9,7 @@ namespace {
 thread_local std::function<void()> the_report;
 
 void OnAbort(int) {
-  // Cleared first, so that an abort within the report does not start it again.
+  // Clear the callback first, so that an abort inside it does not run it again.
   const std::function<void()> report = std::exchange(the_report, nullptr);
   if (report) report();
 }
@@ -18,7 +18,7 @@ void OnAbort(int) {
 
 AbortReport::AbortReport(std::function<void()> report)
     : outer_(std::exchange(the_report, std::move(report))) {
-  // The program still ends: abort() goes on when the handler returns.
+  // The program still ends, because abort() continues after the handler returns.
   [[maybe_unused]] static const auto before = std::signal(SIGABRT, OnAbort);
 }
 

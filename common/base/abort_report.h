@@ -6,10 +6,9 @@
 
 namespace tidemark {
 
-// While an object exists, an abort in the thread that made it calls `report` first, unless
-// that thread has a newer object. Aborts come
-// from assertions, which fail between two statements and not within malloc, so `report` may call
-// any function.
+// Calls `report` if the current thread aborts while this object exists. Only the thread's newest
+// AbortReport is called. `report` need not be async-signal-safe, because aborts come from
+// assertions, which never fail inside malloc.
 class AbortReport {
  public:
   explicit AbortReport(std::function<void()> report);

@@ -1,5 +1,5 @@
-// The binary form of described structs (described.h). Numbers are little-endian and have their full
-// width. Texts and lists follow their length.
+// The binary serialization of structs that have a Describe function (described.h). Numbers are
+// little-endian and fixed-width. Strings and lists are length-prefixed.
 #ifndef TIDEMARK_COMMON_BASE_BYTE_FIELDS_H_
 #define TIDEMARK_COMMON_BASE_BYTE_FIELDS_H_
 
@@ -18,12 +18,13 @@
 
 namespace tidemark {
 
-// This and its name precede a field that takes no room if it is absent. No count, length, case or
-// bool begins with these bytes, so it is clear whether the field is there if one of those follows.
+// Precedes the name and value of an optional field that is present. An absent field uses no bytes.
+// So the next field must start with a count, length, tag or bool, which cannot be mistaken for this
+// marker.
 inline constexpr uint64_t kPresenceMark = UINT64_MAX;
 
-// Writes fields to a `Sink` (byte_writer.h): a string, a counter of bytes, a hash. JsonFieldWriter
-// documents the calls.
+// Writes fields to a `Sink` (byte_writer.h), such as a string, a byte counter or a hash.
+// JsonFieldWriter documents the methods.
 template <typename Sink>
 class ByteFieldWriter {
  public:
@@ -125,7 +126,7 @@ class ByteFieldWriter {
   BasicByteWriter<Sink>* out_;
 };
 
-// Reads and checks fields. The ByteReader keeps the first error.
+// Reads and validates a struct's fields from bytes. The ByteReader keeps the first error.
 class ByteFieldReader {
  public:
   static constexpr bool kFills = true;
@@ -202,14 +203,15 @@ class ByteFieldReader {
 
  protected:
   ByteReader* in() { return in_; }
-  // Calls `read`. An error in it names `name` as the part that the wrong field is in.
+  // Calls `read`. If it fails, prefixes the error's field path with `name`.
   template <typename Read>
   void Within(std::string_view name, const Read& read) {
     const bool ok = in_->ok();
     read();
     if (ok && !in_->ok()) in_->PlaceProblemIn(name);
   }
-  // Reads the length of a list whose parts have at least a byte each.
+  // Reads a list's length, which must be from `low` to `high`. Assumes at least one byte per
+  // element.
   size_t Size(std::string_view name, size_t low, size_t high);
 
  private:

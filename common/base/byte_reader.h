@@ -1,5 +1,5 @@
-// Bytes from outside, taken off one field after the other. The first field that is wrong is noted;
-// from then on every field is empty, so that a decoder asks once, at its end.
+// Parses untrusted bytes field by field. It records the first error, and returns empty values from
+// then on, so a decoder needs to check only once, at the end.
 #ifndef TIDEMARK_COMMON_BASE_BYTE_READER_H_
 #define TIDEMARK_COMMON_BASE_BYTE_READER_H_
 
@@ -17,45 +17,47 @@ namespace tidemark {
 
 class ByteReader {
  public:
-  // Errors count bytes from `first` on: where `bytes` stand in what they are a part of.
+  // `first` is the offset of `bytes` within the enclosing data. It is added to the offsets in
+  // errors.
   explicit ByteReader(std::string_view bytes, uint64_t first = 0) : bytes_(bytes), first_(first) {}
 
   uint8_t U8(std::string_view field) { return LittleEndian<uint8_t>(field); }
   uint32_t U32(std::string_view field) { return LittleEndian<uint32_t>(field); }
   uint64_t U64(std::string_view field) { return LittleEndian<uint64_t>(field); }
-  // One byte, zero or one.
+  // Reads one byte, which must be 0 or 1.
   bool Bool(std::string_view field);
-  // A length of four bytes and as many bytes.
+  // Reads a string with a four-byte length prefix.
   std::string String(std::string_view field) { return std::string(View(field)); }
-  // The same, as it lies there.
+  // Like String, but returns a view into the input instead of a copy.
   std::string_view View(std::string_view field) { return Take(field, U32(field)); }
-  // One byte that is one of an enumeration's numbers: the caller knows them, and refuses others.
+  // Reads one byte as an enum. The caller must reject unknown values.
   template <typename Kind>
   Kind Tag(std::string_view field) {
     return static_cast<Kind>(U8(field));
   }
-  // How many things of at least `min_bytes` each follow: no more than there is room for.
+  // Reads an element count. Fails if the remaining input cannot hold that many elements of
+  // `min_bytes` each.
   size_t Count(std::string_view field, size_t min_bytes);
 
-  // The number of bytes read so far, and the bytes read since that number was `begin`.
+  // taken() returns the current offset. TakenSince returns the bytes from `begin` to that offset.
   size_t taken() const { return at_; }
   std::string_view TakenSince(size_t begin) const { return bytes_.substr(begin, at_ - begin); }
   size_t left() const { return bytes_.size() - at_; }
 
-  // Notes that `field`, which ended here, is wrong.
+  // Records an error for `field`, which ends at the current offset.
   void Refuse(std::string_view field, std::string_view what);
   template <typename Kind>
   void RefuseTag(std::string_view field, Kind kind) {
     Refuse(field, Concat("unknown kind ", static_cast<int>(kind)));
   }
-  // Adds to the error that the wrong field is in `part`.
+  // Prefixes the error's field path with `part`.
   void PlaceProblemIn(std::string_view part) { problem_ = Concat(part, ".", problem_); }
   bool ok() const { return problem_.empty(); }
-  // OK if all was well and nothing is left; else DataLoss.
+  // Returns OK if there was no error and all input was consumed; otherwise DataLoss.
   absl::Status Finish();
 
  private:
-  // Most of what a node decodes are numbers, so this is inline.
+  // Defined inline, because most decoded fields are numbers.
   template <typename Number>
   Number LittleEndian(std::string_view field) {
     static_assert(std::endian::native == std::endian::little);

@@ -1,4 +1,4 @@
-// Bytes put one after the other, little-endian, length-prefixed: what ByteReader takes off again.
+// Serializes fields for ByteReader: numbers are little-endian, and strings are length-prefixed.
 #ifndef TIDEMARK_COMMON_BASE_BYTE_WRITER_H_
 #define TIDEMARK_COMMON_BASE_BYTE_WRITER_H_
 
@@ -20,7 +20,7 @@ class BasicByteWriter {
  public:
   explicit BasicByteWriter(Sink* out) : out_(out) {}
 
-  // One byte that is one of an enumeration's numbers.
+  // Writes an enum as one byte.
   template <typename Kind>
   void Tag(Kind kind) {
     out_->push_back(static_cast<char>(kind));
@@ -36,7 +36,7 @@ class BasicByteWriter {
     Size(text.size());
     Raw(text);
   }
-  // Without a length: the reader must know it.
+  // Writes `bytes` without a length prefix, so the reader must know the length.
   void Raw(std::string_view bytes) { out_->append(bytes.data(), bytes.size()); }
 
  private:
@@ -59,7 +59,7 @@ struct ByteCount {
   void append(const char* /*bytes*/, size_t count) { size += count; }
 };
 
-// A sink that writes to memory from `to` on. The caller provides enough of it.
+// A sink that writes to the buffer at `to`, which the caller must make large enough.
 struct ByteFill {
   char* to;
   void push_back(char byte) { *to++ = byte; }

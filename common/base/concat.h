@@ -1,5 +1,5 @@
-// Replaces absl::StrCat for std::string_view, which some builds of abseil do not accept because
-// their absl::string_view is a different type.
+// Concat replaces absl::StrCat, which rejects std::string_view in builds of abseil where
+// absl::string_view is a different type.
 #ifndef TIDEMARK_COMMON_BASE_CONCAT_H_
 #define TIDEMARK_COMMON_BASE_CONCAT_H_
 
@@ -33,7 +33,7 @@ std::string Concat(const Pieces&... pieces) {
 }
 
 // Writes the lowest `digits` hexadecimal digits of `number`, in lower case, padded with zeros.
-// Returns the place after them.
+// Returns a pointer past the last digit.
 inline char* WriteHex(uint64_t number, int digits, char* at) {
   for (int shift = (digits - 1) * 4; shift >= 0; shift -= 4) {
     *at++ = "0123456789abcdef"[(number >> shift) & 0xF];
@@ -41,7 +41,7 @@ inline char* WriteHex(uint64_t number, int digits, char* at) {
   return at;
 }
 
-// Appends the same digits, at most 16.
+// Like WriteHex, but appends to a string. `digits` is at most 16.
 inline void AppendHex(uint64_t number, int digits, std::string* out) {
   char text[16];
   out->append(text, WriteHex(number, digits, text));

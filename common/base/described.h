@@ -1,9 +1,9 @@
-// Descriptions of structs. All forms of a struct follow from its description: JSON, bytes, random
-// values for tests.
+// Serialization by visitors. One Describe function per struct defines all its formats: JSON,
+// binary, and random values for tests.
 //
-// A function Describe passes each field of a struct to a visitor, with its name and the values that
-// it may have. Each form is a visitor. So a field is in all forms or in none, and a struct without
-// a description does not compile in any:
+// Describe passes each field of a struct to a visitor, with the field's name and valid range. Each
+// format is a visitor. So no format can forget a field, and serializing a struct that has no
+// Describe function does not compile:
 //
 //   template <typename Visitor>
 //   void Describe(Visitor& visit, FieldRef<Visitor, Vote> vote) {
@@ -13,9 +13,9 @@
 //     if (term > kLast) visit.Refuse("term", Concat("at most ", kLast.value()), term.value());
 //   }
 //
-// JsonFieldWriter (common/json/fields.h) documents the calls. A visitor that reads sets the
-// fields in this order, so the values that one may have can depend on the fields before it.
-// Describe is in the namespace of the struct, where visitors find it.
+// JsonFieldWriter (common/json/fields.h) documents the visitor's methods. A reading visitor sets
+// the fields in order, so a field's valid range can depend on earlier fields. Describe must be in
+// the struct's namespace, where visitors find it.
 #ifndef TIDEMARK_COMMON_BASE_DESCRIBED_H_
 #define TIDEMARK_COMMON_BASE_DESCRIBED_H_
 
@@ -34,13 +34,14 @@
 
 namespace tidemark {
 
-// A reference to a struct or field. Visitors that read (kFills) may change it.
+// A reference to a struct or field. It is mutable for a deserializing visitor (kFills), and const
+// otherwise.
 template <typename Visitor, typename Part>
 using FieldRef = std::conditional_t<Visitor::kFills, Part, const Part>&;
 
 // The highest term, index or round that is accepted from outside. Adding to it does not overflow.
 inline constexpr uint64_t kMaxCount = (uint64_t{1} << 63) - 1;
-// For numbers that are only compared.
+// Pass this as the upper bound of a visitor's Count method to accept any 64-bit number.
 inline constexpr uint64_t kAnyNumber = std::numeric_limits<uint64_t>::max();
 
 constexpr uint64_t PlainNumber(uint64_t number) { return number; }
@@ -56,24 +57,25 @@ void SetNumber(uint64_t value, Strong<Tag, Rep>* number) {
   *number = Strong<Tag, Rep>(static_cast<Rep>(value));
 }
 
-// The name of a case in JSON, and its number in bytes. Numbers are permanent: the number of a case
-// that is removed must not be reused.
+// The JSON name and binary tag of an enum value or variant alternative. Tags are permanent: never
+// reuse the tag of a removed case.
 struct CaseLabel {
   uint8_t number = 0;
-  std::string_view name;  // empty: the case is never sent
+  std::string_view name;  // empty if the case is never serialized
 };
 
-// The cases that a field may have.
+// The JSON names and binary tags of all values that a field may have.
 struct CaseLabels {
   std::span<const std::string_view> names;
   std::span<const uint8_t> numbers;
 };
 
-// The cases of an enumeration that may be sent, in the order of the enumeration.
+// The values of an enum that may be serialized, in the enum's order.
 template <typename Enum>
 class Cases {
  public:
-  // `label_of` must be a switch over all cases without default.
+  // `label_of` returns the name and tag of an enum value. It must be a switch over all values,
+  // without a default.
   explicit constexpr Cases(CaseLabel (*label_of)(Enum), std::optional<Enum> left_out = {}) {
     for (size_t i = 0; i < kMax; ++i) {
       const auto value = static_cast<Enum>(i);
@@ -87,7 +89,7 @@ class Cases {
 
   constexpr CaseLabels words() const { return {{names_.data(), size_}, {numbers_.data(), size_}}; }
   constexpr Enum operator[](size_t at) const { return values_[at]; }
-  // REQUIRES: `value` is one of these cases.
+  // Returns the index of `value`. REQUIRES: `value` is one of these cases.
   constexpr size_t Find(Enum value) const {
     size_t at = 0;
     while (at < size_ && values_[at] != value) ++at;
@@ -104,13 +106,13 @@ class Cases {
   size_t size_ = 0;
 };
 
-// The alternatives of a variant.
+// The JSON names and binary tags of a variant's alternatives.
 template <typename Variant>
 class Alternatives;
 template <typename... Parts>
 class Alternatives<std::variant<Parts...>> {
  public:
-  // `label_of` takes a pointer to each alternative.
+  // `label_of` is called with a null pointer of each alternative's type, and returns its CaseLabel.
   template <typename LabelOf>
   explicit constexpr Alternatives(const LabelOf& label_of)
       : names_{label_of(static_cast<const Parts*>(nullptr)).name...},
@@ -129,7 +131,7 @@ class Alternatives<std::variant<Parts...>> {
   std::array<uint8_t, sizeof...(Parts)> numbers_;
 };
 
-// Describes a field that is an enumeration.
+// Serializes an enum field.
 template <typename Visitor, typename Enum>
 void DescribeCase(Visitor& visit, std::string_view name, Enum& value,
                   const Cases<std::remove_const_t<Enum>>& cases) {
@@ -138,7 +140,7 @@ void DescribeCase(Visitor& visit, std::string_view name, Enum& value,
   if constexpr (Visitor::kFills) value = cases[at];
 }
 
-// Describes a field that is a variant: its alternative, then the fields of that.
+// Serializes a variant field: first the alternative's tag, then the alternative's fields.
 template <typename Visitor, typename Variant>
 void DescribeAlternative(Visitor& visit, std::string_view name, Variant& variant,
                          const Alternatives<std::remove_const_t<Variant>>& alternatives) {

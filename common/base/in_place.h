@@ -1,5 +1,5 @@
-// Lets a container or a variant create an aggregate where it stays, so that it is not moved there.
-// To move a struct costs some thirty instructions for each short string in it.
+// Lets a container or variant construct an aggregate in place, without a move. Moving a struct
+// costs about thirty instructions for each short string in it.
 #ifndef TIDEMARK_COMMON_BASE_IN_PLACE_H_
 #define TIDEMARK_COMMON_BASE_IN_PLACE_H_
 
@@ -8,7 +8,8 @@
 
 namespace tidemark {
 
-// For example: replies.emplace_back(InPlace([&] { return Reply{…}; })).
+// Converts implicitly to the result of `make`. Example:
+// replies.emplace_back(InPlace([&] { return Reply{…}; }));
 template <typename Make>
 class InPlace {
  public:

@@ -19,7 +19,7 @@ class TM_THREAD_ANNOTATION(capability("mutex")) Mutex : public std::mutex {
   bool try_lock() TM_THREAD_ANNOTATION(try_acquire_capability(true)) { return mutex::try_lock(); }
 };
 
-// Condition variables take it as a std::unique_lock.
+// A scoped lock that derives from std::unique_lock, so that condition variables accept it.
 class TM_THREAD_ANNOTATION(scoped_lockable) MutexLock : public std::unique_lock<std::mutex> {
  public:
   explicit MutexLock(Mutex& held) TM_THREAD_ANNOTATION(acquire_capability(held))

@@ -1,5 +1,5 @@
-// Combines one function per alternative of a variant, for std::visit. Do not include a generic
-// function: without one, the compiler reports each alternative that is missing.
+// Combines one function per alternative of a variant, for std::visit. Do not add a catch-all
+// (`auto`) function, so that the compiler reports each unhandled alternative.
 #ifndef TIDEMARK_COMMON_BASE_OVERLOADED_H_
 #define TIDEMARK_COMMON_BASE_OVERLOADED_H_
 

@@ -15,7 +15,7 @@ class Random {
  public:
   explicit Random(uint64_t seed) : state_(seed) {}
 
-  // 64 uniform bits.
+  // Returns 64 uniformly random bits.
   uint64_t Next() {
     uint64_t z = (state_ += 0x9e3779b97f4a7c15u);
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
@@ -23,7 +23,7 @@ class Random {
     return z ^ (z >> 31);
   }
 
-  // Random bits that are never zero, for identities where zero means "none".
+  // Returns a random number that is never zero, for ids where zero means "none".
   uint64_t NextIdentity() {
     uint64_t bits = Next();
     return bits == 0 ? 1 : bits;
@@ -33,7 +33,7 @@ class Random {
     return bits == 0 ? 1 : bits;
   }
 
-  // An integer in [low, high].
+  // Returns a random integer in [low, high].
   int64_t Between(int64_t low, int64_t high) {
     TM_ASSERT(low <= high);
     uint64_t span = static_cast<uint64_t>(high - low) + 1;

@@ -15,7 +15,7 @@ class SharedBytes {
   SharedBytes() = default;
   explicit SharedBytes(std::string_view bytes)
       : SharedBytes(bytes.size(), [bytes](char* to) { bytes.copy(to, bytes.size()); }) {}
-  // Calls fill(char* to), which must write all `size` bytes.
+  // Allocates `size` bytes and calls fill(char* to), which must write all of them.
   template <typename Fill>
   SharedBytes(size_t size, const Fill& fill) : size_(size) {
     auto bytes = std::make_shared_for_overwrite<char[]>(size);
@@ -26,7 +26,7 @@ class SharedBytes {
   std::string_view view() const { return {bytes_.get(), size_}; }
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
-  // The number of objects that share these bytes, this one included; 0 for an empty object.
+  // Returns how many objects share these bytes, this one included; 0 if default-constructed.
   size_t holders() const { return static_cast<size_t>(bytes_.use_count()); }
 
   // Compares the bytes, unless both objects share them.

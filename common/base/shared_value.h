@@ -7,8 +7,8 @@
 
 namespace tidemark {
 
-// For a large alternative of a variant: the variant stays small, and visitors take the alternative
-// as a `const T&`.
+// Use this for a large alternative of a variant: the variant stays small, and visitors can still
+// take the alternative as a `const T&`.
 template <typename T>
 class SharedValue {
  public:

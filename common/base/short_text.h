@@ -1,5 +1,5 @@
-// Reads and compares texts of a few bytes, for which a call of memcpy or memcmp would take longer
-// than the work itself. Names and most keys are such texts.
+// Reads and compares strings of a few bytes, such as names and most keys, without the overhead of
+// calling memcpy or memcmp.
 #ifndef TIDEMARK_COMMON_BASE_SHORT_TEXT_H_
 #define TIDEMARK_COMMON_BASE_SHORT_TEXT_H_
 
@@ -13,7 +13,7 @@ namespace tidemark {
 
 static_assert(std::endian::native == std::endian::little, "the first byte is the lowest");
 
-// Returns `size` bytes, at most eight, as a number whose other bytes are zero.
+// Loads `size` bytes, at most eight, into a zero-extended little-endian integer.
 inline uint64_t FewBytesAt(const char* at, size_t size) {
   if (size == 0) return 0;
   if (size < 4) {
@@ -27,7 +27,7 @@ inline uint64_t FewBytesAt(const char* at, size_t size) {
   return uint64_t{last} << 8 * (size - 4) | first;
 }
 
-// Returns a == b.
+// Returns a == b, with a fast path for short or different strings.
 inline bool SameText(std::string_view a, std::string_view b) {
   if (a.size() != b.size()) return false;
   if (a.empty()) return true;

@@ -1,5 +1,5 @@
-// Returns the message of an absl::Status as a std::string. In Debian 12, absl::string_view is not
-// std::string_view.
+// Returns the message of an absl::Status as a std::string. Needed because Debian 12's
+// absl::string_view is not std::string_view.
 #ifndef TIDEMARK_COMMON_BASE_STATUS_TEXT_H_
 #define TIDEMARK_COMMON_BASE_STATUS_TEXT_H_
 

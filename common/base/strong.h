@@ -8,8 +8,8 @@
 
 namespace tidemark {
 
-// An integer of type Rep with an identity of its own. Zero is the default and, for each use, means
-// "none" or "before the first".
+// A distinct integer type for each `Tag`, stored as `Rep`. Zero is the default, and means "none" or
+// "before the first".
 template <typename Tag, typename Rep = uint64_t>
 class Strong {
  public:

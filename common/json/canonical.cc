@@ -1,5 +1,5 @@
-// Each function that takes a position checks what begins there, and returns the position after it,
-// or null. A replica runs this over all of its data, so only arrays and objects take a call.
+// Each After… function validates the token at `at`, and returns the position after it, or null.
+// Most are inlined, because a replica validates all its data this way.
 #include "common/json/canonical.h"
 
 #include <array>
@@ -32,8 +32,8 @@ constexpr std::array<bool, 256> kPlainBytes = [] {
   }
 }
 
-// Begins after the first quote. Short strings are read byte by byte: the processor then predicts
-// where they end and runs ahead, whereas it would have to wait for a computed length.
+// Skips a string; `at` is just after the opening quote. Short strings are read byte by byte, which
+// is faster thanks to branch prediction.
 [[gnu::always_inline]] inline const char* AfterString(const char* at, const char* end,
                                                       bool is_key) {
   constexpr int kShort = 16;
@@ -70,7 +70,8 @@ constexpr std::array<bool, 256> kPlainBytes = [] {
   return std::memcmp(at, word.data(), word.size()) == 0 ? at + word.size() : nullptr;
 }
 
-// These begin after the bracket. `depth` is the number of levels that may still be opened.
+// For AfterArray and AfterObject, `at` is just after the opening bracket, and `depth` is the number
+// of further nesting levels that are allowed.
 [[gnu::noinline]] const char* AfterArray(const char* at, const char* end, int depth);
 [[gnu::noinline]] const char* AfterObject(const char* at, const char* end, int depth);
 
@@ -94,7 +95,7 @@ const char* AfterArray(const char* at, const char* end, int depth) {
   }
 }
 
-// Compares two keys without escapes, each of which ends at a quote.
+// Returns whether `first` sorts before `second`. Both keys have no escapes, and end at a quote.
 [[gnu::always_inline]] inline bool KeysAscend(const char* first, const char* second) {
   for (;; ++first, ++second) {
     if (*second == '"') return false;

@@ -7,9 +7,9 @@
 
 namespace tidemark::json {
 
-// Returns the size of the array or object with which `text` begins, if that is valid, canonical and
-// nested no deeper than `max_depth`. Otherwise returns zero. It also does so for two rare things
-// that may be canonical: an escape in a key, and "\u" in a string.
+// Returns the length of the array or object at the start of `text`, if it is valid, canonical and
+// nested no deeper than `max_depth`; otherwise zero. Also returns zero for two rare cases that may
+// be canonical: an escape in a key, and "\u" in a string.
 size_t CanonicalPrefix(std::string_view text, int max_depth);
 
 }  // namespace tidemark::json

@@ -38,7 +38,7 @@ std::string AnyOf(std::span<const std::string_view> names) {
   return text;
 }
 
-// Returns what the reader gets in place of the value.
+// Reports that the value is not an integer in range, and returns `low` as a substitute.
 template <typename Integer>
 [[gnu::cold, gnu::noinline]] Integer RefuseInteger(const Checked& value, Integer low,
                                                    Integer high) {

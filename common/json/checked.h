@@ -1,6 +1,6 @@
-// Reads received JSON field by field. Each reader states what it expects. The first field that
-// differs is kept with its path, and from then on all readers return empty values. So a decoder can
-// read all fields and check only once, at its end, whether there was an error.
+// Reads and validates received JSON field by field. A reader that finds a mismatch returns a
+// placeholder value, and the first mismatch is recorded with its path. So a decoder can read all
+// fields and check for an error only once, at the end.
 #ifndef TIDEMARK_COMMON_JSON_CHECKED_H_
 #define TIDEMARK_COMMON_JSON_CHECKED_H_
 
@@ -17,15 +17,15 @@
 
 namespace tidemark::json {
 
-// The first error, for the sender: "body.key: expected a value, got nothing". Empty if there is
-// none.
+// The first validation error, worded for the message's sender: "body.key: expected a value, got
+// nothing". Empty if there is none.
 struct Problem {
   std::string text;
   bool found() const { return !text.empty(); }
 };
 
-// A value, or the place of a missing one. It must outlive the values that are made from it, because
-// they use its path.
+// A JSON value, possibly missing, together with its path for error messages. It must outlive the
+// values that Field and Item return, because they refer to its path.
 class Checked {
  public:
   Checked(const JsonView& json, Problem* problem) : json_(&json), problem_(problem) {}
@@ -35,21 +35,21 @@ class Checked {
   const JsonView* json() const { return json_; }
 
   [[gnu::always_inline]] Checked Field(std::string_view name) const {
-    TM_ASSERT(!name.empty());  // items have no name
+    TM_ASSERT(!name.empty());  // an empty name marks an array item
     return Checked(json_ == nullptr ? nullptr : json_->Find(name), this, name, 0);
   }
   Checked Item(size_t index) const;
 
-  // Reads an array of `min` to `max` items. Returns the number of items, or zero if this is no
-  // array.
+  // Checks that this is an array of `min` to `max` items. Returns the number of items, or zero
+  // after an error.
   size_t Items(size_t min, size_t max) const;
-  // Expects an object. Not needed before reading fields.
+  // Reports an error unless this value is an object. Not needed before reading its fields.
   void Object() const {
     if (!present() || !json_->is_object()) Refuse("an object");
   }
   // Reads a string that is not empty.
   std::string Name() const { return std::string(Text()); }
-  // The same. The result refers to the text that was read.
+  // Like Name, but returns a view into the parsed text.
   std::string_view Text() const {
     if (present() && json_->is_string() && !json_->string_value().empty()) {
       return json_->string_value();
@@ -61,13 +61,13 @@ class Checked {
   std::string Canonical() const;
   bool Bool() const;
   bool BoolOr(bool otherwise) const { return present() ? Bool() : otherwise; }
-  // Reads an integer in [low, high] that is written as one.
+  // Reads an integer in [low, high], written without a fraction or exponent.
   int64_t Int(int64_t low, int64_t high) const;
   uint64_t Uint(uint64_t high) const { return Uint(0, high); }
   uint64_t Uint(uint64_t low, uint64_t high) const;
   // Reads a string of exactly `digits` lower-case hexadecimal digits.
   uint64_t Hex(int digits) const;
-  // Reads an identity in the same form. Zero is refused.
+  // Like Hex, but rejects zero.
   uint64_t Identity(int digits) const;
   // Reads a string that must be one of `names`. Returns its index.
   size_t OneOf(std::span<const std::string_view> names) const;
@@ -77,9 +77,9 @@ class Checked {
   // Reads 1 to 100 distinct names. Returns them sorted.
   std::vector<std::string> SortedNames() const;
 
-  // Reports that something else was expected here.
+  // Reports that this value is not what was `expected`, such as "a string".
   [[gnu::cold]] void Refuse(std::string_view expected) const;
-  // Reports an error about this value in the caller's words.
+  // Reports an error about this value, with `what` as the message.
   [[gnu::cold]] void ReportError(std::string_view what) const;
 
  private:

@@ -17,11 +17,10 @@ inline uint64_t EightBytesAt(const char* at) {
   return word;
 }
 
-// Marks the bytes that are not plain (0xFF instead of 0): control characters, quotes, backslashes,
-// and parts of characters of several bytes. All others may stand in a string as they are, whatever
-// their neighbours are.
+// Returns a mask with 0xFF for each byte that is a control character, a quote, a backslash or
+// non-ASCII, and 0 for each byte that can appear verbatim in a JSON string.
 inline uint64_t NotPlain(uint64_t word) {
-  using Bytes [[gnu::vector_size(8)]] = signed char;  // those from 0x80 on are negative
+  using Bytes [[gnu::vector_size(8)]] = signed char;  // bytes from 0x80 up are negative
   Bytes bytes;
   std::memcpy(&bytes, &word, sizeof word);
   const Bytes found = (bytes < ' ') | (bytes == '"') | (bytes == '\\');
@@ -29,7 +28,7 @@ inline uint64_t NotPlain(uint64_t word) {
   return word;
 }
 
-// Marks the bytes that are no digits.
+// Returns a mask with 0xFF for each byte that is not a digit.
 inline uint64_t NoDigit(uint64_t word) {
   using Bytes [[gnu::vector_size(8)]] = signed char;
   Bytes bytes;

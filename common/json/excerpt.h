@@ -1,4 +1,4 @@
-// Shortens received texts for messages to a person.
+// Shortens untrusted text for use in error messages.
 #ifndef TIDEMARK_COMMON_JSON_EXCERPT_H_
 #define TIDEMARK_COMMON_JSON_EXCERPT_H_
 

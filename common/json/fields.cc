@@ -13,7 +13,7 @@ void JsonFieldReader::Bytes(std::string_view name, std::string& bytes, uint64_t 
   const Checked field = object_.Field(name);
   const bool is_text = field.present() && field.json()->is_string();
   const std::string_view text = is_text ? field.json()->string_value() : std::string_view();
-  // Refuses other texts for the same bytes, so that a message has only one form.
+  // Reject non-canonical base64, so that a message has only one encoding.
   if (!is_text || !absl::Base64Unescape({text.data(), text.size()}, &bytes) ||
       absl::Base64Escape(bytes) != text) {
     field.Refuse("a string of base64 with padding");

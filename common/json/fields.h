@@ -1,4 +1,5 @@
-// The JSON form of described structs (common/base/described.h): fields are members of an object.
+// The JSON serialization of structs that have a Describe function (common/base/described.h). Each
+// field is a member of an object.
 #ifndef TIDEMARK_COMMON_JSON_FIELDS_H_
 #define TIDEMARK_COMMON_JSON_FIELDS_H_
 
@@ -21,33 +22,35 @@
 
 namespace tidemark::json {
 
-// Writes fields. In each call, `name` is the member's name, and the last parameters restrict what a
-// reader accepts.
+// Writes a struct's fields as JSON. In each method, `name` is the JSON key. Parameters such as
+// `low` and `high` are ignored here; the matching reader enforces them.
 class JsonFieldWriter {
  public:
   static constexpr bool kFills = false;
 
   explicit JsonFieldWriter(ObjectWriter* object) : object_(object) {}
 
-  // Returns whether a field is there that takes no room if it is not. The caller then describes it.
+  // Returns whether an optional field is present, in which case the caller must serialize it. An
+  // absent field uses no space.
   bool Has(std::string_view /*name*/, bool present) const { return present; }
-  // An integer from `low` to `high`.
+  // Writes an integer. Readers require it to be from `low` to `high`.
   template <typename Number>
   void Count(std::string_view name, const Number& number, uint64_t /*low*/ = 0,
              uint64_t /*high*/ = kMaxCount) {
     object_->Integer(name, PlainNumber(number));
   }
-  // A number that consists of random bits, in hexadecimal digits.
+  // Writes a number, such as a random id, as a fixed-width hexadecimal string.
   template <typename Number>
   void Bits(std::string_view name, const Number& bits) {
     object_->Hex(name, PlainNumber(bits), 2 * sizeof bits);
   }
-  // The same. JSON has it only if `present`.
+  // Like Bits, but the JSON has the field only if `present`.
   template <typename Number>
   void BitsIf(bool present, std::string_view name, const Number& bits) {
     if (present) Bits(name, bits);
   }
-  // Random bits that identify something. Zero means unknown: it is refused, omitted or null.
+  // The Identity methods write a random id, where zero means unknown. Identity does not allow zero,
+  // IdentityIfKnown omits a zero, and IdentityOrNull writes it as null.
   template <typename Number>
   void Identity(std::string_view name, const Number& identity) {
     Bits(name, identity);
@@ -61,34 +64,35 @@ class JsonFieldWriter {
     object_->HexOrNull(name, PlainNumber(identity), 2 * sizeof identity);
   }
   void Bool(std::string_view name, bool value) { object_->Bool(name, value); }
-  // One of several cases: `chosen` is its index in `words`.
+  // Writes the name of an enum value or variant alternative. `chosen` is its index in `words`.
   void Choice(std::string_view name, size_t chosen, const CaseLabels& words) {
     TM_ASSERT(chosen < words.names.size());
     object_->CaseLabel(name, words.names[chosen]);
   }
-  // A node's name. The empty name is refused, or null.
+  // These write a string, such as a node's name. Name does not allow an empty string; NameOrNull
+  // writes it as null.
   void Name(std::string_view name, std::string_view node) { object_->String(name, node); }
   void NameOrNull(std::string_view name, std::string_view node) {
     object_->StringOrNull(name, node);
   }
-  // A text that may be empty. JSON omits it then.
+  // Writes a string, or omits the field if the string is empty.
   void OptionalText(std::string_view name, std::string_view text) {
     if (!text.empty()) object_->String(name, text);
   }
-  // Names of nodes, sorted and distinct.
+  // Writes a list of node names, which must be sorted and distinct.
   void Names(std::string_view name, const std::vector<std::string>& nodes) {
     object_->Strings(name, nodes);
   }
-  // A key or value of the state machine, which is a canonical JSON text.
+  // Writes a key or value of the store, given as canonical JSON text.
   void Value(std::string_view name, std::string_view canonical) { object_->Value(name, canonical); }
   void OptionalValue(std::string_view name, const std::optional<std::string>& canonical) {
     if (canonical) Value(name, *canonical);
   }
-  // At most `max` bytes; base64 in JSON.
+  // Writes bytes as base64. Readers accept at most `max` bytes.
   void Bytes(std::string_view name, std::string_view bytes, uint64_t /*max*/) {
     object_->String(name, absl::Base64Escape({bytes.data(), bytes.size()}));
   }
-  // A described struct.
+  // Writes a nested struct that has a Describe function.
   template <typename Part>
   void Object(std::string_view name, const Part& part) {
     object_->Open(name);
@@ -100,7 +104,7 @@ class JsonFieldWriter {
   void OptionalObject(std::string_view name, const std::optional<Part>& part) {
     if (part) Object(name, *part);
   }
-  // `low` to `high` described structs.
+  // Writes a list of structs. Readers require from `low` to `high` elements.
   template <typename Part>
   void List(std::string_view name, const std::vector<Part>& parts, size_t /*low*/,
             size_t /*high*/) {
@@ -112,8 +116,8 @@ class JsonFieldWriter {
     }
     out->append(parts.empty() ? "[]" : "]");
   }
-  // One of two structs. In JSON, the fields of the first are members of this object, one of them
-  // called `plain`, and the second is an object called `named`.
+  // Writes a variant of two structs. The fields of a `Plain` go directly into this object, and
+  // include the key `plain`. A `Named` becomes a nested object under the key `named`.
   template <typename Plain, typename Named>
   void Either(std::string_view /*plain*/, std::string_view named,
               const std::variant<Plain, Named>& either) {
@@ -123,7 +127,8 @@ class JsonFieldWriter {
       Object(named, std::get<Named>(either));
     }
   }
-  // Only for visitors that read: field `name` is `got` but must be `expected`.
+  // Does nothing when writing. In a reader, reports that the field `name` is `got` but must be
+  // `expected`.
   void Refuse(std::string_view /*name*/, std::string_view /*expected*/, uint64_t /*got*/ = 0) {}
 
  protected:
@@ -141,7 +146,8 @@ class JsonFieldWriter {
   ObjectWriter* object_;
 };
 
-// Reads and checks fields. The Problem of `object` keeps the first error.
+// Reads and validates a struct's fields from JSON. The first error is stored in the Problem of
+// `object`.
 class JsonFieldReader {
  public:
   static constexpr bool kFills = true;

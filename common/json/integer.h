@@ -11,8 +11,9 @@
 
 namespace tidemark::json {
 
-// from_chars accepts neither '+' nor white space, and a JSON number has no leading zeros. So if it
-// reads the whole text, this was a plain integer.
+// Parses a JSON number that is a plain integer; otherwise returns nullopt. It is enough to check
+// that from_chars reads the whole text: it accepts neither '+' nor white space, and a JSON number
+// has no leading zeros.
 template <typename Integer>
 [[gnu::noinline]] std::optional<Integer> ParseLongInteger(std::string_view text) {
   Integer value = 0;
@@ -22,7 +23,8 @@ template <typename Integer>
   return value;
 }
 
-// Most numbers are short and not negative, which takes a third of the time.
+// Parses an integer, with a fast path for short non-negative numbers that takes a third of the
+// time.
 template <typename Integer>
 std::optional<Integer> ParseInteger(std::string_view text) {
   constexpr size_t kNeverTooLarge = 18;
@@ -35,15 +37,18 @@ std::optional<Integer> ParseInteger(std::string_view text) {
   return value;
 }
 
-inline constexpr size_t kMaxDigits = 20;  // of an integer of 64 bits, with its sign
+inline constexpr size_t kMaxDigits = 20;  // the length of a 64-bit integer, including its sign
 
-// Writes a number below 10⁸, and may change eight bytes. Returns the place after its digits.
+// Writes a number below 10⁸ in decimal, and returns a pointer past its digits. May overwrite eight
+// bytes.
 char* WriteSmallInteger(uint32_t number, char* at);
 
-// Does the same for any integer, and may change kMaxDigits bytes.
+// Writes any integer in decimal, and returns a pointer past its digits. May overwrite kMaxDigits
+// bytes.
 template <typename Integer>
 char* WriteInteger(Integer number, char* at) {
-  if (static_cast<uint64_t>(number) >= 100'000'000) [[unlikely]] {  // or negative
+  // Use to_chars for large numbers, and for negative ones, which the cast makes large.
+  if (static_cast<uint64_t>(number) >= 100'000'000) [[unlikely]] {
     return std::to_chars(at, at + kMaxDigits, number).ptr;
   }
   return WriteSmallInteger(static_cast<uint32_t>(number), at);

@@ -24,14 +24,14 @@ class Json {
   enum class Type { kNull, kBool, kNumber, kString, kArray, kObject };
   using Member = std::pair<std::string, Json>;
 
-  Json() = default;  // null
+  Json() = default;  // the JSON value null
   static Json Bool(bool value);
   static Json Number(int64_t value);
   static Json Number(uint64_t value);
-  static Json NumberText(std::string spelled);  // must be a JSON number
+  static Json NumberText(std::string spelled);  // `spelled` must be a valid JSON number
   static Json String(std::string value);
   static Json Array(std::vector<Json> items = {});
-  static Json Object(std::vector<Member> members = {});  // keys must differ
+  static Json Object(std::vector<Member> members = {});  // the keys must be distinct
 
   Type type() const { return static_cast<Type>(value_.index()); }
   bool is_null() const { return type() == Type::kNull; }
@@ -41,12 +41,12 @@ class Json {
   bool is_array() const { return type() == Type::kArray; }
   bool is_object() const { return type() == Type::kObject; }
 
-  // Each of these asserts the type.
+  // Each of these accessors asserts that the value has the matching type.
   bool bool_value() const;
   const std::string& number_text() const;
   const std::string& string_value() const;
   const std::vector<Json>& items() const;
-  const std::vector<Member>& members() const;  // in the order of the text
+  const std::vector<Member>& members() const;  // in their original order
   std::vector<Json>& mutable_items();
   std::vector<Member>& mutable_members();
 
@@ -61,7 +61,8 @@ class Json {
   // Returns the canonical text: without white space, with object keys sorted by their bytes,
   // numbers as they were written, and strings in UTF-8 with the shortest escapes.
   std::string Canonical() const;
-  // Returns the text as messages have it: members in their original order, with ": " and ", ".
+  // Returns the JSON text in the style of messages: members in their original order, with ": " and
+  // ", " as separators.
   std::string Spaced() const;
   void AppendCanonical(std::string* out) const;
   void AppendSpaced(std::string* out) const;
@@ -70,11 +71,12 @@ class Json {
   bool operator==(const Json& other) const;
 
  private:
-  // The text of a number. A type of its own, because `1` and `"1"` differ.
+  // The text of a number. It has a type of its own, so that the variant can tell 1 from "1".
   struct Spelling {
     std::string text;
   };
-  // In the order of Type. A variant keeps this small, because messages are trees of these.
+  // The alternatives are in the order of Type. A variant keeps Json small, which matters because a
+  // message is a tree of Json values.
   using Value = std::variant<std::monostate, bool, Spelling, std::string, std::vector<Json>,
                              std::vector<Member>>;
 
@@ -82,28 +84,28 @@ class Json {
 };
 
 struct ParseLimits {
-  int max_depth = 128;  // arrays and objects inside each other
+  int max_depth = 128;  // the maximum nesting of arrays and objects
 };
 
 // What is wrong with a text, and where.
 struct ParseError {
-  std::string what;   // for a person: "expected a value, got '}'", "duplicate key \"x\""
-  std::string path;   // the place in the value: "body.value[3]"; empty at the top level
-  size_t offset = 0;  // in bytes from 0; at most the text's length
-  // What was read before the error, with incomplete objects and arrays, so that the sender can be
-  // answered.
+  std::string what;   // A human-readable description, such as "expected a value, got '}'".
+  std::string path;   // the error's location, such as "body.value[3]"; empty at the top level
+  size_t offset = 0;  // the error's byte offset; at most the text's length
+  // The part that was parsed before the error, with incomplete objects and arrays. It lets a node
+  // address an error reply to the sender.
   Json partial;
 };
 
-// Parses `text`, which must be exactly one JSON value. Returns InvalidArgument otherwise, with the
-// ParseError's what, path and offset in the message. The overload with `error`, which may be null,
-// also fills that in.
+// Parses `text`, which must be exactly one JSON value. Otherwise returns InvalidArgument, whose
+// message has the cause, path and offset, and fills in `*error` unless that is null.
 absl::StatusOr<Json> ParseJson(std::string_view text, const ParseLimits& limits = {},
                                ParseError* error = nullptr);
 
-// Returns `canonical`, a valid JSON text without white space, with ": " and ", " as separators.
+// Appends `canonical`, a valid JSON text without white space, adding a space after each ':' and ','
+// separator.
 void AppendSpacedText(std::string_view canonical, std::string* out);
-// Returns `text` (UTF-8) as a JSON string with its quotes.
+// Appends `text` (UTF-8) as a quoted JSON string.
 void AppendQuoted(std::string_view text, std::string* out);
 
 }  // namespace tidemark::json

@@ -14,10 +14,11 @@ namespace tidemark::json {
 namespace {
 
 constexpr size_t kPieceBytes = 8;
-// Up to this many keys are sorted by comparisons.
+// Up to this many keys use a comparison sort instead of a radix sort.
 constexpr size_t kCompared = 1000;
 
-// The end of a key is filled with zeros, so keys that contain zeros may get the same piece.
+// Returns the eight bytes of `key` at `offset` as a big-endian integer. Bytes past the end of the
+// key count as zeros.
 uint64_t PieceOf(std::string_view key, size_t offset) {
   uint64_t piece = 0;
   for (size_t i = offset; i < offset + kPieceBytes; ++i) {
@@ -34,7 +35,7 @@ const JsonView* MemberSort::Sort(const JsonView* members, size_t count) {
   for (uint32_t i = 0; i < count; ++i) keys_[i].index = i;
   const absl::Span<Key> keys = absl::MakeSpan(keys_);
   TakePieces(keys, 0);
-  // Messages of other nodes are canonical, so their keys are sorted already.
+  // Skip the sort if the keys are already in order, as in canonical JSON.
   const auto before = [this](const Key& a, const Key& b) { return Before(a, b); };
   if (std::is_sorted(keys.begin(), keys.end(), before)) return members;
   SortRange(keys, 0);
@@ -48,7 +49,8 @@ const JsonView* MemberSort::Sort(const JsonView* members, size_t count) {
   return sorted_.data();
 }
 
-// Compares keys that are equal up to their pieces.
+// Returns whether `a` sorts before `b`. REQUIRES: the keys are equal up to the eight bytes cached
+// in `piece`.
 bool MemberSort::Before(const Key& a, const Key& b) const {
   if (a.piece != b.piece) return a.piece < b.piece;
   return members_[size_t{2} * a.index].string_value() <
@@ -65,7 +67,8 @@ void MemberSort::SortByComparing(absl::Span<Key> keys) {
   std::sort(keys.begin(), keys.end(), [this](const Key& a, const Key& b) { return Before(a, b); });
 }
 
-// Sorts keys that are equal in their first `offset` bytes. Their pieces begin there.
+// Sorts keys whose first `offset` bytes are equal. Each key's `piece` must hold its next eight
+// bytes.
 void MemberSort::SortRange(absl::Span<Key> keys, size_t offset) {
   if (keys.size() <= kCompared) return SortByComparing(keys);
   SortByPiece(keys);
@@ -78,17 +81,18 @@ void MemberSort::SortRange(absl::Span<Key> keys, size_t offset) {
   }
 }
 
-// Sorts keys that are equal in their first `offset` bytes, or end before.
+// Sorts keys whose first `offset` bytes are equal, counting a shorter key as padded with zeros.
 void MemberSort::SortAlike(absl::Span<Key> keys, size_t offset) {
   TM_ASSERT(!keys.empty());
-  // A piece of zeros may be the end of the key. Then there are no further pieces to compare.
+  // If the previous eight bytes (`piece`) were all zero, the keys may have ended. So compare the
+  // whole keys instead of continuing the radix sort.
   if (keys.size() <= kCompared || keys[0].piece == 0) return SortByComparing(keys);
   TakePieces(keys, offset);
   SortRange(keys, offset);
 }
 
-// A radix sort, from the last byte to the first. Comparing hundreds of thousands of keys would take
-// longer than everything else that is done with them.
+// Sorts by `piece` with an LSD radix sort. For hundreds of thousands of keys, a comparison sort
+// would dominate the cost of parsing.
 void MemberSort::SortByPiece(absl::Span<Key> keys) {
   TM_ASSERT(!keys.empty() && keys.size() <= keys_.size());
   half_sorted_.resize(keys_.size());

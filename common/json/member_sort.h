@@ -13,7 +13,7 @@ namespace tidemark::json {
 
 class JsonView;
 
-// Reuse an object of this class, because it keeps its memory for the next call.
+// Reuse one MemberSort for many sorts, because it keeps its buffers between calls.
 class MemberSort {
  public:
   // Returns the members in sorted order. In `members` and in the result, keys and values alternate.
@@ -22,7 +22,7 @@ class MemberSort {
 
  private:
   struct Key {
-    uint64_t piece;  // eight bytes of the key as a number that sorts as they do
+    uint64_t piece;  // eight bytes of the key as a big-endian integer
     uint32_t index;
   };
 

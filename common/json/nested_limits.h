@@ -1,4 +1,4 @@
-// The limits for a text that wraps values which were accepted before.
+// Parse limits for a message that embeds previously accepted values.
 #ifndef TIDEMARK_COMMON_JSON_NESTED_LIMITS_H_
 #define TIDEMARK_COMMON_JSON_NESTED_LIMITS_H_
 
@@ -6,8 +6,8 @@
 
 namespace tidemark::json {
 
-// A value that was parsed with the default limits may come back inside a message, a few levels
-// deeper.
+// Allows extra nesting, because a message may wrap a value that already has the default maximum
+// depth.
 inline constexpr ParseLimits kNestedLimits = {.max_depth = ParseLimits{}.max_depth + 16};
 
 }  // namespace tidemark::json

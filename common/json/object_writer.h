@@ -18,8 +18,8 @@
 
 namespace tidemark::json {
 
-// The constructor begins the object, and Close ends it. In between, nobody else may use the text.
-// Names must be literals that need no escapes.
+// The constructor opens the object, and Close ends it. Nothing else may use the output string in
+// between. Field names must be literals that need no escapes.
 class ObjectWriter {
  public:
   explicit ObjectWriter(std::string* out) : end_(out) { end_.Put("{"); }
@@ -28,7 +28,7 @@ class ObjectWriter {
     Key(name);
     end_.PutQuoted(text);
   }
-  // Writes a string that certainly needs no escapes, for example a name of ours.
+  // Writes a string that is known to need no escapes, such as an enum's name.
   [[gnu::always_inline]] void CaseLabel(std::string_view name, std::string_view word) {
     end_.Extend(Copy("\"", Key(name, 1)));
     end_.Put(word);
@@ -52,7 +52,7 @@ class ObjectWriter {
   void HexOrNull(std::string_view name, uint64_t number, int digits) {
     number == 0 ? Text(name, "null") : Hex(name, number, digits);
   }
-  // Writes a canonical text, with spaces after colons and commas.
+  // Writes a value that is given as canonical JSON text, adding spaces after colons and commas.
   [[gnu::always_inline]] void Value(std::string_view name, std::string_view canonical) {
     Key(name);
     end_.PutSpaced(canonical);
@@ -76,7 +76,7 @@ class ObjectWriter {
     Key(name);
     return end_.Settle();
   }
-  // Begins an object, to which all further members belong until Close.
+  // Begins a nested object. The following fields belong to it until Close is called.
   [[gnu::always_inline]] void Open(std::string_view name) {
     Key(name);
     end_.Put("{");
@@ -91,7 +91,7 @@ class ObjectWriter {
   }
 
  private:
-  // Writes the name. Returns where the value begins, with room for the requested number of bytes.
+  // Writes a field's name. Returns where to write the value, with at least `room` bytes of space.
   [[gnu::always_inline]] char* Key(std::string_view name, size_t room = 0) {
     TM_ASSERT(!name.empty());
     char* at = end_.Room(name.size() + 6 + room);
@@ -110,11 +110,12 @@ class ObjectWriter {
   }
 
   TextEnd end_;
-  int depth_ = 1;  // how many objects are to be closed
+  int depth_ = 1;  // the number of open objects
   bool empty_ = true;
 };
 
-// Begins a message up to its body. The caller must append the body and the closing brace.
+// Appends a message's envelope, up to `"body": `. The caller must append the body and the closing
+// brace.
 inline void AppendEnvelope(std::string_view src, std::string_view dest, std::string* out) {
   ObjectWriter message(out);
   message.String("src", src);

@@ -1,4 +1,5 @@
-// Uses nlohmann's lexer and grammar, and adds checks for what they accept or lose.
+// Uses nlohmann's lexer and grammar, and adds checks where that library is too lenient or loses
+// information.
 #include "common/json/parse.h"
 
 #include <algorithm>
@@ -28,8 +29,8 @@
 namespace tidemark::json {
 namespace {
 
-// Replaces floating point numbers, of which only the text is needed. nlohmann refuses a number that
-// is infinite as a double (1e999). This type is never infinite.
+// A dummy floating-point type that keeps the nlohmann parser from rejecting numbers too large for a
+// double (1e999). Only a number's text is needed.
 class Unmeasured {
  public:
   Unmeasured() = default;
@@ -44,8 +45,8 @@ class Unmeasured {
 using Grammar =
     nlohmann::basic_json<std::map, std::vector, std::string, bool, int64_t, uint64_t, Unmeasured>;
 
-// Builds the tree. nlohmann does not say where it calls this class, so the places of errors that
-// are found here (depth, duplicates) are searched afterwards.
+// Builds the Json tree from nlohmann's SAX callbacks. The callbacks give no byte offset, so an
+// error found here (depth, duplicate key) is located in the text afterwards.
 class Builder {
  public:
   enum class ErrorKind { kNone, kSyntax, kDepth, kDuplicate };
@@ -56,7 +57,7 @@ class Builder {
   bool null() { return Add(Json()); }
   bool boolean(bool value) { return Add(Json::Bool(value)); }
   bool number_integer(int64_t value) {
-    // A zero that is reported as a negative number was written as -0.
+    // Keep the spelling -0. nlohmann calls this function only for numbers with a minus sign.
     return Add(value == 0 ? Json::NumberText("-0") : Json::Number(value));
   }
   bool number_unsigned(uint64_t value) { return Add(Json::Number(value)); }
@@ -67,7 +68,7 @@ class Builder {
     ++strings_;
     return Add(Json::String(std::move(value)));
   }
-  bool binary(std::vector<uint8_t>&) { return false; }  // does not occur in texts
+  bool binary(std::vector<uint8_t>&) { return false; }  // never called for JSON text
   bool start_object(size_t) { return Open(Json::Object()); }
   bool start_array(size_t) { return Open(Json::Array()); }
   bool end_object() { return Close(); }
@@ -85,7 +86,8 @@ class Builder {
   const std::string& duplicate() const { return duplicate_; }
   size_t strings() const { return strings_; }
   size_t openings() const { return openings_; }
-  // Returns the current place. With `in_value`, the place of the next value.
+  // Returns the path of the current position, such as "a.b[3]". With `in_value`, the path of the
+  // next value.
   std::string Path(bool in_value) const;
   Json TakeRoot() { return std::move(root_); }
 
@@ -95,9 +97,11 @@ class Builder {
   static constexpr size_t kLinearMembers = 16;
 
   struct Level {
-    Json* container;  // does not move, because its parent does not grow while it is open
+    // The open array or object. The pointer stays valid, because its parent does not grow while it
+    // is open.
+    Json* container;
     std::unique_ptr<absl::flat_hash_set<std::string>>
-        keys;  // null: there are few enough for a linear search
+        keys;  // the object's keys; null while a linear search is fast enough
   };
 
   Json* Place(Json&& value);
@@ -199,8 +203,8 @@ std::string Builder::Path(bool in_value) const {
   return path;
 }
 
-// Returns the offset of the n-th string (from 1) or, with `opening`, of the n-th bracket that opens
-// an array or object. The text must be valid up to there.
+// Returns the offset of the n-th string (counting from 1) or, with `opening`, of the n-th opening
+// bracket. The text must be valid up to there.
 size_t FindNth(std::string_view text, bool opening, size_t n) {
   TM_ASSERT(n > 0);
   for (size_t i = 0; i < text.size(); ++i) {
@@ -235,7 +239,7 @@ void Describe(const Builder& builder, std::string_view text, int max_depth, Pars
 
 // Returns the value, or nullopt and sets `error`.
 std::optional<Json> Parse(std::string_view text, const ParseLimits& limits, ParseError* error) {
-  if (text.empty()) {  // nlohmann's message for this differs between its versions
+  if (text.empty()) {  // nlohmann's message for an empty text varies between versions
     *error = {"expected a value, got the end of the text", "", 0, Json()};
     return std::nullopt;
   }
@@ -248,7 +252,8 @@ std::optional<Json> Parse(std::string_view text, const ParseLimits& limits, Pars
   return std::nullopt;
 }
 
-// nlohmann ignores a byte-order mark, and treats a NUL as the end of the text.
+// Like Parse, but rejects a byte-order mark and a NUL byte. nlohmann would ignore the mark, and
+// treat a NUL as the end of the text.
 std::optional<Json> ParseStrictly(std::string_view text, const ParseLimits& limits,
                                   ParseError* error) {
   if (text.substr(0, kByteOrderMark.size()) == kByteOrderMark) {

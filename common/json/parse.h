@@ -9,11 +9,12 @@
 
 namespace tidemark::json {
 
-// If a text begins with this, it is read to its end, although the error is known.
+// A text that starts with a byte-order mark is invalid, but is still parsed to fill in
+// ParseError::partial.
 inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 
-// Does the same as ParseJson, which calls this for each text that the fast parser (scan.h) does not
-// accept. For valid texts both have the same result, but this one takes ten times as long.
+// The slow path of ParseJson, used for texts that the fast parser (scan.h) rejects. For valid texts
+// the result is the same, but takes ten times as long.
 absl::StatusOr<Json> ParseWithErrorMessage(std::string_view text, const ParseLimits& limits,
                                            ParseError* error);
 

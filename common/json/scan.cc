@@ -18,25 +18,26 @@
 namespace tidemark::json {
 namespace {
 
-// Longer texts are left to the parser, because views store sizes and orders in this many bits.
+// Longer texts go to the slow parser, because JsonView stores sizes and member positions in
+// limited-width fields.
 constexpr size_t kMaxBytes = size_t{1} << 30;
 
 bool IsBlank(char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t'; }
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
-// Returns whether a string may contain this byte unescaped, whatever its neighbours are.
+// Returns whether `c` is an ASCII character that a JSON string may contain unescaped.
 bool IsPlain(char c) {
   const auto byte = static_cast<unsigned char>(c);
   return byte >= 0x20 && byte < 0x80 && c != '"' && c != '\\';
 }
 
-// Returns how many of eight bytes come before the first that is marked.
+// Returns the index of the first non-zero byte in the mask `marks`.
 size_t BytesBefore(uint64_t marks) { return static_cast<size_t>(std::countr_zero(marks)) / 8; }
 
 // --- UTF-8 ---------------------------------------------------------------------------------------
 
-// The second byte shows whether a character has the shortest encoding, is not a surrogate, and is
-// not above U+10FFFF (RFC 3629, section 4).
+// Returns whether `second` may follow the UTF-8 lead byte `lead`. This rules out overlong
+// encodings, surrogates and code points above U+10FFFF (RFC 3629, section 4).
 bool MayFollow(unsigned char lead, unsigned char second) {
   switch (lead) {
     case 0xE0:
@@ -58,7 +59,7 @@ size_t SizeByLead(unsigned char lead) {
   return lead >= 0xF0 && lead <= 0xF4 ? 4 : 0;
 }
 
-// Returns the size of the character of several bytes at `at`, or 0 if there is none.
+// Returns the length of the multi-byte UTF-8 character at `at`, or 0 if it is invalid.
 size_t SizeOfCharacter(const char* at, const char* end) {
   TM_ASSERT(at != end);
   const auto lead = static_cast<unsigned char>(at[0]);
@@ -71,7 +72,8 @@ size_t SizeOfCharacter(const char* at, const char* end) {
   return size;
 }
 
-// Skips eight bytes at a time. Stops at a byte that is not plain, or where fewer than eight remain.
+// Skips eight bytes at a time. Stops at a quote, backslash, control or non-ASCII byte, or where
+// fewer than eight bytes remain.
 const char* SkipEights(const char* at, const char* end) {
   for (; end - at >= 8; at += 8) {
     const uint64_t marks = NotPlain(EightBytesAt(at));
@@ -153,7 +155,7 @@ int HexDigit(char c) {
 
 constexpr uint32_t kNoCode = ~uint32_t{0};
 
-// Returns the code unit of "\uXXXX" at `at`.
+// Returns the UTF-16 code unit of the "\uXXXX" escape at `at`, or kNoCode if there is none.
 uint32_t UnitAt(const char* at, const char* end) {
   if (end - at < 6 || at[0] != '\\' || at[1] != 'u') return kNoCode;
   uint32_t unit = 0;
@@ -168,7 +170,8 @@ uint32_t UnitAt(const char* at, const char* end) {
 bool IsFirstSurrogate(uint32_t unit) { return unit >= 0xD800 && unit <= 0xDBFF; }
 bool IsSecondSurrogate(uint32_t unit) { return unit >= 0xDC00 && unit <= 0xDFFF; }
 
-// Returns the character of one or two "\uXXXX" at `*at`, and moves `*at` after them.
+// Decodes the code point of a "\uXXXX" escape or surrogate pair at `*at`, and advances `*at` past
+// it.
 uint32_t TakeCode(const char** at, const char* end) {
   const uint32_t unit = UnitAt(*at, end);
   if (unit == kNoCode || IsSecondSurrogate(unit)) return kNoCode;
@@ -186,7 +189,7 @@ constexpr std::string_view kNoJson = "invalid syntax";
 constexpr std::string_view kTooDeep = "arrays and objects are nested too deep";
 constexpr std::string_view kTwice = "a key occurs twice in the object that ends";
 
-// Says why a string cannot go on at `at`.
+// Returns the error message for a string that is invalid at `at`.
 std::string_view WrongInString(const char* at, const char* end) {
   if (at == end || (*at == '\\' && at + 1 == end)) return "the text ends inside a string";
   if (static_cast<unsigned char>(*at) < ' ') return "a string has an unescaped control character";
@@ -195,31 +198,32 @@ std::string_view WrongInString(const char* at, const char* end) {
                                     : "a string has only half of a surrogate pair";
 }
 
-// Each function that takes a position reads what begins there, and returns the position after it,
-// or null if it is not certain that the text is valid.
+// A recursive-descent parser. Each Take… method parses the token at `at`, and returns the position
+// after it, or null if the text may be invalid.
 class Scanner {
  public:
   Scanner(std::string_view text, int max_depth, JsonScan* scan)
       : begin_(text.data()), end_(text.data() + text.size()), max_depth_(max_depth), scan_(scan) {}
 
-  // See ScanJsonKeeping.
+  // Keeps the canonical values of members called `name` as text; see ScanJsonKeeping.
   void Keep(std::string_view name) { kept_name_ = name; }
-  // Returns whether the text is certainly valid. If it is not, the scan has what was read.
+  // Parses the whole text, and returns whether it is valid. On failure, the scan holds the partial
+  // result.
   bool TakeAll();
-  // Fills in everything but what was read.
+  // Fills in all fields of `*broken` except `read`.
   void Describe(BrokenScan* broken) const;
 
  private:
-  // Returns the character there, or at the end a NUL, which is never valid.
+  // Returns the character at `at`, or NUL (which is never valid) at the end of the text.
   char CharAt(const char* at) const { return at == end_ ? '\0' : *at; }
   // Moves `*at` to the next character that is not blank, and returns it.
   char Next(const char** at) const {
     const char c = CharAt(*at);
-    if (static_cast<unsigned char>(c) > ' ') return c;  // as a rule
+    if (static_cast<unsigned char>(c) > ' ') return c;  // the common case
     *at = SkipBlanks(*at);
     return CharAt(*at);
   }
-  // Does the same, and returns whether that character is `expected`.
+  // Skips white space, and returns whether the next character is `expected`.
   bool NextIs(char expected, const char** at) const {
     return CharAt(*at) == expected || Next(at) == expected;
   }
@@ -228,13 +232,13 @@ class Scanner {
     return at;
   }
 
-  // Notes that the text is wrong at `at`. Returns null.
+  // Records an error at `at`. Returns null.
   [[gnu::noinline]] const char* Stop(const char* at, std::string_view what = kNoJson);
-  // Closes an array or object in which reading has stopped. Returns null.
+  // Closes or drops an array or object that an error has interrupted. Returns null.
   [[gnu::noinline]] const char* BreakOff(JsonView* begin, bool is_object);
 
-  // Blanks may stand before the value. Plain strings and positive integers are read without a call,
-  // because the fields of most messages are nothing else.
+  // Parses a value after optional white space. Strings without escapes and positive integers are
+  // handled inline, because most message fields are of these kinds.
   [[gnu::always_inline]] inline const char* TakeValue(const char* at);
   [[gnu::noinline]] const char* TakeOtherValue(const char* at);
   bool IsKept(const char* value) const;
@@ -249,7 +253,7 @@ class Scanner {
   const char* TakeDigits(const char* at) const;
   [[gnu::noinline]] const char* TakeNumber(const char* begin);
   const char* EndNumber(const char* begin, const char* at);
-  // Reads a string from after its first quote on.
+  // Parses a string. `begin` is just after the opening quote.
   [[gnu::always_inline]] inline const char* TakeString(const char* begin);
   const char* EndPlain(const char* begin, const char* at);
   [[gnu::noinline]] const char* TakeRest(const char* begin, const char* at);
@@ -286,8 +290,8 @@ void Scanner::Describe(BrokenScan* broken) const {
   if (number_end_ != nullptr) broken->number_end = static_cast<size_t>(number_end_ - begin_);
 }
 
-// If the error follows a number directly, the number may be incomplete: "01" and "0-" are not 0,
-// and a text that was cut may end in the middle of a number.
+// If the error directly follows a number, replace that number with null, because it may be
+// incomplete: "01" and "0-" are not 0, and a truncated text may end in the middle of a number.
 const char* Scanner::Stop(const char* at, std::string_view what) {
   TM_ASSERT(stopped_at_ == nullptr);
   const bool after_number = number_end_ != nullptr && at == number_end_;
@@ -345,7 +349,8 @@ const char* Scanner::TakeKept(const char* at) {
     scan_->views.Add(JsonView::Verbatim({at, size}));
     return at + size;
   }
-  // If its own members of that name were tried too, each level would read the same bytes again.
+  // The value is not canonical, so parse it normally. Disable `kept_name_` meanwhile, or each
+  // nesting level would scan the same bytes again.
   const std::string_view name = std::exchange(kept_name_, {});
   at = TakeOtherValue(at);
   kept_name_ = name;
@@ -367,7 +372,7 @@ const char* Scanner::TakeNested(const char* at) {
   return at + 1;
 }
 
-// Reads items or members. Returns the position of `kClose` after them.
+// Parses the items of an array or the members of an object. Returns the position of `kClose`.
 template <char kClose>
 const char* Scanner::TakeParts(const char* at) {
   for (;; ++at) {
@@ -426,14 +431,14 @@ const char* Scanner::TakeString(const char* begin) {
   return CharAt(at) == '"' ? EndPlain(begin, at) : TakeRest(begin, at);
 }
 
-// Adds a string without escapes, whose last quote is at `at`.
+// Adds a string without escapes, whose closing quote is at `at`.
 const char* Scanner::EndPlain(const char* begin, const char* at) {
   const std::string_view value(begin, static_cast<size_t>(at - begin));
   scan_->views.Add(JsonView::String(value, JsonView::Spelling::kPlain));
   return at + 1;
 }
 
-// Reads the rest of a string that is plain up to `at`.
+// Parses the rest of a string that has no escapes before `at`.
 const char* Scanner::TakeRest(const char* begin, const char* at) {
   at = SkipText(at, end_);
   if (CharAt(at) == '"') return EndPlain(begin, at);
@@ -443,7 +448,7 @@ const char* Scanner::TakeRest(const char* begin, const char* at) {
 // Reads the rest of a string that began at `begin`, from its first backslash on.
 const char* Scanner::TakeEscapes(const char* begin, const char* at) {
   if (scan_->unescaped == nullptr) {
-    // No escape is shorter than its character.
+    // Unescaping never makes a string longer, so this buffer is large enough.
     scan_->unescaped = std::make_unique_for_overwrite<char[]>(static_cast<size_t>(end_ - begin));
     unescaped_end_ = scan_->unescaped.get();
   }
@@ -462,7 +467,7 @@ const char* Scanner::TakeEscapes(const char* begin, const char* at) {
   return at + 1;
 }
 
-// Writes the character of the escape to `*out`, and moves `*out` after it.
+// Decodes the escape at `at` into `*out`, and advances `*out`.
 const char* Scanner::TakeEscape(const char* at, char** out) const {
   TM_ASSERT(CharAt(at) == '\\');
   if (end_ - at < 2) return nullptr;
@@ -481,7 +486,7 @@ const char* Scanner::TakeEscape(const char* at, char** out) const {
 }  // namespace
 
 std::optional<JsonScan> ScanJson(std::string_view text, int max_depth, BrokenScan* broken) {
-  // Nothing is read of a text that is longer.
+  // Treat an oversized text as empty, so that the scan fails.
   const std::string_view read = text.size() > kMaxBytes ? "" : text;
   std::optional<JsonScan> scan(std::in_place, read.size());
   Scanner scanner(read, max_depth, &*scan);

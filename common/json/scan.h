@@ -14,38 +14,36 @@
 namespace tidemark::json {
 
 struct JsonScan {
-  // Each value has at least one byte, and another byte separates it from the one before. An array
-  // or object has two brackets of its own. A text that breaks off may lack up to four of these
-  // bytes (BrokenScan).
+  // Reserves space for the most values that `bytes` bytes of JSON can contain. Each value takes at
+  // least two bytes, counting its separator or brackets. The extra slots allow for truncated text.
   explicit JsonScan(size_t bytes) : views(bytes / 2 + 3) {}
-  // Refers to the scanned text, which must outlive this.
+  // Returns the top-level value. It points into the scanned text, which must outlive this object.
   const JsonView& root() const { return views.root(); }
 
   JsonViews views;
-  std::unique_ptr<char[]> unescaped;  // the strings that contained escapes
-  int depth = 0;                      // of nested arrays and objects
+  std::unique_ptr<char[]> unescaped;  // storage for the strings that contained escapes
+  int depth = 0;                      // the deepest nesting of arrays and objects
 };
 
-// What is known of a text that is not certainly valid.
+// The partial result for a text that the fast parser rejected.
 struct BrokenScan {
-  std::string_view what;  // is wrong with it; empty if the text is valid
-  size_t offset = 0;      // where it is wrong
-  // The end of the last number that was read, or npos if there was none. It is also set if the text
-  // is valid.
+  std::string_view what;  // the error; empty if the text is valid
+  size_t offset = 0;      // the byte offset of the error
+  // The offset just after the last number that was read, or npos if there was none. This field is
+  // set even if the text is valid.
   size_t number_end = std::string_view::npos;
-  // What was read before that, in arrays and objects up to two levels deep, as the fields of
-  // messages are. A key without a value has the value null, and so has one whose value may be a
-  // number that was cut.
+  // The values parsed before the error, down to two levels of nesting (enough for a message's
+  // fields). A value that is missing or may be a truncated number becomes null.
   std::optional<JsonScan> read;
 };
 
-// Returns an empty result if the text is not certainly valid. Then fills in `broken`, which may be
-// null. Neither takes longer than to read a valid text.
+// Parses `text`. Returns nullopt if it may be invalid, and then fills in `*broken` unless that is
+// null. Failing takes no longer than parsing a valid text.
 std::optional<JsonScan> ScanJson(std::string_view text, int max_depth,
                                  BrokenScan* broken = nullptr);
 
-// Accepts the same texts, and is faster if members called `name` have canonical arrays or objects.
-// These are checked but not taken apart (JsonView::Verbatim), and JsonScan::depth leaves them out.
+// Like ScanJson, but faster if members called `name` hold canonical arrays or objects. Those are
+// validated but kept as text (JsonView::Verbatim), and do not count towards JsonScan::depth.
 std::optional<JsonScan> ScanJsonKeeping(std::string_view name, std::string_view text,
                                         int max_depth);
 

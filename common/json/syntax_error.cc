@@ -54,8 +54,7 @@ std::string_view Before(std::string_view text, std::string_view mark) {
   return text.substr(0, text.find(mark));
 }
 
-// Returns the length of the token that nlohmann describes in this way. All others have one
-// character.
+// Returns the length of the token that nlohmann's message calls `theirs`.
 size_t SizeOfToken(std::string_view theirs, size_t token_size) {
   if (theirs == "string literal" || theirs == "number literal") return token_size;
   if (theirs == "false literal") return 5;
@@ -73,7 +72,7 @@ SyntaxError ExplainSyntaxError(std::string_view exception, size_t chars_read, si
   std::string_view detail = Behind(Behind(exception, "syntax error while parsing "), " - ");
   constexpr std::string_view kUnexpected = "unexpected ";
   if (detail.substr(0, kUnexpected.size()) != kUnexpected) {
-    // In errors of the lexer the last character that was read is the wrong one.
+    // For a lexer error, the offending character is the last one read.
     std::string_view what = Translated(kLexical, Before(detail, "; last read: "));
     return {std::string(what), std::max<size_t>(chars_read, 1) - 1, true};
   }

@@ -10,8 +10,10 @@ namespace tidemark::json {
 
 struct SyntaxError {
   std::string what;
-  size_t offset = 0;      // may lie beyond the end of the text
-  bool in_value = false;  // a value was expected or broken; in an array, the one at the next index
+  size_t offset = 0;  // the error's byte offset; may be beyond the end of the text
+  // Whether the error is inside a value, or where a value (such as an array's next item) was
+  // expected.
+  bool in_value = false;
 };
 
 // `exception` is the text of nlohmann's exception. `chars_read` is how many characters its lexer

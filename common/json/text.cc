@@ -1,4 +1,4 @@
-// Makes JSON texts from other texts, without building a tree.
+// Low-level functions that write JSON text without building a tree.
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -18,13 +18,14 @@ namespace {
 
 bool NeedsEscape(char c) { return static_cast<unsigned char>(c) < 0x20 || c == '"' || c == '\\'; }
 
-// Copies eight bytes, or returns false if one of them may need an escape.
+// Copies eight bytes, and returns false if one of them may need an escape.
 bool CopyEight(uint64_t word, char* to) {
   std::memcpy(to, &word, sizeof word);
   return NotPlain(word) == 0;
 }
 
-// Does the same for a text of at least eight bytes.
+// Copies a text of at least eight bytes. Returns false, possibly early, if a byte may need an
+// escape.
 bool CopyLong(std::string_view text, char* to) {
   TM_ASSERT(text.size() >= 8);
   const size_t last = text.size() - 8;
@@ -79,16 +80,19 @@ bool MayHaveSeparators(std::string_view canonical) {
 
 }  // namespace
 
-// Splits the number into halves, quarters and digits, each time all parts with one multiplication.
-// This takes a third of the time of to_chars, and each reply has several numbers.
+// Splits the number into groups of four, two and then one digit. Each step divides all groups with
+// a single 64-bit multiplication (SWAR). This takes a third of the time of to_chars, which matters
+// because each reply has several numbers.
 char* WriteSmallInteger(uint32_t number, char* at) {
   TM_ASSERT(number < 100'000'000);
   const uint64_t halves = number / 10'000 | uint64_t{number % 10'000} << 32;
-  const uint64_t hundreds = halves * 10'486 >> 20 & 0x0000007F0000007F;  // each half / 100
+  // Divides each group of four digits by 100.
+  const uint64_t hundreds = halves * 10'486 >> 20 & 0x0000007F0000007F;
   const uint64_t quarters = hundreds | (halves - 100 * hundreds) << 16;
-  const uint64_t tens = quarters * 103 >> 10 & 0x000F000F000F000F;  // each quarter / 10
+  // Divides each pair of digits by 10.
+  const uint64_t tens = quarters * 103 >> 10 & 0x000F000F000F000F;
   const uint64_t digits = tens | (quarters - 10 * tens) << 8;
-  // The last digit stays even if it is zero.
+  // Count the leading zeros to drop. The last digit stays even if it is zero.
   const int leading_zeros = std::countr_zero(digits | uint64_t{1} << 56) / 8;
   const uint64_t text = (digits | 0x3030303030303030) >> 8 * leading_zeros;
   std::memcpy(at, &text, sizeof text);

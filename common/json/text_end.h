@@ -1,5 +1,5 @@
-// Writes many small pieces at the end of a string. A string that appended each of them would look
-// at its capacity, call memcpy and write a terminator each time.
+// Buffers many small appends to a string. Appending each piece directly would check the capacity,
+// call memcpy and write a terminator every time.
 #ifndef TIDEMARK_COMMON_JSON_TEXT_END_H_
 #define TIDEMARK_COMMON_JSON_TEXT_END_H_
 
@@ -15,15 +15,15 @@
 
 namespace tidemark::json {
 
-// The string has all pieces only after Settle.
+// Call Settle to flush the buffered pieces to the string.
 class TextEnd {
  public:
   explicit TextEnd(std::string* text) : text_(text) {}
   TextEnd(const TextEnd&) = delete;
   TextEnd& operator=(const TextEnd&) = delete;
 
-  // Returns a place for up to `size` bytes, which must be few. The caller writes some and tells
-  // Extend where they end.
+  // Returns buffer space for up to `size` bytes, which must be small. After writing, the caller
+  // passes the end of its data to Extend.
   [[gnu::always_inline]] char* Room(size_t size) {
     TM_ASSERT(size <= sizeof waiting_);
     if (size > room()) Settle();
@@ -35,9 +35,9 @@ class TextEnd {
     std::memcpy(at_, piece.data(), piece.size());
     at_ += piece.size();
   }
-  // Do the same as AppendQuoted and AppendSpacedText.
+  // PutQuoted and PutSpaced are buffered versions of AppendQuoted and AppendSpacedText.
   [[gnu::always_inline]] void PutQuoted(std::string_view text) {
-    // Most texts are names of a few letters.
+    // Fast path for texts shorter than eight bytes, because most texts are short names.
     const size_t size = text.size();
     if (size >= 8) return PutLongQuoted(text);
     constexpr uint64_t kSpaces = 0x2020202020202020;
@@ -50,7 +50,7 @@ class TextEnd {
   }
   void PutSpaced(std::string_view canonical);
 
-  // Returns the string, which now ends where the last piece does. More pieces may follow.
+  // Flushes the buffer to the string, and returns the string. More pieces may follow.
   std::string* Settle();
 
  private:
@@ -61,7 +61,7 @@ class TextEnd {
 
   std::string* text_;
   char* at_ = waiting_;
-  char waiting_[512];  // the pieces up to `at_` are not in the string yet
+  char waiting_[512];  // holds unflushed bytes up to `at_`
 };
 
 }  // namespace tidemark::json

@@ -194,7 +194,7 @@ void JsonViews::Close(Json::Type type, JsonView* begin, const JsonView* parts, s
   const auto count = static_cast<size_t>(end_ - begin);
   TM_ASSERT(count <= static_cast<size_t>(closed_ - begin));
   closed_ -= count;
-  // In a dense text, the waiting views may already occupy the place where these values go.
+  // Use memmove, because the source and destination may overlap if the buffer is nearly full.
   std::memmove(closed_, parts, count * sizeof(JsonView));
   end_ = begin;
   Add(JsonView(type, closed_, size));
@@ -238,15 +238,15 @@ bool JsonViews::CloseLarge(JsonView* begin, size_t count) {
   return true;
 }
 
-// If a key occurs twice, Find has to return the first value. It does so among few members, so only
-// the first ones are kept.
+// Closes an invalid object. If it has a duplicate key, only the first kFewMembers members are kept.
+// Find then searches linearly, and so returns the key's first value.
 void JsonViews::CloseBrokenObject(JsonView* begin) {
   if ((end_ - begin) % 2 != 0) Add(JsonView::Null());
   if (CloseObject(begin)) return;
   const size_t kept = std::min(static_cast<size_t>(end_ - begin) / 2, JsonView::kFewMembers);
   end_ = begin + 2 * kept;
   Close(Json::Type::kObject, begin, begin, kept);
-  end_[-1].order_ = (uint32_t{1} << 16) - 1;  // keys of any size
+  end_[-1].order_ = (uint32_t{1} << 16) - 1;  // match keys of any length
 }
 
 JsonViews ViewsOf(const Json& tree) {

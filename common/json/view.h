@@ -1,5 +1,5 @@
-// JSON values that refer to the text from which they were read. All values of a text are in one
-// block of memory, whereas a tree of Json needs one or two allocations for each value.
+// JSON values that point into the text from which they were parsed. All values of a text share one
+// allocation, whereas a Json tree needs one or two allocations per value.
 #ifndef TIDEMARK_COMMON_JSON_VIEW_H_
 #define TIDEMARK_COMMON_JSON_VIEW_H_
 
@@ -19,25 +19,26 @@
 
 namespace tidemark::json {
 
-// Has the same functions as Json.
+// A non-owning JSON value, with accessors like those of Json.
 class JsonView {
  public:
-  // Up to this many members of an object are in the order of the text; more are sorted by key.
+  // An object with up to this many members keeps their original order. Larger objects are sorted by
+  // key.
   static constexpr size_t kFewMembers = 10;
 
   using Type = Json::Type;
-  // Whether a string is canonical in the text from which it was read, where quotes surround it.
+  // kPlain means that the string appears in the source text in canonical form, between quotes.
   enum class Spelling { kPlain, kWithEscapes };
 
-  // Leaves the value uninitialized: there are many, and each is written before it is read.
+  // Leaves the view uninitialized, because views are allocated in bulk and written before use.
   JsonView() = default;
   static JsonView Null() { return JsonView(Type::kNull, nullptr, 0); }
   static JsonView Bool(bool value) { return JsonView(Type::kBool, nullptr, value ? 1 : 0); }
   static JsonView Number(std::string_view spelled) {
     return JsonView(Type::kNumber, spelled.data(), spelled.size());
   }
-  // An array or object in canonical form, of which only Canonical() is wanted. It is kept as a
-  // number is, which is also nothing but its text.
+  // Wraps the canonical text of an array or object without parsing it. Only Canonical() may be
+  // called on the result. It is stored as a number, because numbers are also kept as plain text.
   static JsonView Verbatim(std::string_view canonical) { return Number(canonical); }
   static JsonView String(std::string_view value, Spelling canonical) {
     JsonView view(Type::kString, value.data(), value.size());
@@ -53,7 +54,7 @@ class JsonView {
   bool is_array() const { return type() == Type::kArray; }
   bool is_object() const { return type() == Type::kObject; }
 
-  // Each of these asserts the type.
+  // Each of these accessors asserts that the value has the matching type.
   bool bool_value() const {
     TM_ASSERT(is_bool());
     return size_ != 0;
@@ -74,7 +75,8 @@ class JsonView {
     TM_ASSERT(is_object());
     return size_;
   }
-  // The key or value of a member. Each asserts that the index is valid.
+  // key() and member() return the key and the value of an object's member. Each asserts that the
+  // index is valid.
   const JsonView& key(size_t index) const {
     TM_ASSERT(index < member_count());
     return parts()[2 * index];
@@ -83,14 +85,15 @@ class JsonView {
     TM_ASSERT(index < member_count());
     return parts()[2 * index + 1];
   }
-  // Returns a number or string as the text has it, with its quotes, if that is canonical. Otherwise
-  // returns an empty text.
+  // Returns the source text of a number or string (with its quotes) if that text is canonical.
+  // Otherwise returns an empty view.
   std::string_view AsWritten() const {
     if (is_number()) return text();
     return plain_ ? std::string_view(static_cast<const char*>(at_) - 1, size_ + 2) : "";
   }
 
-  // Inlined because the sizes of most keys are known there.
+  // Returns the value for `key`, or null. Inlined, because most keys have a size known at compile
+  // time.
   [[gnu::always_inline]] const JsonView* Find(std::string_view key) const {
     if (!is_object()) return nullptr;
     if (size_ > kFewMembers) return FindAmongMany(key);
@@ -125,13 +128,13 @@ class JsonView {
         plain_(0),
         order_(0) {}
 
-  // Keys of which this differs need not be compared.
+  // Hashes a key's length to one bit. Keys with different bits cannot be equal.
   static constexpr uint32_t SizeBit(size_t size) { return 1U << size % 16; }
   const JsonView* FindAmongMany(std::string_view key) const;
   std::string_view text() const { return {static_cast<const char*>(at_), size_}; }
-  // The items, or keys and values alternately.
+  // Returns an array's items, or an object's alternating keys and values.
   const JsonView* parts() const { return static_cast<const JsonView*>(at_); }
-  // The canonical text of a value that was not written like that.
+  // Builds the canonical text of a value whose source text cannot be reused.
   std::string Rewritten() const;
   Json ArrayTree() const;
   Json ObjectTree() const;
@@ -140,15 +143,14 @@ class JsonView {
   uint32_t size_;  // the number of bytes, items or members; for a bool its value
   uint32_t type_ : 3;
   uint32_t plain_ : 1;
-  // Of a key among many: its place in the text. Of an object with few members: the SizeBits of its
-  // keys.
+  // In a key of a large (sorted) object, the key's original position. In a small object, a bit mask
+  // of its keys' lengths (SizeBit).
   uint32_t order_ : 28;
 };
 
-// Builds the values of one text. The scanner adds them in the order of the text, and an array or
-// object after its contents. Values wait at the front of the memory until their array or object is
-// closed. Then they are moved to the back, where the contents of each array or object are
-// contiguous. The back grows towards the front.
+// Stores the values of one JSON text in a single buffer. New values are added at the front, where
+// they are "pending" until their array or object is closed. Its contents then move to the back as
+// one contiguous block, and the array or object itself becomes a pending value.
 class JsonViews {
  public:
   // `max` is the highest possible number of values, including keys.
@@ -161,35 +163,35 @@ class JsonViews {
     TM_ASSERT(end_ != closed_);
     *end_++ = value;
   }
-  // Returns the end of the values that wait. The contents of an array or object that begins now
-  // start there.
+  // Returns the end of the pending values, which is where the contents of a newly opened array or
+  // object start.
   JsonView* end() const { return end_; }
   void CloseArray(JsonView* begin);
   // Closes an object, whose keys and values were added alternately. Returns false if a key occurs
   // twice.
   bool CloseObject(JsonView* begin);
-  // For a text that is not valid: closes an object that CloseObject refuses or whose last key has
-  // no value.
+  // Closes an invalid object: one with a duplicate key, or whose last key has no value.
   void CloseBrokenObject(JsonView* begin);
-  // Forgets the values that wait from `begin` on.
+  // Discards the pending values from `begin` on.
   void Drop(JsonView* begin) { end_ = begin; }
 
-  // Returns the value of the whole text. REQUIRES: it is the only one that waits.
+  // Returns the top-level value. REQUIRES: all arrays and objects are closed.
   const JsonView& root() const {
     TM_ASSERT(end_ == values_.get() + 1);
     return values_[0];
   }
 
  private:
-  // Returns whether one of the keys from `begin` up to `key` is the same.
+  // Returns whether a key in [begin, key) equals `*key`.
   static bool OccursBefore(const JsonView* key, const JsonView* begin);
   bool CloseLarge(JsonView* begin, size_t count);
-  // `parts` are the sorted members of an object, or the values that wait from `begin` on.
+  // Replaces the pending values from `begin` on with one array or object. `parts` is those values,
+  // or a sorted copy of them.
   void Close(Json::Type type, JsonView* begin, const JsonView* parts, size_t size);
 
   std::unique_ptr<JsonView[]> values_;
-  JsonView* end_;     // of those that wait
-  JsonView* closed_;  // the first that does not
+  JsonView* end_;     // the end of the pending values
+  JsonView* closed_;  // the start of the closed containers' contents
   std::unique_ptr<MemberSort> sort_;
 };
 

@@ -13,7 +13,7 @@
 namespace tidemark::net {
 namespace {
 
-constexpr size_t kMaxHostBytes = 253;  // as in DNS
+constexpr size_t kMaxHostBytes = 253;  // the maximum length of a DNS name
 
 std::optional<uint16_t> PortOf(std::string_view digits) {
   uint16_t port = 0;

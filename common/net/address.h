@@ -1,4 +1,4 @@
-// Network addresses, as flags spell them: a host and a port.
+// Network addresses as given in flags: a host and a port.
 #ifndef TIDEMARK_COMMON_NET_ADDRESS_H_
 #define TIDEMARK_COMMON_NET_ADDRESS_H_
 
@@ -10,33 +10,33 @@
 
 namespace tidemark::net {
 
-// Where nodes listen for clients and for each other, unless they are told otherwise.
+// The default ports on which nodes listen for clients and for peers.
 inline constexpr uint16_t kClientPort = 7411;
 inline constexpr uint16_t kPeerPort = 7412;
 
 struct Address {
-  std::string host;  // a name or a number; an IPv6 number has no brackets here
+  std::string host;  // a name or an IP address; an IPv6 address has no brackets here
   uint16_t port = 0;
   bool operator==(const Address&) const = default;
 };
 
-// Parses HOST:PORT. If the port is left out, it is `default_port`. An IPv6 number must be in
+// Parses HOST:PORT. If the port is left out, it is `default_port`. An IPv6 address must be in
 // brackets: [::1]:7411. Returns InvalidArgument if `text` is not an address; the message says what
 // was expected.
 absl::StatusOr<Address> ParseAddress(std::string_view text, uint16_t default_port);
 
-// Returns the text that ParseAddress accepts.
+// Formats `address` as HOST:PORT, which ParseAddress accepts.
 std::string ToString(const Address& address);
 
-// Whether `host` is 0.0.0.0 or ::, in any spelling. To a listener that means all addresses of its
-// machine. Whoever calls it reaches their own machine.
+// Returns whether `host` is 0.0.0.0 or ::, in any spelling. For a listener, that means all local
+// addresses. Connecting to it reaches the caller's own machine.
 bool IsWildcard(const std::string& host);
 
 // Returns why `text` must not be stored as the address of a member, or an empty string.
 std::string ProblemWithMemberAddress(const std::string& text);
 
-// Returns where others reach what listens at `listening`. If that means all addresses of this
-// machine, it is at `host`.
+// Returns the address at which others can reach a listener: `listening`, with a wildcard host
+// replaced by `host`.
 Address ReachableAddress(const Address& listening, const std::string& host);
 
 }  // namespace tidemark::net

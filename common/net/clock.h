@@ -1,4 +1,4 @@
-// The time of a process that runs in real time.
+// The real clock of a process.
 #ifndef TIDEMARK_COMMON_NET_CLOCK_H_
 #define TIDEMARK_COMMON_NET_CLOCK_H_
 
@@ -9,8 +9,8 @@
 
 namespace tidemark::net {
 
-// Since the first call of this process; never falls. Unlike steady_clock it goes on while the
-// machine is suspended: otherwise a node would wake up and take its data for fresh.
+// Returns the monotonic time since the first call in this process. Unlike steady_clock, it advances
+// while the machine is suspended. Otherwise a node would wake up and consider its data fresh.
 inline Time Now() {
   const auto since_boot = [] {
     timespec now{};

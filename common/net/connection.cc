@@ -21,7 +21,8 @@ Connection::Connection(const IoContext& io, int fd, std::unique_ptr<Transport> t
   TM_ASSERT(transport_ != nullptr && !io_.buffer.empty());
 }
 
-// If the process ends, unread input must not make the system drop what it has yet to send.
+// Discards unread input. Otherwise closing the socket would reset the connection and drop unsent
+// data.
 Connection::~Connection() {
   if (open()) DiscardInput(fd());
 }
@@ -62,8 +63,9 @@ void Connection::Fail(IoResult::State state) {
   broke && !has_read_ ? OnLostEarly(problem) : Close(problem);
 }
 
-// The system's limit would also end a connection whose receiver pauses, as ours do under load. So
-// it is in force only while there is nothing to deliver.
+// Replaces the kernel's TCP_USER_TIMEOUT with our own checks while there is data to deliver. The
+// kernel's timeout would also close a connection whose receiver only pauses, as nodes do under
+// load.
 void Connection::WatchDelivery() {
   if (timeout_.us == 0 || std::exchange(watches_delivery_, true)) return;
   LimitUnacknowledged(fd(), Duration{0});
@@ -165,7 +167,7 @@ void Connection::Flush() {
         out_.Remove(sent.bytes);
         break;
       case IoResult::State::kAwaitsReadable:
-        return AwaitReadable();  // what is read then is followed by another Flush
+        return AwaitReadable();  // OnReadable calls Flush again
       case IoResult::State::kAwaitsWritable:
         return AwaitWritable();
       case IoResult::State::kEndOfInput:
@@ -181,7 +183,7 @@ void Connection::CloseWhenSent() {
   CloseIfSent();
 }
 
-// TLS ends with a record, for which the socket must have room.
+// Closing waits until the socket is writable, because TLS must still send its close_notify record.
 void Connection::CloseIfSent() {
   if (!open() || !closes_when_sent_ || !out_.empty()) return;
   if (handshake_done_ && !IsWritable(fd())) return AwaitWritable();

@@ -1,5 +1,5 @@
-// A connection of an I/O thread: handshake, reading, writing, closing. Subclasses give the bytes a
-// meaning.
+// The base class for a connection in an I/O thread: handshake, reading, writing, closing.
+// Subclasses implement the protocol.
 #ifndef TIDEMARK_COMMON_NET_CONNECTION_H_
 #define TIDEMARK_COMMON_NET_CONNECTION_H_
 
@@ -15,13 +15,13 @@
 
 namespace tidemark::net {
 
-// What the connections of an I/O thread share. All of them read into `buffer`.
+// State shared by the connections of an I/O thread. All of them read into `buffer`.
 struct IoContext {
   EventLoop* loop = nullptr;
   absl::Span<char> buffer;
 };
 
-// For the loop's thread only. REQUIRES: the object is owned by a shared_ptr.
+// Use only in the event loop's thread. REQUIRES: the object is owned by a shared_ptr.
 class Connection : public ReadyHandler, public std::enable_shared_from_this<Connection> {
  public:
   struct Released {
@@ -36,49 +36,52 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // Starts the handshake. Reading begins when it has succeeded. The connection ends if the other
-  // machine does not answer within the socket's Liveness, but not if it only has no room.
+  // Starts the handshake, and then reading. The connection ends if the peer is silent for the
+  // socket's Liveness timeout while an answer is due. A full receive window does not count as
+  // silence.
   void Start();
-  // Waits for the first bytes instead, and then calls OnFirstInput.
+  // An alternative to Start: waits for the first input, and then calls OnFirstInput.
   void AwaitFirstInput() { AwaitReadable(); }
   bool started() const { return started_; }
   bool open() const { return socket_.fd() >= 0; }
   bool handshake_done() const { return handshake_done_; }
   const std::string& remote_address() const { return remote_address_; }
-  // The number of bytes that the other side has not accepted yet.
+  // Returns the number of bytes that are buffered and not yet written to the socket.
   size_t unsent_bytes() const { return out_.size(); }
   void ShrinkOutput() { out_.Shrink(); }
 
-  // Reads on after MayRead has returned false. Does nothing if it still does.
+  // Resumes reading after MayRead has returned false. Does nothing if MayRead is still false.
   void ResumeReading();
-  // Sends as much as the other side accepts. The rest is sent when it accepts more.
+  // Writes as much buffered output as the socket accepts. The rest is sent when the socket is
+  // writable again.
   void Flush();
-  // Closes the connection and calls OnClosed. `reason` is for the log; it is empty if the
-  // connection ends as it should.
+  // Closes the connection and calls OnClosed. `reason` is for the log, and is empty for a normal
+  // close.
   void Close(const std::string& reason);
 
   void OnReadable() final;
   void OnWritable() final;
 
  protected:
-  // Must lead to Start, now or later.
+  // Called when the first input arrives after AwaitFirstInput. An override must call Start, now or
+  // later.
   virtual void OnFirstInput() { Start(); }
   // Called when the handshake has succeeded.
   virtual void OnOpen() {}
   // Called with the bytes that have arrived. They are valid during the call only.
   virtual void OnBytes(std::string_view bytes) = 0;
-  // Called when the other side has closed its output. It may still read.
+  // Called when the peer has shut down its sending side. The peer may still read.
   virtual void OnEndOfInput() = 0;
-  // Called when the other side has reset the connection, or is gone, before anything was read. That
-  // is how health checks end, so the default closes without a reason for the log.
+  // Called when the connection is reset or times out before anything was read. Health checks end
+  // like this, so the default closes without logging a reason.
   virtual void OnLostEarly(const std::string& /*reason*/) { Close(""); }
-  // Called within Close to close the socket, which it takes ownership of.
+  // Called by Close to close the socket. Takes ownership of `fd`.
   virtual void CloseSocket(int fd);
-  // Called once, within Close, after that.
+  // Called once by Close, after CloseSocket.
   virtual void OnClosed(const std::string& reason) = 0;
-  // Called when the other side has accepted more bytes after it had accepted none.
+  // Called when the socket has become writable again after being full.
   virtual void OnSent() { ResumeReading(); }
-  // Called when the other side has accepted everything. May append more to out().
+  // Called when all buffered output has been written. May append more to out().
   virtual void OnDrained() {}
   // Whether the connection may read more now. After it has returned false, the subclass must call
   // ResumeReading when that changes.
@@ -87,12 +90,13 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   // zero, MayRead must return false afterwards.
   virtual size_t BeginRead() { return io_.buffer.size(); }
 
-  // What is appended to this string is sent by the next Flush.
+  // Returns the output buffer. The next Flush sends whatever is appended to it.
   std::string* out() { return out_.end(); }
   const Transport& transport() const { return *transport_; }
   const IoContext& io() const { return io_; }
   int fd() const { return socket_.fd(); }
-  // Whether it has ended because the other side went away, and nobody was refused.
+  // Whether the connection ended because the peer went away, rather than because one side rejected
+  // the other.
   bool was_lost() const { return was_lost_; }
   // Closes the connection when everything has been sent.
   void CloseWhenSent();
@@ -114,8 +118,12 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   Descriptor socket_;
   std::unique_ptr<Transport> transport_;  // null after Release
   Outgoing out_;
-  Duration timeout_;               // Liveness::unacknowledged; zero if there is no limit
-  bool watches_delivery_ = false;  // in place of the system
+  // How long sent data may stay unacknowledged before the connection fails; zero if there is no
+  // limit.
+  Duration timeout_;
+  // While true, this class detects undelivered data itself, instead of the kernel's
+  // TCP_USER_TIMEOUT.
+  bool watches_delivery_ = false;
   Time unanswered_since_ = Time::Never();
   bool started_ = false;
   bool has_read_ = false;

@@ -1,4 +1,5 @@
-// Wakes a thread that sleeps in poll. Further rings cost no system call until it has woken up.
+// Wakes a thread that sleeps in poll. Further calls of Ring cost no system call until the thread
+// has woken up.
 #ifndef TIDEMARK_COMMON_NET_DOORBELL_H_
 #define TIDEMARK_COMMON_NET_DOORBELL_H_
 
@@ -24,7 +25,7 @@ class Doorbell {
   Doorbell(const Doorbell&) = delete;
   Doorbell& operator=(const Doorbell&) = delete;
 
-  // For any thread, after it has put down what it brings.
+  // Wakes the waiting thread. Any thread may call this, after queuing its work.
   void Ring() {
     if (!rung_.exchange(true)) eventfd_write(fd_, 1);
   }
@@ -33,7 +34,8 @@ class Doorbell {
     bool rung = false;
     bool other = false;  // `other_fd` is readable
   };
-  // For one thread, which must look for what was brought afterwards. -1 means no timeout.
+  // Waits for Ring, `other_fd` or the timeout (-1 means none). Only one thread may wait, and it
+  // must check for queued work afterwards.
   Woken Wait(int timeout_ms, int other_fd = -1) {
     pollfd fds[] = {{fd_, POLLIN, 0}, {other_fd, POLLIN, 0}};
     poll(fds, std::size(fds), timeout_ms);

@@ -21,11 +21,11 @@ namespace tidemark::net {
 namespace {
 
 void Set(int fd, int level, int option, int value) {
-  // What the system does not know of these makes a connection worse, and none impossible.
+  // Ignore errors: a connection still works without these options, only less well.
   (void)setsockopt(fd, level, option, &value, sizeof value);
 }
 
-// All zero if `fd` is no socket for TCP.
+// Returns the socket's TCP_INFO, or all zeros if `fd` is not a TCP socket.
 tcp_info InfoOf(int fd) {
   tcp_info info = {};
   socklen_t size = sizeof info;
@@ -33,11 +33,11 @@ tcp_info InfoOf(int fd) {
   return info;
 }
 
-// Returns the system's error, or 0.
+// Adds a socket that listens on `at` to `sockets`. Returns an errno value, or 0 on success.
 int ListenAt(const Endpoint& at, std::vector<ListeningSocket>* sockets) {
   const int fd = socket(at.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return errno;
-  // Connections of the process before this one may linger on the port.
+  // Allow binding while connections of a previous process still linger on the port.
   Set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
   sockaddr_storage bound = {};
   socklen_t size = sizeof bound;
@@ -103,7 +103,8 @@ absl::StatusOr<std::vector<Endpoint>> LookUp(const Address& address, bool only_n
   hints.ai_flags = only_number ? AI_NUMERICHOST : 0;
   addrinfo* found = nullptr;
   const int error = getaddrinfo(address.host.c_str(), Concat(address.port).c_str(), &hints, &found);
-  // A bare system or container may have no /etc/hosts (RFC 6761, 6.3).
+  // Fall back to 127.0.0.1 for "localhost", because a minimal system or container may have no
+  // /etc/hosts (RFC 6761, 6.3).
   if (error != 0 && !only_number && (address.host == "localhost" || address.host == "localhost.")) {
     return LookUp({"127.0.0.1", address.port}, /*only_number=*/true);
   }
@@ -142,8 +143,8 @@ absl::StatusOr<std::vector<ListeningSocket>> ListenAtAll(
   for (const Endpoint& one : *endpoints) {
     const Endpoint at = sockets.empty() ? one : one.WithPort(sockets.front().endpoint.port());
     const int error = ListenAt(at, &sockets);
-    // The name may stand for other machines too, or for IPv6 where that is switched off. A number
-    // that is valid only on one link cannot be used without the name of that link.
+    // Skip unusable addresses. The name may also resolve to other machines, to IPv6 where that is
+    // disabled, or to a link-local address that lacks its interface name.
     if (error == 0 || error == EADDRNOTAVAIL || error == EAFNOSUPPORT || error == EINVAL) continue;
     for (const ListeningSocket& opened : sockets) close(opened.fd);
     return cannot(endpoints->size() > 1 ? Concat(" at ", at.ToString()) : "", ": ",
@@ -187,7 +188,8 @@ void AllowForRoundTrips(int fd, Duration min) {
   LimitUnacknowledged(fd, Duration{min.us + DeliveryOf(fd).allowance.us});
 }
 
-// A receiver without room may also answer data without taking it.
+// Unacknowledged data counts as unanswered only if it was retransmitted or sent after the last ACK.
+// A live receiver with a full window may reply to data without acknowledging it.
 Delivery DeliveryOf(int fd) {
   const tcp_info info = InfoOf(fd);
   const bool sent_last = info.tcpi_last_data_sent < info.tcpi_last_ack_recv;
@@ -225,7 +227,7 @@ size_t UndeliveredBytes(int fd) {
   return static_cast<size_t>(bytes);
 }
 
-// With MSG_TRUNC, TCP copies nothing, and one call takes all that has arrived.
+// With MSG_TRUNC, TCP discards the data without copying it, so one call drops all pending input.
 bool DiscardInput(int fd) {
   constexpr size_t kAll = size_t{1} << 30;
   const ssize_t got = recv(fd, nullptr, kAll, MSG_TRUNC | MSG_DONTWAIT);

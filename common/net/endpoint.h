@@ -1,4 +1,4 @@
-// Sockets of the operating system: resolved addresses, and the options that our connections need.
+// Wrappers for the socket API: resolved addresses, and the socket options that Tidemark needs.
 #ifndef TIDEMARK_COMMON_NET_ENDPOINT_H_
 #define TIDEMARK_COMMON_NET_ENDPOINT_H_
 
@@ -24,14 +24,14 @@ class Endpoint {
   Endpoint(const sockaddr* address, size_t size);
 
   const sockaddr* address() const { return reinterpret_cast<const sockaddr*>(&storage_); }
-  socklen_t size() const { return size_; }  // 0: no address
-  // Whether only this machine can reach it.
+  socklen_t size() const { return size_; }  // 0 if there is no address
+  // Whether this is a loopback address, which only this machine can reach.
   bool IsLoopback() const;
   uint16_t port() const;
   int family() const { return storage_.ss_family; }
-  std::string ToString() const;  // "127.0.0.1:7411"
+  std::string ToString() const;  // for example, "127.0.0.1:7411"
   Endpoint WithPort(uint16_t port) const;
-  // The order means nothing, but it is the same after each look-up.
+  // Orders addresses arbitrarily, but in the same way for every DNS look-up.
   bool operator<(const Endpoint& other) const { return bytes() < other.bytes(); }
   bool operator==(const Endpoint& other) const { return bytes() == other.bytes(); }
 
@@ -42,9 +42,10 @@ class Endpoint {
   socklen_t size_ = 0;
 };
 
-// Returns the different addresses of a name, at least one, in the order that the system prefers.
-// Blocks for as long as the name server takes. Returns NotFound if there is no such name, and
-// Unavailable if that is not known. With `only_number`, nobody is asked.
+// Resolves a host to its distinct addresses (at least one), in the system's order of preference.
+// Blocks until the name server answers. Returns NotFound if the name does not exist, and
+// Unavailable for other failures. With `only_number`, accepts only an IP address and makes no DNS
+// query.
 absl::StatusOr<std::vector<Endpoint>> LookUp(const Address& address, bool only_number = false);
 
 // Returns the address at the other end of a connected socket. The result has size 0 if the socket
@@ -56,12 +57,12 @@ struct ListeningSocket {
   int fd = -1;  // non-blocking, close-on-exec; the caller must close it
   Endpoint endpoint;
 };
-// Listens at all those `endpoints` of `address` that this machine has, at least one. Port 0 lets
-// the system choose one port for all. Returns Unavailable if this is impossible; the message says
-// why and what to do.
+// Listens on those `endpoints` (the resolved `address`) that belong to this machine. With port 0,
+// the system chooses one port for all. Returns Unavailable, with the cause and advice, if none
+// belongs to this machine or listening fails.
 absl::StatusOr<std::vector<ListeningSocket>> ListenAtAll(
     const Address& address, const absl::StatusOr<std::vector<Endpoint>>& endpoints);
-// The same for one address. REQUIRES: its host is a number.
+// Like ListenAtAll, for one address. REQUIRES: its host is an IP address.
 absl::StatusOr<ListeningSocket> Listen(const Address& address);
 
 // How soon a dead connection is noticed.
@@ -71,45 +72,48 @@ struct Liveness {
 };
 // Sets the options of a connected socket. Small messages are sent without delay.
 void ConfigureSocket(int fd, const Liveness& liveness);
-// Returns Liveness::unacknowledged; zero if there is no limit.
+// Returns the socket's TCP_USER_TIMEOUT; zero if there is no limit.
 Duration UnacknowledgedLimit(int fd);
-// Sets it. The system also applies it to a receiver that answers, but has no room.
+// Sets TCP_USER_TIMEOUT. The kernel also applies it to a live receiver whose window is full.
 void LimitUnacknowledged(int fd, Duration limit);
-// Sets it to `min` and Delivery::allowance.
+// Sets TCP_USER_TIMEOUT to `min` plus a margin based on the measured round-trip time
+// (Delivery::allowance).
 void AllowForRoundTrips(int fd, Duration min);
 
-// What the system knows about the bytes that it is to deliver.
+// The kernel's view of whether a TCP connection's data is being delivered.
 struct Delivery {
-  // It has sent data, or asked a receiver without room for some, and heard nothing since.
+  // Whether the kernel has sent data or a zero-window probe, and has received nothing since.
   bool awaits_answer = false;
-  // That was one question for room. Receivers ignore some, and the next may be due only much later.
+  // True if the only unanswered packet is one zero-window probe. That does not prove the peer dead,
+  // because receivers ignore some probes, and the next may be sent much later.
   bool asked_once = false;
   Duration since_answer;
-  // Twice the time after which it sends a packet again, as far as that follows from the round trips
-  // that it has measured. Add this to a timeout, so that one lost packet does not end a slow
-  // connection.
+  // Twice the retransmission timeout, as estimated from the measured round trips. Add this to a
+  // timeout, so that one lost packet does not end a slow connection.
   Duration allowance;
 };
 Delivery DeliveryOf(int fd);
 // Ends the connection, and drops what was not delivered. The descriptor stays open.
 void Abort(int fd);
-// Makes the system send no more than this. What it has accepted meanwhile waits in its buffer, and
-// when that is full, the socket is not writable.
+// Limits the socket's send rate. Excess data waits in the kernel's buffer; when that is full, the
+// socket is not writable.
 void LimitSendRate(int fd, uint64_t bytes_per_s);
-// Makes the system accept no more than about `bytes` that it cannot send yet.
+// Limits the unsent data in the kernel's buffer to about `bytes`.
 void LimitUnsentBytes(int fd, size_t bytes);
 
 // Whether a write would be accepted, or would fail, without waiting.
 bool IsWritable(int fd);
-// Returns how much of what was written the other side has not acknowledged, and still may.
+// Returns how many written bytes the peer has not acknowledged yet, or 0 if the connection is
+// closed.
 size_t UndeliveredBytes(int fd);
 // Reads and throws away what has arrived. Returns whether more may come.
 bool DiscardInput(int fd);
 
-// Starts to connect to `to` and returns the socket, which is non-blocking and becomes writable when
-// the attempt has ended. Returns the system's error if there is no such attempt.
+// Starts a non-blocking connect to `to`. Returns the socket, which becomes writable when the
+// attempt ends, or the system's error if it fails at once.
 absl::StatusOr<int> StartConnecting(const Endpoint& to);
-// Whether that socket is connected by now. Returns an error if the attempt has failed.
+// Returns whether a socket from StartConnecting is connected yet, or an error if the attempt has
+// failed.
 absl::StatusOr<bool> IsConnected(int fd);
 
 }  // namespace tidemark::net

@@ -28,16 +28,17 @@ namespace {
 using Task = std::function<void()>;
 using Endpoints = absl::StatusOr<std::vector<Endpoint>>;
 
-// Each costs a thread.
+// The limit for concurrent DNS look-ups, each of which needs a thread.
 constexpr size_t kMaxLookups = 128;
-// Tasks and timers run again after this many descriptors.
+// The most events per epoll_wait, so that tasks and timers get to run in between.
 constexpr size_t kMaxEvents = 128;
 constexpr Duration kMaxSleep = Duration::Millis(60'000);
 
-// A lookup cannot be interrupted, so its thread may outlive the loop that waits for it.
+// Lets a DNS look-up's thread find out whether the loop still exists. A look-up cannot be
+// interrupted, so its thread may outlive the loop.
 struct LoopHandle {
   Mutex mutex;
-  EventLoop* loop TM_GUARDED_BY(mutex) = nullptr;  // null once it is gone
+  EventLoop* loop TM_GUARDED_BY(mutex) = nullptr;  // null once the loop is destroyed
 };
 
 int Checked(int result) {
@@ -45,14 +46,14 @@ int Checked(int result) {
   return result;
 }
 
-// Who waits for a descriptor.
+// The handlers that wait for one descriptor.
 struct Watch {
   uint32_t wanted() const { return (reader ? EPOLLIN : 0u) | (writer ? EPOLLOUT : 0u); }
 
   std::shared_ptr<ReadyHandler> reader;
   std::shared_ptr<ReadyHandler> writer;
-  // What epoll reports. A handler usually waits again, so this is reduced only when epoll has
-  // reported something that nobody wants.
+  // The events registered with epoll. A handler usually waits again, so an event is unregistered
+  // only when it fires with no handler waiting.
   uint32_t armed = 0;
 };
 
@@ -60,7 +61,7 @@ struct Watch {
 
 struct EventLoop::State {
   State() : epoll(Checked(epoll_create1(EPOLL_CLOEXEC))), bell(Checked(eventfd(0, EFD_CLOEXEC))) {
-    // Each write is an edge, so the bell is never read.
+    // The eventfd is edge-triggered, so each write wakes the loop and it never needs to be read.
     epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.fd = bell}};
     Checked(epoll_ctl(epoll, EPOLL_CTL_ADD, bell, &event));
   }
@@ -83,18 +84,19 @@ struct EventLoop::State {
   std::atomic<bool> stopped = false;
   Mutex mutex;
   std::vector<Task> posted TM_GUARDED_BY(mutex);
-  bool sleeps TM_GUARDED_BY(mutex) = false;  // and nobody has rung the bell
-  // Held by the thread that runs tasks and handlers. It protects them and everything below, which
-  // they use without seeing the lock.
+  bool sleeps TM_GUARDED_BY(mutex) = false;  // the loop is asleep, and no wake-up was sent yet
+  // Held by the thread that runs tasks and handlers. It also guards all fields below, which tasks
+  // and handlers access without locking it themselves.
   Mutex turn;
-  Time wakes_at TM_GUARDED_BY(turn);  // for the next timer
-  bool rearmed = false;               // since the loop fell asleep
+  Time wakes_at TM_GUARDED_BY(turn);  // when the next timer is due
+  bool rearmed = false;               // epoll registrations have changed since the loop fell asleep
   std::vector<Task> running;
   std::multimap<Time, Task> timers;
-  std::vector<Watch> watches;  // by descriptor
+  std::vector<Watch> watches;  // indexed by file descriptor
   std::vector<Watch> ready;
   const std::shared_ptr<LoopHandle> loop_handle = std::make_shared<LoopHandle>();
-  std::map<std::string, std::vector<ResolveCallback>> lookups;  // who waits for each address
+  // The callbacks that wait for a DNS look-up, by HOST:PORT.
+  std::map<std::string, std::vector<ResolveCallback>> lookups;
 };
 
 void EventLoop::State::Turn(Duration longest) {
@@ -107,15 +109,18 @@ void EventLoop::State::Turn(Duration longest) {
   int count = epoll_wait(epoll, events, std::size(events), sleep_ms);
   TM_ASSERT(count >= 0 || errno == EINTR);
   own.lock();
-  // TryRun may have closed a descriptor of these events, and got its number for another one.
+  // Poll again, because TryRun may have closed one of these descriptors and reused its number.
   if (rearmed) count = epoll_wait(epoll, events, std::size(events), 0);
-  // A timeout must not strike before the descriptors have been asked once more.
+  // Read the time before running the handlers, so that a timer that expires meanwhile fires only
+  // after the next poll.
   const Time now = Now();
-  // All before the first call, which may close a descriptor and get its number for another one.
+  // Collect all handlers before calling any, because a handler may close a descriptor and reuse its
+  // number.
   for (int i = 0; i < count; ++i) {
     if (events[i].data.fd != bell) TakeHandlers(events[i]);
   }
-  // What was posted before a request arrived, such as "refuse from now on", holds for it.
+  // Run tasks before handlers, so that a task posted before a request arrived (such as "refuse from
+  // now on") applies to that request.
   RunTasks();
   for (const Watch& one : ready) {
     if (one.writer != nullptr && !stopped) one.writer->OnWritable();
@@ -125,7 +130,8 @@ void EventLoop::State::Turn(Duration longest) {
   while (!timers.empty() && timers.begin()->first < now && !stopped) {
     timers.extract(timers.begin()).mapped()();
   }
-  // Twice, so that what a task hands on, such as the replies of a step, needs no further turn.
+  // Run tasks twice, so that a task's follow-up tasks, such as sending replies, need no further
+  // loop iteration.
   RunTasks();
   RunTasks();
 }
@@ -168,7 +174,8 @@ void EventLoop::State::Await(int fd, std::shared_ptr<ReadyHandler> Watch::*who,
   if ((watch.wanted() & ~watch.armed) != 0) Arm(fd, watch.armed | watch.wanted());
 }
 
-// Epoll reports errors whatever it is asked for, so a descriptor without events leaves it.
+// Registers `fd` for `events`. With no events, removes `fd` from epoll, which would otherwise still
+// report errors.
 void EventLoop::State::Arm(int fd, uint32_t events) {
   const uint32_t before = std::exchange(watches[static_cast<size_t>(fd)].armed, events);
   if (events == before) return;
@@ -180,7 +187,7 @@ void EventLoop::State::Arm(int fd, uint32_t events) {
 
 EventLoop::EventLoop() : state_(std::make_shared<State>()) { state_->loop_handle->loop = this; }
 
-// Handlers and tasks own descriptors, which need the loop when they are destroyed.
+// Destroys handlers and tasks first, because they own descriptors whose destructors need the loop.
 EventLoop::~EventLoop() {
   {
     const MutexLock lock(state_->loop_handle->mutex);
@@ -207,7 +214,8 @@ void EventLoop::Stop() {
 
 void EventLoop::Post(std::function<void()> task) {
   TM_ASSERT(task != nullptr);
-  const std::shared_ptr<State> state = state_;  // the task may lead to the end of the loop
+  // Keep the state alive, because the task may destroy this EventLoop.
+  const std::shared_ptr<State> state = state_;
   {
     const MutexLock lock(state->mutex);
     state->posted.push_back(std::move(task));
@@ -248,8 +256,8 @@ void EventLoop::Resolve(const Address& address, ResolveCallback done) {
   if (Endpoints number = LookUp(address, /*only_number=*/true); number.ok()) {
     return Post([done = std::move(done), number = std::move(number)] { done(number); });
   }
-  // A name server may be silent for long. So no name waits for another, and none is asked for
-  // twice.
+  // A name server may be slow, so each address gets its own thread, and concurrent look-ups of one
+  // address share it.
   std::vector<ResolveCallback>& waiting = state_->lookups[ToString(address)];
   waiting.push_back(std::move(done));
   if (waiting.size() > 1) return;
@@ -291,7 +299,7 @@ int Descriptor::Release() {
   if (std::exchange(watched_, false)) {
     loop_->state_->Arm(fd_, 0);
     Watch& watch = loop_->state_->watches[static_cast<size_t>(fd_)];
-    // A handler is kept a little longer, because the caller may be a part of it.
+    // Destroy the handlers in a later task, because one of them may be the caller.
     if (watch.wanted() != 0) loop_->Post([kept = std::move(watch)] {});
   }
   return std::exchange(fd_, -1);

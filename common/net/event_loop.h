@@ -1,5 +1,5 @@
-// The event loop of an I/O thread, on epoll. A socket that is read again and again costs no system
-// call but its reads, and a task none unless the loop sleeps.
+// The epoll-based event loop of an I/O thread. Reading a socket repeatedly needs no extra system
+// calls to re-arm it, and posting a task needs none unless the loop is asleep.
 #ifndef TIDEMARK_COMMON_NET_EVENT_LOOP_H_
 #define TIDEMARK_COMMON_NET_EVENT_LOOP_H_
 
@@ -15,12 +15,13 @@
 
 namespace tidemark::net {
 
-// Is called when a descriptor is ready. The loop shares ownership until then.
+// The callbacks for when a file descriptor is ready. The loop keeps the handler alive until it is
+// called.
 class ReadyHandler {
  public:
   virtual ~ReadyHandler() = default;
-  // Each is called once per AwaitReadable or AwaitWritable, in the loop's thread. The call may
-  // still come after Close if the descriptor was ready before.
+  // OnReadable and OnWritable are called once per AwaitReadable or AwaitWritable, in the loop's
+  // thread. A call may still come after Close if the descriptor was ready before.
   virtual void OnReadable() = 0;
   virtual void OnWritable() = 0;
 };
@@ -36,24 +37,25 @@ class EventLoop {
 
   // Runs tasks and handlers in the calling thread until Stop.
   void Run();
-  // Runs those that are ready, or become so within `time`. For tests that need no second thread.
+  // Runs one iteration of the loop, waiting at most `time` for events. Meant for single-threaded
+  // tests.
   void RunOne(Duration time);
 
-  // These two may be called by any thread. Post runs `task` in the loop's thread, after the tasks
-  // that were posted before, and before the handler of a descriptor that becomes ready later.
+  // Any thread may call Stop and Post. Post runs `task` in the loop's thread, after previously
+  // posted tasks, and before the handler of any descriptor that becomes ready later.
   void Stop();
   void Post(std::function<void()> task);
-  // Whether the loop has nothing to do, so that a task would run at once. For any thread.
+  // Whether the loop is idle, so that a task would run at once. Thread-safe.
   bool sleeps() const;
-  // If it sleeps, runs `task` and the tasks that this posts in the calling thread, which counts as
-  // the loop's thread meanwhile. That saves a wake-up. Otherwise returns false. For any other
-  // thread.
+  // If the loop is asleep, runs `task` in the calling thread and returns true. Tasks that `task`
+  // posts run there too. This saves waking the loop's thread. If the loop is busy, does nothing and
+  // returns false. Do not call this from the loop's thread.
   bool TryRun(absl::FunctionRef<void()> task);
 
-  // These two may only be called by the loop's thread. A delay is rounded up to milliseconds.
+  // Only the loop's thread may call RunAfter and Resolve. `delay` is rounded up to milliseconds.
   void RunAfter(Duration delay, std::function<void()> task);
-  // Resolves `address` without blocking the loop, and without a cache of ours. `done` gets what
-  // LookUp returns.
+  // Resolve looks `address` up without blocking the loop, and without caching. `done` gets the
+  // result of LookUp.
   using ResolveCallback = std::function<void(absl::StatusOr<std::vector<Endpoint>>)>;
   void Resolve(const Address& address, ResolveCallback done);
 
@@ -63,8 +65,8 @@ class EventLoop {
   const std::shared_ptr<State> state_;
 };
 
-// Owns a file descriptor that does not block, and reports when it is ready. From the first wait on
-// it is for the loop's thread only.
+// Owns a non-blocking file descriptor, and reports when it is ready. After the first Await call,
+// only the loop's thread may use it.
 class Descriptor {
  public:
   Descriptor(EventLoop* loop, int fd);
@@ -76,7 +78,7 @@ class Descriptor {
   void AwaitReadable(std::shared_ptr<ReadyHandler> handler);
   void AwaitWritable(std::shared_ptr<ReadyHandler> handler);
   void Close();
-  // The same, but the descriptor stays open and is the caller's.
+  // Stops watching the descriptor, and passes its ownership to the caller without closing it.
   int Release();
 
  private:

@@ -7,7 +7,8 @@
 namespace tidemark::net {
 namespace {
 
-// Also limits how many requests of one connection the core gets at once.
+// The size of the read buffer. It also limits how many requests of one connection are passed on at
+// once.
 constexpr size_t kBufferBytes = size_t{256} << 10;
 
 }  // namespace

@@ -14,7 +14,8 @@ namespace {
 
 constexpr Duration kMaxLinger = Duration::Millis(30'000);
 constexpr Duration kMaxPause = Duration::Millis(2'000);
-// The system does not say when everything is acknowledged, so it is asked.
+// The first and the longest interval for polling whether all data is acknowledged. The kernel sends
+// no notification.
 constexpr Duration kFirstLook = Duration::Millis(2);
 constexpr Duration kRarestLook = Duration::Millis(50);
 
@@ -23,13 +24,14 @@ class LingeringSocket final : public ReadyHandler,
  public:
   LingeringSocket(EventLoop* loop, int fd, std::function<void()> closed, bool still_writes)
       : loop_(loop), socket_(loop, fd), closed_(std::move(closed)), still_writes_(still_writes) {}
-  // If the process ends first, the system goes on sending unless more input comes.
+  // If the socket is still open, as at process exit, discards unread input. Otherwise the kernel
+  // would reset the connection instead of sending the remaining data.
   ~LingeringSocket() override {
     if (socket_.fd() >= 0) DiscardInput(socket_.fd());
   }
 
   void Look(Duration next) {
-    constexpr size_t kFin = 1;  // the end of the output counts as a byte
+    constexpr size_t kFin = 1;  // the FIN counts as one unacknowledged byte
     const bool writes = still_writes_ && Now() < heard_at_ + kMaxPause;
     if ((writes || UndeliveredBytes(socket_.fd()) > kFin) && Now() < ends_at_) {
       return loop_->RunAfter(
@@ -40,7 +42,7 @@ class LingeringSocket final : public ReadyHandler,
     closed_();
   }
 
-  // A client may write all its requests before it reads an answer.
+  // Keep draining input, because a client may write all its requests before it reads a reply.
   void OnReadable() override {
     if (socket_.fd() < 0) return;
     heard_at_ = Now();

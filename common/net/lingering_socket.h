@@ -1,7 +1,7 @@
-// Closes a socket without losing what was written to it. If input is unread at close(), or arrives
-// afterwards, the system resets the connection and drops whatever it has not delivered yet. So the
-// socket stays open, and its input is thrown away, until the other side has acknowledged everything
-// (RFC 9112, section 9.6).
+// Closes a socket without losing data that was written to it. If input is unread at close(), or
+// arrives later, the kernel resets the connection and drops undelivered data. So the socket stays
+// open, and its input is discarded, until the peer has acknowledged everything (RFC 9112, section
+// 9.6).
 #ifndef TIDEMARK_COMMON_NET_LINGERING_SOCKET_H_
 #define TIDEMARK_COMMON_NET_LINGERING_SOCKET_H_
 
@@ -11,11 +11,12 @@
 
 namespace tidemark::net {
 
-// Takes ownership of `fd`. Calls `closed` when it is closed, perhaps at once, and after half a
-// minute at the latest. For the loop's thread only.
+// Takes ownership of `fd`, closes it within 30 s (perhaps at once), and then calls `closed`. Call
+// only in the loop's thread.
 //
-// If the other side `still_writes`, the socket also stays until that ends its output or has paused
-// for two seconds. Otherwise it would see its write fail, and never read what it was told.
+// Set `still_writes` if the peer may still be sending. The socket then also stays open until the
+// peer ends its output or pauses for two seconds. Otherwise the peer's write would fail, and it
+// would never read our reply.
 void CloseWhenDelivered(EventLoop* loop, int fd, std::function<void()> closed,
                         bool still_writes = false);
 

@@ -11,7 +11,7 @@
 namespace tidemark::net {
 namespace {
 
-// So that many new connections do not delay those that exist.
+// Limits the accepts per wake-up, so that a burst of new connections does not delay existing ones.
 constexpr int kMaxPerCall = 64;
 constexpr Duration kRetryInterval = Duration::Millis(100);
 
@@ -42,7 +42,7 @@ Listener::Accepted Listener::AcceptOne() {
     return Accepted::kOne;
   }
   if (errno == EAGAIN || errno == EWOULDBLOCK) return Accepted::kNone;
-  // The client has given up meanwhile.
+  // An aborted connection or a signal is no failure, so keep accepting.
   if (errno == ECONNABORTED || errno == EINTR) return Accepted::kOne;
   callbacks_.failed(std::strerror(errno));
   return Accepted::kFailed;

@@ -10,14 +10,15 @@
 
 namespace tidemark::net {
 
-// For the loop's thread only.
+// Use only in the event loop's thread.
 class Listener final : public ReadyHandler, public std::enable_shared_from_this<Listener> {
  public:
   struct Callbacks {
-    // Gets a new connection, which is non-blocking and close-on-exec, and must close it.
+    // Called with each new connection's socket, which is non-blocking and close-on-exec. The
+    // callback takes ownership.
     std::function<void(int fd)> accepted;
-    // Is called when the system refuses to accept connections, mostly for lack of descriptors. The
-    // listener tries again by itself.
+    // Called when accept() fails, usually for lack of descriptors. The listener retries
+    // automatically.
     std::function<void(const std::string& reason)> failed;
   };
 

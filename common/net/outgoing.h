@@ -12,14 +12,14 @@ namespace tidemark::net {
 
 class Outgoing {
  public:
-  // The caller may append to this string, and do nothing else with it.
+  // Returns the output buffer. The caller may only append to it.
   std::string* end() { return &bytes_; }
 
   std::string_view unsent() const { return std::string_view(bytes_).substr(sent_); }
   size_t size() const { return bytes_.size() - sent_; }
   bool empty() const { return size() == 0; }
 
-  // Frees the memory of sent bytes and unused capacity, if that exceeds a quarter of the rest.
+  // Frees sent bytes and unused capacity, if they exceed a quarter of the unsent bytes.
   void Shrink() {
     if (empty() || bytes_.capacity() - size() <= size() / 4) return;
     std::string(unsent()).swap(bytes_);

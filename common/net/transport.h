@@ -17,11 +17,11 @@ struct IoResult {
     kDone,
     kAwaitsReadable,  // nothing was done; try again when the socket is readable
     kAwaitsWritable,  // nothing was done; try again when the socket is writable, even for a Read
-    kEndOfInput,      // the other side has closed its output
+    kEndOfInput,      // the peer has shut down its sending side
     kFailed,          // the connection cannot be used any more; problem() says why
   };
   State state = State::kDone;
-  size_t bytes = 0;  // that a Read or Write has moved; at least 1 if the state is kDone
+  size_t bytes = 0;  // the bytes read or written; at least 1 if a Read or Write returns kDone
 };
 
 class Transport {
@@ -38,7 +38,7 @@ class Transport {
   virtual bool HasBufferedInput() const = 0;
   // Tells the other side that nothing more will be written.
   virtual void CloseOutput() = 0;
-  // Describes the last kFailed for a person.
+  // Returns a human-readable description of the last kFailed.
   virtual std::string problem() const = 0;
 
   // Returns the URIs in the other side's certificate, which has been verified. Returns nothing if
@@ -52,8 +52,8 @@ class Transport {
 // The transport does not own `fd`, which must stay open as long as the transport is used.
 std::unique_ptr<Transport> NewPlainTransport(int fd);
 
-// For a socket of StartConnecting. The handshake waits for the connection and goes on with that of
-// `then`.
+// Wraps the transport `then` for a socket from StartConnecting. Its Handshake waits for the
+// connection, and then runs the handshake of `then`.
 std::unique_ptr<Transport> NewConnectingTransport(int fd, std::unique_ptr<Transport> then);
 
 }  // namespace tidemark::net

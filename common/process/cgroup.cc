@@ -10,7 +10,7 @@ bool Names(const std::string& list, const std::string& controller) {
   return ("," + list + ",").find("," + controller + ",") != std::string::npos;
 }
 
-// Returns the path of this process's group for the controller; empty if it has none in this
+// Returns the path of this process's cgroup for `controller`; empty if there is none in this cgroup
 // version.
 std::string OwnGroup(const std::string& root, const std::string& controller, bool v2) {
   std::ifstream file(root + "/proc/self/cgroup");
@@ -22,8 +22,8 @@ std::string OwnGroup(const std::string& root, const std::string& controller, boo
   return "";
 }
 
-// In mountinfo, blanks and backslashes are written as \040 and \134. systemd's names have the
-// latter.
+// Decodes the octal escapes in a mountinfo path: \040 for a space, and \134 for a backslash, which
+// occurs in systemd's names.
 std::string Unescaped(std::string path) {
   for (size_t at = 0; (at = path.find('\\', at)) < path.size() && at + 4 <= path.size(); ++at) {
     const int code = (path[at + 1] - '0') * 64 + (path[at + 2] - '0') * 8 + (path[at + 3] - '0');
@@ -46,7 +46,7 @@ std::optional<size_t> LowestGroupLimit(const std::string& root, const std::strin
     fields >> type >> other >> options;
     const bool v2 = type == "cgroup2";
     if (!v2 && !(type == "cgroup" && Names(options, controller))) continue;
-    // A container sees only the groups from `top` down.
+    // A container sees only the cgroups at or below `top`.
     top = top == "/" ? "" : Unescaped(top);
     std::string group = OwnGroup(root, controller, v2);
     if (!(group + "/").starts_with(top + "/")) continue;

@@ -11,8 +11,8 @@ namespace tidemark {
 // Returns the limit of the group in `directory`; nullopt if it has none.
 using GroupLimit = std::optional<size_t> (*)(const std::string& directory, bool v2);
 
-// Returns the lowest limit of this process's groups and their parents. `root` is put before all
-// paths.
+// Returns the lowest limit of this process's cgroups and their ancestors. `root` is prepended to
+// all paths.
 std::optional<size_t> LowestGroupLimit(const std::string& root, const std::string& controller,
                                        GroupLimit limit_of);
 

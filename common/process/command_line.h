@@ -1,5 +1,5 @@
-// What holds for the values of flags in all our programs. It has no source of its own, because each
-// source that includes CLI11 takes the compiler several seconds.
+// Common rules for parsing flag values in Tidemark's main programs. Header-only, because each
+// source file that includes CLI11 takes several seconds to compile.
 #ifndef TIDEMARK_COMMON_PROCESS_COMMAND_LINE_H_
 #define TIDEMARK_COMMON_PROCESS_COMMAND_LINE_H_
 
@@ -21,20 +21,22 @@ namespace tidemark {
 
 using WarningHandler = std::function<void(const std::string&)>;
 
-// CLI11 reads 010 as 8, and -1 as the largest size. It knows no units either.
+// Makes integer flags parse as decimal, with optional units. By default, CLI11 reads 010 as 8 and
+// -1 as the largest unsigned value.
 inline void ReadNumbersAsDecimal(CLI::App* app) {
   for (CLI::Option* option : app->get_options()) {
-    const std::string type = Concat(":", option->get_type_name());  // ":MIN MAX:INT in [1 - 9]"
+    // CLI11's name for the option's type and checks, such as ":MIN MAX:INT in [1 - 9]".
+    const std::string type = Concat(":", option->get_type_name());
     const bool is_signed = type.find(":INT") != std::string::npos;
     if (!is_signed && type.find(":UINT") == std::string::npos && type != ":BYTES") continue;
-    const bool may_wrap = option->check_lname("seed");  // any bits will do
+    const bool may_wrap = option->check_lname("seed");  // a seed may be negative
     const std::optional<BaseUnit> unit = UnitOfFlag(option->get_single_name());
     const auto rewrite = [=](std::string& text) {
       if (std::string problem = unit ? RemoveUnit(&text, *unit) : ""; !problem.empty())
         return problem;
       const bool wraps = may_wrap && text.starts_with('-');
       std::string problem = MakeDecimal(&text, is_signed || wraps);
-      // CLI11 2.4 would refuse the sign.
+      // Convert a negative seed to unsigned, because CLI11 2.4 would reject the sign.
       if (wraps && problem.empty()) text = Concat(std::strtoull(text.c_str(), nullptr, 0));
       return problem;
     };
@@ -43,13 +45,14 @@ inline void ReadNumbersAsDecimal(CLI::App* app) {
   for (CLI::App* command : app->get_subcommands({})) ReadNumbersAsDecimal(command);
 }
 
-// Throws CLI::ValidationError. This is no validator, because CLI11 2.4 ignores a variable whose
-// value a validator refuses.
+// Checks path flags for likely typing errors, and warns or throws CLI::ValidationError. This is not
+// a CLI11 validator, because CLI11 2.4 silently ignores an environment variable that a validator
+// rejects.
 inline void CheckPaths(const CLI::App& app, const WarningHandler& warn) {
   for (const CLI::Option* option : app.get_options()) {
     const std::string type = option->get_type_name();
     const bool is_path = type.starts_with("FILE") || type.starts_with("DIR") || type == "PATH";
-    // The other arguments name what must exist anyway.
+    // Skip positional arguments, because their paths must exist anyway.
     if (!is_path || !option->nonpositional()) continue;
     for (const std::string& path : option->results()) {
       const PathWarning doubt = WarningAbout(path);
@@ -60,7 +63,8 @@ inline void CheckPaths(const CLI::App& app, const WarningHandler& warn) {
   for (const CLI::App* command : app.get_subcommands()) CheckPaths(*command, warn);
 }
 
-// CLI11's own help shows its checks as "INT:INT in [1 - 9]=3", and wraps no line.
+// Replaces CLI11's help format, which shows checks as "INT:INT in [1 - 9]=3" and does not wrap
+// lines.
 class HelpFormatter final : public CLI::Formatter {
  public:
   std::string make_option(const CLI::Option* option, bool is_positional) const override {
@@ -82,9 +86,9 @@ inline void FormatHelp(CLI::App* app) {
   for (CLI::App* command : app->get_subcommands({})) FormatHelp(command);
 }
 
-// To be called when `app` has all its options and commands. Its parse then reads integers with
-// RemoveUnit and MakeDecimal, checks the flags whose type is FILE, DIR or PATH with WarningAbout,
-// and has errors that are safe to print. Its help is laid out by HelpFormatter.
+// Sets up `app` with Tidemark's common rules: integers are decimal and may have units, paths are
+// checked for typing errors, and error messages escape control characters. Also sets the help
+// layout. Call this after adding all options and commands.
 inline void GuardValues(CLI::App* app, const WarningHandler& warn = WarnOnStderr) {
   ReadNumbersAsDecimal(app);
   FormatHelp(app);

@@ -1,5 +1,5 @@
-// The range of a count on the command line. CLI11's own PositiveNumber prints the largest double,
-// with its 309 digits, when it refuses a value.
+// Returns a validator for a count from `min` to one billion. CLI11's own PositiveNumber prints the
+// largest double, with its 309 digits, when it rejects a value.
 #ifndef TIDEMARK_COMMON_PROCESS_COUNTS_H_
 #define TIDEMARK_COMMON_PROCESS_COUNTS_H_
 

@@ -1,5 +1,5 @@
-// The command line of a test or a benchmark that has a few plain flags. CLI11 reads it, but only
-// one source includes that: it takes the compiler longer than all the rest of such a program.
+// Flag parsing for tests and benchmarks that have only a few simple flags. It hides CLI11 in one
+// source file, because CLI11 takes longer to compile than the rest of such a program.
 #ifndef TIDEMARK_COMMON_PROCESS_FLAGS_H_
 #define TIDEMARK_COMMON_PROCESS_FLAGS_H_
 
@@ -11,8 +11,9 @@
 namespace tidemark {
 
 struct PlainFlag {
-  const char* name;  // "--cycles"; without dashes for arguments that have no flag before them
-  // Holds the default. Of a flag that is given twice the last value counts, but a vector gets all.
+  const char* name;  // such as "--cycles"; without dashes for a positional argument
+  // The variable to set, which holds the default. If a flag is repeated, the last value wins, but a
+  // vector gets all values.
   std::variant<int*, int64_t*, uint64_t*, std::string*, std::vector<std::string>*> value;
   const char* help;
 };

@@ -15,16 +15,17 @@
 namespace tidemark {
 namespace {
 
-constexpr size_t kTextColumn = 30;  // packaging/manuals.py reads the text from there
+constexpr size_t kTextColumn = 30;  // packaging/manuals.py relies on this column
 constexpr size_t kLineWidth = 100;
-constexpr std::string_view kNoMax = "1000000000";  // that of AtLeast (counts.h)
+constexpr std::string_view kNoMax = "1000000000";  // the upper bound of AtLeast (counts.h)
 
 size_t Width(std::string_view utf8) {
   return static_cast<size_t>(
       std::ranges::count_if(utf8, [](char c) { return (c & 0xC0) != 0x80; }));
 }
 
-// Removes the check ":…OPENING…CLOSING" from `*type`, and returns what it encloses.
+// Removes a CLI11 check such as ":INT in [1 - 9]" from `*type`, and returns the text between
+// `opening` and `closing`.
 std::string TakeCheck(std::string_view opening, char closing, std::string* type) {
   const size_t open = type->find(opening);
   const size_t colon = type->rfind(':', open);
@@ -67,7 +68,7 @@ std::string HelpEntry(const OptionHelp& option) {
 std::string HelpEntry(std::string_view left, std::string_view text) {
   std::string lines = Concat("  ", left);
   size_t column = Width(lines);
-  // Two spaces show where the left column ends.
+  // Start the text on a new line unless at least two spaces can separate the columns.
   if (lines.size() + 2 > kTextColumn) column = kLineWidth;
   const std::vector<std::string> words =
       absl::StrSplit(std::string(text), absl::ByAnyChar(" \n"), absl::SkipEmpty());

@@ -9,18 +9,19 @@ namespace tidemark {
 
 // An option as CLI11 describes it.
 struct OptionHelp {
-  std::string names;  // "-h,--help"
-  std::string type;   // with its checks, as in "INT:INT in [1 - 9]"; empty if it takes no value
+  std::string names;  // for example, "-h,--help"
+  // The value's type and checks, such as "INT:INT in [1 - 9]". Empty if the option takes no value.
+  std::string type;
   std::string description;
   std::string default_value;
   std::string variable;
   bool is_required = false;
 };
 
-// Returns its lines: "  --nodes N   how many nodes (from 1 to 9; default 3)".
+// Returns an option's help lines, such as "  --nodes N   how many nodes (from 1 to 9; default 3)".
 std::string HelpEntry(const OptionHelp& option);
 
-// Returns `left`, and `text` in a second column, wrapped.
+// Returns a two-column help entry: `left`, followed by `text` with word wrapping.
 std::string HelpEntry(std::string_view left, std::string_view text);
 
 }  // namespace tidemark

@@ -1,17 +1,17 @@
-// Lets a program clean up after Ctrl-C, and still die of the signal. A shell stops its script only
-// then: any exit status, even 130, tells the shell that the program has dealt with Ctrl-C.
+// Lets a program clean up after Ctrl-C, and then die from SIGINT. A shell aborts its script only if
+// the program dies from the signal, and not if it exits, even with status 130.
 #ifndef TIDEMARK_COMMON_PROCESS_INTERRUPT_H_
 #define TIDEMARK_COMMON_PROCESS_INTERRUPT_H_
 
 namespace tidemark {
 
-// To be called for a signal that the program has caught and that ends its work. `code` is the
-// signal's si_code. May be called in a signal handler.
+// Records a caught signal that makes the program shut down. `code` is the signal's si_code. Safe to
+// call in a signal handler.
 void NoteEndingSignal(int number, int code);
 
-// To be called last in main. Dies of SIGINT if one was noted that came from the terminal. Otherwise
-// returns `status`, which a program that has sent the signal with kill expects. Process 1 of a
-// container cannot die of its own signal, and gets 130 returned instead.
+// Call this last in main. If the user pressed Ctrl-C, kills the process with SIGINT. PID 1 in a
+// container cannot kill itself that way, so it returns 130 instead. In all other cases, including a
+// SIGINT sent with kill, returns `status`.
 int DieIfInterrupted(int status);
 
 }  // namespace tidemark

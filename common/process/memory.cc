@@ -13,14 +13,15 @@ namespace {
 
 constexpr uint64_t kUsualStackBytes = uint64_t{8} << 20;
 
-// Without a limit, version 2 says "max" and version 1 has a huge number.
+// Reads a cgroup memory limit. If there is no limit, cgroup v2 has "max" and v1 has a huge number.
 size_t LimitIn(const std::string& file) {
   size_t bytes = 0;
   std::ifstream(file) >> bytes;
   return bytes == 0 ? SIZE_MAX : bytes;
 }
 
-// Above memory.high the kernel does not kill a process, but slows it down until it is of no use.
+// memory.high counts as a limit too: above it, the kernel does not kill the process, but throttles
+// it until it is useless.
 std::optional<size_t> MemoryOfGroup(const std::string& directory, bool v2) {
   if (!v2) return LimitIn(directory + "/memory.limit_in_bytes");
   return std::min(LimitIn(directory + "/memory.max"), LimitIn(directory + "/memory.high"));

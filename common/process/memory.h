@@ -7,8 +7,8 @@
 
 namespace tidemark {
 
-// Returns the least of the machine's RAM, the limits of the control groups, and what the resource
-// limits leave beside the stacks of `threads` threads. `root` is put before all paths, for tests.
+// Returns the minimum of the machine's RAM, the cgroup limits, and the rlimits minus the stacks of
+// `threads` threads. `root` is prepended to all paths, for tests.
 uint64_t UsableMemory(uint64_t threads, const std::string& root = "");
 
 }  // namespace tidemark

@@ -10,7 +10,7 @@
 namespace tidemark {
 namespace {
 
-// In the order of Program.
+// The programs' names, indexed by the Program enum.
 std::array<const char*, 3> names = {"client_cli", "node", "harness"};
 
 }  // namespace

@@ -24,7 +24,8 @@ size_t CountOf(const cpu_set_t& set) {
   return count > 0 ? static_cast<size_t>(count) : std::max(1U, std::thread::hardware_concurrency());
 }
 
-// Without a quota, version 2 says "max" and version 1 says -1.
+// Returns a cgroup's CPU quota in processors, rounded up. If there is no quota, cgroup v2 has "max"
+// and v1 has -1.
 std::optional<size_t> QuotaOfGroup(const std::string& directory, bool v2) {
   int64_t quota = 0;
   int64_t period = 0;

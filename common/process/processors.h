@@ -12,13 +12,13 @@ namespace tidemark {
 // least 1.
 size_t UsableProcessors();
 
-// Returns the lowest CPU quota of this process's control groups and their parents, in processors
-// and rounded up; nullopt if there is none. `root` is put before all paths, for tests.
+// Returns the lowest CPU quota of this process's cgroups and their ancestors, rounded up to whole
+// processors; nullopt if there is none. `root` is prepended to all paths, for tests.
 std::optional<size_t> ProcessorQuota(const std::string& root = "");
 
-// Pins this process, and the processes that it starts from now on, to one processor: the `which`th,
-// modulo their number. In virtual time only one process runs at any moment, and switching to the
-// next one costs 15 µs on one processor, but 45 µs across processors.
+// Pins this process and its future children to one usable processor: number `which`, modulo their
+// count. This speeds up simulations, in which only one process runs at a time. A process switch
+// costs 15 µs on one processor, but 45 µs across processors.
 void StayOnOneProcessor(size_t which);
 
 }  // namespace tidemark

@@ -25,7 +25,7 @@ namespace {
 
 const char* program_name = "tidemark";
 
-// Allocates no memory.
+// Prints a fatal error without allocating memory.
 void Say(const char* what, const char* detail, const char* advice) {
   char text[1024];
   const int length = std::snprintf(text, sizeof text, "%s: %s%s; it stops%s\n", program_name, what,
@@ -41,7 +41,7 @@ void Say(const char* what, const char* detail, const char* advice) {
   _exit(kNoResources);
 }
 
-// `code` is an errno.
+// Returns a hint about resource limits if the errno value `code` suggests one; otherwise "".
 const char* Advice(int code) {
   const bool limit = code == EAGAIN || code == EMFILE || code == ENFILE || code == ENOMEM;
   return limit ? " (threads and descriptors have limits: ulimit -u, ulimit -n, a container's)" : "";
@@ -69,7 +69,8 @@ const char* Advice(int code) {
 // Runs before the constructors of static objects, some of which allocate memory.
 [[gnu::constructor(101)]] void InstallNewHandler() { std::set_new_handler(NoMemory); }
 
-// Process 1, as in a container, does not get the signals for which it has no handler.
+// Installs handlers that exit on SIGTERM and SIGINT if this is PID 1, as in a container. PID 1 does
+// not receive signals for which it has no handler.
 void EndOnSignalsAsInit() {
   if (getpid() != 1) return;
   for (const int number : {SIGTERM, SIGINT}) {
@@ -100,9 +101,11 @@ void RequireAddressSpace(size_t bytes) {
 
 void ReportAllocatorCrashes() {
   struct sigaction action = {};
-  action.sa_flags = SA_SIGINFO;  // the handler stays, because several threads may crash at once
+  action.sa_flags = SA_SIGINFO;  // no SA_RESETHAND, because several threads may crash at once
   action.sa_sigaction = [](int number, siginfo_t* fault, void* /*context*/) {
-    constexpr intptr_t kNearNull = intptr_t{1} << 20;  // MAP_FAILED is just below
+    // A fault within this distance of address 0 counts as the use of a failed allocation's result:
+    // null, or MAP_FAILED (-1).
+    constexpr intptr_t kNearNull = intptr_t{1} << 20;
     const auto address = reinterpret_cast<intptr_t>(fault->si_addr);
     if (errno == ENOMEM && address > -kNearNull && address < kNearNull) NoMemory();
     std::signal(number, SIG_DFL);

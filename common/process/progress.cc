@@ -30,7 +30,8 @@ constexpr std::chrono::milliseconds kTerminalInterval(200);
 constexpr std::chrono::seconds kLogInterval(10);
 constexpr std::string_view kEraseLine = "\r\x1b[K";
 
-// A text in memory that processes share. Nobody waits for it, since any of them may be killed.
+// A string in shared memory. If another thread or process is using the string, an access is skipped
+// rather than waited for, because that process may have been killed.
 class SharedText {
  public:
   void Set(std::string_view text) {
@@ -60,7 +61,7 @@ bool CanRedraw() {
   return isatty(STDERR_FILENO) != 0 && (kind == nullptr || std::string_view(kind) != "dumb");
 }
 
-// A line that wraps could not be erased.
+// Truncates `line` to the terminal's width, because a wrapped line could not be erased.
 std::string CutToTerminal(std::string line) {
   winsize size = {};
   const bool known = ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
@@ -70,14 +71,15 @@ std::string CutToTerminal(std::string line) {
   return line;
 }
 
-// Without stdio, whose lock a process that is forked meanwhile would inherit.
+// Writes to stderr without stdio, because a concurrently forked child would inherit stdio's lock.
 void Put(std::string_view text) {
   [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, text.data(), text.size());
 }
 
 }  // namespace
 
-// If the system refuses it memory or a thread, the command runs without showing its progress.
+// The thread that draws the progress line. If it cannot get memory or a thread, the command runs
+// without showing progress.
 class Progress::Ticker {
  public:
   explicit Ticker(std::string name) : name_(std::move(name)) {
@@ -85,11 +87,11 @@ class Progress::Ticker {
         mmap(nullptr, sizeof(Told), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED) return;
     told_ = new (memory) Told;
-    // Commands fork. A child inherits any lock that the thread holds at that moment, such as one of
-    // AddressSanitizer's malloc, and would hang. So a fork waits until the thread is idle.
+    // Make fork() wait until the ticker thread is idle. Otherwise a child would inherit any lock
+    // that the thread holds, such as in AddressSanitizer's malloc, and hang.
     [[maybe_unused]] static const int registered =
         pthread_atfork([] { mutex_.lock(); }, [] { mutex_.unlock(); }, [] { mutex_.unlock(); });
-    // Signals are for the command, which may take them from a descriptor.
+    // Block all signals in the new thread, because the command may read them from a signalfd.
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);

@@ -1,5 +1,5 @@
-// Shows on stderr that a command is at work, once it has taken two seconds. A terminal gets one
-// line that changes, and anything else a new line every ten seconds.
+// Shows a command's progress on stderr once it has run for two seconds. On a terminal, one line is
+// updated in place. Otherwise a new line is printed every ten seconds.
 #ifndef TIDEMARK_COMMON_PROCESS_PROGRESS_H_
 #define TIDEMARK_COMMON_PROCESS_PROGRESS_H_
 
@@ -9,7 +9,7 @@
 
 namespace tidemark {
 
-// At most one exists at a time. While there is none, the static functions do nothing.
+// At most one Progress exists at a time. While there is none, the static functions do nothing.
 class Progress {
  public:
   // Each line begins with `name`.
@@ -18,12 +18,12 @@ class Progress {
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
-  // Say how far the whole is ("3 of 100 replays"), and the part that is at work ("line 7 of 20").
-  // They are cheap, and forked processes may call them too.
+  // Emit sets the overall progress ("3 of 100 replays"), and ReportPart that of the current item
+  // ("line 7 of 20"). Both are cheap, and forked processes may call them.
   static void Emit(std::string_view whole);
   static void ReportPart(std::string_view part);
-  // To be called before anything is printed: takes the line off the terminal for a moment. Not for
-  // forked processes.
+  // Erases the progress line from the terminal for a moment. Call this before printing anything,
+  // but not in a forked process.
   static void Hide();
 
  private:

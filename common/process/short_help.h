@@ -8,8 +8,8 @@
 
 namespace tidemark {
 
-// For a command line that asks for help. If it does so with -h, prints `text` with the program's
-// name in place of each "$0", and returns true.
+// If the command line has -h but not --help, prints `text` with each "$0" replaced by the program's
+// name, and returns true.
 bool PrintShortHelpIfAsked(int argc, const char* const* argv, Program program,
                            std::string_view text);
 

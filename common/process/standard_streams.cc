@@ -24,9 +24,8 @@ bool IsOpen(int descriptor) { return fcntl(descriptor, F_GETFD) >= 0 || errno !=
 void OccupyStandardDescriptors() {
   for (const int descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (IsOpen(descriptor)) continue;
-    // open returns the lowest free number. That is this one, because the lower ones are open by
-    // now. The file is opened in the wrong direction, so each use fails as it does with a closed
-    // descriptor.
+    // Open /dev/null in the wrong direction, so that each use fails as with a closed descriptor.
+    // open() returns `descriptor`, because all lower numbers are already in use.
     const int direction = descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY;
     const int opened = open("/dev/null", direction);
     if (opened < 0) _exit(kFailure);

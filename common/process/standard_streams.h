@@ -1,4 +1,5 @@
-// What all our programs do with stdin, stdout and stderr at their beginning and at their end.
+// How Tidemark's main programs set up stdin, stdout and stderr at start-up, and check stdout at
+// exit.
 #ifndef TIDEMARK_COMMON_PROCESS_STANDARD_STREAMS_H_
 #define TIDEMARK_COMMON_PROCESS_STANDARD_STREAMS_H_
 
@@ -12,10 +13,9 @@ namespace tidemark {
 // it. If opening fails, ends the process with status 1.
 void OccupyStandardDescriptors();
 
-// To be called last in main. Writes what is still in stdout's buffer. Returns `status`, the
-// program's exit status so far. If anything could not be written to stdout since the beginning,
-// says so on stderr in the name of `program`, and returns `status` if that is a failure already,
-// otherwise 1.
+// Call this last in main. Flushes stdout, and returns `status`, the program's exit status so far.
+// If any write to stdout has failed, prints an error prefixed with `program`, and returns 1 instead
+// of a `status` of 0.
 int FinishStdout(std::string_view program, int status);
 
 }  // namespace tidemark

@@ -18,7 +18,7 @@
 namespace tidemark {
 namespace {
 
-// Removes the prefix that names the base. A zero alone names none.
+// Removes a 0x, 0o or 0b prefix and returns the base. A leading zero alone does not mean octal.
 int TakeBase(std::string* digits) {
   constexpr int kBases[] = {16, 16, 8, 2};
   if (digits->size() < 2 || digits->front() != '0') return 10;
@@ -35,7 +35,8 @@ bool HasVariable(std::string_view name) {
   return std::adjacent_find(name.begin(), name.end(), begins_variable) != name.end();
 }
 
-// `name` is a part of a path, which may be its first and its last one.
+// Returns what is suspicious about the path component `name`, or "". `first` and `last` give its
+// position in the path.
 std::string_view OddityOf(std::string_view name, bool first, bool last) {
   if (name.empty()) return "";
   if (first && name.front() == '~') return "a ~, which is not expanded";
@@ -43,7 +44,8 @@ std::string_view OddityOf(std::string_view name, bool first, bool last) {
   if (HasVariable(name)) return "a variable, which is not expanded";
   if (const std::string_view pasted = PastedCharacterIn(name); !pasted.empty()) return pasted;
   if (OneLine(name) != name) return "a control character, or bytes that are not UTF-8";
-  // A file of variables keeps these in its values.
+  // Look for a space or quote around the path. Files of environment variables keep those as part
+  // of a value.
   const auto wraps = [](char c) { return c == ' ' || c == '"' || c == '\'' || c == '`'; };
   if (first && wraps(name.front())) return "a blank or a quote at its beginning";
   return last && wraps(name.back()) ? "a blank or a quote at its end" : "";
@@ -89,7 +91,7 @@ std::string_view PastedCharacterIn(std::string_view text) {
 
 PathWarning WarningAbout(std::string_view path) {
   std::string_view oddity;
-  std::string odd_part;  // the path up to the end of its last doubtful name
+  std::string odd_part;  // the path up to its last suspicious component
   for (size_t begin = 0, end = 0; begin < path.size(); begin = end + 1) {
     end = std::min(path.find('/', begin), path.size());
     const std::string_view found =
@@ -100,7 +102,7 @@ PathWarning WarningAbout(std::string_view path) {
   }
   if (oddity.empty()) return {};
   const bool exists = access(odd_part.c_str(), F_OK) == 0;
-  if (!exists && errno == EACCES) return {};  // using the path will report that
+  if (!exists && errno == EACCES) return {};  // the later access will report this error
   return {.text = Concat("\"", OneLine(path, 500), "\" has ", oddity,
                          exists ? ". That name exists, so the path is used as it stands"
                                 : ". Correct the path: such a name is used only if it exists"),

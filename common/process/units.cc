@@ -16,7 +16,8 @@
 namespace tidemark {
 namespace {
 
-// A letter alone is no unit, because 1M is 1000 kB for Kubernetes and 1024 KiB for Docker.
+// Returns the size of `unit` in bytes. A bare prefix such as "M" is rejected, because 1M is 1000 kB
+// for Kubernetes but 1024 KiB for Docker.
 std::optional<uint64_t> BytesIn(const std::string& unit) {
   if (unit == "b") return 1;
   uint64_t decimal = 1;
@@ -31,7 +32,7 @@ std::optional<uint64_t> BytesIn(const std::string& unit) {
 }
 
 std::optional<uint64_t> ParseSize(std::string number, const std::string& unit) {
-  constexpr size_t kMaxDigits = 19;  // all such numbers fit into 64 bits
+  constexpr size_t kMaxDigits = 19;  // any number with this many digits fits into 64 bits
   const std::optional<uint64_t> factor = BytesIn(absl::AsciiStrToLower(unit));
   if (!factor || number.size() > kMaxDigits) return std::nullopt;
   uint64_t divisor = 1;
@@ -42,7 +43,7 @@ std::optional<uint64_t> ParseSize(std::string number, const std::string& unit) {
   uint64_t digits = 0;
   if (!absl::SimpleAtoi(number, &digits)) return std::nullopt;
   const absl::uint128 bytes = absl::uint128(digits) * *factor / divisor;
-  // Zero often means "no limit", so nothing is rounded down to it.
+  // Reject overflow, and a size that would round down to zero, which often means "no limit".
   if (bytes > std::numeric_limits<uint64_t>::max() || (bytes == 0 && digits > 0)) {
     return std::nullopt;
   }
@@ -51,8 +52,8 @@ std::optional<uint64_t> ParseSize(std::string number, const std::string& unit) {
 
 absl::Status Malformed() { return absl::InvalidArgumentError(""); }
 
-// The units of Prometheus and systemd, but for months and years: a year has 365 days for one of
-// them, and 365.25 for the other.
+// Returns the length of a time unit of Prometheus or systemd. Months and years are rejected,
+// because the two disagree on the length of a year.
 std::optional<absl::Duration> LengthOf(std::string_view unit) {
   const std::pair<absl::Duration, std::string_view> lengths[] = {
       {absl::Nanoseconds(1), " ns nsec "},
@@ -74,17 +75,18 @@ bool IsMonthOrYear(std::string_view unit) {
   return std::ranges::count(kNames, unit) > 0;
 }
 
-// Removes the first `size` bytes of `text`, and the blanks after them.
+// Removes and returns the first `size` bytes of `*text`, and trims the rest.
 std::string_view TakeFront(std::string_view* text, size_t size) {
   const std::string_view front = text->substr(0, size);
   *text = Trimmed(text->substr(front.size()));
   return front;
 }
 
-// Returns nullopt if `number` is none. Abseil reads the digits, because that is exact.
+// Returns `number` times `length`, or nullopt if `number` is malformed. Uses Abseil's parser,
+// because it is exact.
 std::optional<absl::Duration> Times(std::string number, absl::Duration length) {
   std::erase(number, '_');
-  const absl::Duration base = std::min(length, absl::Hours(1));  // it knows no days
+  const absl::Duration base = std::min(length, absl::Hours(1));  // Abseil cannot parse days
   absl::Duration span;
   if (!absl::ParseDuration(number + absl::FormatDuration(base).substr(1), &span)) {
     const bool overflows = !number.empty() && number.find('.') == std::string::npos;
@@ -105,7 +107,7 @@ absl::StatusOr<uint64_t> ParseSpan(std::string_view text, absl::Duration unit) {
     const std::string number(TakeFront(&text, text.find_first_not_of("0123456789._")));
     const std::string_view name = TakeFront(&text, text.find_first_of("0123456789. \t"));
     const std::optional<absl::Duration> length = LengthOf(name);
-    // Whoever writes 1m15d means a month.
+    // Reject months and years. An "m" before days, as in 1m15d, probably means a month too.
     if (IsMonthOrYear(name) || (has_m && length >= absl::Hours(24))) {
       return absl::OutOfRangeError("months and years have no fixed length, so give days");
     }
@@ -132,7 +134,7 @@ absl::StatusOr<uint64_t> Convert(std::string_view text, BaseUnit unit) {
       return ParseSpan(text, absl::Seconds(1));
     case BaseUnit::kBytesPerSecond:
       if (text.ends_with("/s")) text = Trimmed(text.substr(0, text.size() - 2));
-      // Links are sold in bits, so 10Mb may well mean an eighth of 10MB.
+      // Reject a lower-case "b" in a rate, because 10Mb/s may well mean megabits.
       if (text.ends_with('b')) return Malformed();
       break;
     case BaseUnit::kBytes:
@@ -192,7 +194,7 @@ std::string RemarkOnDuration(std::string_view text, BaseUnit unit) {
 std::string RemoveUnit(std::string* text, BaseUnit unit) {
   std::string bare = *text;
   if (std::ranges::none_of(bare, absl::ascii_isalpha) ||
-      MakeDecimal(&bare, /*is_signed=*/false).empty()) {  // 0x1B has no unit
+      MakeDecimal(&bare, /*is_signed=*/false).empty()) {  // the B in 0x1B is not a unit
     return "";
   }
   const absl::StatusOr<uint64_t> number = Convert(*text, unit);

@@ -31,7 +31,7 @@ std::string TranscriptPath(const std::string& path) {
   const char* workspace = std::getenv("BUILD_WORKSPACE_DIRECTORY");
   if (workspace == nullptr || std::getenv("GOLDEN_TEST") == nullptr) return WorkspacePath(path);
   const fs::path in_workspace = fs::path(workspace) / path;
-  // The short path is easier to read.
+  // Prefer the path as given, which is shorter, unless it names a different file.
   const bool from_here =
       !fs::exists(in_workspace, error) || fs::equivalent(path, in_workspace, error);
   return from_here ? path : in_workspace.string();

@@ -11,22 +11,23 @@ namespace tidemark {
 // paths refer to it. Otherwise does nothing.
 void ReturnToTypingFolder();
 
-// Returns `path` if it exists; else, under `bazel run`, the path below the top of the source tree.
+// Returns `path` if it exists. Otherwise, under `bazel run`, resolves it relative to the workspace
+// root.
 std::string WorkspacePath(const std::string& path);
 
-// The same for a transcript. Those that golden.bzl names are relative to the top of the source
-// tree, even if the directory in which the command was typed has a file with the same relative
-// path.
+// Like WorkspacePath, but for a transcript (a file of requests and expected replies). A transcript
+// that the Bazel test rule (golden.bzl) names is looked up in the workspace root first.
 std::string TranscriptPath(const std::string& path);
 
-// The next two return commands that are printed for the user. golden.bzl sets HARNESS_COMMAND and
-// GOLDEN_TEST, because a test may belong to another repository and have a node of its own.
+// The next two functions return commands to print for the user. The Bazel test rule (golden.bzl)
+// customizes them through HARNESS_COMMAND and GOLDEN_TEST, because a test may belong to another
+// repository with its own node program.
 
 // Returns how the user starts this program: "bazel run //harness --" under Bazel, otherwise
 // its name.
 std::string HarnessCommand();
-// Returns how the user updates a transcript. `options`: those to repeat; empty or beginning with a
-// space.
+// Returns the command that updates a transcript's expected replies. `options` are flags to include,
+// and must be empty or begin with a space.
 std::string UpdateCommand(const std::string& options, const std::string& transcript);
 
 }  // namespace tidemark

@@ -19,13 +19,14 @@
 namespace tidemark {
 namespace {
 
-// Pipes, terminals and some file systems cannot sync, and there is nothing to do about it.
+// Calls fsync, but treats "not supported" as success, as for pipes, terminals and some file
+// systems.
 bool SyncIfPossible(int fd) {
   return fsync(fd) == 0 || errno == EINVAL || errno == EROFS || errno == ENOTSUP;
 }
 
-// On SMB shares, FAT and many FUSE file systems, the mount fixes the modes. A refusal exposes
-// nothing, because the file was created for its owner alone.
+// Calls fchmod, but ignores a refusal, because file modes are fixed on SMB, FAT and many FUSE
+// mounts. That is safe, because the file was created as owner-only.
 bool ChmodIfPossible(int fd, mode_t mode) {
   return fchmod(fd, mode) == 0 || errno == EPERM || errno == EACCES || errno == ENOTSUP ||
          errno == ENOSYS;
@@ -34,7 +35,7 @@ bool ChmodIfPossible(int fd, mode_t mode) {
 bool SyncNameOf(const std::string& file) {
   const std::filesystem::path folder = std::filesystem::path(file).parent_path() / ".";
   const int fd = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return errno == EACCES;  // a user may write to a directory without reading it
+  if (fd < 0) return errno == EACCES;  // tolerate a directory that is writable but not readable
   const bool synced = SyncIfPossible(fd);
   const int error = errno;
   close(fd);
@@ -48,12 +49,13 @@ std::string TemporaryPatternFor(const std::string& file) {
   return file.substr(0, name + NAME_MAX - kSuffix.size()).append(kSuffix);
 }
 
-// With an access control list, the mode's group bits are a mask and not the group's rights.
+// Copies the file's POSIX ACL. Copying only the mode could give the group extra rights, because
+// with an ACL the mode's group bits hold the ACL's mask.
 bool CopyAccessList(const std::string& from, int to) {
   constexpr char kName[] = "system.posix_acl_access";
   const ssize_t size = getxattr(from.c_str(), kName, nullptr, 0);
   if (size <= 0) {
-    fremovexattr(to, kName);  // one that is inherited from the directory
+    fremovexattr(to, kName);  // drop any ACL inherited from the directory
     return true;
   }
   std::string list(static_cast<size_t>(size), '\0');
@@ -67,7 +69,8 @@ AtomicFile::AtomicFile(std::string path, mode_t mode) : path_(std::move(path)), 
   struct stat old = {};
   const bool is_stream = DescriptorNamed(path_, STDOUT_FILENO).has_value();
   const bool exists = !is_stream && stat(path_.c_str(), &old) == 0;
-  // FollowLinks must not follow a link that the kernel refuses, such as a stranger's in /tmp.
+  // Fail if stat() was refused. Otherwise FollowLinks could follow a link that the kernel forbids,
+  // such as another user's link in /tmp.
   Check(is_stream || exists || (errno == ENOENT && !path_.empty()));
   if (!status_.ok()) return;
   if (is_stream || (exists && !S_ISREG(old.st_mode))) {
@@ -119,10 +122,10 @@ void AtomicFile::SetPermissions() {
     return Check(errno == ENOENT && ChmodIfPossible(fd_, mode_));
   const bool has_group = fchown(fd_, static_cast<uid_t>(-1), old.st_gid) == 0;
   mode_t mode = old.st_mode & 0777;
-  // Another group must not inherit the rights of the old one.
+  // If the group or ACL could not be kept, give the group no more rights than all other users have.
   if (!has_group || !CopyAccessList(target_, fd_)) mode &= ~mode_t{070} | ((mode & 07) << 3);
   Check(ChmodIfPossible(fd_, mode));
-  std::ignore = fchown(fd_, old.st_uid, static_cast<gid_t>(-1));  // only root may give a file away
+  std::ignore = fchown(fd_, old.st_uid, static_cast<gid_t>(-1));  // only root may change the owner
 }
 
 void AtomicFile::Rename() {

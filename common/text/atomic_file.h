@@ -1,4 +1,4 @@
-// The writer of all output files. A file never has only a part of its text.
+// Writes output files atomically, so that a file never has partial contents.
 #ifndef TIDEMARK_COMMON_TEXT_ATOMIC_FILE_H_
 #define TIDEMARK_COMMON_TEXT_ATOMIC_FILE_H_
 
@@ -11,10 +11,10 @@
 
 namespace tidemark {
 
-// A file that is written in parts, and replaces the old one only when it is complete. It keeps the
-// old file's permissions, and its owner and group as far as this user may set them. A symbolic link
-// stays, even if its target is missing. A device, a pipe or a stream (streams.h) is not replaced:
-// it gets the text.
+// A file that is written incrementally, and replaces the old file only when it is complete. It
+// keeps the old file's permissions and, where allowed, its owner and group. A symbolic link is
+// followed, even if its target is missing. A device, pipe or open stream (streams.h) is written
+// directly instead.
 class AtomicFile {
  public:
   // `mode`: the permissions if there is no old file.
@@ -25,14 +25,15 @@ class AtomicFile {
 
   // The first error, after which the other functions do nothing.
   const absl::Status& status() const { return status_; }
-  // Whether that error is a full disk or quota.
+  // Whether the error in status() is a full disk or an exceeded quota.
   bool is_out_of_space() const { return is_out_of_space_; }
   // REQUIRES: status().ok().
   int fd() const { return fd_; }
   void Write(std::string_view text);
-  // Gives the file its name. Text and name are on the disk when this returns.
+  // Renames the temporary file into place. The contents and the name are synced to disk before this
+  // returns.
   void Complete();
-  // The same without waiting for the disk, for a file that changes often.
+  // Like Complete, but without fsync. Meant for a file that changes often.
   void CompleteWithoutSync();
 
  private:
@@ -42,14 +43,15 @@ class AtomicFile {
 
   const std::string path_;
   const mode_t mode_;
-  std::string target_;     // `path_` without symbolic links; empty if nothing is replaced
-  std::string temporary_;  // empty if there is none
+  // `path_` with symbolic links resolved. Empty if the output is written directly, as for a pipe.
+  std::string target_;
+  std::string temporary_;  // the temporary file's path; empty if there is none
   int fd_ = -1;
   absl::Status status_;
   bool is_out_of_space_ = false;
 };
 
-// Writes an AtomicFile at once. All users can read a new one.
+// Atomically replaces the file at `path` with `text`. A new file is world-readable.
 absl::Status WriteFileAtomically(const std::string& path, std::string_view text);
 
 }  // namespace tidemark

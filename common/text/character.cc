@@ -14,7 +14,7 @@ bool IsPlain(uint32_t code) {
 }
 
 struct Form {
-  size_t bytes = 0;  // 0: no character begins with this byte
+  size_t bytes = 0;  // the character's length; 0 if the first byte is invalid
   uint32_t min = 0;  // the lowest code point that needs this many bytes
 };
 

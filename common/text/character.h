@@ -1,4 +1,4 @@
-// Takes text from outside apart, for the functions that escape it.
+// Splits untrusted text into UTF-8 characters, for the functions that escape it.
 #ifndef TIDEMARK_COMMON_TEXT_CHARACTER_H_
 #define TIDEMARK_COMMON_TEXT_CHARACTER_H_
 
@@ -9,9 +9,9 @@ namespace tidemark {
 
 struct Character {
   std::string_view bytes;
-  uint32_t code = 0xFFFD;  // the replacement character stands for a byte that is not UTF-8
-  // Whether it may be shown as it is. False for control characters, line and paragraph separators,
-  // what changes the direction of the text, and bytes that are not UTF-8.
+  uint32_t code = 0xFFFD;  // The code point, or U+FFFD for a byte that is not valid UTF-8.
+  // Whether the character is safe to print unescaped. False for control characters, line and
+  // paragraph separators, bidirectional controls, and invalid UTF-8.
   bool plain = false;
 };
 

@@ -19,7 +19,7 @@ std::string FileNameFor(std::string_view text) {
       name += {'%', kHex[byte >> 4], kHex[byte & 15]};
     }
   }
-  // Names of files have 255 bytes at most, and those of some begin with this one.
+  // Stay below the 255-byte limit for file names, because callers may append to this name.
   constexpr size_t kMax = 200;
   if (name.size() <= kMax) return name;
   constexpr int kHashDigits = 16;

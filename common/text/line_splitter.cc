@@ -7,8 +7,8 @@
 namespace tidemark {
 namespace {
 
-// There may be a LineSplitter for each of many connections, so the memory of a longer line is
-// freed.
+// A buffer larger than this is freed after its line, because each of many connections may have a
+// LineSplitter.
 constexpr size_t kKeptBytes = size_t{1} << 10;
 
 }  // namespace

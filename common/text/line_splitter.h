@@ -17,23 +17,23 @@ class LineSplitter {
     std::string_view text;   // without the newline; valid until the next call of Next or Last
     bool truncated = false;  // the line was longer than allowed, and `text` is its beginning
   };
-  // Returns how many bytes the line with this beginning may have if it has outgrown `max_bytes`. A
-  // lower value than `max_bytes` has no effect.
+  // Called when a line exceeds `max_bytes`. Returns the limit for this line, based on its
+  // beginning. A result below `max_bytes` has no effect.
   using LimitOverride = std::function<size_t(std::string_view beginning)>;
 
   explicit LineSplitter(size_t max_bytes, LimitOverride limit_override = nullptr)
       : max_bytes_(max_bytes), limit_override_(std::move(limit_override)), limit_(max_bytes) {}
 
-  // Applies to the next line, and to the current one if it is not longer yet.
+  // Sets the limit for later lines, and for the current line unless it is already longer.
   void set_max_bytes(size_t bytes);
 
-  // Removes bytes from the front of `*bytes`: up to the end of the current line, which is returned,
-  // or all if the line does not end there. Then returns nullopt.
+  // Consumes `*bytes` up to the next newline, and returns that line. If there is no newline,
+  // buffers all of `*bytes` and returns nullopt.
   std::optional<Line> Next(std::string_view* bytes);
   // To be called after the last byte. Returns the last line if it has no newline.
   std::optional<Line> Last();
 
-  // The number of bytes that are kept of the unfinished line.
+  // Returns how many bytes of the unfinished line are buffered.
   size_t buffered_bytes() const { return finished_ ? 0 : rest_.size(); }
   bool within_line() const { return !finished_ && (!rest_.empty() || too_long_); }
 
@@ -44,10 +44,10 @@ class LineSplitter {
 
   size_t max_bytes_;
   LimitOverride limit_override_;  // may be null
-  size_t limit_;                  // for the current line
+  size_t limit_;                  // the size limit for the current line
   std::string rest_;              // the beginning of the current line, if it has come in parts
   bool too_long_ = false;         // the current line has exceeded `limit_`
-  bool finished_ = false;         // `rest_` is a line that was returned
+  bool finished_ = false;         // `rest_` holds a line that was already returned
 };
 
 }  // namespace tidemark

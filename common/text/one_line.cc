@@ -8,7 +8,7 @@
 namespace tidemark {
 namespace {
 
-// Most texts are, and need not be taken apart.
+// A fast path: most texts are printable ASCII, and need no UTF-8 decoding.
 bool IsPrintableAscii(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });
 }
@@ -57,7 +57,7 @@ std::string OneLineOfJson(std::string_view json) {
     if (next.plain) {
       out.append(next.bytes);
     } else if (next.code == '\n' || next.code == '\r' || next.code == '\t') {
-      out.push_back(' ');  // JSON has these only between its tokens
+      out.push_back(' ');  // valid JSON has these only between tokens
     } else {
       out.append("\\u");
       AppendHex(next.code, 4, &out);

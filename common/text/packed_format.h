@@ -12,7 +12,8 @@ namespace tidemark {
 // This many bytes are enough to recognize a format.
 inline constexpr size_t kFormatBytes = 512;
 
-// Returns "compressed with gzip: unpack it first, …" or the like, or an empty string.
+// Returns a message such as "compressed with gzip: unpack it first, …", or an empty string if no
+// format is recognized.
 std::string DescribePackedFormat(std::string_view beginning);
 
 }  // namespace tidemark

@@ -18,9 +18,9 @@ class SeekableInput {
   SeekableInput& operator=(const SeekableInput&) = delete;
 
   const absl::Status& status() const { return status_; }
-  // The file to read, also for a child process.
+  // Returns the path to read. It is also valid in a child process.
   const std::string& path() const { return path_; }
-  // Returns `message` with the name that the user knows in place of path().
+  // Returns `message` with path() replaced by the name that the user gave.
   std::string WithName(std::string_view message) const;
 
  private:

@@ -13,12 +13,12 @@ bool MeansItself(char c) {
          std::string_view("_-+./:,@").find(c) != std::string_view::npos;
 }
 
-// Lets printf make the bytes, because dash does not know $'...'.
+// Quotes unprintable text as "$(printf ...)", because dash does not support $'...'.
 std::string Printed(std::string_view text) {
   const size_t end = text.find_last_not_of('\n') + 1;
   std::string word = "\"$(printf '";
   for (const char c : text.substr(0, end)) {
-    if (MeansItself(c) && c != '-') {  // which could begin an option of printf
+    if (MeansItself(c) && c != '-') {  // printf could take '-' for an option
       word += c;
     } else {
       const auto byte = static_cast<unsigned char>(c);
@@ -26,7 +26,8 @@ std::string Printed(std::string_view text) {
     }
   }
   word += "')";
-  // $(...) drops newlines at the end. Every shell starts with a blank, a tab and a newline in IFS.
+  // Append the trailing newlines separately, because $(...) drops them. ${IFS#??} expands to a
+  // newline, the third character of the default IFS.
   for (size_t i = end; i < text.size(); ++i) word += "${IFS#?\?}";
   return word + "\"";
 }
@@ -34,7 +35,7 @@ std::string Printed(std::string_view text) {
 }  // namespace
 
 std::string ShellWord(std::string_view text) {
-  // Outside of a flag, "=" could make an assignment.
+  // Leave "=" unquoted only in a flag, because elsewhere it could form a variable assignment.
   const auto bare = [&](char c) { return MeansItself(c) || (c == '=' && text[0] == '-'); };
   if (!text.empty() && std::all_of(text.begin(), text.end(), bare)) return std::string(text);
   if (OneLine(text) != text) return Printed(text);

@@ -1,4 +1,4 @@
-// Writes text into a command that the user is to run.
+// Quotes text for shell commands that are printed for the user to run.
 #ifndef TIDEMARK_COMMON_TEXT_SHELL_WORD_H_
 #define TIDEMARK_COMMON_TEXT_SHELL_WORD_H_
 
@@ -7,12 +7,12 @@
 
 namespace tidemark {
 
-// Returns the word that a POSIX shell turns into the one argument `text`, in quotes only if it
-// needs them. The word is safe to print: OneLine leaves it as it is. No argument can hold a zero
-// byte, so the shell drops those.
+// Returns `text` as one POSIX shell word, quoted only if necessary. The result is safe to print:
+// OneLine leaves it unchanged. The shell drops zero bytes, because no argument can contain them.
 std::string ShellWord(std::string_view text);
 
-// The same for a path that stands where the program could take it for a flag.
+// Like ShellWord, but prefixes "./" to a path that begins with "-", so that it is not mistaken for
+// a flag.
 std::string ShellPath(std::string_view path);
 
 }  // namespace tidemark

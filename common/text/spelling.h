@@ -12,7 +12,8 @@
 
 namespace tidemark {
 
-// Counts the letters that were added, left out, replaced, or swapped with the next one.
+// Returns the edit distance: the number of letters inserted, deleted, replaced, or swapped with a
+// neighbour.
 inline size_t TypingErrors(std::string_view typed, std::string_view meant) {
   std::vector<std::vector<size_t>> errors(typed.size() + 1, std::vector<size_t>(meant.size() + 1));
   for (size_t i = 0; i <= typed.size(); ++i) {

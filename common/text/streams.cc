@@ -15,7 +15,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-int original_stdout = STDOUT_FILENO;  // another descriptor once stdout is reserved
+int original_stdout = STDOUT_FILENO;  // the real stdout, even after ReserveStdoutFor
 
 int Duplicate(int fd) { return fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1); }
 
@@ -36,7 +36,8 @@ std::optional<int> OutputNamed(const std::string& path) {
   return fd == STDOUT_FILENO ? original_stdout : fd;
 }
 
-// A regular file with a name of its own is replaced, so nothing mixes with it.
+// Returns whether output to `path` goes to the same file as the descriptor `stream`. False for a
+// regular file named by its own path, because such a file is replaced rather than written to.
 bool Shares(const std::string& path, int stream) {
   const std::optional<int> fd = OutputNamed(path);
   struct stat output = {};
@@ -50,7 +51,7 @@ bool Shares(const std::string& path, int stream) {
 }  // namespace
 
 std::string FollowLinks(const std::string& path) {
-  constexpr int kMaxLinks = 40;  // as in the kernel
+  constexpr int kMaxLinks = 40;  // the same limit as in the Linux kernel
   fs::path target = path;
   for (int links = 0; links < kMaxLinks && !DescriptorAt(target); ++links) {
     std::error_code error;
@@ -68,12 +69,13 @@ std::optional<int> DescriptorNamed(const std::string& path, int standard) {
 int OpenOutput(const std::string& path, int flags, mode_t mode) {
   const std::optional<int> fd = OutputNamed(path);
   if (!fd) return open(path.c_str(), O_WRONLY | O_CLOEXEC | flags, mode);
-  // One that was not inherited belongs to the program itself, and may be a connection or a log.
+  // Refuse a descriptor that was not inherited (it is close-on-exec), because it may be the
+  // program's own connection or log.
   if (*fd != original_stdout && fcntl(*fd, F_GETFD) != 0) {
     errno = EBADF;
     return -1;
   }
-  std::fflush(stdout);  // what was printed comes first
+  std::fflush(stdout);  // keep earlier output in order
   return Duplicate(*fd);
 }
 

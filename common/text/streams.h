@@ -1,5 +1,5 @@
-// File names that stand for an open stream: `-`, /dev/stdout, /dev/fd/3, and links to them. To open
-// such a name again would lose the stream's position and append mode, and fails for a socket.
+// Handles file names that refer to an open stream: `-`, /dev/stdout, /dev/fd/3, and links to them.
+// Reopening such a name would lose the stream's position and append mode, and fails for a socket.
 #ifndef TIDEMARK_COMMON_TEXT_STREAMS_H_
 #define TIDEMARK_COMMON_TEXT_STREAMS_H_
 
@@ -10,21 +10,24 @@
 
 namespace tidemark {
 
-// Follows symbolic links, also to a file that does not exist. Stops at the name of a descriptor.
+// Resolves symbolic links, even to a missing file. Stops at a descriptor's name, such as /dev/fd/3.
 std::string FollowLinks(const std::string& path);
 
-// Returns the descriptor of this process that `path` names. `-` names `standard`.
+// Returns this process's descriptor that `path` refers to, if any. For `-`, returns `standard`.
 std::optional<int> DescriptorNamed(const std::string& path, int standard);
 
-// Like open() for writing, but a stream is duplicated and `flags` do not apply to it.
+// Like open() for writing. If `path` names an open stream, such as /dev/stdout, duplicates its
+// descriptor and ignores `flags`.
 int OpenOutput(const std::string& path, int flags = 0, mode_t mode = 0);
 
-// Whether what is written to `path` would mix with what the program prints there.
+// These return whether output to `path` would be mixed with the program's stdout or stderr,
+// respectively.
 bool SharesStdout(const std::string& path);
 bool SharesStderr(const std::string& path);
 
-// If `path` shares stdout, all that the program prints from now on goes to stderr, so that it
-// cannot spoil that output. To be called before other threads print.
+// If `path` refers to stdout (and that is no terminal), redirects the program's own output to
+// stderr, so that it cannot corrupt the data written to `path`. Call this before other threads
+// print.
 void ReserveStdoutFor(const std::string& path);
 bool IsStdoutReserved();
 

@@ -17,8 +17,8 @@ std::string_view WithoutMarks(std::string_view line) {
   return line;
 }
 
-// Without a mark, wide encodings show in the zero bytes of their first characters. Each line is
-// looked at, because PowerShell's >> appends UTF-16 to any file.
+// Returns an error message if `line` is UTF-16 or UTF-32, judging by a byte-order mark or by zero
+// bytes at its start. Each line is checked, because PowerShell's >> appends UTF-16 to any file.
 std::string_view ProblemOf(std::string_view line) {
   if (line.size() < 2 || (line[0] > 0 && line[0] < 0x7F && line[1] != 0)) return "";
   std::string zeros(line.substr(0, 4));
@@ -34,8 +34,9 @@ std::string_view ProblemOf(std::string_view line) {
   return "";
 }
 
-// Hands on the lines of what stands between two LF, and counts them in `*number`. A CR ends a
-// line only if `raw` is the whole text: among LFs it may be part of a comment or a value.
+// Passes the lines in `raw`, which has no LF, to `handler`, and counts them in `*number`. If
+// `whole` is true, the file has no LFs at all, so each CR ends a line. Otherwise a CR may be part
+// of a comment or value.
 template <typename Handler>
 void Split(const LineSplitter::Line& raw, bool whole, size_t* number, const Handler& handler) {
   const std::string_view problem = ProblemOf(raw.text);

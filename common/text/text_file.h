@@ -1,6 +1,6 @@
-// Reads text as people save it. Lines end in LF, CR LF or CR, and the last one need not end at all.
-// Blanks at the end of a line are dropped, and so is a byte-order mark at its beginning: after
-// `cat a b`, any line may have one.
+// Reads text files as saved by any editor. Lines end in LF or CR LF, or in CR if the file has no
+// LF. The last line ending is optional. Trailing white space is dropped, and so is a byte-order
+// mark at the start of any line (as after `cat a b`).
 #ifndef TIDEMARK_COMMON_TEXT_TEXT_FILE_H_
 #define TIDEMARK_COMMON_TEXT_TEXT_FILE_H_
 
@@ -17,19 +17,19 @@ namespace tidemark {
 
 struct TextLine {
   std::string_view text;
-  std::string_view with_marks;  // `text` and the byte-order marks before it
-  size_t number = 0;            // from 1; empty lines count
+  std::string_view with_marks;  // `text` with any leading byte-order marks
+  size_t number = 0;            // the line number, from 1; empty lines count
   bool truncated = false;       // the line was longer than allowed, and `text` is its beginning
-  std::string_view problem;     // if the line is UTF-16 or UTF-32, the message to show instead
+  std::string_view problem;     // an error message if the line is UTF-16 or UTF-32
 };
 
-// Finds the lines that are not empty in text that arrives in parts.
+// Extracts the non-empty lines from text that arrives in chunks.
 class TextStream {
  public:
-  // The text of the line is valid during the call.
+  // Receives each line. The line's text is valid only during the call.
   using Handler = std::function<void(const TextLine&)>;
 
-  // The limits are those of LineSplitter.
+  // The parameters limit the line length, as in LineSplitter.
   explicit TextStream(size_t max_line_bytes = std::string_view::npos,
                       const LineSplitter::LimitOverride& limit_override = nullptr);
   void set_max_bytes(size_t bytes) { lines_.set_max_bytes(bytes); }
@@ -40,21 +40,21 @@ class TextStream {
 
  private:
   LineSplitter lines_;
-  size_t number_ = 0;  // of the last line
+  size_t number_ = 0;  // the number of the last line
 };
 
-// Returns `line` as the reader sees its end.
+// Returns `line` without trailing spaces, tabs and CRs.
 constexpr std::string_view WithoutLastBlanks(std::string_view line) {
   return line.substr(0, line.find_last_not_of(" \t\r") + 1);
 }
 
 // Returns the lines of `bytes`. They point into `bytes`.
 std::vector<TextLine> AllTextLines(std::string_view bytes);
-// Returns those of them that are not empty.
+// Like AllTextLines, but omits empty lines.
 std::vector<TextLine> TextLines(std::string_view bytes);
 
-// Returns the text with LF after each line. Empty lines stay, except at the end, so that the
-// numbers of lines are those of `bytes`. An error begins with the number of its line.
+// Returns the text with normalized lines, each ending in LF. Empty lines are kept, except at the
+// end, so that line numbers are preserved. An error message begins with its line number.
 absl::StatusOr<std::string> CleanText(std::string_view bytes);
 
 // Returns the CleanText of the file at `path`. An error names the file.

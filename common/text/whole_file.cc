@@ -12,7 +12,7 @@
 namespace tidemark {
 
 absl::StatusOr<std::string> ReadWholeFile(const std::string& path) {
-  // To open stdin again would fail if it is a socket, or another user's pipe.
+  // Duplicate stdin instead of reopening it, which would fail for a socket or another user's pipe.
   const bool is_stdin = path == "-" || path == "/dev/stdin";
   const int fd =
       is_stdin ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0) : open(path.c_str(), O_RDONLY | O_CLOEXEC);

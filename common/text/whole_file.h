@@ -1,4 +1,4 @@
-// Reads a file at once.
+// Reads a whole file into memory.
 #ifndef TIDEMARK_COMMON_TEXT_WHOLE_FILE_H_
 #define TIDEMARK_COMMON_TEXT_WHOLE_FILE_H_
 

@@ -7,8 +7,8 @@
 
 namespace tidemark {
 
-// Returns any bytes as they are written between tags or between double quotes, also in HTML. What
-// XML has no notation for, or ManyLines would escape, becomes "?".
+// Escapes arbitrary bytes for XML or HTML, as element text or a double-quoted attribute. Characters
+// that XML cannot represent, or that are unsafe to print, become "?".
 std::string XmlText(std::string_view text);
 
 }  // namespace tidemark

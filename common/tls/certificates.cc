@@ -25,8 +25,9 @@ absl::Status Unusable(std::string_view what, std::string_view file, std::string_
       Concat("cannot use the ", what, " in ", file, ": ", why, ". ", todo));
 }
 
-// OpenSSL passes in silence over what is not exactly PEM, and that may be a revocation list. So
-// this mends what joining and pasting do to a file, and describes the rest in `skipped`.
+// Repairs PEM text that was damaged by concatenating or pasting, and describes the first unusable
+// line in `*skipped`. OpenSSL would silently skip malformed parts, which might include a revocation
+// list.
 std::string PemOf(std::string_view bytes, std::string* skipped) {
   std::string pem;
   for (const TextLine& line : AllTextLines(bytes)) {
@@ -42,7 +43,7 @@ std::string PemOf(std::string_view bytes, std::string* skipped) {
   return absl::StrReplaceAll(pem, {{"----------BEGIN", "-----\n-----BEGIN"}});
 }
 
-// Returns 0 for a time that is malformed.
+// Converts `time` to Unix seconds. Returns 0 if it is malformed.
 std::time_t SecondsOf(const ASN1_TIME* time) {
   std::tm parts = {};
   return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
@@ -57,7 +58,7 @@ std::string TextOf(const ASN1_STRING* text) {
           static_cast<size_t>(ASN1_STRING_length(text))};
 }
 
-// Without this, OpenSSL would ask for the password on the terminal.
+// The password callback. Without one, OpenSSL would prompt on the terminal.
 int GivePassword(char* into, int room, int /*encrypts*/, void* data) {
   const auto* password = static_cast<const std::string*>(data);
   if (password == nullptr || password->size() > static_cast<size_t>(room)) return 0;
@@ -79,7 +80,8 @@ absl::Status ReadKey(const TlsFiles& files, SSL_CTX* context) {
   if (!clean.ok()) {
     return Unusable("password", files.key_password, MessageOf(clean.status()), "It has to be text");
   }
-  // Blanks at the end of the line may be an editor's, or part of the password.
+  // Try the password both without and with its trailing spaces, which may be accidental or part of
+  // the password.
   for (const std::string& text : {*clean, *saved}) {
     if (UseKey(files.key, text.substr(0, text.find_first_of("\r\n")), context)) {
       return absl::OkStatus();
@@ -124,7 +126,8 @@ absl::StatusOr<std::shared_ptr<const Trust>> Trust::Read(const std::string& file
 }
 
 bool Trust::Verify(X509_STORE_CTX* verification) const {
-  // OpenSSL would also take the common name of a certificate that has only URIs or addresses.
+  // If there are alternative names, ignore the common name. OpenSSL would still use it when those
+  // are only URIs or IP addresses.
   if (HasAlternativeNames(X509_STORE_CTX_get0_cert(verification))) {
     X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(verification),
                                     X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
@@ -160,8 +163,9 @@ X509* Trust::IssuerOf(X509* certificate) const {
   return nullptr;
 }
 
-// OpenSSL's own check refuses everybody whose CA has no list or an outdated one, and looks no
-// further than the first CA that is in the file.
+// Returns whether a certificate in the chain is revoked. OpenSSL's own check is unsuitable: it
+// rejects every certificate whose CA has no current revocation list, and does not check above the
+// first trusted CA.
 bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
   if (lists_.empty()) return false;
   std::vector<X509*> path;
@@ -171,8 +175,9 @@ bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
        above = IssuerOf(above)) {
     path.push_back(above);
   }
-  // A list names certificates by their issuer's name and their number (RFC 5280, 4.1.2.2). It is
-  // trusted because it is in the file. A root cannot revoke itself, and often has the number 1.
+  // Look up each certificate in the revocation lists, by issuer and serial number (RFC 5280,
+  // 4.1.2.2). The lists are trusted because they are in the CA file. Skip the root, which cannot
+  // revoke itself and often has the serial number 1.
   for (X509* const certificate : path) {
     if (certificate == path.back() && X509_self_signed(certificate, 0) == 1) continue;
     for (X509_CRL* const list : lists_) {
@@ -183,7 +188,8 @@ bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
   return false;
 }
 
-// While a list is replaced, the file has the old one too.
+// An outdated revocation list causes no warning if the file also has a current list from the same
+// issuer, as during a rotation.
 void Trust::Warn(std::time_t now, std::vector<std::string>* warnings) const {
   if (!skipped_.empty())
     warnings->push_back(Concat("a part of ", file_, " is not used: ", skipped_));

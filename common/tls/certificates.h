@@ -1,4 +1,4 @@
-// The contents of the PEM files of one side of TLS, and what can be said about them.
+// Loads and checks the PEM files of one side of a TLS connection.
 #ifndef TIDEMARK_COMMON_TLS_CERTIFICATES_H_
 #define TIDEMARK_COMMON_TLS_CERTIFICATES_H_
 
@@ -14,18 +14,20 @@
 
 namespace tidemark::net {
 
-// The CAs of the other side's certificates, and their revocation lists.
+// The trusted CAs for verifying the other side's certificates, and their revocation lists.
 class Trust {
  public:
   static absl::StatusOr<std::shared_ptr<const Trust>> Read(const std::string& file);
 
   X509_STORE* store() const { return store_.get(); }
-  // Verifies a certificate and its chain, as X509_verify_cert does, and checks the lists.
+  // Verifies a certificate and its chain, as X509_verify_cert does, and checks the revocation
+  // lists.
   bool Verify(X509_STORE_CTX* verification) const;
-  // Ignores the certificates' dates if there is no `now`.
+  // Returns whether `certificate` verifies at the time `now`. If `now` is nullopt, dates are
+  // ignored.
   bool Accepts(X509* certificate, STACK_OF(X509) * chain, std::optional<std::time_t> now) const;
   const std::vector<X509*>& cas() const { return cas_; }  // at least one
-  // Appends the parts of the file that are unusable, and the lists that are outdated.
+  // Appends warnings about unusable parts of the CA file, and about outdated revocation lists.
   void Warn(std::time_t now, std::vector<std::string>* warnings) const;
 
  private:
@@ -34,24 +36,25 @@ class Trust {
 
   std::string file_;
   std::shared_ptr<X509_STORE> store_;
-  std::string skipped_;  // describes the first part of the file that is no PEM; may be empty
+  std::string skipped_;  // describes the first non-PEM part of the file; may be empty
   std::shared_ptr<STACK_OF(X509_INFO)> parts_;
-  std::vector<X509*> cas_;  // these two belong to the parts
+  std::vector<X509*> cas_;  // `cas_` and `lists_` point into `parts_`
   std::vector<X509_CRL*> lists_;
 };
 
-// The own certificate, those between it and its CA, and its key.
+// This side's own certificate, its intermediate certificates, and its private key.
 class Identity {
  public:
-  // Returns an error also if the certificate has expired.
+  // Loads the files. Fails if they are unusable, or if the certificate has expired.
   static absl::StatusOr<std::shared_ptr<const Identity>> Read(const TlsFiles& files);
 
   X509* certificate() const { return SSL_CTX_get0_certificate(holder_.get()); }
   STACK_OF(X509) * chain() const;
   EVP_PKEY* key() const { return SSL_CTX_get0_privatekey(holder_.get()); }
-  // Returns why the other side would refuse it, whichever CA that trusts; empty if it would not.
+  // Returns why any peer would reject this certificate (not yet valid, or wrong key usage), or an
+  // empty string.
   std::string Flaw(Side side) const;
-  // Of the certificate itself, without its chain.
+  // Checks only the certificate itself, not its chain.
   bool HasExpired(std::time_t now) const;
 
  private:
@@ -60,9 +63,9 @@ class Identity {
 };
 
 Validity ValidityOf(const X509* certificate);
-std::string DateOf(std::time_t time);  // "2030-01-31 12:00:00 UTC"
+std::string DateOf(std::time_t time);  // For example, "2030-01-31 12:00:00 UTC".
 
-// Returns the names in a certificate as URIs. A host's name is "dns:NAME" (RFC 4501).
+// Returns the names in a certificate as URIs. A host name becomes "dns:NAME" (RFC 4501).
 std::vector<std::string> UrisOf(const X509* certificate);
 
 }  // namespace tidemark::net

@@ -11,7 +11,8 @@ namespace {
 constexpr std::time_t kDay = 24 * 60 * 60;
 constexpr std::time_t kWarningPeriod = 30 * kDay;
 
-// X509_check_issued compares only names and, where the certificates have them, key ids.
+// Returns whether `ca` is or has signed `certificate`. Verifies the signature too, because
+// X509_check_issued compares only names and key ids.
 bool VouchesFor(X509* ca, X509* certificate) {
   const bool vouches =
       X509_cmp(ca, certificate) == 0 || (X509_check_issued(ca, certificate) == X509_V_OK &&
@@ -20,7 +21,8 @@ bool VouchesFor(X509* ca, X509* certificate) {
   return vouches;
 }
 
-// Whether `successor` takes over from `ca` without a gap, for all certificates that are `in_use`.
+// Returns whether the CA certificate `successor` replaces `ca`: it has the same name, extends the
+// validity without a gap, and verifies each certificate of `in_use` that `ca` verifies.
 bool Replaces(X509* successor, X509* ca, const std::vector<X509*>& in_use, std::time_t now) {
   if (X509_NAME_cmp(X509_get_subject_name(ca), X509_get_subject_name(successor)) != 0) return false;
   const std::time_t end = ValidityOf(ca).end;
@@ -35,8 +37,9 @@ std::vector<X509*> CasThatMatter(const std::vector<X509*>& all, Side side,
                                  const std::vector<X509*>& in_use, std::time_t now) {
   std::vector<X509*> cas;
   for (X509* const ca : all) {
-    // A side that accepts cannot know which CA its next caller needs. The file of a side that only
-    // connects may have all of the system's roots.
+    // Decide whether this CA's expiry matters. A side that accepts connections cannot know which CA
+    // its next client needs, so every CA matters unless it expired long ago. For a side that only
+    // connects, only the CAs in use matter, because its CA file may hold all system roots.
     const bool needed = (side != Side::kConnects && ValidityOf(ca).end >= now - kWarningPeriod) ||
                         std::ranges::any_of(in_use, [ca](X509* certificate) {
                           return VouchesFor(ca, certificate);
@@ -44,14 +47,15 @@ std::vector<X509*> CasThatMatter(const std::vector<X509*>& all, Side side,
     const auto replaces = [&](X509* other) { return Replaces(other, ca, in_use, now); };
     if (needed && std::ranges::none_of(all, replaces)) cas.push_back(ca);
   }
-  // After the end of the last CA, no handshake can succeed.
+  // Always report at least the CA that expires last, because no handshake can succeed after that.
   if (cas.empty()) cas.push_back(std::ranges::max(all, {}, ValidityOf));
   return cas;
 }
 
 }  // namespace
 
-// Short-lived certificates are usually renewed when a third of their lifetime is left.
+// Warn only in the last quarter of the lifetime, because short-lived certificates are usually
+// renewed when a third is left.
 bool NeedsRenewal(std::time_t remaining, std::time_t lifetime) {
   return remaining <= std::min(kWarningPeriod, lifetime / 4);
 }

@@ -1,5 +1,5 @@
-// Which certificates of one side of TLS must not expire. The log, the metrics and `status` all
-// report these.
+// Determines the expiry dates that matter for one side of TLS. The log, the metrics and `status`
+// all report them.
 #ifndef TIDEMARK_COMMON_TLS_EXPIRY_H_
 #define TIDEMARK_COMMON_TLS_EXPIRY_H_
 
@@ -14,15 +14,17 @@ namespace tidemark::net {
 
 struct Expiry {
   Validity validity;
-  std::string what;  // "a CA in FILE"
+  std::string what;  // what expires, such as "a CA in FILE"
 };
 
-// Returns the expiries that matter, the earliest first. `own` and `trust` may be null. `verified`
-// has the certificates of servers for which a side that only connects has needed a CA.
+// Returns the expiry dates of this side's certificate chain (`own`) and of the CAs in `trust` that
+// it depends on, earliest first. `own` and `trust` may be null. A side that only connects passes
+// certificates from its servers in `verified`, so that their CAs are included.
 std::vector<Expiry> ExpiriesOf(const TlsFiles& files, Side side, const Identity* own,
                                const Trust* trust, std::vector<X509*> verified, std::time_t now);
 
-// The text changes once a day, also after the end, so that the warning is logged each day.
+// Returns a warning about the expiry. The text changes daily, even after the expiry, so that the
+// warning is logged each day.
 std::string WarningOf(const Expiry& expiry, std::time_t now);
 
 }  // namespace tidemark::net

@@ -14,7 +14,7 @@
 namespace tidemark::net {
 namespace {
 
-// As in openssl.h. Only this file needs them.
+// Lazily loaded OpenSSL functions (see openssl.h) that only this file needs.
 #define TIDEMARK_OPENSSL(name) constinit OpenSslFunction<decltype(::name)> name(#name)
 TIDEMARK_OPENSSL(ASN1_INTEGER_set_uint64);
 TIDEMARK_OPENSSL(BIO_ctrl);
@@ -49,7 +49,7 @@ using Certificate = std::unique_ptr<X509, Freed<X509_free>>;
 using Extensions = std::vector<std::pair<int, std::string>>;
 
 constexpr int64_t kDay = int64_t{24} * 60 * 60;
-// The clock of another machine may be behind.
+// Certificates are backdated by this many seconds, because another machine's clock may be behind.
 constexpr int64_t kValidBefore = int64_t{60} * 60;
 
 absl::Status Failure(std::string_view what) {
@@ -70,7 +70,7 @@ std::string TextIn(BIO* buffer) {
 }
 
 Key ReadKey(const std::string& text) {
-  // Without this, OpenSSL would ask at the terminal.
+  // Without a password callback, OpenSSL would prompt on the terminal.
   const auto no_password = [](char*, int, int, void*) { return -1; };
   return Key(PEM_read_bio_PrivateKey(Reading(text).get(), nullptr, no_password, nullptr));
 }
@@ -79,7 +79,7 @@ Certificate ReadCertificate(const std::string& text) {
   return Certificate(PEM_read_bio_X509(Reading(text).get(), nullptr, nullptr, nullptr));
 }
 
-// If `issuer` is null, the certificate is its own.
+// Creates and signs a certificate. If `issuer` is null, it is self-signed.
 absl::StatusOr<std::string> Sign(const std::string& name, EVP_PKEY* key, int64_t days,
                                  const Extensions& extensions, X509* issuer, EVP_PKEY* issuer_key) {
   const Certificate owned(X509_new());

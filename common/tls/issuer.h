@@ -1,4 +1,4 @@
-// Makes keys and certificates, for those who have no CA.
+// Generates keys and certificates for users who have no CA of their own.
 #ifndef TIDEMARK_COMMON_TLS_ISSUER_H_
 #define TIDEMARK_COMMON_TLS_ISSUER_H_
 
@@ -18,9 +18,9 @@ struct Authority {
 struct Subject {
   std::string name;
   std::string key;
-  // In the words of OpenSSL's configuration.
-  std::string usages;             // "serverAuth,clientAuth"
-  std::string alternative_names;  // "DNS:db1,IP:10.0.0.1"
+  // The following fields use the syntax of OpenSSL's configuration files.
+  std::string usages;             // for example, "serverAuth,clientAuth"
+  std::string alternative_names;  // for example, "DNS:db1,IP:10.0.0.1"
 };
 
 absl::StatusOr<std::string> NewKey();

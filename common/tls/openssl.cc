@@ -16,7 +16,7 @@ namespace {
 }
 
 void* Load() {
-  // It finds the functions of libcrypto too, which libssl needs itself.
+  // libssl depends on libcrypto, so dlsym finds the functions of both through this handle.
   void* const library = dlopen(Concat("libssl.so.", OPENSSL_SHLIB_VERSION).c_str(), RTLD_NOW);
   if (library == nullptr) Refuse();
   return library;

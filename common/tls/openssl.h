@@ -1,9 +1,9 @@
-// OpenSSL, loaded when its first function is called: that takes longer than everything else that a
-// program does before main, and most processes use no TLS.
+// Loads OpenSSL lazily, at the first call of one of its functions. Loading takes longer than
+// everything else that a program does before main, and most processes use no TLS.
 //
-// Each function has an object of the same name here. In namespace tidemark::net it hides OpenSSL's
-// declaration, also from OpenSSL's macros, so calls look as usual. A function that is not in the
-// list does not link.
+// Each function has a wrapper object of the same name here. In namespace tidemark::net, the wrapper
+// hides OpenSSL's declaration, even inside OpenSSL's macros, so calls look as usual. Calling a
+// function that is not listed gives a link error.
 #ifndef TIDEMARK_COMMON_TLS_OPENSSL_H_
 #define TIDEMARK_COMMON_TLS_OPENSSL_H_
 
@@ -37,7 +37,7 @@ class OpenSslFunction {
   std::atomic<Function*> found_ = nullptr;
 };
 
-// The deleter of an object of OpenSSL.
+// A smart-pointer deleter that calls the OpenSSL function `Free`.
 template <auto& Free>
 struct Freed {
   void operator()(auto* object) const { Free(object); }

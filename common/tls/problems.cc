@@ -9,7 +9,7 @@
 namespace tidemark::net {
 namespace {
 
-// Plain words for the reasons of OpenSSL that are caused by wrong settings.
+// Maps an OpenSSL error reason that indicates a misconfiguration to a plain message.
 struct Meaning {
   int reason;
   std::string_view text;
@@ -17,7 +17,8 @@ struct Meaning {
 constexpr Meaning kMeanings[] = {
     {SSL_R_WRONG_VERSION_NUMBER, "it does not speak TLS"},
     {SSL_R_PACKET_LENGTH_TOO_LONG, "it does not speak TLS"},
-    {SSL_R_DATA_LENGTH_TOO_LONG, "it does not speak TLS"},  // what OpenSSL 3.5 says instead
+    // OpenSSL 3.5 reports this reason if the other side does not speak TLS.
+    {SSL_R_DATA_LENGTH_TOO_LONG, "it does not speak TLS"},
     {SSL_R_UNSUPPORTED_PROTOCOL, "it does not speak TLS 1.3"},
     {SSL_R_NO_SHARED_CIPHER, "it speaks no cipher of TLS 1.3"},
     {SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE, "it has shown no certificate"},

@@ -6,7 +6,8 @@
 
 namespace tidemark::net {
 
-// Says what is wrong with the other side's certificate. `host` is the one that it must name.
+// Describes why the other side's certificate failed verification. `host` is the name that the
+// certificate must have.
 std::string DescribeCertificateError(long error, const std::string& ca, const std::string& host);
 
 // Describes the first error in this thread's queue, and clears the queue.

@@ -26,17 +26,17 @@
 
 namespace tidemark::net {
 
-// What connections are made with. It is replaced as a whole.
+// The certificates and SSL context for new connections. A reload replaces the whole struct.
 struct Credentials {
-  std::shared_ptr<const Identity> own;  // null if there is no own certificate
-  std::shared_ptr<const Trust> trust;   // null if the other side is not asked for one
+  std::shared_ptr<const Identity> own;  // this side's certificate and key; null if it has none
+  std::shared_ptr<const Trust> trust;   // null if the other side needs no certificate
   std::shared_ptr<SSL_CTX> context;
 };
 
 namespace {
 
-// Writes to the socket in the BIO's data. OpenSSL's own BIO would raise SIGPIPE if the other side
-// has closed.
+// Returns a BIO method that writes to the socket stored as the BIO's data. OpenSSL's own socket BIO
+// would raise SIGPIPE if the other side has closed.
 const BIO_METHOD* SocketWriter() {
   static const BIO_METHOD* const writer = [] {
     BIO_METHOD* const method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "send");
@@ -63,12 +63,12 @@ BIO* NewBio(const BIO_METHOD* method) {
   return bio;
 }
 
-// A client that has closed its side cannot finish the handshake. If those that have given up cost
-// a handshake each, a long queue would never end. Less than a whole record costs nothing, and
-// OpenSSL says what is wrong with it.
+// Returns whether the client has sent a whole TLS record and then closed its side. Such a client
+// cannot finish the handshake, so skipping it helps to drain a long accept queue. A partial record
+// costs little, and is left to OpenSSL.
 bool HasLeftAfterHello(int fd) {
   pollfd closed{fd, POLLRDHUP, 0};
-  uint8_t header[5];  // ends with the length of the rest
+  uint8_t header[5];  // a TLS record header; the last two bytes are the length
   int arrived = 0;
   return poll(&closed, 1, 0) > 0 &&
          recv(fd, header, sizeof header, MSG_PEEK) == std::ssize(header) &&
@@ -76,8 +76,9 @@ bool HasLeftAfterHello(int fd) {
          arrived >= std::ssize(header) + (header[3] << 8 | header[4]);
 }
 
-// Idle connections need no buffers, and sessions are never resumed. Only the certificates in the
-// own file are sent: otherwise OpenSSL would add the CA's, which the other side would keep.
+// Reduces memory use: idle connections release their buffers, and sessions are never resumed. Also
+// keeps OpenSSL from adding the CA's certificate to the chain that it sends, which the other side
+// would store.
 void SaveMemory(SSL_CTX* context) {
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
                                 SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_NO_AUTO_CHAIN);
@@ -94,7 +95,8 @@ std::shared_ptr<const Credentials> NewCredentials(std::shared_ptr<const Identity
   SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION);
   SSL_CTX_set_options(context.get(), SSL_OP_IGNORE_UNEXPECTED_EOF);
   SaveMemory(context.get());
-  // Another context has accepted all three.
+  // The certificate, key and chain were validated when they were loaded, so a failure here means
+  // out of memory.
   if (own != nullptr && SSL_CTX_use_cert_and_key(context.get(), own->certificate(), own->key(),
                                                  own->chain(), /*override=*/1) != 1) {
     throw std::bad_alloc();
@@ -114,7 +116,7 @@ std::shared_ptr<const Credentials> NewCredentials(std::shared_ptr<const Identity
       Credentials{std::move(own), std::move(trust), std::move(context)});
 }
 
-// Returns why the own CA file does not accept `own`; empty if it does.
+// Returns why this side's own CA file rejects its certificate `own`, or an empty string.
 std::string Distrust(const Identity& own, const Trust* trust, const TlsFiles& files,
                      std::time_t now = std::time(nullptr)) {
   if (trust == nullptr || trust->Accepts(own.certificate(), own.chain(), now)) return "";
@@ -158,7 +160,8 @@ struct Tls::Shared {
     return reloaded;
   }
 
-  // Remembers the certificate of a server's `chain` that the CA at the chain's end has signed.
+  // Records which CA a server uses, by keeping the certificate in `chain` that the trusted CA has
+  // signed.
   void NoteVerified(const std::string& server, STACK_OF(X509) * chain) const {
     X509* const certificate = sk_X509_value(chain, std::max(0, sk_X509_num(chain) - 2));
     if (certificate == nullptr || X509_up_ref(certificate) != 1) return;
@@ -173,7 +176,8 @@ struct Tls::Shared {
     bool blocks_start = false;
   };
 
-  // Computes them once a second, because that verifies signatures, and each `status` asks.
+  // Returns the expiry dates, cached for each second, because computing them verifies signatures
+  // and every `status` request needs them.
   std::shared_ptr<const Dates> DatesAt(std::time_t now) const {
     const MutexLock lock(mutex_);
     if (dates_ != nullptr && dates_->at == now) return dates_;
@@ -207,11 +211,12 @@ struct Tls::Shared {
         return checked;
       }
     }
-    // A certificate is refused only for what the former one does better: the other side may have
-    // another CA than this one, or check less.
+    // Reject the new certificate for a flaw only if the old one has none. If the old one is flawed
+    // too, the other side may use a different CA or check less.
     std::string flaw;
     if (own_ != nullptr && own_->Flaw(use.side).empty()) flaw = own.Flaw(use.side);
-    // A client has no log in which to say that it keeps one of the wrong CA.
+    // Reject the new certificate if our own CA file accepts only the old one. A client skips this
+    // check, because it has no log in which to report the rejection.
     if (own_ != nullptr && flaw.empty() && use.side != Side::kConnects &&
         Distrust(*own_, trust_.get(), files).empty()) {
       flaw = Distrust(own, trust_.get(), files);
@@ -229,10 +234,11 @@ struct Tls::Shared {
   std::shared_ptr<const Identity> own_ TM_GUARDED_BY(reload_mutex_);
   mutable Mutex mutex_;
   std::shared_ptr<const Credentials> credentials_ TM_GUARDED_BY(mutex_);
-  // Only a server's latest handshake counts, because the server may have changed its CA.
+  // A certificate from each server's latest handshake. Older ones are dropped, because the server
+  // may have changed its CA.
   mutable std::map<std::string, std::unique_ptr<X509, Freed<X509_free>>> verified_
       TM_GUARDED_BY(mutex_);
-  mutable std::shared_ptr<const Dates> dates_ TM_GUARDED_BY(mutex_);  // null after a change
+  mutable std::shared_ptr<const Dates> dates_ TM_GUARDED_BY(mutex_);  // a cache; null if outdated
 };
 
 class Tls::Connection final : public Transport {
@@ -254,11 +260,13 @@ class Tls::Connection final : public Transport {
 
   // The handshake fails if the other side's certificate does not name this host or address.
   void RequireHost(std::string host) {
-    if (host.size() > 1 && host.ends_with('.')) host.pop_back();  // certificates have none
+    // Remove the trailing dot of a DNS name, because certificates omit it.
+    if (host.size() > 1 && host.ends_with('.')) host.pop_back();
     host_ = host;
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_.get()), host.c_str()) == 1) return;
     ERR_clear_error();
-    // What SSL_set_tlsext_host_name is defined as, without its cast.
+    // Sets the SNI name. This is the expansion of the macro SSL_set_tlsext_host_name, without its
+    // C-style cast.
     const long named = SSL_ctrl(ssl_.get(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
                                 const_cast<char*>(host.c_str()));
     if (named != 1 || SSL_set1_host(ssl_.get(), host.c_str()) != 1) throw std::bad_alloc();
@@ -288,7 +296,7 @@ class Tls::Connection final : public Transport {
 
   bool HasCostlyHandshake() const override { return true; }
 
-  // Reads several records at once, because they are short.
+  // Reads several TLS records per call, because they are small.
   IoResult Read(absl::Span<char> into) override {
     TM_ASSERT(!into.empty());
     if (end_) return *end_;
@@ -301,7 +309,8 @@ class Tls::Connection final : public Transport {
       last = ResultOf(read, got);
       if (last.state != State::kDone) break;
       bytes += got;
-      // After a short record the socket is most likely empty, and says so if it is not.
+      // After a short record, the socket is probably empty, so stop. If it is not, epoll reports it
+      // again.
       if (got < kShortRecord && SSL_has_pending(ssl_.get()) == 0) break;
     }
     needs_input_ = last.state == State::kAwaitsReadable;
@@ -318,7 +327,6 @@ class Tls::Connection final : public Transport {
     return result;
   }
 
-  // OpenSSL may hold a part of a record, which is not enough for a Read.
   bool HasBufferedInput() const override {
     return end_ || (!needs_input_ && SSL_has_pending(ssl_.get()) != 0);
   }
@@ -336,7 +344,8 @@ class Tls::Connection final : public Transport {
     return certificate == nullptr ? std::vector<std::string>() : UrisOf(certificate);
   }
 
-  // A connection outlives its certificate's time: a reload must not end all of a cluster's at once.
+  // Ignores expiry dates, so that a reload does not close all of a cluster's established
+  // connections at once.
   bool CertificateStillValid() const override {
     X509* const certificate = SSL_get0_peer_certificate(ssl_.get());
     const std::shared_ptr<const Trust> trust = tls_->Get()->trust;
@@ -347,16 +356,16 @@ class Tls::Connection final : public Transport {
  private:
   using State = IoResult::State;
 
-  // The handshake uses the files that were valid when the connection was made. What was revoked
-  // since then must not be accepted.
+  // Rechecks the peer's certificate if the TLS files were reloaded during the handshake, because it
+  // may have been revoked meanwhile.
   bool AcceptedByNewFiles() {
     if (made_with_ == tls_->Get() || CertificateStillValid()) return true;
     problem_ = "its certificate is not accepted any more";
     return false;
   }
 
-  // If the other side refuses a certificate, it says so and closes the connection. This side may
-  // notice the latter first, because it is allowed to write before it has read the former.
+  // After a failed write, reads the peer's TLS alert to get a better error message. A peer that
+  // rejects our certificate sends an alert and closes, and a write may notice the close first.
   void ReadReason() {
     char byte = 0;
     size_t got = 0;
@@ -365,9 +374,9 @@ class Tls::Connection final : public Transport {
     ERR_clear_error();
   }
 
-  // A TLS connection begins with the byte 0x16. A client that does not use TLS could not read what
-  // OpenSSL answers. OpenSSL must read nothing before this is done: the client's next record begins
-  // with another byte.
+  // Checks that the client's first byte is 0x16 (a TLS handshake). If not, sends a plain-text
+  // refusal, because such a client could not read a TLS alert. Must run before OpenSSL has consumed
+  // that byte.
   IoResult CheckFirstByte() {
     char first = 0;
     const ssize_t got = recv(fd_, &first, 1, MSG_PEEK);
@@ -375,7 +384,7 @@ class Tls::Connection final : public Transport {
       return {State::kAwaitsReadable};
     }
     first_byte_checked_ = true;
-    if (got <= 0) return {State::kEndOfInput};  // somebody has only checked whether we listen
+    if (got <= 0) return {State::kEndOfInput};  // probably only a check whether the port is open
     if (first == '\x16') return {HasLeftAfterHello(fd_) ? State::kEndOfInput : State::kDone};
     const std::string& refusal = *refusal_;
     if (!refusal.empty()) (void)send(fd_, refusal.data(), refusal.size(), MSG_NOSIGNAL);
@@ -383,9 +392,9 @@ class Tls::Connection final : public Transport {
     return {State::kFailed};
   }
 
-  // A node at its limit of connections refuses in plain text, to save the handshake. OpenSSL would
-  // conclude that the node does not speak TLS. So OpenSSL sends its hello, but reads from an empty
-  // buffer until the beginning of the answer has been looked at.
+  // Peeks at the server's first reply, to detect the plain-text refusal of a node at its connection
+  // limit. OpenSSL would misreport that as "not TLS", so it may not read from the socket until this
+  // check is done.
   IoResult CheckFirstAnswer() {
     char bytes[1'024];
     const ssize_t got = recv(fd_, bytes, sizeof bytes, MSG_PEEK);
@@ -436,11 +445,11 @@ class Tls::Connection final : public Transport {
   const std::shared_ptr<const Credentials> made_with_;
   int fd_;
   const std::unique_ptr<SSL, Freed<SSL_free>> ssl_;
-  std::optional<IoResult> end_;  // of the input. It may come with data, and wakes nobody later
+  std::optional<IoResult> end_;  // a saved EOF or error, which epoll may not report again
   bool first_byte_checked_ = false;
-  bool needs_input_ = false;  // the last Read has returned everything that was complete
-  uint16_t port_ = 0;         // of the other side, if this side connects
-  std::string host_;          // that the other side's certificate must name; empty if any will do
+  bool needs_input_ = false;  // the last Read consumed all complete records
+  uint16_t port_ = 0;         // the server's port, if this side connects
+  std::string host_;          // the host that the peer's certificate must name; empty for any
   std::string problem_;
 };
 

@@ -1,4 +1,4 @@
-// TLS 1.3 with OpenSSL. Only openssl.h includes OpenSSL's headers.
+// TLS 1.3 with OpenSSL. This header does not include OpenSSL's headers.
 #ifndef TIDEMARK_COMMON_TLS_TLS_H_
 #define TIDEMARK_COMMON_TLS_TLS_H_
 
@@ -17,35 +17,37 @@
 
 namespace tidemark::net {
 
-// Whether the other side must show a certificate.
+// Whether the other side must present a certificate.
 enum class Certificates {
-  kNone,      // it is not asked for one
-  kOptional,  // if it shows one, that must be valid
+  kNone,      // no certificate is requested
+  kOptional,  // a certificate is verified if one is presented
   kRequired,
 };
 
-// Paths of files, in PEM but for the last.
+// The paths of the TLS files. All are in PEM format, except `key_password`.
 struct TlsFiles {
-  // The own certificate, followed by those between it and its CA. Clients need none.
+  // This side's certificate, followed by its intermediate certificates. Optional for clients.
   std::string certificate;
   std::string key;
   // The CAs of the other side's certificates, and their revocation lists if they have any.
   std::string ca;
-  std::string key_password;  // its first line decrypts the key; empty if that is not encrypted
+  std::string key_password;  // a file whose first line decrypts the key; empty if not needed
 };
 
-// What one side of TLS does with connections. Those that do both are peers, and have the same CA.
+// Whether this side of TLS connects, accepts, or both. Sides that do both are cluster peers, and
+// share a CA.
 enum class Side { kConnects, kAccepts, kBoth };
 
 struct TlsUse {
   Side side = Side::kConnects;
-  Certificates asks = Certificates::kRequired;  // `ca` is not needed with kNone
-  std::string refusal;                          // is sent to a client that does not use TLS
-  // Returns an error if a certificate with these URIs must not be this side's own. May be null.
+  // Whether to ask the other side for a certificate. With kNone, TlsFiles::ca is not needed.
+  Certificates asks = Certificates::kRequired;
+  std::string refusal;  // the plain-text reply to a client that does not use TLS
+  // Validates the URIs in this side's own certificate. May be null.
   std::function<absl::Status(const std::vector<std::string>& uris)> check;
 };
 
-// When a certificate is valid. The one that expires first is the smallest.
+// A certificate's validity period. Sorts by expiry, earliest first.
 struct Validity {
   std::time_t end = std::numeric_limits<std::time_t>::max();
   std::time_t begin = 0;
@@ -66,28 +68,31 @@ class Tls {
 
   // The following functions may be called by any thread.
 
-  // Reads the files again that have changed, or all if `always`. The CA's file is taken even if the
-  // own certificate is not, because it may revoke something. Besides the errors of Load, a
-  // certificate is not taken if the other side would refuse it and accept the former one. A side
-  // that only connects does this by itself before each connection.
+  // Reloads the files that have changed, or all files if `always`. A side that only connects does
+  // this automatically before each connection.
+  //
+  // The old certificate stays in use if the new one has an error (see Load), or if peers would
+  // accept only the old one. A new CA file is used even then, because it may contain revocations.
   Reloaded Reload(bool always);
-  // Returns what the operator should mend at the time `now`, such as what needs renewal.
+  // Returns the problems that the operator should fix at the time `now`, such as certificates that
+  // need renewal.
   std::vector<std::string> Warnings(std::time_t now) const;
-  // Of the certificates and CAs that this side depends on, in the order of their expiry.
+  // Returns the validity periods of the certificates and CAs that this side depends on, earliest
+  // expiry first.
   std::vector<Validity> Validities(std::time_t now) const;
   // REQUIRES: there is a certificate or a CA.
   Validity FirstToExpire(std::time_t now) const { return Validities(now).front(); }
-  // Whether Load would fail because the own certificate has expired, or peers would refuse that
-  // certificate because its CA has expired.
+  // Returns whether an expiry would break a restart: Load would reject this side's expired
+  // certificate, or peers would reject it because its CA has expired.
   bool ExpiryBlocksStart(std::time_t now) const;
-  // These are like NewPlainTransport. The transports may outlive this object.
-  // A `refusal` takes the place of the one in TlsUse, and must outlive the transport.
+  // Accept and Connect return a TLS transport that does not own `fd`, and may outlive this object.
+  // `refusal` overrides TlsUse::refusal, and must outlive the transport.
   std::unique_ptr<Transport> Accept(int fd, const std::string* refusal = nullptr) const;
   // If `host` is not empty, the other side's certificate must name this host or address.
   std::unique_ptr<Transport> Connect(int fd, const std::string& host = "") const;
 
  private:
-  struct Shared;  // is shared with the transports
+  struct Shared;  // the state shared with the transports
   class Connection;
   explicit Tls(std::shared_ptr<Shared> shared);
 

@@ -7,8 +7,8 @@
 namespace tidemark::net {
 
 void WatchedFiles::Reload(bool always, absl::FunctionRef<absl::Status()> read, Reloaded* reloaded) {
-  // The versions are noted before the files are read. Otherwise a change in between would be
-  // missed. Their last part changes whatever happens to a file, also if only its permissions do.
+  // Stat the files before reading them, or a change in between would be missed. The ctime catches
+  // every change, even one of permissions only.
   std::string versions;
   for (const std::string& path : paths_) {
     struct stat file = {};
@@ -19,7 +19,8 @@ void WatchedFiles::Reload(bool always, absl::FunctionRef<absl::Status()> read, R
   if (!always && versions == read_versions_) return;
   absl::Status status = read();
   if (!status.ok()) {
-    // No files have this version, so each call tries again, and reports the problem while it lasts.
+    // "failed" matches no real version, so each call retries, and reports the problem while it
+    // lasts.
     read_versions_ = "failed";
     return reloaded->problems.push_back(std::move(status));
   }

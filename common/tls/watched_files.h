@@ -1,4 +1,4 @@
-// Files that are read together, and again when one of them changes.
+// A group of files that are read together, and reread when one of them changes.
 #ifndef TIDEMARK_COMMON_TLS_WATCHED_FILES_H_
 #define TIDEMARK_COMMON_TLS_WATCHED_FILES_H_
 
@@ -12,16 +12,16 @@
 namespace tidemark::net {
 
 struct Reloaded {
-  bool taken = false;                  // something was read, and is in use now
-  std::vector<absl::Status> problems;  // of the files whose former contents stay in use
+  bool taken = false;                  // whether any new contents are now in use
+  std::vector<absl::Status> problems;  // errors for the files whose old contents stay in use
 };
 
 class WatchedFiles {
  public:
   explicit WatchedFiles(std::vector<std::string> paths) : paths_(std::move(paths)) {}
 
-  // Calls `read` if a file has changed since that last succeeded, or if `always`. Adds the result
-  // to `reloaded`.
+  // Calls `read` if a file has changed since `read` last succeeded, or if `always`. Records the
+  // result in `*reloaded`.
   void Reload(bool always, absl::FunctionRef<absl::Status()> read, Reloaded* reloaded);
 
  private:
