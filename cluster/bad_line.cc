@@ -16,7 +16,8 @@ constexpr std::string_view kOnlyMessages = "a node may print only messages, and 
 std::string TextAround(std::string_view line, size_t offset) {
   constexpr size_t kBytes = 40;
   size_t begin = offset - std::min(offset, kBytes);
-  while (begin > 0 && (line[begin] & 0xC0) == 0x80) --begin;  // back to a UTF-8 character's start
+  // Back up to the start of a UTF-8 character.
+  while (begin > 0 && (line[begin] & 0xC0) == 0x80) --begin;
   return Concat(begin > 0 ? "..." : "", OneLine(line.substr(begin), offset - begin + kBytes));
 }
 
@@ -34,8 +35,8 @@ std::string WhyNoMessage(std::string_view line) {
     return Concat("a message is a JSON object with the strings src and dest and the object body: ",
                   kOnlyMessages);
   }
-  // Two "dest" fields suggest that two messages were printed on one line. First rule out two other
-  // causes: a log line that quotes messages, and a message with another message nested inside.
+  // Detect two messages printed on one line. The first two conditions exclude a log line that
+  // quotes messages, and a message with another nested inside.
   const bool joined = line.starts_with('{') && !ParseEnvelope(line) && HasSeveralMessages(line);
   return Concat("this is not JSON (", OneLine(error.what), " at byte ", error.offset, ", near `",
                 TextAround(line, error.offset), "`): ",

@@ -20,7 +20,8 @@ json::Json* MemberOf(json::Json* object, std::string_view name) {
   return nullptr;
 }
 
-// Further ones are lost.
+// The maximum number of messages from third-party node programs that are withheld per node. Further
+// messages are dropped.
 constexpr size_t kMaxWholeMessages = 1'000;
 
 }  // namespace
@@ -57,7 +58,9 @@ void EntryHolds::Asked(const std::string& node, std::string_view line, Time now,
   if (!request || (request->type() != "ryw_read" && request->type() != "read")) return;
   held->second.asked = true;
   held->second.read_is_open = in_real_time;
-  if (!held->second.whole.empty()) NoteReaction(node, now);  // such a node may wait silently
+  // Start the timer that releases the entries right away, because a third-party node program may
+  // wait for them silently.
+  if (!held->second.whole.empty()) NoteReaction(node, now);
 }
 
 void EntryHolds::Answered(const std::string& node, Time now) {
@@ -66,15 +69,17 @@ void EntryHolds::Answered(const std::string& node, Time now) {
   NoteReaction(node, now);
 }
 
-// The time counts from when the node is seen to work on the read. If it counted from the request, a
-// node on a busy machine could get the read and the entries at once, and would not wait.
+// Starts the timer that releases the withheld entries, once the node is seen working on a client's
+// read. With an earlier start, a slow node could get the read and the entries together, and would
+// not appear to lag.
 void EntryHolds::NoteReaction(const std::string& node, Time now) {
   const auto held = held_.find(node);
   if (held == held_.end() || !held->second.asked) return;
   held->second.ends = std::min(held->second.ends, now + kAfterRead);
 }
 
-// A follower that writes to another node than its leader is taken to ask for votes.
+// Detects that a node whose entries are withheld has started an election. Once the node misses its
+// leader's heartbeats, any message that it sends to a third node counts as a vote request.
 void EntryHolds::NoteElection(const Message& message) {
   const auto found = held_.find(message.from);
   if (found == held_.end() || message.to == message.from) return;
@@ -100,11 +105,12 @@ bool EntryHolds::Admit(Message* message, Time now) {
   const auto found = held_.find(message->to);
   if (found == held_.end()) return true;
   Held& held = found->second;
-  if (type == "install_snapshot") {  // the leader repeats it
+  if (type == "install_snapshot") {  // drop the snapshot; the leader will resend it
     ++kept_[message->to];
     return false;
   }
-  // With these the node would give up waiting before the entries come.
+  // Also withhold the leader's replies about the read. Otherwise the node would stop waiting before
+  // the entries arrive.
   if (held.ends != Time::Never() && (type == "catch_up_reply" || type == "read_served")) {
     held.answers.push_back(*message);
     return false;

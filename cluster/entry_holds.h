@@ -1,8 +1,9 @@
-// Keeps log entries from nodes, for the prompt's `hold` and the directive `hold_entries`.
+// Withholds log entries from chosen nodes, to simulate lag. Implements the interactive command
+// `hold` and the transcript directive `hold_entries`.
 //
-// A held node gets the leader's messages without their entries. If it got none at all, it would
-// forget who leads, and could not forward a read. Nodes of other programs may take the reply to
-// such a message for an acknowledgement of its entries, so their messages are kept whole.
+// Such a node still gets the leader's messages, but without entries, so that it knows where to
+// forward reads. For third-party node programs, the whole message is withheld, because their leader
+// may treat any reply as acknowledging the entries.
 #ifndef TIDEMARK_CLUSTER_ENTRY_HOLDS_H_
 #define TIDEMARK_CLUSTER_ENTRY_HOLDS_H_
 
@@ -25,52 +26,61 @@ class EntryHolds {
     std::string from;
     std::string to;
     std::string line;
-    uint64_t number = 0;  // see Network::Observer
+    uint64_t number = 0;  // the message's id for Network::Observer
   };
 
-  // How long a hold lasts after the read that ends it. Less than a node waits for entries.
+  // If a hold is to end with a client's read, it ends this long after the node starts working on
+  // the read. This is shorter than a node waits for missing entries.
   static constexpr Duration kAfterRead = Duration::Millis(50);
 
-  // Replaces an earlier hold of this node.
+  // Starts withholding entries from `node`, replacing an earlier hold. With `until_read`, the hold
+  // ends shortly after a client's read.
   void Begin(const std::string& node, bool until_read);
-  // All that was kept is due at once.
+  // Ends all holds. The withheld messages become due at once.
   void EndAll();
   bool Has(const std::string& node) const { return held_.contains(node); }
-  // Whether Admit may keep or change a message from or to this node.
+  // Returns whether Admit may withhold or change a message from or to this node.
   bool Affects(const std::string& node) const { return Has(node) || answers_at_.contains(node); }
 
-  // How many messages with entries or a snapshot have been kept from this node, in all its holds.
+  // Returns how many messages with entries or a snapshot have been withheld from this node in
+  // total.
   uint64_t Kept(const std::string& node) const { return kept_.contains(node) ? kept_.at(node) : 0; }
-  // Returns the nodes that have begun an election because their leader repeats the held entries in
-  // its heartbeats. A node is returned once for each hold.
+  // Returns the nodes that started an election because their leader's heartbeats were withheld.
+  // That happens if the heartbeats repeat the withheld entries. Each node is returned once per
+  // hold.
   std::vector<std::string> TakeCutOff() { return std::exchange(cut_off_, {}); }
   HoldBypasses& bypasses() { return bypasses_; }
 
-  // A client has sent this node a line, which may be a read.
+  // Reports that a client has sent `line`, possibly a read, to this node.
   void Asked(const std::string& node, std::string_view line, Time now, bool in_real_time);
-  // The node has said something to the client.
+  // Reports that the node has sent a message to a client.
   void Answered(const std::string& node, Time now);
 
-  // To be called for each message between nodes when it arrives. Returns whether to deliver it, and
-  // may change it.
+  // Call this when a message between nodes arrives. Returns whether to deliver it now, and may
+  // remove its entries.
   bool Admit(Message* message, Time now);
-  // Returns when TakeDue has something to do; Never if that is not foreseen.
+  // Returns when TakeDue must be called next, or Never if nothing is scheduled.
   Time NextDue() const;
-  // Returns the next message that was kept and is to be delivered now.
+  // Returns the next withheld message that is now due for delivery.
   std::optional<Message> TakeDue(Time now);
 
  private:
   struct Held {
     bool until_read = false;
     bool asked = false;
-    bool read_is_open = false;  // never in virtual time, which has no races
+    // A client's read has not been answered yet. Tracked only in real time.
+    bool read_is_open = false;
     Time ends = Time::Never();
-    // By the index before their first entry, so that a repeated message needs no more memory.
+    // The withheld messages, keyed by prev_index, so that a retransmission needs no extra memory.
     std::map<int64_t, Message> entries;
-    std::vector<Message> whole;    // of another program
-    std::vector<Message> answers;  // of the leader, about the read
-    std::string last_entries;      // of the last message that was kept whole
-    std::string unheard_leader;    // has repeated its entries, and got no message through since
+    // Messages of third-party node programs, which are withheld as a whole.
+    std::vector<Message> whole;
+    // The leader's withheld replies to the node's catch-up requests and forwarded reads.
+    std::vector<Message> answers;
+    std::string last_entries;  // the entries of the last message in `whole`
+    // The leader whose heartbeats do not reach the node, because they repeat the withheld entries.
+    // Empty if there is none.
+    std::string unheard_leader;
     bool is_cut_off = false;
   };
 
@@ -82,8 +92,8 @@ class EntryHolds {
   HoldBypasses bypasses_;
   std::vector<std::string> cut_off_;
   std::map<std::string, uint64_t> kept_;
-  // Nodes that have just got their entries, and have not answered the read yet. On a busy machine,
-  // an answer of the leader that arrived right behind the entries would be used first.
+  // For each node whose hold ended during a read, until when to delay the leader's reply about that
+  // read. The delay lets the node serve the read from the released entries, even on a busy machine.
   std::map<std::string, Time> answers_at_;
   std::multimap<Time, Message> later_;
 };

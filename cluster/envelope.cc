@@ -15,8 +15,8 @@ class Scanner {
  public:
   explicit Scanner(std::string_view text) : text_(text) {}
 
-  // Calls member(key, value) with the text of each member. Returns false if the text is no object,
-  // or if something follows it.
+  // Calls member(key, value) with the raw text of each member. Returns false if the text is not
+  // exactly one object.
   template <typename Member>
   bool Object(const Member& member) {
     if (!Take('{')) return false;
@@ -69,7 +69,7 @@ class Scanner {
     return !value->empty();
   }
 
-  // Skips to the ',' or '}' after the value.
+  // Skips one member's value. Returns false if the text ends first, or has a stray closing bracket.
   bool SkipValue() {
     size_t depth = 0;
     while (at_ < text_.size()) {
@@ -95,7 +95,8 @@ std::string_view Unquoted(std::string_view value) {
   return value.front() == '"' ? value.substr(1, value.size() - 2) : std::string_view();
 }
 
-// Returns a node's or client's name. Many JSON libraries escape letters that are not ASCII.
+// Returns a node's or client's name, unescaped, because many JSON libraries escape non-ASCII
+// letters.
 std::string NameIn(std::string_view value) {
   if (value.find('\\') == value.npos) return std::string(Unquoted(value));
   const absl::StatusOr<json::Json> name = json::ParseJson(value);

@@ -1,5 +1,5 @@
-// The part of a message that the network needs: its sender and its receiver. The network does not
-// parse the body, which the receiver does anyway.
+// The part of a message that the network needs: its sender and its receiver. The body is left
+// unparsed, because the receiver parses it anyway.
 #ifndef TIDEMARK_CLUSTER_ENVELOPE_H_
 #define TIDEMARK_CLUSTER_ENVELOPE_H_
 
@@ -13,17 +13,17 @@ namespace tidemark::cluster {
 struct Envelope {
   std::string src;
   std::string dest;
-  // A view into the line, as is what type() returns.
-  std::string_view body;  // the text of the object
+  // `body` and the result of type() point into the parsed line.
+  std::string_view body;  // the JSON text of the body
 
-  // Members of the body. Each call searches for them.
-  std::string_view type() const;  // as spelled between its quotes; empty if there is none
+  // These accessors read fields of the body. Each call scans the body again.
+  // Returns the body's `type` field, without unescaping it; empty if there is none.
+  std::string_view type() const;
   std::optional<int64_t> Integer(std::string_view member) const;
-  bool HasItems(std::string_view member) const;  // it is a list that is not empty
+  bool HasItems(std::string_view member) const;  // whether the field is a non-empty list
 };
 
-// Returns nullopt if the line is no message. Only the extent of the body is determined, so the body
-// need not be valid JSON.
+// Returns nullopt if the line is not a message. The body is only delimited, not validated.
 std::optional<Envelope> ParseEnvelope(std::string_view line);
 
 }  // namespace tidemark::cluster

@@ -87,7 +87,8 @@ Json LinksJson(const std::vector<std::string>& link) {
   return link.size() == 1 ? Json::String(link[0]) : NamesJson(link);
 }
 
-// `flag` is a further member, which is written only if it is set.
+// Returns the JSON object {name: value}. If `set`, it also has the member `flag` with the value
+// true.
 std::string DirectiveText(const char* name, Json value, const char* flag = "", bool set = false) {
   Json line = Json::Object({{name, std::move(value)}});
   if (set) line.mutable_members().emplace_back(flag, Json::Bool(true));

@@ -1,5 +1,5 @@
-// What can be done to the nodes of a cluster and to the network between them, and how a transcript
-// spells it (docs/transcripts.md). FaultState says what each fault means.
+// The faults that can be injected into a cluster's nodes and network, and their syntax in
+// transcripts (docs/transcripts.md). FaultState defines their effects.
 #ifndef TIDEMARK_CLUSTER_FAULT_H_
 #define TIDEMARK_CLUSTER_FAULT_H_
 
@@ -17,15 +17,16 @@
 
 namespace tidemark::cluster {
 
-using Link = std::pair<std::string, std::string>;  // from, to
+using Link = std::pair<std::string, std::string>;  // a directed link: (sender, receiver)
 
-// Of the messages that are sent from now on. One for all links replaces those of single links.
+// Sets the delay of messages that are sent from now on. A delay for all links replaces the delays
+// of single links.
 struct Delay {
   Duration span;
   std::vector<std::string> link = {};  // {from, to}; empty for all links
 };
-// Only members of the same group reach each other. All names that are in no group form one more
-// group, so {{"n1"}} cuts n1 off from all others. Replaces an earlier partition, but no drop.
+// Only nodes in the same group reach each other. The unlisted nodes form one more group, so
+// {{"n1"}} isolates n1. Replaces an earlier Partition, but not a Drop.
 struct Partition {
   std::vector<std::vector<std::string>> groups;
 };
@@ -33,19 +34,19 @@ struct Drop {
   std::string from;
   std::string to;
 };
-// See EntryHolds.
+// Withholds log entries from a node; see EntryHolds.
 struct HoldEntries {
   std::string node;
   bool until_read = false;
 };
-// Ends partitions, drops and holds of entries.
+// Ends all Partition, Drop and HoldEntries faults.
 struct Heal {};
-// Each of these three is about {from, to}, or about all links between {node} and other nodes, or
-// about all links between nodes if empty.
+// A fault that queues messages until a Release. Here and in Overtake and Release, `link` is {from,
+// to} for one link, {node} for all of that node's links, or empty for all links between nodes.
 struct Hold {
   std::vector<std::string> link;
 };
-// Later messages pass, and those that are held stay so.
+// A fault that lets new messages overtake those that a Hold fault has queued on the link.
 struct Overtake {
   std::vector<std::string> link;
 };
@@ -71,26 +72,27 @@ using Fault = std::variant<Delay, Partition, Drop, HoldEntries, Heal, Hold, Over
 
 enum class FaultKind : uint8_t {
   kPartition,  // messages between nodes are lost
-  kLag,        // they come late
+  kLag,        // messages between nodes are delayed
   kPause,
   kKill,
   kRestart,
 };
 
-// Returns nullopt for one that only ends other faults.
+// Returns the fault's category, or nullopt for Heal, Release and Resume, which only end other
+// faults.
 std::optional<FaultKind> KindOf(const Fault& fault);
 
-// Returns the node of a fault that is about one node; null if it is about links.
+// Returns the node that the fault targets, or null if it targets links.
 const std::string* NodeOf(const Fault& fault);
-// Returns all places at which the fault names a node.
+// Returns pointers to all node names in the fault.
 std::vector<std::string*> NamesIn(Fault* fault);
 
-// The names of the directives that are faults.
+// Returns the names of the transcript directives that inject faults.
 std::vector<std::string_view> FaultDirectives();
-// `name` is one of these. Members that it does not know are left in `fields`. Errors:
-// InvalidArgument.
+// Parses the fault directive `name`, which must be one of FaultDirectives(). Unknown JSON members
+// stay unread in `fields`. Errors: InvalidArgument.
 absl::StatusOr<Fault> ParseFault(std::string_view name, Fields& fields);
-// Returns the directive, without a newline.
+// Returns the fault as a transcript directive, without a newline.
 std::string FaultLine(const Fault& fault);
 
 }  // namespace tidemark::cluster

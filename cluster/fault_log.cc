@@ -17,7 +17,7 @@ void AddToList(std::string_view item, std::string* list, std::string_view separa
   ConcatTo(list, list->empty() ? "" : separator, item);
 }
 
-// Returns the nodes and the services.
+// Returns the names of all nodes and Maelstrom services.
 std::vector<std::string> EndsOfLinks(const FaultState& state) {
   std::vector<std::string> names;
   for (const auto& [node, condition] : state.nodes()) names.push_back(node);
@@ -35,7 +35,8 @@ bool IsIsolated(const FaultState& state, const std::string& node, const Blocked&
          });
 }
 
-// A cut between a minority and the majority is named only at the minority.
+// Adds a fault period to `*active` for each node with cut links. A cut between a minority and the
+// majority is listed only for the minority's nodes.
 void DescribeCuts(const FaultState& state, Periods* active) {
   const auto is_cut = [&](const Link& link) { return state.IsCut(link); };
   std::set<std::string> minority;
@@ -63,7 +64,8 @@ void DescribeCuts(const FaultState& state, Periods* active) {
   }
 }
 
-// A hold is named at its receiver, unless it is part of the hold of a whole node.
+// Adds a fault period to `*active` for each node whose incoming messages are held back. If all of a
+// node's links are held, one period describes both directions.
 void DescribeHolds(const FaultState& state, Periods* active) {
   const auto is_held = [&](const Link& link) { return state.HoldingOf(link) == Holding::kHeld; };
   std::set<std::string> isolated;

@@ -1,4 +1,5 @@
-// A FaultState with its history: what was in force when, in words for verdicts and pictures.
+// A FaultState with its history: which faults were active when, described in words for test reports
+// and diagrams.
 #ifndef TIDEMARK_CLUSTER_FAULT_LOG_H_
 #define TIDEMARK_CLUSTER_FAULT_LOG_H_
 
@@ -17,12 +18,13 @@ namespace tidemark::cluster {
 
 struct FaultPeriod {
   FaultKind kind = FaultKind::kPartition;
-  std::string node;        // empty for a delay
-  std::string text;        // "n1 is cut off from n2, n3"
-  std::string label = {};  // for the node's lane: "cut off from n2, n3". Empty: it gets no band
-  bool isolates = false;   // no message passes between the node and any other
+  std::string node;  // the affected node; empty for a message delay
+  std::string text;  // a description, such as "n1 is cut off from n2, n3"
+  // The caption on the node's timeline, such as "cut off from n2"; empty for none.
+  std::string label = {};
+  bool isolates = false;  // no message passes between the node and any other
   Time from = {};
-  Time to = Time::Never();  // Never: it lasts
+  Time to = Time::Never();  // Time::Never() while the fault is active
 };
 
 class FaultLog {
@@ -34,26 +36,26 @@ class FaultLog {
   FaultLog(const FaultLog&);
   FaultLog& operator=(const FaultLog&);
 
-  // As in FaultState.
+  // These methods forward to FaultState, and update the history.
   void AddNode(const std::string& name, Time now);
   void AddService(const std::string& name) { state_.AddService(name); }
   void Apply(const Fault& fault, Time now);
   void NoteExit(const std::string& node, Time now);
   void EndEntryHold(const std::string& node, Time now);
-  // A Heal and a Drop for each link, as one change.
+  // Applies a Heal and then a Drop for each of `links`, recorded as a single change.
   void CutOnly(const std::set<Link>& links, Time now);
 
   const FaultState& state() const { return state_; }
   Duration usual_delay() const { return usual_delay_; }
   const std::vector<std::pair<Time, Fault>>& applied() const { return applied_; }
-  // In the order of their beginnings. That of a restart has no length.
+  // Returns the periods of all faults, ordered by start time. A restart's period has zero length.
   const std::vector<FaultPeriod>& periods() const { return periods_; }
-  // Returns the periods that touch this span of time.
+  // Returns the periods that overlap this span of time.
   std::vector<const FaultPeriod*> During(Time from, Time to) const;
   bool Had(FaultKind kind) const;
 
  private:
-  using Open = std::map<std::string, size_t>;  // places in `periods_`, by their texts
+  using Open = std::map<std::string, size_t>;  // indexes into `periods_`, by description
 
   void UpdateNodes(Time now);
   void UpdateLinks(Time now);
@@ -63,7 +65,8 @@ class FaultLog {
   FaultState state_;
   std::vector<std::pair<Time, Fault>> applied_;
   std::vector<FaultPeriod> periods_;
-  // Apart, because a large cluster has too many links to look at them for each node that pauses.
+  // The active periods of node faults and of link faults. They are separate so that pausing a node
+  // need not rescan all links of a large cluster.
   Open of_nodes_;
   Open of_links_;
 };

@@ -49,7 +49,8 @@ void FaultState::Apply(const Fault& fault) {
              fault);
 }
 
-// Forgets what the new entry makes irrelevant, because each message searches the whole list.
+// Appends a hold rule, and removes the earlier rules that it overrides, because each message scans
+// the whole list.
 void FaultState::AddHold(const std::vector<std::string>& names, Holding holding) {
   std::erase_if(holds_, [&](const auto& old) {
     return old.first == names && (holding != Holding::kOvertaken || old.second == holding);
@@ -78,7 +79,7 @@ FaultState::Holding FaultState::HoldingOf(const Link& link) const {
                            ? names[0] == link.first && names[1] == link.second
                            : IsBetweenNodes(link) && (names.empty() || names[0] == link.first ||
                                                       names[0] == link.second);
-    // Without a hold there is nothing to overtake.
+    // An Overtake applies only to a link that is currently held.
     if (meant && (then != Holding::kOvertaken || holding == Holding::kHeld)) holding = then;
   }
   return holding;

@@ -1,4 +1,4 @@
-// The faults that are in force. The network obeys this state, and all reports describe it.
+// The currently active faults. The simulated network follows this state, and reports describe it.
 #ifndef TIDEMARK_CLUSTER_FAULT_STATE_H_
 #define TIDEMARK_CLUSTER_FAULT_STATE_H_
 
@@ -23,10 +23,11 @@ class FaultState {
   explicit FaultState(Duration delay) : delay_(delay) {}
 
   void AddNode(const std::string& name) { nodes_.try_emplace(name); }
-  // A service is no machine of the cluster, so only a fault that names its link concerns it.
+  // Adds a Maelstrom service. Its messages are cut or held only by faults that name its link
+  // explicitly.
   void AddService(const std::string& name) { services_.insert(name); }
   void Apply(const Fault& fault);
-  // These two happen without a fault.
+  // NoteExit and EndEntryHold record changes that happen without an injected fault.
   void NoteExit(const std::string& node) { Set(node, Condition::kEnded); }
   void EndEntryHold(const std::string& node) { entry_holds_.erase(node); }
 
@@ -37,11 +38,11 @@ class FaultState {
   const std::map<std::string, Condition>& nodes() const { return nodes_; }
   bool Is(const std::string& node, Condition condition) const;
   const std::set<std::string>& services() const { return services_; }
-  // Of the partition; empty if there is none.
+  // Returns the groups of the current partition; empty if there is none.
   const std::vector<std::vector<std::string>>& groups() const { return groups_; }
   Duration delay() const { return delay_; }
   const std::map<Link, Duration>& link_delays() const { return link_delays_; }
-  // By node: whether a read ends it.
+  // The nodes whose log entries are withheld. The value is true if a client's read ends the hold.
   const std::map<std::string, bool>& entry_holds() const { return entry_holds_; }
 
  private:
@@ -55,9 +56,10 @@ class FaultState {
   Duration delay_;
   std::map<Link, Duration> link_delays_;
   std::vector<std::vector<std::string>> groups_;
-  std::map<std::string, size_t> group_of_;  // from 1
+  std::map<std::string, size_t> group_of_;  // each node's partition group, numbered from 1
   std::set<Link> dropped_;
-  // In their order, and not by link, because they also concern nodes that start later.
+  // The Hold, Overtake and Release faults, in order. They are not expanded into links, because they
+  // also apply to nodes that start later.
   std::vector<std::pair<std::vector<std::string>, Holding>> holds_;
   std::map<std::string, bool> entry_holds_;
 };

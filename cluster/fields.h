@@ -24,7 +24,7 @@ class Fields {
   // Each of these returns the member's value. If it is missing or malformed, that is remembered as
   // an error, and an empty value is returned.
   std::string String(std::string_view key);
-  int64_t Natural(std::string_view key);  // must be at least 0
+  int64_t Natural(std::string_view key);  // reads an integer from 0 to 2^40
   bool Bool(std::string_view key);
   std::vector<std::string> Strings(std::string_view key);
   std::vector<int64_t> Integers(std::string_view key);
@@ -32,14 +32,14 @@ class Fields {
   const json::Json& Object(std::string_view key);
   void Anything(std::string_view key) { Take(key, "a value"); }
 
-  // Takes the member if it is `true`, and leaves any other.
+  // Consumes the member and returns true if its value is `true`. Any other value stays unread.
   bool IsTrue(std::string_view key) {
     return Has(key) && *object_.Find(key) == json::Json::Bool(true) && Bool(key);
   }
 
   // The first error so far.
   const absl::Status& status() const { return status_; }
-  // Returns the first error, which may be an unknown member.
+  // Returns the first error. If there was none, reports a member that was never read as unknown.
   absl::Status Finish();
 
  private:

@@ -1,10 +1,12 @@
-// Notices that a write was replicated past a hold (entry_holds.h), because the nodes have another
-// name or form for their list of entries.
+// Detects that log entries have reached a node although they were to be withheld (entry_holds.h).
+// That happens if the node program uses another name or format for its list of entries.
 //
-// It is not enough that the hold has kept nothing: the held node may lead, or the leader may
-// replicate later. So no message may ever have had the list, and there must be one of two signs:
-// - A node has written to the held node, and has heard from a peer, before the write_ok.
-// - The held node has served a value itself.
+// Such a bypass is reported only if no message so far had an "entries" list, and a client's write
+// seems to have reached the node in one of two ways:
+// - Before the write_ok, a peer sent the node a message, and that peer then received one.
+// - The node got a message from a peer, and then served a value itself.
+//
+// That nothing was withheld is no proof: the node may be the leader, or be replicated to later.
 #ifndef TIDEMARK_CLUSTER_HOLD_BYPASSES_H_
 #define TIDEMARK_CLUSTER_HOLD_BYPASSES_H_
 
@@ -27,30 +29,32 @@ class HoldBypasses {
   void Begin(const std::string& node) { holds_[node] = {}; }
   void End(const std::string& node) { holds_.erase(node); }
 
-  // Each takes a line: of a client, between two nodes, and to a client.
+  // These three methods report a message from a client, between two nodes, and to a client,
+  // respectively.
   void OnRequest(std::string_view line);
   void OnPeerMessage(const std::string& from, const std::string& to, std::string_view line);
   void OnReply(const std::string& from, std::string_view line);
 
-  // Whether some message has had entries in a form that a hold recognises.
+  // Whether any message so far had a non-empty "entries" list.
   bool has_seen_entries() const { return has_seen_entries_; }
-  // How many holds of this node were bypassed.
+  // Returns how often a write was replicated to this node although its entries were to be withheld.
   uint64_t Count(const std::string& node) const {
     return counts_.contains(node) ? counts_.at(node) : 0;
   }
-  // Returns the nodes whose holds were bypassed since the last call, once for each hold.
+  // Returns the nodes that newly received a write although their entries were to be withheld. Each
+  // is returned once per hold.
   std::vector<std::string> TakeNew() { return std::exchange(new_, {}); }
 
  private:
-  // What has happened since the last write of a hold was requested.
+  // The messages seen since a client's last write, while a node's entries are withheld.
   struct Progress {
     bool has_write = false;
-    std::set<std::string> senders = {};  // of messages to the held node
+    std::set<std::string> senders = {};  // the nodes that sent messages to the held node
     bool sender_was_answered = false;
   };
 
   bool has_seen_entries_ = false;
-  std::map<std::string, Progress> holds_;  // those that are not known to be bypassed
+  std::map<std::string, Progress> holds_;  // the active holds with no bypass detected yet
   std::map<std::string, uint64_t> counts_;
   std::vector<std::string> new_;
 };

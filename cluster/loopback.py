@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Self
 
 NODE = os.environ.get("NODE_PROGRAM", "node/node")
-TIMEOUT = 120  # seconds; only a test that fails waits so long
+TIMEOUT = 120  # seconds; only a failing test waits this long
 PACKET_BYTES = 8192
 LOCALHOST = "127.0.0.1"
 
@@ -32,7 +32,7 @@ def local_name() -> str:
 
 
 def wait_for(condition: Callable[[], Any], what: str = "a condition") -> Any:
-    """Returns the first true result of `condition`."""
+    """Polls `condition`, and returns its first truthy result."""
     deadline = time.monotonic() + TIMEOUT
     while not (result := condition()):
         if time.monotonic() > deadline:
@@ -46,7 +46,7 @@ def in_background(function: Callable[..., object], *arguments: Any) -> None:
 
 
 class EndedError(RuntimeError):
-    """A process has ended before it listened."""
+    """A process exited before it listened on its port."""
 
     def __init__(self, program: object, status: int, log: str) -> None:
         super().__init__(f"{program} has ended with status {status}: {log[-2000:]}")
@@ -54,7 +54,7 @@ class EndedError(RuntimeError):
 
 
 class Stack(contextlib.ExitStack):
-    """A temporary directory, ports and processes, which all end with the `with` statement."""
+    """Owns a temporary directory, ports and processes, and cleans them up at the end of the `with` block."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -72,14 +72,14 @@ class Stack(contextlib.ExitStack):
         return reserved.getsockname()[1]
 
     def log_file(self, port: int, host: str = LOCALHOST) -> pathlib.Path:
-        """The file with the output of the processes that `start` has started for this port."""
+        """Returns the file with the output of the processes that `start` has started for this port."""
         return self.dir / f"{host}-{port}.log"
 
     def start(self, command: Sequence[object], port: int, host: str = LOCALHOST, *,
               env: Mapping[str, str] | None = None, cwd: pathlib.Path | None = None) -> subprocess.Popen[bytes]:
-        """Returns when the process listens on the port. `env` is added to the environment."""
+        """Starts `command`, and waits until it listens on the port. `env` is added to the environment."""
         log = self.log_file(port, host)
-        # A node would take its flags from the user's variables.
+        # Drop the user's TIDEMARK_* variables, which a node would read as flags.
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("TIDEMARK_")}
         with log.open("a") as file:
             process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=file,
@@ -100,9 +100,10 @@ class Stack(contextlib.ExitStack):
 class Relay:
     """Forwards connections from its `port` to the port `target`. Its attributes may be changed while it runs.
 
-    A connection is made after `connect_delay` seconds. Bytes to the target arrive `delay` seconds late, and bytes from
-    it `delay_back` seconds. In each direction, all connections share `bytes_per_s`. While `flows` is not set, bytes
-    wait. Bytes are lost if `drops` is true for the port that their connection comes from. Neither closes a connection.
+    Connecting takes `connect_delay` seconds. Bytes to the target are delayed by `delay` seconds, and bytes from it by
+    `delay_back`. In each direction, all connections share the bandwidth `bytes_per_s`. Bytes are held while the event
+    `flows` is clear, and discarded if `drops` returns true for the connection's source port. Neither closes a
+    connection.
     """
 
     def __init__(self, target: int, host: str = LOCALHOST) -> None:
@@ -115,7 +116,7 @@ class Relay:
         self._lock = threading.Lock()
         self._free_at = {False: 0.0, True: 0.0}
         self._listening = socket.create_server((host, 0))
-        # What the relay has not read yet has to wait at the sender, as on a real link.
+        # A small receive buffer makes unread data queue up at the sender, as on a real link.
         self._listening.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 17)
         self.port: int = self._listening.getsockname()[1]
         in_background(self._accept)
@@ -166,7 +167,7 @@ class Relay:
                 if self.drops(origin):
                     continue
                 with self._lock:
-                    # A timer that was late must not cost bandwidth.
+                    # Allow catching up by 5 ms, so that oversleeping does not reduce the bandwidth.
                     begins = max(self._free_at[back], time.monotonic() - 0.005)
                     sent_at = self._free_at[back] = begins + len(packet) / self.bytes_per_s
                 time.sleep(max(0, sent_at - time.monotonic()))
@@ -194,17 +195,20 @@ class Node:
         self.process: subprocess.Popen[bytes]
 
     def start(self, *flags: object, program: Sequence[object] = (NODE,), **options: Any) -> None:
-        """Returns when the node listens. `program` may begin with a wrapper. The options are those of Stack.start."""
+        """Starts the node and waits until it listens. `program` may begin with a wrapper.
+
+        `options` are passed to Stack.start.
+        """
         self.run([*program, "serve", "--id", self.name, *flags], **options)
 
     def start_replica(self, upstreams: Iterable[str], *flags: object, program: Sequence[object] = (NODE,),
                       **options: Any) -> None:
-        """Like `start`, but as a read replica of these addresses. It may have no copy yet."""
+        """Like `start`, but runs a read replica of `upstreams`. It may not have loaded any data yet."""
         command = [*program, "replica", "--id", self.name, "--from", ",".join(upstreams), *flags, *self._listen]
         self.process = self._stack.start(command, self._opened_last, self.host, **options)
 
     def run(self, command: Sequence[object], **options: Any) -> None:
-        """Like `start`, with a command that lacks only the addresses to listen on."""
+        """Like `start`, but runs `command`, to which only the listen addresses are appended."""
         command = [*command, *self._listen, *self._listen_for_peers]
         self.process = self._stack.start(command, self._opened_last, self.host, **options)
 

@@ -11,7 +11,7 @@ void Network::Apply(const Fault& fault, Time now) {
     entry_holds_.Begin(hold->node, hold->until_read);
   }
   if (faults_.state().entry_holds().empty()) entry_holds_.EndAll();
-  // Messages that are released are due at once, in their order.
+  // Released messages become due at once, in their original order.
   for (auto held = held_.begin(); held != held_.end();) {
     if (faults_.state().HoldingOf(held->first) == FaultState::Holding::kNone) {
       in_flight_.merge(held->second);
@@ -73,14 +73,14 @@ Time Network::NextDelivery() const {
 std::optional<Network::Delivery> Network::TakeDue(Time now) {
   std::optional<Delivery> released = TakeReleasedEntries(now);
   for (const auto& [node, until_read] : std::map(faults_.state().entry_holds())) {
-    if (!entry_holds_.Has(node)) faults_.EndEntryHold(node, now);  // a read has ended it
+    if (!entry_holds_.Has(node)) faults_.EndEntryHold(node, now);  // a read has ended the hold
   }
   if (released) return released;
   for (auto next = starting_.begin(); next != starting_.end();) {
     const auto starting = next++;
     if (starting->second.until <= now) EndStart(std::string(starting->first));
   }
-  constexpr size_t kMaxHeld = 100'000;  // on one link
+  constexpr size_t kMaxHeld = 100'000;  // the most held messages per link
   while (!in_flight_.empty() && in_flight_.begin()->first.first <= now) {
     auto due = in_flight_.extract(in_flight_.begin());
     const uint64_t number = due.key().second;
@@ -109,7 +109,8 @@ std::optional<Network::Delivery> Network::Arrive(uint64_t number, Delivery deliv
   if (entry_holds_.Affects(delivery.from) || entry_holds_.Affects(delivery.to)) {
     EntryHolds::Message message{delivery.from, delivery.to, delivery.line, number};
     if (!entry_holds_.Admit(&message, now)) return std::nullopt;
-    if (message.line != delivery.line) {  // the original is still under way
+    // The entries were removed, so report this as a new message.
+    if (message.line != delivery.line) {
       delivery.line = std::move(message.line);
       number = sent_++;
       if (observer_ != nullptr) observer_->Sent(number, now);

@@ -1,10 +1,10 @@
-// The network between the nodes, with delays, partitions and losses. It holds the messages and has
-// neither a clock nor processes of its own, so virtual and real worlds use the same class.
+// The simulated network between the nodes, with delays, partitions and losses. It only queues
+// messages, and has no clock or processes, so it works in both virtual and real time.
 //
 // - Each directed link delivers in the order of sending, even if its delay changes. Only held
 //   messages can be overtaken.
-// - A message is lost if its link is cut when it is sent or when it would arrive. A message that is
-//   sent before a partition and would arrive after it has healed does arrive.
+// - A message is lost if its link is cut when it is sent or when it would arrive. A partition that
+//   begins and heals in between does not lose it.
 #ifndef TIDEMARK_CLUSTER_NETWORK_H_
 #define TIDEMARK_CLUSTER_NETWORK_H_
 
@@ -31,7 +31,7 @@ class Network {
     std::string line;
   };
 
-  // Is told what becomes of each message, by a number that no other message has.
+  // Receives the events of each message, which is identified by a unique number.
   class Observer {
    public:
     virtual ~Observer() = default;
@@ -42,48 +42,51 @@ class Network {
 
   explicit Network(Duration delay) : faults_(delay) {}
 
-  // May be null; otherwise it must outlive this object.
+  // `observer` may be null; otherwise it must outlive this object.
   void set_observer(Observer* observer) { observer_ = observer; }
-  // `tap` sees each message when it is sent, whatever becomes of it. May be null.
+  // `tap` is called for each message when it is sent, even if it is then lost. May be null.
   void set_tap(std::function<void(const Link&, std::string_view line)> tap) {
     tap_ = std::move(tap);
   }
 
-  // The network obeys `faults().state()`. Users of a World inject their faults there.
+  // Applies a fault to `faults().state()`, which the network follows. Users of a World should call
+  // World::Inject instead.
   void Apply(const Fault& fault, Time now);
   FaultLog& faults() { return faults_; }
   const FaultLog& faults() const { return faults_; }
   EntryHolds& entry_holds() { return entry_holds_; }
   void LoseHeld(Time now);
 
-  // Messages of other nodes wait for this one until EndStart. They wait no longer than this from
-  // the first one on, because a node may need them in order to get ready.
+  // How long messages from peers to a starting node are queued at most. After that they are
+  // delivered even before EndStart, because the node may need them to get ready.
   static constexpr Duration kMaxStartWait = Duration::Millis(2000);
   void BeginStart(const std::string& node) { starting_.try_emplace(node); }
   void EndStart(const std::string& node);
 
-  // The next message of this link gets under way even if the link is cut, so that the caller can
-  // still decide its fate.
+  // Lets the next message on `link` be sent even if the link is cut, so that the caller can still
+  // decide whether it arrives.
   void Intercept(std::optional<Link> link) { intercepts_ = std::move(link); }
-  // Returns whether that message is under way. On a link that is held: whether any has been kept.
+  // Returns whether a message was sent on `link` since the call to Intercept. If a Hold fault
+  // applies to the link, returns whether any message is queued.
   bool Intercepted(const Link& link) const;
 
   // Sends a line at the time `now`.
   void Send(std::string_view from, std::string_view to, std::string_view line, Time now);
 
-  // Grows with each message that is sent on the link, or is due there, whatever becomes of it.
+  // Returns a counter that grows whenever a message is sent or becomes due on the link, even if it
+  // is then lost.
   uint64_t Traffic(const Link& link) const;
 
   // Returns when the next message is due; Never if none is in flight.
   Time NextDelivery() const;
-  // Takes the next message that is due by `now` and is not lost, ordered by time and then by the
-  // order of sending.
+  // Removes and returns the next message that is due by `now` and not lost. Messages are ordered by
+  // arrival time, then by order of sending.
   std::optional<Delivery> TakeDue(Time now);
 
  private:
   struct Message {
     Delivery delivery;
-    bool was_held = false;  // once released, a later hold does not keep it again
+    bool was_held = false;  // a released message is not held again
   };
   using Messages = std::map<std::pair<Time, uint64_t>, Message>;  // by time of arrival and number
   struct Starting {
@@ -95,7 +98,7 @@ class Network {
   bool Holds(const Link& link) const {
     return faults_.state().HoldingOf(link) == FaultState::Holding::kHeld;
   }
-  // Lets a message arrive, or as much of it as `entry_holds_` admits.
+  // Delivers a message, unless `entry_holds_` withholds it. Its log entries may be removed.
   std::optional<Delivery> Arrive(uint64_t number, Delivery delivery, Time now);
   std::optional<Delivery> TakeReleasedEntries(Time now);
 

@@ -23,7 +23,8 @@ bool IsFile(const std::string& path) {
   return std::filesystem::is_regular_file(path, error);
 }
 
-// A link stays one: the Python of a virtual environment needs that.
+// Makes `path` absolute without resolving symbolic links, which would break a Python virtual
+// environment.
 std::string Absolute(const std::string& path) {
   std::error_code error;
   return std::filesystem::absolute(path, error);
@@ -51,7 +52,8 @@ std::vector<std::string> Words(std::string_view text) {
   return words;
 }
 
-// Returns the words that must stand before the file.
+// Returns the interpreter command for `file`, based on its #! line or extension; empty if none is
+// needed or known.
 std::vector<std::string> Interpreter(const std::string& file) {
   std::array<char, 256> bytes = {};
   std::ifstream(file, std::ios::binary).read(bytes.data(), bytes.size() - 1);

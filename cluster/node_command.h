@@ -9,16 +9,17 @@
 
 namespace tidemark {
 
-// The first word may be a file, a program in PATH, or several words. A script gets its interpreter
-// if the system would not start it. Words that name files become absolute, because nodes run in a
-// folder of their own. What cannot be started is returned too: starting it tells why.
+// Returns the argv that starts a node. The first word may be a file, a program in PATH, or a whole
+// command line. A script that the system cannot execute gets its interpreter prepended. File names
+// are made absolute, because nodes run in their own directory. An unusable command is returned too,
+// so that starting it reports the error.
 std::vector<std::string> NodeCommand(std::vector<std::string> words);
 
-// Returns the command for the value of --node. An empty value means Tidemark's own node. Errors:
-// those of FindNodeProgram.
+// Returns the command for the value of --node. An empty value means Tidemark's own node. Fails if
+// FindNodeProgram fails.
 absl::StatusOr<std::vector<std::string>> FindNodeCommand(const std::string& given);
 
-// Returns a text of which NodeCommand makes this command.
+// Joins `command` into one quoted string, which NodeCommand splits back into the same command.
 std::string AsOneWord(const std::vector<std::string>& command);
 
 }  // namespace tidemark

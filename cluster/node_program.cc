@@ -36,20 +36,20 @@ std::optional<std::string> FindOwnProgram(const std::string& name) {
   }
   if (const char* folder = std::getenv("RUNFILES_DIR")) runfiles.emplace_back(folder);
   for (const std::string& folder : runfiles) {
-    // Our repository's name in Bazel 4, as a dependency in 7 and in later versions, and as the main
-    // repository in those. The main one comes last, because another's may have a node of its own.
+    // Try each name that some Bazel version gives this repository. "_main" (the main repository)
+    // comes last, because it may be another project with its own node.
     for (const char* repository : {"tidemark", "tidemark~", "tidemark+", "_main"}) {
       candidates.push_back(Concat(folder, "/", repository, "/", built));
     }
   }
-  // This is the last one, because `node` is also the name of Node.js.
+  // Try the bare name last, because `node` could also be Node.js.
   if (!error) candidates.push_back(self.parent_path() / name);
   const auto found = std::find_if(candidates.begin(), candidates.end(), IsProgram);
   return found == candidates.end() ? std::nullopt : std::optional(*found);
 }
 
 absl::StatusOr<std::string> FindNodeProgram(const std::string& given) {
-  // A name without a slash is a program here, or else one in PATH.
+  // A name without a slash is a program in the current directory, or else in PATH.
   if (!given.empty()) {
     if (given.find('/') != std::string::npos) return WorkspacePath(given);
     return IsProgram(given) ? Concat("./", given) : given;

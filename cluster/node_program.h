@@ -1,4 +1,4 @@
-// Finds the node's program, and the others of Tidemark.
+// Finds the executables of the node and of Tidemark's other programs.
 #ifndef TIDEMARK_CLUSTER_NODE_PROGRAM_H_
 #define TIDEMARK_CLUSTER_NODE_PROGRAM_H_
 
@@ -9,12 +9,12 @@
 
 namespace tidemark {
 
-// Returns the program "node" or "harness" that belongs to this one. It is in the same folder,
-// perhaps as tidemark-NAME, or where Bazel has built it.
+// Returns the path of the program `name` ("node" or "harness") that belongs to the running program.
+// Looks in the same directory, also for tidemark-NAME, and in Bazel's output.
 std::optional<std::string> FindOwnProgram(const std::string& name);
 
-// Returns `given` if it is not empty; else the node that belongs to this program. Errors: NotFound,
-// which says how to name a program.
+// Resolves the path `given` or, if that is empty, finds Tidemark's own node program. Errors:
+// NotFound, which says how to name a program.
 absl::StatusOr<std::string> FindNodeProgram(const std::string& given);
 
 }  // namespace tidemark

@@ -19,10 +19,10 @@ namespace tidemark::cluster {
 namespace {
 
 constexpr size_t kReadBytes = size_t{1} << 16;
-// Of a line without an end, no more than this is read: it would fill the memory.
+// Reading stops when an unterminated line exceeds this size, so that it cannot fill the memory.
 constexpr size_t kMaxLine = size_t{64} << 20;
-// How long a process that has ended may leave its last lines with another one: `tee`, for example,
-// or whatever else a script has put between us and the program.
+// How long to wait for more output after the process has exited. A wrapper script may pipe the
+// output through another process, such as `tee`.
 constexpr Duration kLastLines = Duration::Millis(500);
 
 // Measures how much of a span of real time is left for poll(). Rounds up, so that the caller does
@@ -41,8 +41,7 @@ class Countdown {
   std::chrono::steady_clock::time_point end_;
 };
 
-// Waits until there is something to read, or its end. Returns false if there is neither after
-// `timeout`.
+// Waits until `fd` is readable or at EOF. Returns false on timeout.
 bool AwaitReadable(int fd, Duration timeout) {
   Countdown countdown(timeout);
   pollfd readable = {fd, POLLIN, 0};
@@ -117,7 +116,8 @@ void Process::ReadSome() {
   if (ended_ || TryToRead()) return;
   const bool is_over = end_fd_ >= 0 && AwaitReadable(end_fd_, Duration{0});
   if (!is_over || TryToRead() || ended_) return;
-  // Processes that it has started keep its stdout open. They may still copy its last lines.
+  // The process has exited, but its children keep its stdout open. Wait briefly, because they may
+  // still forward its last lines.
   if (AwaitReadable(ReadableFd(), kLastLines)) {
     TryToRead();
   } else {
@@ -125,7 +125,7 @@ void Process::ReadSome() {
   }
 }
 
-// Returns false if there is nothing to read now.
+// Reads the child's available output into `read_`. Returns false if there is nothing to read now.
 bool Process::TryToRead() {
   if (ReadableFd() < 0) return false;
   char bytes[kReadBytes];
@@ -179,7 +179,7 @@ void Process::DoIo() {
 
 ExitStatus Process::Reap(Duration timeout) {
   if (exit_) return *exit_;
-  // If the kernel is too old to tell when it ends, waits without a limit.
+  // Without a pidfd (on old kernels), this waits with no timeout.
   if (end_fd_ >= 0 && !AwaitReadable(end_fd_, timeout)) return Kill();
   return WaitForEnd();
 }
@@ -195,8 +195,8 @@ ExitStatus Process::WaitForEnd() {
   while (waitid(P_PID, static_cast<id_t>(child_.pid), &info, WEXITED | WNOWAIT) < 0) {
     TM_ASSERT(errno == EINTR);
   }
-  // Processes that it has started itself are killed too. This must happen while the zombie still
-  // keeps its pid, and thus the group's number, from being reused.
+  // Kill the rest of the process group before reaping, while the zombie still keeps its pid (the
+  // group's id) from being reused.
   kill(-child_.pid, SIGKILL);
   int status = 0;
   while (waitpid(child_.pid, &status, 0) < 0) TM_ASSERT(errno == EINTR);

@@ -1,5 +1,5 @@
-// A child process that is read and written line by line. It never outlives the thread that started
-// it (PR_SET_PDEATHSIG), however that thread ends.
+// A child process with line-based stdin and stdout. It never outlives the thread that started it
+// (PR_SET_PDEATHSIG), however that thread ends.
 #ifndef TIDEMARK_CLUSTER_PROCESS_H_
 #define TIDEMARK_CLUSTER_PROCESS_H_
 
@@ -20,7 +20,7 @@ struct pollfd;
 
 namespace tidemark::cluster {
 
-// How a process ended: by the signal `signal`, or, if that is 0, by itself with `code`.
+// How a process ended: killed by `signal` or, if that is 0, exited with `code`.
 struct ExitStatus {
   int code = 0;
   int signal = 0;
@@ -28,22 +28,22 @@ struct ExitStatus {
   bool operator==(const ExitStatus&) const = default;
 };
 
-// No call blocks except Await and Reap, and those only for as long as the caller allows. So writing
-// to a process that itself waits for us to read cannot deadlock.
+// A child process with non-blocking pipes, so that writing to it cannot deadlock while it is
+// blocked on its own output. Await and Reap take a timeout.
 class Process {
  public:
-  // Starts the process. From then on our whole process ignores SIGPIPE: the death of a child shows
-  // as the end of its output. Errors: as SpawnChild.
+  // Starts the process. The calling process ignores SIGPIPE from then on, so a child's death shows
+  // only as the end of its output. Errors: as SpawnChild.
   static absl::StatusOr<std::unique_ptr<Process>> Spawn(const SpawnOptions& options);
-  // Kills the process, if it still runs, with its process group, and reaps it.
+  // Kills the process and its process group if it is still running, and reaps it.
   ~Process();
   Process(const Process&) = delete;
   Process& operator=(const Process&) = delete;
 
   pid_t pid() const { return child_.pid; }
 
-  // Writes as much as the pipe takes and keeps the rest for later. If the process has closed its
-  // stdin or died, the bytes are dropped.
+  // Writes as much as the pipe accepts, and buffers the rest. If the process has closed its stdin
+  // or died, the bytes are dropped.
   void Write(std::string_view bytes);
   // Closes the process's stdin as soon as everything is written.
   void CloseStdin();
@@ -51,7 +51,8 @@ class Process {
   // Returns the next line that was read, without its newline; valid until the next call that reads.
   // At the end of the output, the rest after the last newline counts as a line too.
   std::optional<std::string_view> NextLine();
-  // Returns the line whose end has not come yet; valid until the next call that reads.
+  // Returns the buffered output that NextLine has not returned, such as a partial line. Valid until
+  // the next call that reads.
   std::string_view UnfinishedLine() const { return std::string_view(read_).substr(taken_); }
   // Returns true if everything was read and nothing more will come: the process has closed its
   // stdout or has ended.
@@ -70,7 +71,7 @@ class Process {
   ExitStatus Reap(Duration timeout);
   ExitStatus Kill();
 
-  // Send SIGSTOP and SIGCONT.
+  // Pause and Resume send SIGSTOP and SIGCONT to the process group.
   void Pause();
   void Resume();
 
@@ -81,16 +82,17 @@ class Process {
   void Flush();
   void ReadSome();
   bool TryToRead();
-  // Returns the process's stdout; -1 if nothing must be read from it now.
+  // Returns the descriptor of the child's stdout, or -1 while too much unconsumed output is
+  // buffered.
   int ReadableFd() const;
   void CloseStdinNow();
   ExitStatus WaitForEnd();
 
   Child child_;
-  int end_fd_;  // becomes readable when the process ends; -1 if the kernel is too old for this
+  int end_fd_;  // a pidfd, readable once the process ends; -1 if the kernel is too old
   std::string read_;
   size_t taken_ = 0;  // how much of `read_` NextLine has returned
-  size_t whole_ = 0;  // how much of it is whole lines, so that a long one is searched only once
+  size_t whole_ = 0;  // how much of `read_` consists of complete lines; avoids rescanning
   std::string unwritten_;
   size_t written_ = 0;  // how much of `unwritten_` has been written by now
   bool close_when_written_ = false;

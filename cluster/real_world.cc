@@ -19,8 +19,8 @@ Time SteadyNow() {
   return Time{std::chrono::duration_cast<std::chrono::microseconds>(now).count()};
 }
 
-// Converts a span for poll(). Rounds up, so that the caller does not spin during the last
-// millisecond.
+// Converts a duration to a poll() timeout in milliseconds. Rounds up, so that the caller does not
+// spin during the last millisecond.
 int PollMs(Duration span) {
   return static_cast<int>(std::clamp<int64_t>((span.us + 999) / 1000, 0, 60'000));
 }
@@ -33,7 +33,8 @@ Time RealWorld::Now() const { return Time{(SteadyNow() - epoch_).us}; }
 
 std::vector<std::string> RealWorld::ClockArguments(const Node& /*node*/) const { return {}; }
 
-// By these numbers, `harness merge` tells a restart from another test.
+// Adds a sequential `id` to a message. `harness merge` uses these ids to distinguish a node's
+// restart from a new test.
 std::string RealWorld::Numbered(std::string_view line) {
   const std::optional<Envelope> message = ParseEnvelope(line);
   if (!message) return std::string(line);
@@ -84,7 +85,7 @@ void RealWorld::DeliverDue() {
   while (std::optional<Network::Delivery> delivery = network_.TakeDue(now)) {
     if (Serve(*delivery)) continue;
     if (filter_ && !filter_(&*delivery)) continue;
-    Send(delivery->to, delivery->line).IgnoreError();  // lost if the node is dead
+    Send(delivery->to, delivery->line).IgnoreError();  // the message is lost if the node is down
   }
 }
 
@@ -98,7 +99,7 @@ void RealWorld::Collect(Node& node) {
   node.process->DoIo();
   while (std::optional<std::string_view> line = node.process->NextLine()) {
     std::optional<Envelope> envelope = ParseEnvelope(*line);
-    if (envelope && !Owns(envelope->dest)) ++next_id_;  // replies have numbers too
+    if (envelope && !Owns(envelope->dest)) ++next_id_;  // replies to clients use up an id too
     Route(node, envelope ? envelope->dest : "", *line);
   }
   if (node.process->output_ended()) NoteExit(node);

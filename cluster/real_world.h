@@ -12,8 +12,8 @@
 
 namespace tidemark::cluster {
 
-// Nodes get only the arguments of the command, those of Start, and --data-dir if there is one, so
-// any Maelstrom node will do. Messages move only inside Poll, Pass and Init: call them often.
+// Nodes get only the configured arguments and, if set, --data-dir, so any Maelstrom node program
+// works. Messages are delivered only inside Step, Poll, Pass and Init, so call those often.
 class RealWorld final : public World {
  public:
   explicit RealWorld(WorldOptions options);
@@ -22,8 +22,8 @@ class RealWorld final : public World {
   absl::Status Send(const std::string& name, std::string_view line) override;
   Time Now() const override;
 
-  // For callers that also wait for other things, such as a terminal: poll these descriptors, no
-  // longer than until NextDelivery(), then call Poll(0).
+  // Adds the nodes' descriptors to `fds`, for callers with their own poll() loop. The caller must
+  // wake up by NextDelivery(), and then call Poll(0).
   void AddTo(std::vector<pollfd>* fds) const;
   Time NextDelivery() const { return network_.NextDelivery(); }
 

@@ -12,7 +12,7 @@ namespace {
 
 using json::Json;
 
-// Maelstrom's codes.
+// Maelstrom's error codes.
 enum class Code : int64_t { kNotSupported = 10, kKeyDoesNotExist = 20, kPreconditionFailed = 22 };
 
 Json Ok(std::string type) { return Json::Object({{"type", Json::String(std::move(type))}}); }

@@ -15,10 +15,11 @@ namespace tidemark::cluster {
 // Returns whether Maelstrom has a service with this name: lin-kv, seq-kv, lww-kv or lin-tso.
 bool IsServiceName(std::string_view name);
 
-// Always linearizable, which all of these services may be.
+// One Maelstrom service. It is always linearizable, which satisfies the weaker services' guarantees
+// too.
 class Service {
  public:
-  // Returns the answer to a request (a whole message); nullopt if the line is none.
+  // Returns the whole reply message for the request `line`, or nullopt if `line` is not a request.
   std::optional<std::string> Answer(std::string_view line);
 
  private:

@@ -51,8 +51,8 @@ struct Pipe {
   }
 };
 
-// Everything that the child needs, prepared before it starts, because it must leave our memory as
-// it is until it executes the program.
+// Everything that the child needs, prepared in advance, because a vfork child shares our memory and
+// must not modify it before exec.
 struct ChildPlan {
   std::vector<char*> argv;
   std::vector<char*> environment;
@@ -102,8 +102,8 @@ bool RedirectStderr(const char* file) {
   _exit(127);
 }
 
-// For a file that exists, the system's words mislead: "No such file or directory" may be about PATH
-// or about the interpreter.
+// Explains why exec failed. For a file that exists, errno is misleading: "No such file or
+// directory" may refer to PATH or to the interpreter.
 absl::Status CannotRun(const std::string& program, int error) {
   const std::string what = Concat("cannot run ", program);
   struct stat file = {};
@@ -148,8 +148,8 @@ absl::StatusOr<Child> SpawnChild(const SpawnOptions& options) {
   }
   std::string tmpdir_variable = "TMPDIR=" + options.tmpdir;
   const ChildPlan plan = MakePlan(options, &tmpdir_variable);
-  // A fork would copy the tables of all our memory. Instead, the child uses the memory itself, and
-  // this thread waits until it has executed the program or ended.
+  // Use vfork, because fork would copy all our page tables. This thread is suspended until the
+  // child calls exec or exits.
   const pid_t pid = vfork();
   if (pid < 0) return absl::ErrnoToStatus(errno, "cannot fork");
   if (pid == 0) RunChild(plan, input.read_fd, output.write_fd, errors.write_fd);

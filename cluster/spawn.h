@@ -12,10 +12,12 @@
 namespace tidemark::cluster {
 
 struct SpawnOptions {
-  std::vector<std::string> command;  // the program, looked up in PATH if it has no '/'; arguments
-  std::string stderr_file;           // appended to; empty: our own stderr; "/dev/null": discarded
-  std::string folder = {};           // the working directory; empty: ours
-  std::string tmpdir = {};           // its TMPDIR; empty: ours
+  // The program (looked up in PATH if it has no '/') and its arguments.
+  std::vector<std::string> command;
+  // The file to which the child's stderr is appended. If empty, the child shares our stderr.
+  std::string stderr_file;
+  std::string folder = {};  // the child's working directory; if empty, the same as ours
+  std::string tmpdir = {};  // the child's TMPDIR; if empty, the same as ours
 };
 
 // A running child. The descriptors belong to the caller, and are non-blocking and closed on exec.

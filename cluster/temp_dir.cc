@@ -25,20 +25,21 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// A directory gets a name with this prefix only after it is locked, so nobody can find it unlocked
-// while it is being created.
+// The name prefix of a temporary directory. It gets this name only after it is locked, so that no
+// other process removes it as a leftover.
 constexpr std::string_view kLocked = "tidemark.";
-// What is in such a directory.
+// The two entries of each temporary directory: a marker link, and a subdirectory for the files.
 constexpr char kMarker[] = "temporary";
 constexpr char kFiles[] = "files";
 
-// The marker is a symbolic link, because that is made and read in one step.
-// Its text names this very directory, so what a user has copied or renamed is not ours any more.
+// Returns the marker text that identifies a directory as removable. It is stored as a symbolic
+// link's target, which is written atomically. It includes the directory's name and inode, so a
+// copied or renamed directory is not removed.
 std::string MarkerText(const fs::path& name, const struct stat& dir) {
   return Concat("tidemark removes ", name.string(), ", inode ", dir.st_ino);
 }
 
-// Prepares `dir`, which is going to be called `name`.
+// Creates the marker and the files subdirectory in `dir`, which will be renamed to `name`.
 bool Populate(const fs::path& dir, const fs::path& name) {
   struct stat found = {};
   return lstat(dir.c_str(), &found) == 0 && mkdir((dir / kFiles).c_str(), 0700) == 0 &&
@@ -52,7 +53,7 @@ bool IsOurs(const fs::path& dir) {
          fs::read_symlink(dir / kMarker, error) == MarkerText(dir.filename(), found);
 }
 
-// The marker goes last, so that the next owner finishes a removal that was cut short.
+// Removes the marker last, so that a later process can finish an interrupted removal.
 void Remove(const fs::path& dir) {
   std::error_code error;
   fs::remove_all(dir / kFiles, error);
@@ -68,7 +69,8 @@ int Lock(const std::string& dir) {
   return -1;
 }
 
-// In a container /dev/shm often has only 64 MiB, which a cluster fills within seconds.
+// Returns whether `base` has enough free space. In a container, /dev/shm often has only 64 MiB,
+// which a cluster fills within seconds.
 bool HasRoom(const char* base) {
   constexpr uint64_t kEnough = uint64_t{256} << 20;
   struct statvfs system = {};
@@ -93,12 +95,12 @@ void RemoveLeftovers(const std::string& base) {
   }
 }
 
-// The places for new directories, the best one first.
+// Returns the candidate parent directories, best first.
 std::vector<const char*> Bases() {
   std::vector<const char*> bases = {"/dev/shm", std::getenv("TEST_TMPDIR"), std::getenv("TMPDIR"),
                                     "/tmp"};
   std::erase_if(bases, [](const char* base) { return base == nullptr || *base == '\0'; });
-  for (const char* base : bases) RemoveLeftovers(base);  // which may be all that takes up the room
+  for (const char* base : bases) RemoveLeftovers(base);  // removing leftovers may free enough space
   std::stable_partition(bases.begin(), bases.end(), HasRoom);
   return bases;
 }

@@ -10,10 +10,11 @@ namespace tidemark::cluster {
 
 class TempDir {
  public:
-  // Creates a new directory, in memory if possible: in the first of /dev/shm, TEST_TMPDIR, TMPDIR
-  // and /tmp that can be written and has 256 MiB left, or else in the first that can be written.
-  // Also removes the directories that killed owners have left there, which it knows by a marker. A
-  // directory is in use as long as its owner, or a fork of it, lives and so holds the lock on it.
+  // Creates a new directory, in memory if possible. Uses the first of /dev/shm, TEST_TMPDIR, TMPDIR
+  // and /tmp that is writable and has 256 MiB free, or else the first writable one.
+  //
+  // Also removes directories that killed processes left there: those that have a TempDir's marker,
+  // and whose file lock no process holds.
   static absl::StatusOr<TempDir> Create();
   TempDir(TempDir&& other) noexcept;
   TempDir& operator=(TempDir&& other) noexcept;
@@ -24,7 +25,7 @@ class TempDir {
  private:
   TempDir(std::string path, int lock);
 
-  std::string path_;  // beside the marker, in the directory that is locked; empty if moved from
+  std::string path_;  // a subdirectory of the locked directory; empty if moved from
   int lock_ = -1;
   int owner_ = 0;  // the pid of the creator: a forked copy must not remove the directory
 };

@@ -16,17 +16,16 @@ namespace {
 constexpr std::string_view kHarness = "harness";
 constexpr Duration kInitTimeout = Duration::Millis(10'000);
 
-// Each start of each node gets a seed of its own, so that two incarnations never draw the same
-// random numbers.
+// Derives a separate seed for each start of each node, so that they draw different random numbers.
 uint64_t SeedOf(uint64_t world_seed, const std::string& name, int starts) {
   Random random(world_seed);
   for (char c : name) random = Random(random.Next() ^ static_cast<unsigned char>(c));
   random = Random(random.Next() ^ static_cast<uint64_t>(starts));
-  return random.Next() >> 1;  // fits a signed integer as well
+  return random.Next() >> 1;  // 63 bits, so that the seed fits a signed integer
 }
 
-// Converts the world time `at` to the node's own clock, in whole milliseconds. Rounds up, so that
-// nothing reaches the node before its time.
+// Converts the simulation time `at` to the node's own clock, in whole milliseconds since the node
+// started. Rounds up, so that no event reaches the node early.
 int64_t LocalMs(Time started_at, Time at) { return ((at - started_at).us + 999) / 1000; }
 
 void AppendAdvance(const std::string& name, int64_t msg_id, int64_t ms, std::string* out) {
@@ -40,7 +39,7 @@ absl::Status BrokenClock(const std::string& name, std::string_view what, std::st
 
 }  // namespace
 
-// Time passes during Init only if a node holds its answer back, as ours does with --maelstrom.
+// kInitTimeout matters only if a node delays its init_ok, as Tidemark's node does with --maelstrom.
 VirtualWorld::VirtualWorld(WorldOptions options) : World(std::move(options), kInitTimeout) {}
 
 std::vector<std::string> VirtualWorld::ClockArguments(const Node& node) const {
@@ -96,7 +95,7 @@ absl::StatusOr<bool> VirtualWorld::Step(Time limit) {
   }
   std::optional<Network::Delivery> delivery = network_.TakeDue(now_);
   if (!delivery || Serve(*delivery)) return true;
-  if (!Running(delivery->to)) return true;  // lost
+  if (!Running(delivery->to)) return true;  // the receiver is down, so the message is lost
   const std::string_view line = delivery->line;
   if (absl::Status status = Deliver(nodes_.at(delivery->to), &line); !status.ok()) return status;
   return true;
@@ -144,7 +143,8 @@ absl::Status VirtualWorld::CollectUntilBarrier(Node& node) {
                               node.name, " has said nothing for ", options_.timeout.ToMillis(),
                               " ms of real time; it was asked to advance")));
     }
-    // A node with timers of its own is never silent for that long.
+    // Also limit the total time, because a node with its own real-time timers keeps printing and
+    // never hits the timeout above.
     if (!follows_clock_ && std::chrono::steady_clock::now() > limit) {
       return GiveUp(
           node, absl::UnavailableError(Concat(node.name, " has not answered `advance` within ",

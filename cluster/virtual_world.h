@@ -1,10 +1,10 @@
 // A cluster in virtual time: a discrete-event simulation whose nodes are real processes.
 //
-// Nodes run with --clock=virtual and get time only by `advance` messages from "harness". The next
-// event is the earliest of: the next delivery, any node's next deadline, and the end of the span
-// that the caller asked for. At one moment, deliveries come first, in the order of sending, then
-// deadlines in the order of the nodes' names. After each event the node is sent a barrier
-// (`advance` by 0); its answer shows that the node has said everything. Everything that happens is
+// Nodes run with --clock=virtual, and their clocks move only by `advance` messages from "harness".
+// The next event is the earliest of: the next delivery, any node's next deadline, and the end of
+// the span that the caller asked for. At equal times, deliveries come first, in the order of
+// sending, then deadlines in the order of the nodes' names. After each event, the node is sent a
+// barrier (`advance` by 0), whose reply shows that all its output has arrived. A run is fully
 // determined by the options, the program and the caller's actions.
 #ifndef TIDEMARK_CLUSTER_VIRTUAL_WORLD_H_
 #define TIDEMARK_CLUSTER_VIRTUAL_WORLD_H_
@@ -28,8 +28,8 @@ class VirtualWorld final : public World {
 
   // When the next message or deadline is due; Never if there is none.
   Time NextEvent() const;
-  // From now on a node that does not follow the clock any more is killed, which is seen as its
-  // Exit. Otherwise it is an error, because the world cannot go on.
+  // From now on, a node that stops following the virtual clock is killed and reported as an Exit.
+  // By default, such a node makes the simulation fail.
   void KillStrayNodes() { kills_strays_ = true; }
 
  private:
@@ -39,7 +39,7 @@ class VirtualWorld final : public World {
 
   Time DeadlineOf(const Node& node) const;
   absl::Status AdvanceDueNode();
-  // Advances the node's clock to now, sends it `line` (if not null), and collects what it says.
+  // Advances the node's clock to now, sends it `line` (if not null), and collects its output.
   absl::Status Deliver(Node& node, const std::string_view* line);
   absl::Status CollectUntilBarrier(Node& node);
   absl::StatusOr<bool> TakeLine(Node& node, std::string_view line);
@@ -48,7 +48,7 @@ class VirtualWorld final : public World {
   Time now_;
   bool follows_clock_ = false;
   bool kills_strays_ = false;
-  std::string batch_;  // a member only to keep its capacity
+  std::string batch_;  // a buffer that Deliver reuses
 };
 
 }  // namespace tidemark::cluster

@@ -42,7 +42,8 @@ absl::Status NotRunning(std::string_view name) {
   return absl::FailedPreconditionError(Concat(name, " is not running"));
 }
 
-// A node whose output is buffered, or that writes no newlines, seems to say nothing at all.
+// Returns the error for a node that did not answer `init`. The usual causes are unflushed output
+// and a missing newline.
 absl::Status NoInitReply(const std::string& name, const Process& process) {
   const std::string_view unfinished = process.UnfinishedLine();
   return absl::UnavailableError(
@@ -80,7 +81,7 @@ World::World(WorldOptions options, Duration init_timeout)
     : options_(std::move(options)), network_(options_.delay), init_timeout_(init_timeout) {
   if (options_.scratch.empty()) return;
   for (const std::string& folder : {WorkFolder(options_.scratch), TempFolder(options_.scratch)}) {
-    std::error_code error;  // a missing folder fails the first Start
+    std::error_code error;  // ignored; the first Start reports a missing folder
     std::filesystem::remove_all(folder, error);
     std::filesystem::create_directory(folder, error);
   }
@@ -102,8 +103,9 @@ absl::Status World::Start(const std::string& name, const std::vector<std::string
   const SpawnOptions spawn = HowToSpawn(node);
   absl::StatusOr<std::unique_ptr<Process>> process = Process::Spawn(spawn);
   if (!process.ok()) return process.status();
-  network_.EndStart(name);  // of an earlier start that never got ready
-  // With this flag, Tidemark's node waits for its peers before it answers init.
+  network_.EndStart(name);  // in case the node's previous process never became ready
+  // Do not delay peers' messages with --maelstrom, because Tidemark's node then needs them before
+  // it answers init.
   if (options_.holds_until_init && std::ranges::count(spawn.command, "--maelstrom") == 0)
     network_.BeginStart(name);
   node.process = *std::move(process);
@@ -166,9 +168,9 @@ absl::Status World::AwaitInitOk(const std::string& name, size_t from, Time limit
   return status;
 }
 
-// Takes the first thing that `name` says to the client that sent the init out of `seen_`, and
-// judges it. The first `from` elements are skipped, since they may come from an earlier start of
-// the node. Returns false if there is nothing yet.
+// Removes the node's reply to `init` from `seen_`, and validates it into `*status`. Skips the first
+// `from` elements, which may come from an earlier start of the node. Returns false if the node has
+// neither replied nor exited yet.
 bool World::TakeInitOk(const std::string& name, size_t from, absl::Status* status) {
   for (auto seen = seen_.begin() + static_cast<ptrdiff_t>(from); seen != seen_.end(); ++seen) {
     if (const Line* line = std::get_if<Line>(&*seen)) {
@@ -226,7 +228,7 @@ absl::Status World::Restart(const std::string& name, Data data) {
   if (!Owns(name)) {
     return absl::FailedPreconditionError(Concat(name, " was never started"));
   }
-  Kill(name).IgnoreError();  // it need not run
+  Kill(name).IgnoreError();  // the node may already be down
   if (data == Data::kWipe && !options_.data_dir.empty()) {
     std::error_code error;
     const std::string directory = Concat(options_.data_dir, "/", FileNameFor(name));

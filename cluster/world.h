@@ -43,42 +43,41 @@ struct WorldOptions {
   uint64_t seed = 1;
   // How long a message takes from node to node; whole milliseconds in virtual time.
   Duration delay = Duration::Millis(1);
-  // Passed as --data-dir to every node, which keeps its files in data_dir/<name>. Not passed if
-  // empty.
+  // Passed as --data-dir to every node, unless empty. Each node keeps its files in data_dir/<name>.
   std::string data_dir;
   // Each node's stderr is appended to stderr_dir/<name>.stderr; discarded if empty.
   std::string stderr_dir;
-  // How long, in real time, a node may take to answer the harness itself.
+  // How long, in real time, a node may take to answer `init` or `advance`.
   Duration timeout = Duration::Millis(10'000);
-  // As Maelstrom does: if a node sends a message to a node that was not started yet, that message
-  // and all its later ones are lost.
+  // Mimics Maelstrom: if a node sends a message to a node that has not started yet, that message
+  // and all of the sender's later messages are lost.
   bool mutes_early_words = false;
-  // As Maelstrom does: each message to a node gets an `id` (real time only).
+  // Mimics Maelstrom: each message to a node gets an `id` (real time only).
   bool numbers_messages = false;
   bool ignores_blank_lines = false;
-  // A node gets no message of a peer until it has answered init, or has spoken to a peer itself
-  // (Network::BeginStart). Many nodes handle each message in a new thread, even during init.
+  // If true, peers' messages to a starting node are delayed until it answers init or sends to a
+  // peer. Many node programs would otherwise handle them in parallel with init.
   bool holds_until_init = false;
-  // If not empty: the nodes run in WorkFolder(scratch), and have a TMPDIR beside it. Both begin
-  // empty.
+  // If not empty, the nodes run in WorkFolder(scratch), with a TMPDIR next to it. Both directories
+  // start empty.
   std::string scratch;
 };
 
 inline std::string WorkFolder(const std::string& scratch) { return scratch + "/work"; }
 
-// A node's name is part of paths that are written and wiped, so it must not lead out of their
-// folder. Errors: InvalidArgument.
+// Checks that a node's name cannot escape its directory, because the name is part of paths that are
+// written and wiped. Errors: InvalidArgument.
 absl::Status CheckNodeName(const std::string& name);
 
-// A line that a node printed for a receiver outside the cluster, or, after set_show_peers, for
-// another node.
+// A line that a node printed for a receiver outside the cluster. With set_show_peers, lines for
+// other nodes are included.
 struct Line {
-  Time at;           // world time
-  std::string node;  // the node that printed it
-  std::string to;    // its `dest`; empty if the line is no message
+  Time at;           // when the line was printed, by World::Now()
+  std::string node;  // the node that printed the line
+  std::string to;    // the message's `dest`; empty if the line is not a message
   std::string text;  // without its newline
 };
-// A node ended without being killed by the world.
+// Reports that a node's process ended without being killed by World::Kill.
 struct Exit {
   Time at;
   std::string node;
@@ -94,42 +93,44 @@ class World {
   World(const World&) = delete;
   World& operator=(const World&) = delete;
 
-  // A further node can be started from now on. Its `init` names it beside the others; theirs do not
-  // change, since members are added with a request to the cluster.
+  // Allows starting an additional node, whose `init` lists the original nodes and itself. The other
+  // nodes' `init` does not list it, because members are added by a request to the cluster.
   void AddName(const std::string& name) { joining_.insert(name); }
-  // From now on, what nodes send to `name` is answered as Maelstrom's service of that name does it.
+  // From now on, emulates the Maelstrom service `name` for messages that nodes send to it.
   void AddService(const std::string& name);
   void AddAllServices();
-  // Starts a node that does not run, with `args` after the command's own. Errors: InvalidArgument
-  // if the name is not in the cluster, FailedPrecondition if the node runs already, and those of
+  // Starts a node, with `args` appended to the common command. Errors: InvalidArgument if the name
+  // is not in the cluster, FailedPrecondition if the node is already running, and those of
   // SpawnChild.
   absl::Status Start(const std::string& name, const std::vector<std::string>& args = {});
-  // Sends `init` with the names from "c0" to these nodes, which were started just now, and waits
-  // for each init_ok, which is not added to what was seen. Thus none of them hears from another one
-  // before its init. Errors: Unavailable, which names the node and what came instead.
+  // Sends `init` from the client "c0" to all these freshly started nodes, and then waits for each
+  // init_ok. Sending all first ensures that no node hears from a peer before its `init`. The
+  // replies do not appear in seen().
+  // Errors: Unavailable, which names the node and what it sent instead.
   absl::Status Init(const std::vector<std::string>& names);
   absl::Status Init(const std::string& name) { return Init(std::vector{name}); }
   // Calls Start for each node, then Init for all.
   absl::Status StartAndInit(const std::vector<std::string>& names);
-  // Carries out a fault. After a Restart, the caller must call Init. Errors: as Kill, Restart,
-  // Pause and Resume, which do the same as their faults.
+  // Injects a fault. After a Restart, the caller must call Init. Errors: as the methods Kill,
+  // Restart, Pause and Resume, which implement those faults.
   absl::Status Inject(const Fault& fault);
-  // Replaces all partitions and drops by drops of these links.
+  // Heals the network, and then cuts exactly these links.
   void CutOnly(const std::set<Link>& links);
   const FaultLog& faults() const { return network_.faults(); }
-  // Ends all nodes, which is no fault. What is still held counts as lost.
+  // Stops all nodes, without recording a fault. Messages that are still held count as lost.
   void End();
-  // Kills the node with SIGKILL. Messages that it has sent stay under way. Errors:
-  // FailedPrecondition if it does not run.
+  // Kills the node with SIGKILL. Messages that it has sent are still delivered. Errors:
+  // FailedPrecondition if it is not running.
   absl::Status Kill(const std::string& name);
   // Starts the node with the arguments of its last start, after killing it if it runs. The caller
-  // must call Init. kWipe removes data_dir/<name> first. Errors: as Start.
+  // must call Init. kWipe removes data_dir/<name> first. Errors: FailedPrecondition if the node was
+  // never started, Internal if the removal fails, and those of Start.
   absl::Status Restart(const std::string& name, Data data);
-  // Ends the node's input. What it still prints, and its Exit, are seen as they come. Errors:
-  // FailedPrecondition if the node does not run.
+  // Closes the node's stdin. Its remaining output and its Exit still appear in seen(). Errors:
+  // FailedPrecondition if the node is not running.
   virtual absl::Status CloseStdin(const std::string& name) = 0;
-  // A paused node is alive but silent, and gets its input when it is resumed. Errors:
-  // FailedPrecondition if the node does not run.
+  // Pauses a node. A paused node is alive but silent, and gets its input when it is resumed.
+  // Errors: FailedPrecondition if the node is not running.
   absl::Status Pause(const std::string& name) { return SetPaused(name, true); }
   absl::Status Resume(const std::string& name) { return SetPaused(name, false); }
   bool Paused(const std::string& name) const {
@@ -139,36 +140,35 @@ class World {
   bool AnyRuns() const;
   // Returns what the node has printed since its last newline; valid until time passes.
   std::string_view UnfinishedLine(const std::string& name) const;
-  bool Owns(std::string_view name) const;  // was started here at least once
-  // See WorldOptions::mutes_early_words.
+  bool Owns(std::string_view name) const;  // whether this World has ever started the node
+  // Whether the node's output is being dropped; see WorldOptions::mutes_early_words.
   bool Muted(const std::string& name) const { return muted_.contains(name); }
 
   Network& network() { return network_; }
 
   // Passes `line` (without a newline; it need not be JSON) to a node at once, bypassing the
-  // network. In virtual time everything that the node says in return has been seen when this
-  // returns. Errors: FailedPrecondition if the node does not run; in virtual time, Unavailable if
-  // it breaks the clock's protocol.
+  // network. In virtual time, the node's immediate output is collected before this returns. Errors:
+  // FailedPrecondition if the node is not running; in virtual time, Unavailable if it violates the
+  // clock protocol.
   virtual absl::Status Send(const std::string& name, std::string_view line) = 0;
 
   // Lets time pass until there is something in `seen()`, but at most for `span`.
   absl::Status Poll(Duration span);
-  // Lets all of `span` pass.
+  // Runs the cluster for the whole of `span`.
   absl::Status Pass(Duration span);
   // Carries out the next event and returns true. If that is due after `limit`, lets time pass until
   // `limit` and returns false.
   virtual absl::StatusOr<bool> Step(Time limit) = 0;
-  // World time, from 0.
+  // Returns the real or virtual time since this World was created.
   virtual Time Now() const = 0;
-  // Returns true if some node has answered an `advance`; always false in real time, where none are
-  // sent.
+  // Returns whether any node has answered an `advance` message of the virtual clock. Always false
+  // in real time.
   virtual bool follows_clock() const { return false; }
 
-  // What was seen and not taken yet, oldest first.
+  // The nodes' output lines and exits that the caller has not taken yet, oldest first.
   std::deque<Seen>& seen() { return seen_; }
   std::vector<Seen> TakeSeen();
-  // If `show` is true, messages between the world's nodes are seen too, at the moment when they are
-  // sent.
+  // If `show` is true, messages between nodes also appear in seen(), when they are sent.
   void set_show_peers(bool show) { show_peers_ = show; }
 
  protected:
@@ -177,23 +177,24 @@ class World {
     std::vector<std::string> args;
     int starts = 0;
     Time started_at;
-    std::unique_ptr<Process> process;  // null: it does not run
-    // The rest is for virtual time only, in milliseconds since the start.
+    std::unique_ptr<Process> process;  // null if the node is not running
+    // The following fields are for virtual time only. Times are in milliseconds since the node's
+    // start.
     int64_t now_ms = 0;
-    int64_t next_ms = -1;  // the next deadline; -1: none
+    int64_t next_ms = -1;  // the node's next timer deadline; -1 if none
     int64_t last_msg_id = 0;
-    std::vector<std::string> unread;  // the lines that came during a pause
+    std::vector<std::string> unread;  // input lines that arrived while the node was paused
   };
 
   World(WorldOptions options, Duration init_timeout);
 
-  // Makes the process follow Paused.
+  // Pauses or resumes the node's process to match Paused().
   virtual absl::Status ApplyPause(Node& node) = 0;
-  // Returns further arguments for this start.
+  // Returns the extra command-line arguments that select the node's clock.
   virtual std::vector<std::string> ClockArguments(const Node& node) const = 0;
 
   absl::StatusOr<Node*> FindRunning(const std::string& name);
-  // Lets a service answer a message that has arrived. Returns false if it is for none.
+  // If the message is addressed to an emulated Maelstrom service, answers it and returns true.
   bool Serve(const Network::Delivery& delivery);
   // Hands a line that a node has printed to the network or to the caller.
   void Route(const Node& node, std::string_view to, std::string_view line);
@@ -209,7 +210,7 @@ class World {
  private:
   absl::Status SetPaused(const std::string& name, bool paused);
   SpawnOptions HowToSpawn(const Node& node) const;
-  // The names that the `init` of this node contains.
+  // Returns the node ids to list in this node's `init`.
   std::vector<std::string> NamesFor(const std::string& name) const;
   absl::Status AwaitInitOk(const std::string& name, size_t from, Time limit);
   bool TakeInitOk(const std::string& name, size_t from, absl::Status* status);
@@ -217,7 +218,7 @@ class World {
   const Duration init_timeout_;
   bool show_peers_ = false;
   std::set<std::string> muted_;
-  std::map<std::string, Service> services_;  // by their names
+  std::map<std::string, Service> services_;  // by name
   std::set<std::string> joining_;
 };
 
