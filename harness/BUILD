@@ -8,7 +8,7 @@ package(default_visibility = ["//visibility:public"])
 cc_binary(
     name = "harness",
     srcs = ["main.cc"],
-    data = ["//node"],  # the node that it replays against by default
+    data = ["//node"],  # the default node for replays
     deps = [
         ":commands",
         "//packaging/glibc",
@@ -16,8 +16,8 @@ cc_binary(
     ],
 )
 
-# The same without `simulate` and `explore`, and without a default node, for the transcripts in testdata. Its file is called
-# `harness` too, because its messages have that name.
+# The harness without `simulate`, `explore` and a default node, for the transcripts in testdata. The binary is also
+# called `harness`, because its messages use that name.
 cc_binary(
     name = "without_verification/harness",
     visibility = ["//testdata:__subpackages__"],

@@ -36,12 +36,12 @@ enum class CheckVerdict : int { kKept = 0, kBroken = 1, kUnreadable = 2 };
 constexpr std::string_view kChecks[] = {"indexes", "values", "lists",
                                         "witness", "search", "versions"};
 
-constexpr size_t kMaxDrawn = 12;  // operations of a violation
+constexpr size_t kMaxDrawn = 12;  // the most operations drawn per violation
 
 struct CheckArguments {
   std::vector<std::string> paths;
-  std::string report;               // empty: none
-  std::vector<std::string> checks;  // empty: all
+  std::string report;               // the path of the HTML report; empty: write none
+  std::vector<std::string> checks;  // the names of the checks to run; empty: all
   uint64_t budget = check::CheckOptions().steps;
 };
 
@@ -58,7 +58,7 @@ check::CheckOptions ToCheck(const CheckArguments& arguments) {
   return options;
 }
 
-// A line for each function that occurs: "    read: 12 ok, 1 failed".
+// Returns a line per operation type in the history, such as "read: 12 ok, 1 failed".
 std::string CountsText(const check::History& history) {
   size_t counts[check::kFunctions][3] = {};
   for (const check::Operation& op : history.operations()) {
@@ -78,7 +78,7 @@ std::string CountsText(const check::History& history) {
   return text;
 }
 
-// Lists the processes that are not sessions, and how many events of each were not checked.
+// Lists the history's non-client processes, each with its number of unchecked events.
 std::string LeftOutText(const check::History& history) {
   std::string text;
   for (const auto& [process, events] : history.left_out()) {
@@ -185,7 +185,7 @@ void AddCheckCommand(CLI::App* app, int* exit_status) {
                    "Which of indexes, values, lists, witness, search, versions to run [all that "
                    "apply]")
       ->delimiter(',')
-      ->allow_extra_args(false)  // what comes after it is a file
+      ->allow_extra_args(false)  // further arguments are files
       ->check(CLI::IsMember({"indexes", "values", "lists", "witness", "search", "versions"}));
   check
       ->add_option("--report", arguments->report,

@@ -7,8 +7,8 @@
 namespace tidemark {
 
 // Adds the subcommand to `app`. If it is chosen, `*exit_status` is set when it has run: 0 if all
-// histories keep all guarantees, 1 if one does not or if that could not be decided, 2 if one could
-// not be read.
+// histories keep all guarantees, 1 if one does not or if that could not be decided, 2 if one is
+// unreadable or the report would overwrite it.
 void AddCheckCommand(CLI::App* app, int* exit_status);
 
 }  // namespace tidemark

@@ -31,12 +31,13 @@
 namespace tidemark {
 namespace {
 
-// The other commands are quick, wait for the user, or have a display of their own.
+// The commands that get a progress display. The others are quick or interactive, or show progress
+// themselves.
 constexpr std::array<std::string_view, 8> kMayTakeLong = {
     "check", "explore", "merge", "replay", "report", "rerun", "shrink", "simulate"};
 
-// If the command line is invalid, replaces an earlier JUnit report with the error. Searches argv
-// itself, because the parser may have stopped before it reached --junit.
+// Overwrites an earlier JUnit report with the command-line error `why`. Searches argv itself,
+// because the parser may have stopped before it reached --junit.
 void ReplaceJunitOfRefusedCommand(int argc, char** argv, std::string_view why) {
   constexpr std::string_view kFlag = "--junit", kFlagWithValue = "--junit=";
   for (int i = 2; i < argc && std::string_view(argv[i]) != "--"; ++i) {
@@ -85,8 +86,8 @@ int RunCommand(int argc, char** argv, const VerificationCommands& verification) 
   app.require_subcommand(1);
   app.set_help_all_flag("--help-all", "Print the help of all commands");
   int exit_status = 0;
-  // A command takes the group that `app` has when it is added. packaging/manuals.py knows a heading
-  // by the word "commands".
+  // A subcommand inherits the current help group of `app`. packaging/manuals.py recognizes group
+  // headings by the word "commands".
   app.group("Everyday commands");
   AddRunCommand(&app, &exit_status);
   AddReplayCommand(&app, &exit_status);

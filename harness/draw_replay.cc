@@ -18,7 +18,7 @@ namespace {
 using transcript::Result;
 using transcript::Verdict;
 
-// Returns the first line of a report, and what differs.
+// Returns the first line of a mismatch report, followed by its "differs" lines.
 std::string Summary(std::string_view report) {
   constexpr std::string_view kDiffers = "  differs   ";
   std::string summary(report.substr(0, report.find('\n')));
@@ -51,7 +51,7 @@ absl::Status Draw(const Result& result, const transcript::PlayOptions& options,
       run->left_out = "The picture shows a second replay, which may have had other replies.";
     }
     for (const size_t operation : mismatch.operations) run->operations[operation].wrong = true;
-    // The page opens at the first problem.
+    // Put the mismatch first, because the page opens at the first problem.
     run->problems.insert(run->problems.begin(), std::move(mismatch));
   }
   return WritePage(*run, path);

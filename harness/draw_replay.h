@@ -1,4 +1,4 @@
-// Draws a replayed transcript for a browser.
+// Writes an HTML report of a replayed transcript.
 #ifndef TIDEMARK_HARNESS_DRAW_REPLAY_H_
 #define TIDEMARK_HARNESS_DRAW_REPLAY_H_
 
@@ -11,9 +11,9 @@
 
 namespace tidemark {
 
-// Plays the first transcript that has failed once more, and writes a page with what happens to
-// `path`. If there is only one transcript, it is drawn even if it passed. Those that could not be
-// read are left out. Errors: those of playing and writing.
+// Replays the first failed transcript again, and writes an HTML report to `path`. If `results` has
+// just one transcript, it is drawn even if it passed. Skips unreadable transcripts. Returns any
+// error from replaying or writing.
 absl::Status DrawReplay(const std::vector<transcript::Result>& results,
                         transcript::PlayOptions options, const std::string& path);
 

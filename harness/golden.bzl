@@ -105,8 +105,8 @@ def golden_suite(srcs, name = "transcripts", size = "small", together = False, *
       srcs: the transcripts, usually glob(["*.jsonl"]).
       name: the name of the suite.
       size: the size of each test.
-      together: makes the suite a single test, and `...` does not stand for the others. To start a test takes Bazel ten times as long as a
-        short transcript.
+      together: runs all transcripts as one test, and tags the individual tests `manual` so that `...` skips them. Bazel takes ten
+        times as long to start a test as a short transcript takes to run.
       **kwargs: other attributes of each golden_test, such as `node`, `clock` and `match`.
     """
     tests = []

@@ -1,4 +1,4 @@
-// The harness's -h, and the groups of options in its --help.
+// The harness's short help (-h), and the grouping of options in --help.
 #ifndef TIDEMARK_HARNESS_HELP_H_
 #define TIDEMARK_HARNESS_HELP_H_
 

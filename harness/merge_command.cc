@@ -25,15 +25,18 @@ namespace {
 constexpr int kNoConversation = 2;
 constexpr int kNoGolden = 3;
 constexpr int kUsualSeeds = 8;
-// With fewer, a transcript often expects the leader that its runs happened to have.
+// By default, a generated transcript must pass this many replays. Fewer replays often let through a
+// transcript that passes only with one particular leader.
 constexpr int kUsualConfirmations = 10;
 
 struct MergeArguments {
   std::vector<std::string> paths;
   bool requests = false;
   bool golden = false;
-  size_t test = 0;  // 0: all, or the last
-  int repeat = 0;   // 0: as usual for the clock
+  // The number of the recorded test to use, counted from 1. 0 selects all tests, or only the last
+  // one when printing a transcript.
+  size_t test = 0;
+  int repeat = 0;  // --repeat; 0: use the default for the chosen clock
   PlayerOptions player = {.clock = ""};
 };
 
@@ -62,7 +65,7 @@ int PrintGolden(const recording::Schedule& schedule, const MergeArguments& argum
   if (answers == 0) return FailMerge(kNoConversation, "no request of a client was answered");
   PlayerOptions player = arguments.player;
   if (player.clock.empty()) player.clock = schedule.launch.own ? "virtual" : "real";
-  // A recording is data, so the command in it is not run unasked.
+  // Require --node instead of running the recorded command, because a recording is untrusted data.
   if (!schedule.launch.own && player.node.empty()) {
     return FailMerge(kNoConversation, Concat("name the node's program with --node. The run had: ",
                                              schedule.launch.command));
@@ -96,7 +99,8 @@ std::string RequestsOf(const recording::Timeline& test, const recording::Schedul
   const bool faults = std::ranges::any_of(schedule.actions, [](const recording::Action& action) {
     return action.kind == recording::Action::Kind::kFault;
   });
-  // Scripts rely on the times that one node's requests have in this form.
+  // A single node without faults or flags gets the InputsOnly format, because scripts rely on how
+  // that format times the requests.
   const bool plain = test.recorded.size() == 1 && !faults && schedule.launch.args.empty();
   return plain ? recording::InputsOnly(test) : recording::RequestsOnly(schedule);
 }

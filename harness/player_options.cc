@@ -62,7 +62,7 @@ std::string Repeated(const PlayerOptions& options) {
   if (options.clock != "virtual") ConcatTo(&repeated, " --clock=", options.clock);
   if (options.timeout_ms != PlayerOptions().timeout_ms)
     ConcatTo(&repeated, " --timeout-ms=", options.timeout_ms);
-  // With the virtual clock, an update compares bytes anyway.
+  // Omit --match=bytes with the virtual clock, where --update compares bytes by default.
   if (options.clock != "virtual" && options.match == "bytes") repeated += " --match=bytes";
   const bool in_test = std::getenv("TEST_SRCDIR") != nullptr;
   if (!options.node.empty() && !in_test) ConcatTo(&repeated, " --node=", ShellWord(options.node));

@@ -1,5 +1,5 @@
-// The options that all commands have that play transcripts: which node, which clock, and how to
-// compare.
+// The options with which `replay`, `shrink` and `merge` play transcripts: the node, the clock, and
+// how to compare replies.
 #ifndef TIDEMARK_HARNESS_PLAYER_OPTIONS_H_
 #define TIDEMARK_HARNESS_PLAYER_OPTIONS_H_
 
@@ -13,17 +13,18 @@ namespace tidemark {
 
 struct PlayerOptions {
   std::string node;
-  std::string match;  // empty: not given
+  std::string match;  // "json" or "bytes"; empty if not given
   std::string clock = "virtual";
   int timeout_ms = 5000;
 };
 
 void AddPlayerOptions(CLI::App* command, PlayerOptions* options);
 
-// Returns the options for Play, except the folder. Errors: NotFound if there is no node's program.
+// Converts the flags to PlayOptions, leaving `dir` unset. Returns NotFound if `options.node` is
+// empty and Tidemark's own node cannot be found.
 absl::StatusOr<transcript::PlayOptions> ToPlay(const PlayerOptions& options);
 
-// Returns the options that a user has to repeat to play in the same way; empty or beginning with a
+// Returns the flags for these options that a suggested command line must repeat, each preceded by a
 // space.
 std::string Repeated(const PlayerOptions& options);
 

@@ -6,9 +6,9 @@
 
 namespace tidemark {
 
-// Add the subcommands to `app`. If one is chosen, `*exit_status` is set when it has run: 0, 2 if
-// it cannot do its work, or 3 if the nodes give no transcript. `harness record` becomes another
-// program and does not return then.
+// These add the subcommands to `app`. After one runs, `*exit_status` is 0, 2 if it cannot do its
+// work, or 3 if no passing transcript can be made. On success `harness record` execs the node and
+// does not return.
 void AddRecordCommand(CLI::App* app, int* exit_status);
 void AddMergeCommand(CLI::App* app, int* exit_status);
 

@@ -43,7 +43,7 @@ struct ReplayArguments {
   bool strict = false;
   bool fail_on_warning = false;
   std::string junit;
-  std::string report;  // empty: none
+  std::string report;  // the path of the HTML report; empty: write none
   PlayerOptions player;
 };
 
@@ -60,8 +60,9 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
   options.play = *std::move(play);
   options.play.trace = arguments.trace;
   options.play.strict = arguments.strict;
-  // By default an update compares bytes, so that what it writes passes in either mode. Other nodes
-  // than ours may format JSON in any way, and a line with a pattern cannot stand for that.
+  // With the virtual clock, --update compares bytes by default, so that the updated transcript
+  // passes in either match mode. A line with a pattern is exempt if the node spaces its JSON
+  // differently, because such a line cannot express the spacing.
   if (arguments.update && arguments.player.match.empty() && !options.play.real_clock) {
     options.play.match = transcript::MatchMode::kBytesIfPossible;
   }
@@ -72,7 +73,8 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
     return UpdateCommand(repeated, path);
   };
   options.review_command = HarnessCommand() + " review";
-  // Runs of one transcript may end differently, and would undo what the others keep.
+  // Save differences for `harness review` only without --repeat, because repeated runs may differ
+  // and would overwrite each other's saved differences.
   options.keep_pending = arguments.repeat == 1;
   options.colour = transcript::ShowsColours();
   return options;
@@ -95,7 +97,7 @@ absl::StatusOr<std::vector<std::string>> FindFiles(const ReplayArguments& argume
 int Replay(const ReplayArguments& arguments) {
   ReserveStdoutFor(arguments.junit);
   ReserveStdoutFor(arguments.report);
-  const int repeat = arguments.update ? 1 : arguments.repeat;  // an update repeats its runs itself
+  const int repeat = arguments.update ? 1 : arguments.repeat;  // --update does its own repetitions
   ReplaySummary summary(repeat);
   std::vector<transcript::LeftOut> left_out;
   const absl::StatusOr<std::vector<std::string>> files = FindFiles(arguments, &left_out);

@@ -23,21 +23,21 @@ class ReplaySummary {
   void AddLeftOut(const transcript::LeftOut& file, bool fails);
   // Prints how many transcripts passed. Returns the worst verdict.
   transcript::Verdict Finish() const;
-  // One for each transcript.
+  // Returns one result per transcript.
   const std::vector<transcript::Result>& results() const { return results_; }
-  // These, and one for each file that was left out.
+  // Returns results(), plus one result for each skipped file.
   std::vector<transcript::Result> AllResults() const;
 
  private:
   void Print();
 
   const int runs_;
-  int run_ = 0;          // of the last transcript
-  int failed_runs_ = 0;  // of the last transcript
+  int run_ = 0;          // runs completed for the current transcript
+  int failed_runs_ = 0;  // failed runs of the current transcript
   std::vector<transcript::Result> results_;
   std::vector<transcript::Result> left_out_;
-  std::string first_failure_;  // its path
-  std::string since_failure_;  // the output from there on
+  std::string first_failure_;  // the path of the first failed transcript
+  std::string since_failure_;  // the output since the first failure
 };
 
 }  // namespace tidemark

@@ -25,13 +25,13 @@ constexpr int kCannotWrite = 3;
 
 struct Arguments {
   std::string path;
-  std::string out;        // empty: run.html, run.svg, or stdout for text
-  std::string time_unit;  // empty: guessed
+  std::string out;        // the output path; empty: run.html, run.svg, or stdout for text
+  std::string time_unit;  // the unit of a history's times; empty: guess it
   bool svg = false;
   bool text = false;
   int64_t from_ms = 0;
-  int64_t to_ms = 0;    // 0: the end
-  size_t events = 400;  // for --svg and --text
+  int64_t to_ms = 0;    // the end of the time range to draw; 0: the end of the run
+  size_t events = 400;  // the most events to draw with --svg or --text
 };
 
 int Fail(int status, const absl::Status& why) {

@@ -6,8 +6,8 @@
 
 namespace tidemark {
 
-// Adds the subcommand to `app`. If it is chosen, `*exit_status` is set when it has run: 0 if every
-// step had the recorded output, 1 if one had another, 2 for a recording that cannot be read.
+// Adds the subcommand to `app`. After it runs, `*exit_status` is 0 if every step produced the
+// recorded output, 1 if one differed, or 2 if a recording is unreadable.
 void AddRerunCommand(CLI::App* app, int* exit_status);
 
 }  // namespace tidemark

@@ -48,7 +48,7 @@ std::vector<Pending> ChangesOf(const std::string& name) {
   return transcript::PendingNamed(name, workspace != nullptr ? workspace : ".");
 }
 
-// Says which changes there are instead of those that the user named.
+// Reports that no pending change matches `name`, and lists the transcripts with pending changes.
 int NothingNamed(const std::string& name) {
   const std::vector<Pending> all = ChangesOf("");
   if (all.empty()) {

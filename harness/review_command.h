@@ -1,4 +1,5 @@
-// The commands `harness review` and `harness diff`, for what a replay has left as pending changes.
+// The commands `harness review` and `harness diff`, which handle the changes to expected replies
+// that a replay proposed.
 #ifndef TIDEMARK_HARNESS_REVIEW_COMMAND_H_
 #define TIDEMARK_HARNESS_REVIEW_COMMAND_H_
 

@@ -30,10 +30,10 @@ struct RunArguments {
   std::string latency_dist;
   bool durable = false;
   bool lists = false;
-  std::optional<std::string> printed;  // the name of a scenario
+  std::optional<std::string> printed;  // the scenario given to --print-scenario
 };
 
-// CLI11's own ranges let "nan" pass.
+// Returns a validator for numbers from `min` to 1e6. CLI11's own range check accepts "nan".
 CLI::Validator NumberFrom(const std::string& min) {
   const auto problem = [min](const std::string& text) {
     const double number = std::strtod(text.c_str(), nullptr);
@@ -71,7 +71,8 @@ int RunNodes(const RunArguments& arguments) {
   run::Options options = arguments.options;
   if (!arguments.bin.empty()) options.command.insert(options.command.begin(), arguments.bin);
   if (options.command.empty() || options.command[0].starts_with('-')) {
-    // Not CLI11's envname: a program after -- must override the variable.
+    // Read HARNESS_NODE here instead of with CLI11's envname, so that a program after -- overrides
+    // it.
     const char* const variable = std::getenv("HARNESS_NODE");
     const bool is_set = variable != nullptr && *variable != 0;
     const std::optional<std::string> program =

@@ -56,7 +56,7 @@ absl::Status DrawSession(const SessionDrawing& drawing) {
   }
   transcript::PlayOptions options;
   options.command = NodeCommand({drawing.node});
-  options.tolerant = true;  // a node may have ended in another way
+  options.tolerant = true;  // continue after a mismatch: a node may exit differently this time
   absl::StatusOr<report::Run> run = report::ReadReplay(text, options);
   if (!run.ok()) return run.status();
   run->source = "client_cli";

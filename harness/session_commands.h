@@ -1,9 +1,8 @@
-// What client_cli calls for its commands `record` and `diagram`. These are not for users, so --help
-// leaves them out. Both read a session from stdin: the lines of a transcript, except that each
-// string in a message stands for itself.
+// Hidden commands that client_cli calls for its `record` and `diagram`. Both read a session from
+// stdin: transcript lines in which every string is literal, not a pattern.
 //
-//   harness quote-session             prints it as a transcript, each line as soon as it has come
-//   harness draw-session NODE PAGE    plays it with the program NODE, and draws what happens
+//   harness quote-session             escapes each line for a transcript, and prints it at once
+//   harness draw-session NODE PAGE    replays the session with the program NODE, and draws it
 #ifndef TIDEMARK_HARNESS_SESSION_COMMANDS_H_
 #define TIDEMARK_HARNESS_SESSION_COMMANDS_H_
 

@@ -13,8 +13,8 @@
 namespace tidemark {
 namespace {
 
-// The harness prints commands for the user to paste. Unless it was installed, its bare name is not
-// in PATH, so these commands repeat the path by which it was started.
+// Makes the command lines that the harness suggests to the user begin with `started_as` (argv[0]),
+// because the bare name is not in PATH unless the harness is installed.
 void AdviseWithPath(const char* started_as, std::string_view name) {
   if (HarnessCommand() != name || name.starts_with("tidemark")) return;
   setenv("HARNESS_COMMAND", ShellWord(started_as).c_str(), 0);

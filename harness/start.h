@@ -1,4 +1,4 @@
-// What the harness does as a process, before and after its command.
+// Process-level setup and cleanup around the harness's subcommand.
 #ifndef TIDEMARK_HARNESS_START_H_
 #define TIDEMARK_HARNESS_START_H_
 

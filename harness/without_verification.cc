@@ -1,6 +1,5 @@
-// The harness without `simulate` and `explore`. Replaying and recording transcripts need neither
-// the simulator nor the model checker, so a user need not wait for the compiler to get through
-// them.
+// The harness without `simulate` and `explore`. It builds faster, because replaying and recording
+// need neither the simulator nor the model checker.
 #include "harness/start.h"
 
 int main(int argc, char** argv) {

@@ -3,7 +3,7 @@ load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = ["//:harness_users"])
 
-# The checkers, and the report of all of them on one history.
+# The history checkers, and CheckHistory, which runs them all.
 bundled_library(
     name = "checkers",
     srcs = sources(),

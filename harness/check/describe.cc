@@ -134,7 +134,8 @@ std::string ValueText(const History& history, TextId value) {
   const std::string& text = history.Text(value);
   if (text.size() <= kMax) return text;
   size_t tail = text.size() - kMax / 2;
-  while ((static_cast<unsigned char>(text[tail]) & 0xC0) == 0x80) ++tail;  // within a character
+  // Skip UTF-8 continuation bytes.
+  while ((static_cast<unsigned char>(text[tail]) & 0xC0) == 0x80) ++tail;
   return Concat(OneLine(text, kMax / 2), text.substr(tail), " (", text.size(), " bytes)");
 }
 

@@ -13,7 +13,7 @@
 
 namespace tidemark::check {
 
-// Returns "read", "ryw_read", …, as requests are called.
+// Returns the request's name: "read", "ryw_read", and so on.
 std::string_view FunctionName(Function function);
 // Returns "ok", "failed" or "indeterminate".
 std::string_view OutcomeName(Outcome outcome);
@@ -21,13 +21,13 @@ std::string_view OutcomeName(Outcome outcome);
 // Returns the value's text, shortened if it is long; "nothing" for kMissing.
 std::string ValueText(const History& history, TextId value);
 
-// Returns, for example, "key x"; "the register" for kMissing.
+// Returns the key for a message, such as "key x"; "the register" for kMissing.
 std::string KeyText(const History& history, TextId key);
 
 // Returns the request and its answer, for example `read "x" -> 1 at n2`.
 std::string OperationText(const History& history, size_t operation);
 
-// A text and the operations that it names, in order and each once.
+// A message, and the numbers of the operations that it mentions, in order and without duplicates.
 struct Description {
   void Append(const Description& other);
   void Append(const auto& piece) { AppendPiece(piece, &text); }
@@ -36,7 +36,7 @@ struct Description {
   std::vector<size_t> operations;
 };
 
-// Like Concat, but a piece may be a Description.
+// Concatenates `pieces`. A piece may be a Description, whose mentioned operations are kept.
 Description Compose(const auto&... pieces) {
   Description whole;
   (whole.Append(pieces), ...);
@@ -47,7 +47,8 @@ Description Compose(const auto&... pieces) {
 // time 100 to 140)`.
 Description Describe(const History& history, size_t operation);
 
-// Returns a violation of `check` by the first operation that `description` names.
+// Returns a violation of the guarantee `check`, whose offending operation is the first one
+// mentioned in `description`.
 Violation BlameFirst(std::string_view check, Description description);
 
 }  // namespace tidemark::check

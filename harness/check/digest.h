@@ -1,4 +1,4 @@
-// Digests of sets, which can be updated whenever a member is added or removed.
+// Hashes of sets, which can be updated incrementally when a member is added or removed.
 #ifndef TIDEMARK_HARNESS_CHECK_DIGEST_H_
 #define TIDEMARK_HARNESS_CHECK_DIGEST_H_
 
@@ -9,8 +9,8 @@
 
 namespace tidemark::check {
 
-// The digest of a set has 128 bits: the exclusive or of its members' digests. Equal digests are
-// taken for equal sets. That is wrong once in 2^60 sets, which is less likely than a memory error.
+// A 128-bit hash of a set: the XOR of its members' hashes. Sets with equal digests are assumed to
+// be equal. That is wrong once in 2^60 sets, which is less likely than a memory error.
 struct Digest {
   uint64_t a = 0;
   uint64_t b = 0;

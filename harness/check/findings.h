@@ -16,12 +16,13 @@ namespace tidemark::check {
 
 class Findings {
  public:
-  // For each guarantee, this many violations are described. One more line counts the other wrong
-  // operations.
+  // The maximum number of violations described in full per guarantee. One extra line counts the
+  // rest.
   static constexpr size_t kTold = 5;
 
-  // `text` is a function that returns the Description, which names the `wrong` operation first. It
-  // is only called when needed, since most findings in a broken history are only counted.
+  // Records that operation `wrong` violates the guarantee `check`. `text` returns the Description,
+  // which must mention `wrong` first. `text` is called lazily, since most findings in a broken
+  // history are only counted.
   template <typename MakeText>
   void Add(std::string_view check, size_t wrong, const MakeText& text) {
     if (CountOne(check, wrong) <= kTold) told_.push_back(BlameFirst(check, text()));
@@ -31,15 +32,16 @@ class Findings {
   std::vector<Violation> Take() &&;
 
  private:
-  // Returns how many there are so far, including this one.
+  // Records one violation of `check`, and returns how many violations of `check` there are so far.
   size_t CountOne(std::string_view check, size_t wrong);
 
   std::vector<Violation> told_;
-  std::vector<std::pair<std::string, std::vector<size_t>>> wrong_;  // by guarantee
+  // The offending operations, by guarantee.
+  std::vector<std::pair<std::string, std::vector<size_t>>> wrong_;
 };
 
-// Adds a line that counts those of the `wrong` operations that `*violations` does not blame for
-// `check` yet, unless there are none.
+// Appends an "and N more like these" entry to `*violations`. N counts the operations in `wrong`
+// that are not yet reported there as violating `check`. Appends nothing if N is 0.
 void CountUntold(const std::string& check, std::set<size_t> wrong,
                  std::vector<Violation>* violations);
 

@@ -13,7 +13,7 @@
 namespace tidemark::check {
 namespace {
 
-// Finds out which states some answer depends on.
+// Determines which key states some reply depends on, so that unobserved updates can be dropped.
 class Seen {
  public:
   explicit Seen(const History& history) : history_(history) {
@@ -38,21 +38,25 @@ class Seen {
     return values_.contains(KeyValue(op.key, OrMissing(made)));
   }
 
-  // Of open updates that can replace one another, only those invoked first are needed: for deletes
-  // that found some value, as many writes whose value nobody has read; for answers that found no
-  // value, as many deletes. Must be called in the order of the invocations. Of those invoked at the
-  // same time, each may be the only one that does not follow a certain operation of its session.
+  // Returns whether the search needs the indeterminate update `op` to explain some reply.
+  //
+  // A delete that found a value needs only one write, and a reply that found no value needs only
+  // one delete. So only that many are kept, earliest first. Updates invoked at the same time as the
+  // last one kept are kept too, because session order may rule some out.
+  // REQUIRES: calls are in invocation order.
   bool Needed(const Operation& op) {
     if (keys_.contains(op.key) || op.function == Function::kTxn) return Effect(op);
     if (op.function == Function::kDelete) return Take(op, &missing_[op.key]);
     if (Effect(op)) return true;
-    // It may have replaced a value, and then expired.
+    // A write with a TTL can explain a missing key: it may have replaced the value and then
+    // expired.
     if (history_.details(op).ttl != 0 && values_.contains(KeyValue(op.key, kMissing))) return true;
     return (op.function == Function::kWrite || Creates(op)) && MakesUp(op);
   }
 
  private:
-  // How many answers still need an update, and when the last one that was taken was invoked.
+  // How many replies still need an update to explain them, and when the last chosen update was
+  // invoked.
   struct Wanted {
     uint64_t left = 0;
     int64_t latest = INT64_MIN;
@@ -62,8 +66,7 @@ class Seen {
   static bool Creates(const Operation& cas) {
     return cas.create_if_not_exists || cas.from == kMissing;
   }
-  // A transaction reads null from a key with the value null, and from a missing one. The latter may
-  // also be read as an empty list.
+  // Maps null and [] to kMissing, because a transaction may read a missing key as either.
   TextId OrMissing(TextId value) const {
     const std::string& text = history_.Text(value);
     return text == "null" || text == "[]" ? kMissing : value;
@@ -73,9 +76,9 @@ class Seen {
     if (const std::optional<TextId> reported = ReportedValue(op)) {
       Told(op.key, *reported);
     } else if (ObservedFailure(op)) {
-      keys_.insert(op.key);  // only shows that there was "another value"
+      keys_.insert(op.key);  // the failed cas shows only that the key had some other value
     } else if (op.function == Function::kDelete && Ok(op)) {
-      ++present_[op.key].left;  // only shows that there was some value
+      ++present_[op.key].left;  // the delete shows only that the key existed
     } else if (op.function == Function::kCas && Ok(op)) {
       AddCas(op);
     }
@@ -89,7 +92,8 @@ class Seen {
   void AddTxn(const Operation& op, const Transaction& txn) {
     for (const TxnStep& step : txn) {
       if (OnlyReads(step) && Ok(op)) Told(step.key, step.value);
-      // Whether an append is possible depends on what the other operations did to the key.
+      // Mark an appended key as observed if it is also updated outside transactions, because those
+      // updates decide whether the append can succeed.
       const bool mixed = step.kind == TxnStep::Kind::kAppend && updated_.contains(step.key);
       if (mixed || (!OnlyReads(step) && step.kind != TxnStep::Kind::kAppend))
         keys_.insert(step.key);
@@ -110,8 +114,8 @@ class Seen {
     wanted->latest = op.invoked;
     return true;
   }
-  // A delete may have found the value of a write. It may also be that of a cas that creates the
-  // key, but there are few of those.
+  // Returns whether the update `op` is needed to explain why a delete found a value. A cas counts
+  // as needed whenever such a delete exists, since few cas operations can create a key.
   bool MakesUp(const Operation& op) {
     if (op.function == Function::kCas) return present_.contains(op.key);
     return Take(op, &present_[op.key]);
@@ -124,7 +128,8 @@ class Seen {
     });
   }
 
-  // If an open cas matters, then so does the value that it expects, and so on.
+  // Marks an indeterminate cas's expected value as observed if its new value may have been
+  // observed. Repeats until nothing changes.
   void FollowOpenCas() {
     std::vector<const Operation*> open;
     for (const Operation& op : history_.operations()) {
@@ -141,11 +146,12 @@ class Seen {
 
   const History& history_;
   absl::flat_hash_set<TextId> updated_;  // keys with a write, cas or delete outside of transactions
-  absl::flat_hash_set<uint64_t> values_;         // by KeyValue
-  absl::flat_hash_set<TextId> keys_;             // keys of which every state matters
-  absl::flat_hash_map<TextId, Wanted> present_;  // for answers that found some value
-  absl::flat_hash_map<TextId, Wanted> missing_;  // for answers that found no value
-  absl::flat_hash_set<std::pair<TextId, std::string>> elements_;  // elements of lists
+  absl::flat_hash_set<uint64_t> values_;         // observed (key, value) pairs, packed by KeyValue
+  absl::flat_hash_set<TextId> keys_;             // keys for which every state matters
+  absl::flat_hash_map<TextId, Wanted> present_;  // by key: how many deletes found a value
+  absl::flat_hash_map<TextId, Wanted> missing_;  // by key: how many replies found no value
+  // Observed (key, list element) pairs.
+  absl::flat_hash_set<std::pair<TextId, std::string>> elements_;
 };
 
 bool TakesPart(const History& history, const Operation& op, Seen* seen) {

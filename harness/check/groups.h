@@ -15,10 +15,11 @@ struct Group {
   std::vector<uint32_t> operations;
 };
 
-// Returns small groups first. Leaves out the operations that do not matter for linearizability:
-// reads that may be stale, failures that show nothing of the state, reads without an answer, and
-// indeterminate updates whose effect nobody can have seen. Leaving out the last kind changes no
-// result and saves much time.
+// Splits the history into independent groups, smallest first. Omits:
+// - scans and `changes` requests, which CheckVersions checks;
+// - reads that are allowed to be stale, or got no reply;
+// - failures that reveal no state;
+// - indeterminate updates whose effect nobody can have seen, which would slow the search.
 std::vector<Group> SplitByKeys(const History& history);
 
 }  // namespace tidemark::check

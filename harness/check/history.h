@@ -1,5 +1,5 @@
-// The operations of clients: what each asked for, what it was answered, and when. The checkers use
-// nothing else.
+// A history of client operations, each with its request, reply and times. It is the checkers' only
+// input.
 #ifndef TIDEMARK_HARNESS_CHECK_HISTORY_H_
 #define TIDEMARK_HARNESS_CHECK_HISTORY_H_
 
@@ -15,15 +15,15 @@
 
 namespace tidemark::check {
 
-// Stands for a text that the history stores once. Within one history, equal ids mean equal texts.
+// The id of an interned string. Within one history, equal ids mean equal strings.
 using TextId = uint32_t;
-// The id for "no value": of a read that found no such key, or for the key in a history that has
-// only one register.
+// The id for "none": the value of a read that found no key, or the key in a single-register
+// history.
 constexpr TextId kMissing = 0;
 
 enum class Function : uint8_t {
   kRead,     // linearizable
-  kRywRead,  // by a session: at least as new as `need`
+  kRywRead,  // a read-your-writes read: must see at least log index `need`
   kWrite,
   kCas,
   kDelete,
@@ -41,32 +41,32 @@ enum class Outcome : uint8_t {
 };
 
 struct Operation {
-  // Has one operation at a time. If two of them touch in time, they happened in their order here.
+  // The id of the client session. A session runs one operation at a time, so the position in the
+  // history orders its operations when their timestamps tie.
   uint64_t session = 0;
   Function function = Function::kRead;
   Outcome outcome = Outcome::kIndeterminate;
-  // Whether the session remembers what it saw here, so that its later operations must see at least
-  // that. False for an answer that gave the session nothing to remember (a leader's ryw_read_ok
-  // names no index).
+  // Whether the session's later operations must see a state at least as new as this operation saw.
+  // False for a read from whose reply the client keeps no log index, as without a session token.
   bool carried = true;
   // True for a failed operation that did evaluate the state: a cas that found another value
   // (`value` is what it found, if that was reported), or a read, cas or delete that found no key.
   // Such a failure counts as a read.
   bool observed = false;
-  bool found_nothing = false;  // an observed failure of a cas: there was no such key
-  bool at_index_zero = false;  // a read or listing whose `index` is really 0: the empty state
-  TextId key = kMissing;       // of all except kTxn, kScan and kBatchRead
-  TextId value = kMissing;     // read: the value read; write: the value written; cas: the new value
-  TextId from = kMissing;      // cas: the expected value
-  bool create_if_not_exists = false;  // cas
-  uint32_t txn = 0;                   // kTxn, kBatchRead: stands for History::txn(txn - 1)
+  bool found_nothing = false;  // a cas failed because the key did not exist
+  bool at_index_zero = false;  // if true, `index` 0 means the empty initial state, not "unknown"
+  TextId key = kMissing;       // unused for kTxn, kScan and kBatchRead
+  // The value read or written. For a cas that failed with `observed`, the value that it found.
+  TextId value = kMissing;
+  TextId from = kMissing;             // cas: the expected value
+  bool create_if_not_exists = false;  // only for kCas
+  uint32_t txn = 0;                   // kTxn, kBatchRead: the steps are History::txn(txn - 1)
   TextId node = kMissing;             // the node that was asked; only for descriptions
-  uint32_t details = 0;               // see History::details
-  // The log index for which the answer holds: a write's own position, or the state that a read saw.
-  // 0 if unknown, unless `at_index_zero` is set. For an indeterminate write: its position, if that
-  // is known from elsewhere.
+  uint32_t details = 0;  // selects the optional fields that History::details returns; 0: none
+  // The log index of a write's entry, or of the state that a read saw. 0 means unknown, unless
+  // `at_index_zero` is set. Even an indeterminate write may have a known index.
   uint64_t index = 0;
-  uint64_t need = 0;  // the index that the request carried
+  uint64_t need = 0;  // the minimum log index that the request asked to see
   // Times in any unit, on one clock for the whole history. `returned` is kNever for an
   // indeterminate operation.
   int64_t invoked = 0;
@@ -79,59 +79,61 @@ inline bool HasIndex(const Operation& op) { return op.index != 0 || op.at_index_
 
 // An operation of a transaction, or a key of a batch read.
 struct TxnStep {
-  // kGet is a key of a batch read. Unlike kRead, it tells a missing key from the value null.
+  // kGet reads one key of a batch read. Unlike kRead, it distinguishes a missing key from null.
   enum class Kind : uint8_t { kRead, kWrite, kAppend, kAdd, kDelete, kSetTtl, kSetTtlIfNone, kGet };
   Kind kind = Kind::kRead;
   TextId key = kMissing;
-  // What kWrite and kAppend write. Of the others it is the result: the value found, the sum, or the
-  // remaining lifetime. kMissing: the key was missing, or there is no answer.
+  // For kWrite and kAppend, the value written. For other kinds, the result: the value found, the
+  // sum, or the remaining TTL. kMissing if the key was missing or there was no reply.
   TextId value = kMissing;
-  // What kAdd adds, the lifetime to be set, or the mod_index that kGet was told (0: none).
+  // The increment for kAdd, the TTL to set, or for kGet the log index of the key's last change (0:
+  // none).
   int64_t number = 0;
 };
 using Transaction = std::vector<TxnStep>;
 
-// A key and the index of its last change; 0: it is missing.
+// A key and the log index of its last change. Index 0 means that the key is missing.
 struct KeyIndex {
   TextId key = kMissing;
   uint64_t index = 0;
   bool operator==(const KeyIndex&) const = default;
 };
 
-// A key on a page of a scan, or a change.
+// One key in a scan's reply, or one change reported to a watcher.
 struct Item {
   enum class Kind : uint8_t { kWrite, kDelete, kExpire };
   Kind kind = Kind::kWrite;
   TextId key = kMissing;
-  TextId value = kMissing;  // kMissing: not told
-  uint64_t index = 0;       // of the change; on a page the key's mod_index, or 0 if it is not told
+  TextId value = kMissing;  // kMissing if the reply omits the value
+  uint64_t index = 0;  // the change's log index, or a scanned key's mod_index (0: not reported)
   bool operator==(const Item&) const = default;
 };
 
-// What only some operations have. Spans of time are in the unit of the history's clock.
+// Optional fields that only some operations have. Durations are in the unit of the history's clock.
 struct Details {
   std::vector<KeyIndex> conditions;
-  std::optional<KeyIndex> found;  // by a read, or by an update whose condition failed
+  std::optional<KeyIndex> found;  // the key version that a read or a failed condition found
   int64_t ttl = 0;                // 0: the value does not expire
   std::optional<int64_t> max_staleness;
 
   TextId prefix = kMissing;
   std::vector<Item> items;
-  // Of a scan. Its page ends with `next`, or else with its range.
+  // The bounds of a scan. The returned page ends at `next` if that is set, or else at the end of
+  // the range.
   TextId start = kMissing;
   TextId end = kMissing;
   TextId after = kMissing;
   TextId next = kMissing;
   bool reverse = false;
-  std::optional<uint64_t> count;  // in place of the items
-  // Of changes. They reach from `since` to the operation's index.
+  std::optional<uint64_t> count;  // set if a scan returns a count instead of items
+  // For kChanges: the reply covers the log from after `since` up to the operation's index.
   std::optional<uint64_t> since;
   bool complete = true;
   bool operator==(const Details&) const = default;
 };
 
-// Operations in the order of their invocations (those of one session in the order in which they
-// happened), and the texts that they refer to.
+// Operations in invocation order (which keeps each session's order), and the strings that they
+// refer to.
 class History {
  public:
   History();
@@ -141,22 +143,22 @@ class History {
   const std::string& Text(TextId id) const { return texts_[id]; }
 
   void Add(const Operation& operation) { operations_.push_back(operation); }
-  // Returns the value for Operation::txn.
+  // Stores the transaction, and returns the value to put in Operation::txn.
   uint32_t AddTxn(Transaction transaction);
 
   const std::vector<Operation>& operations() const { return operations_; }
   std::vector<Operation>& operations() { return operations_; }
   const Transaction& txn(size_t i) const { return transactions_[i]; }
   Transaction& txn(size_t i) { return transactions_[i]; }
-  // Those of an operation without any are empty.
+  // Returns an empty Details if the operation has none.
   const Details& details(const Operation& operation) const { return details_[operation.details]; }
-  // Gives the operation details of its own if it has none. The pointer is valid until the next
+  // Returns the operation's details, creating them if needed. The pointer is valid until the next
   // call.
   Details* MutableDetails(Operation* operation);
   bool has_details() const { return details_.size() > 1; }
   size_t texts() const { return texts_.size(); }
 
-  // The number of events in the file that belong to no client, by process. Nobody checks them.
+  // Returns the number of input events of each non-client process. These events are not checked.
   const std::map<std::string, size_t>& left_out() const { return left_out_; }
   void LeaveOut(std::string_view process) { ++left_out_[std::string(process)]; }
 

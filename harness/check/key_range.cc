@@ -18,7 +18,7 @@ std::string RankOf(std::string_view key) {
 
 void KeyRange::KeepPrefix(std::string_view prefix) {
   KeepFrom(prefix);
-  LowerEnd(RankOf(prefix) + '\xff');  // a byte that UTF-8 never has
+  LowerEnd(RankOf(prefix) + '\xff');  // 0xff never occurs in UTF-8
 }
 
 void KeyRange::KeepFrom(std::string_view key) { RaiseLow(RankOf(key)); }

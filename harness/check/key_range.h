@@ -1,5 +1,5 @@
-// The order of keys, and the keys that a scan or a watcher asks for. It shares no code with the
-// node, whose answers it judges.
+// Key ordering, and the key ranges of scans and watches. Shares no code with the node, because it
+// is used to check the node's replies.
 #ifndef TIDEMARK_HARNESS_CHECK_KEY_RANGE_H_
 #define TIDEMARK_HARNESS_CHECK_KEY_RANGE_H_
 
@@ -9,11 +9,12 @@
 
 namespace tidemark::check {
 
-// Returns bytes that compare as the keys do: strings first, by their UTF-8, and then all other keys
-// by the length and the bytes of `key`, which is canonical JSON.
+// Returns a sort key for `key`, which is canonical JSON. Strings sort first, by their UTF-8; all
+// other keys follow, by length and then by bytes.
 std::string RankOf(std::string_view key);
 
-// Begins as all keys. Each function leaves some out; their arguments are canonical JSON.
+// A range of keys, initially all keys. Each Keep method narrows the range, and takes a key or
+// prefix as canonical JSON.
 class KeyRange {
  public:
   void KeepPrefix(std::string_view prefix);
@@ -23,7 +24,7 @@ class KeyRange {
   void KeepBelow(std::string_view key);
 
   bool HasRank(const std::string& rank) const { return rank >= low_ && (!end_ || rank < *end_); }
-  // No rank in the range is lower.
+  // Returns the range's inclusive lower bound, as a sort key from RankOf.
   const std::string& low() const { return low_; }
 
  private:
@@ -31,7 +32,7 @@ class KeyRange {
   void LowerEnd(std::string rank);
 
   std::string low_;
-  std::optional<std::string> end_;  // exclusive
+  std::optional<std::string> end_;  // exclusive upper bound
 };
 
 }  // namespace tidemark::check

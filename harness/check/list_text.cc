@@ -11,8 +11,7 @@ size_t SkipString(std::string_view text, size_t at) {
   return at + 1;
 }
 
-// Returns the position after the JSON value that begins at `at`, which is a comma or bracket of the
-// list around it.
+// Skips the JSON value at `at`, and returns the offset of the comma or closing bracket after it.
 size_t SkipValue(std::string_view text, size_t at) {
   int depth = 0;
   while (at < text.size()) {

@@ -11,7 +11,8 @@ namespace tidemark::check {
 // Returns whether a canonical JSON text is a list.
 inline bool IsList(std::string_view text) { return !text.empty() && text.front() == '['; }
 
-// Returns a list without its closing bracket: "[3,17". An append makes this text longer.
+// Returns the list's text without its closing bracket, e.g. "[3,17". That text is still a prefix of
+// the list's text after an append.
 inline std::string_view OpenList(std::string_view list) { return list.substr(0, list.size() - 1); }
 
 // Returns whether `list` begins with the elements of `start` (or equals it).
@@ -19,7 +20,7 @@ bool IsStartOf(std::string_view start, std::string_view list);
 
 struct ListElement {
   std::string_view text;
-  size_t end = 0;  // where it ends in the list's text; every list with it is longer than that
+  size_t end = 0;  // the offset just past the element in the list's text
 };
 // Returns the elements of a canonical list.
 std::vector<ListElement> Elements(std::string_view list);

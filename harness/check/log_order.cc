@@ -11,7 +11,7 @@ namespace {
 struct Placed {
   uint64_t index;
   uint32_t operation;
-  bool read;  // comes after the update with the same index
+  bool read;  // a read sorts after the update with the same index
 
   bool operator<(const Placed& other) const {
     return std::tie(index, read, operation) < std::tie(other.index, other.read, other.operation);
@@ -77,12 +77,14 @@ void LogOrder::Replay(uint32_t operation) {
   const std::optional<State> left = model_.Apply(op, held.state);
   if (!left) {
     inconsistencies_.push_back({Inconsistency::Why::kState, operation, held.operation});
-    // Its answer said that it happened, so later operations are checked as if it had.
+    // The write's reply contradicts the log, but it was acknowledged, so check later operations as
+    // if the write had taken effect.
     if (Ok(op) && WritesValue(op)) Set(op.key, model_.Of(op.key, op.value), operation);
   } else if (*left != held.state) {
     const uint32_t writer = held.operation;
     Set(op.key, *left, operation);
-    // The read has shown an expiry. It may be stale, so its time says nothing about the version.
+    // If a read revealed that the key expired, attribute the new version to the original writer.
+    // The read may be stale, so its time does not tell when the key expired.
     if (IsRead(op)) versions_.back().operation = writer;
   }
 }
@@ -97,7 +99,8 @@ void LogOrder::ReplayTxn(uint32_t operation, const Operation& op) {
   for (const auto& [key, state] : *changes) {
     const uint32_t writer = versions_[Of(key).last].operation;
     Set(key, state, operation);
-    if (IsBatch(op)) versions_.back().operation = writer;  // as for a read
+    // Attribute an expiry that a batch read revealed to the original writer.
+    if (IsBatch(op)) versions_.back().operation = writer;
   }
 }
 

@@ -1,4 +1,4 @@
-// Questions about an operation: what it does, and what its answer shows about the state.
+// Predicates on an operation: what it does, and what its reply reveals about the state.
 #ifndef TIDEMARK_HARNESS_CHECK_OPERATION_H_
 #define TIDEMARK_HARNESS_CHECK_OPERATION_H_
 
@@ -11,7 +11,7 @@ namespace tidemark::check {
 
 inline bool Ok(const Operation& op) { return op.outcome == Outcome::kOk; }
 inline bool Indeterminate(const Operation& op) { return op.outcome == Outcome::kIndeterminate; }
-// A failure that shows something about the state.
+// Returns whether `op` failed in a way that reveals the key's state.
 inline bool ObservedFailure(const Operation& op) {
   return op.outcome == Outcome::kFailed && op.observed;
 }
@@ -23,16 +23,17 @@ inline bool IsListing(const Operation& op) {
   return op.function == Function::kScan || op.function == Function::kChanges;
 }
 inline bool IsBatch(const Operation& op) { return op.function == Function::kBatchRead; }
-// An operation whose keys are in its steps.
+// Returns whether `op` keeps its keys in TxnSteps instead of in `op.key`.
 inline bool HasSteps(const Operation& op) { return op.function == Function::kTxn || IsBatch(op); }
-// An operation that may change a key.
+// Returns whether `op` may change a key.
 inline bool IsUpdate(const Operation& op) { return !IsRead(op) && !IsListing(op) && !IsBatch(op); }
-// Sets the index that the answer names. The log begins at 1, so an update has no place at 0.
+// Sets the log index that the reply reports. The log begins at 1, so for an update 0 means unknown.
 inline void SetIndex(uint64_t index, Operation* op) {
   op->index = index;
   op->at_index_zero = index == 0 && !IsUpdate(*op);
 }
-// A read that is promised no more than its session and its bound demand. Not for listings.
+// Returns whether `op` is a read that need not be linearizable, and is limited only by its session
+// and staleness bound. Not meaningful for kScan and kChanges.
 inline bool MayBeStale(const History& history, const Operation& op) {
   if (IsBatch(op)) return history.details(op).max_staleness != 0;
   return op.function == Function::kRywRead;
@@ -40,11 +41,12 @@ inline bool MayBeStale(const History& history, const Operation& op) {
 inline std::span<const TxnStep> StepsOf(const History& history, const Operation& op) {
   return op.txn == 0 ? std::span<const TxnStep>() : history.txn(op.txn - 1);
 }
-// Returns whether the answer of `op` reaches as far as the state of the node that gave it.
+// Returns whether the reply to `op` reflects the node's state: `op` is a failure that reveals the
+// key's state, or a successful read with a complete result.
 inline bool ShowsState(const History& history, const Operation& op) {
   return ObservedFailure(op) || (!IsUpdate(op) && Ok(op) && history.details(op).complete);
 }
-// Returns the first time at which what `op` writes may have expired; kNever if it does not expire.
+// Returns the earliest time at which the value that `op` writes may expire; kNever without a TTL.
 inline int64_t LivesUntil(const Operation& op, int64_t ttl) {
   return ttl == 0 || op.invoked >= kNever - ttl ? kNever : op.invoked + ttl;
 }
@@ -55,7 +57,8 @@ inline int64_t LivesUntil(const History& history, const Operation& op) {
 inline bool OnlyReads(const TxnStep& step) {
   return step.kind == TxnStep::Kind::kRead || step.kind == TxnStep::Kind::kGet;
 }
-// Whether the step has a result that does not take null for a missing key, as that of kRead does.
+// Returns whether the step's result distinguishes null from a missing key. The result of a kRead
+// step does not.
 inline bool IsExact(const TxnStep& step) {
   return step.kind != TxnStep::Kind::kRead && step.kind != TxnStep::Kind::kWrite &&
          step.kind != TxnStep::Kind::kAppend;
@@ -64,14 +67,14 @@ inline bool SetsTtl(const TxnStep& step) {
   return step.kind == TxnStep::Kind::kSetTtl || step.kind == TxnStep::Kind::kSetTtlIfNone;
 }
 
-// An operation that writes `value` to `key`.
+// Returns whether `op` is a kind of operation that writes `op.value` to `op.key`.
 inline bool WritesValue(const Operation& op) {
   return op.function == Function::kWrite || op.function == Function::kCas;
 }
 
-// Returns the value of op.key that the answer of `op` (which must not be a txn) shows; nullopt if
-// it shows none. A cas that failed without naming the value that it found may have found none, so
-// it shows nothing unless it says that there was none.
+// Returns the value of op.key that the reply reveals, or nullopt. A failed cas reveals it only by
+// reporting the value found, or that the key was missing.
+// REQUIRES: `op` is not a txn.
 inline std::optional<TextId> ReportedValue(const Operation& op) {
   if (IsRead(op) && Ok(op)) return op.value;
   if (!ObservedFailure(op)) return std::nullopt;
@@ -79,14 +82,14 @@ inline std::optional<TextId> ReportedValue(const Operation& op) {
   return op.value == kMissing && !op.found_nothing ? std::nullopt : std::optional(op.value);
 }
 
-// Returns whether `op` is a cas from "no value" that found no key. Some stores create the key then,
-// others refuse.
+// Returns whether `op` is a cas that expected no value and failed because the key was missing. That
+// is legal: some stores create the key in this case, and others refuse.
 inline bool MayFailToCreate(const Operation& op) {
   return op.found_nothing && op.from == kMissing && !op.create_if_not_exists;
 }
 
-// Returns whether operation `a` was over when `b` began. If both happened at the same time by the
-// clock, that is only known of operations of one session.
+// Returns whether operation `a` returned before `b` was invoked. If the two times are equal,
+// returns true only if `a` precedes `b` in the same session.
 inline bool Before(const History& history, uint32_t a, uint32_t b) {
   const Operation& first = history.operations()[a];
   const Operation& second = history.operations()[b];
@@ -94,7 +97,7 @@ inline bool Before(const History& history, uint32_t a, uint32_t b) {
   return first.session == second.session && a < b;
 }
 
-// Combines `key` and `value` into one word, for use in tables.
+// Packs `key` and `value` into one integer, for use as a hash table key.
 inline uint64_t KeyValue(TextId key, TextId value) {
   return static_cast<uint64_t>(key) << 32 | value;
 }

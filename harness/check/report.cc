@@ -31,7 +31,8 @@ bool IsSessionGuarantee(std::string_view check) {
          check == "writes-follow-reads";
 }
 
-// Enough for the search to explain a short history in its own words.
+// The search's step limit when a violation is already known, and the search would only improve the
+// message.
 constexpr uint64_t kStepsForBetterWords = 100'000;
 
 class Report {
@@ -44,7 +45,7 @@ class Report {
   }
 
   std::vector<Violation> Make() {
-    // It comes first because its words fit best if a key has expired early.
+    // CheckVersions runs first, because it gives the clearest message when a key has expired early.
     if (options_.versions && HasVersions()) Add("versions", CheckVersions(history_));
     if (options_.indexes && sessions_) Add("indexes", CheckSessionIndexes(history_));
     if (options_.values) Add("values", CheckSessionValues(history_));
@@ -74,7 +75,8 @@ class Report {
     return false;
   }
 
-  // Runs the witness. Returns whether its result is final, so that no search is needed.
+  // Runs CheckWitness, if it is enabled and updates have log indexes. Returns whether it reached a
+  // verdict, so that no search is needed.
   bool Witnessed() {
     const bool applies =
         Any(history_, [](const Operation& op) { return IsUpdate(op) && op.index != 0; });
@@ -119,9 +121,9 @@ class Report {
   const History& history_;
   const CheckOptions& options_;
   std::vector<std::string_view>* const ran_;
-  bool sessions_ = false;  // whether anything was promised to sessions
-  // Without such guarantees every read is linearizable. So one that is too old even for its session
-  // shows that there is no order. This is the first.
+  bool sessions_ = false;  // whether any operation relies on session guarantees
+  // The first session-guarantee violation, set only if all reads in the history should be
+  // linearizable. Such a violation proves that the history is not linearizable.
   std::optional<Violation> stale_;
   std::vector<Violation> violations_;
 };
@@ -135,7 +137,7 @@ std::vector<Violation> CheckHistory(const History& history, const CheckOptions& 
 
 std::vector<Violation> WithoutRepeats(const std::vector<Violation>& violations) {
   std::vector<Violation> kept;
-  std::map<std::string, std::set<size_t>> omitted;  // by guarantee
+  std::map<std::string, std::set<size_t>> omitted;  // undescribed operations, by guarantee
   for (const Violation& violation : violations) {
     if (!violation.omitted.empty()) {
       omitted[violation.check].insert(violation.omitted.begin(), violation.omitted.end());

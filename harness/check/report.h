@@ -12,29 +12,27 @@
 namespace tidemark::check {
 
 struct CheckOptions {
-  bool indexes = true;          // CheckSessionIndexes
-  bool values = true;           // CheckSessionValues, and each transaction on its own
-  bool lists = true;            // CheckLists
-  bool witness = true;          // CheckWitness
-  bool search = true;           // SearchOrder
-  bool versions = true;         // CheckVersions
-  uint64_t steps = 10'000'000;  // the limit for the search
+  bool indexes = true;          // run CheckSessionIndexes
+  bool values = true;           // run CheckSessionValues and CheckTransactions
+  bool lists = true;            // run CheckLists
+  bool witness = true;          // run CheckWitness
+  bool search = true;           // run SearchOrder
+  bool versions = true;         // run CheckVersions
+  uint64_t steps = 10'000'000;  // the maximum number of steps for SearchOrder
 };
 
-// Returns the violations in the history; empty if there are none. A check that could not be
-// finished appears as "unknown". If `ran` is not null, the names of the checks that were made are
-// added to it.
+// Returns the violations in the history. A check that could not finish appears as "unknown". If
+// `ran` is not null, appends the names of the checks that ran.
 //
-// If no operation asked for a state by its index (there is no ryw_read and no `need`), nothing was
-// promised to sessions, so those guarantees are not checked. The witness needs the indexes of
-// updates. The search is only made if there is no witness or its result is "unknown": if the
-// witness has found an order, there is nothing left to search for. Nor is it made if a violation is
-// known already.
+// Session guarantees are checked only if some operation relies on them, such as a ryw_read or one
+// with a `need`. CheckWitness needs the log indexes of updates. SearchOrder runs only if
+// CheckWitness did not run or returned "unknown", and no violation has been found yet.
 std::vector<Violation> CheckHistory(const History& history, const CheckOptions& options,
                                     std::vector<std::string_view>* ran = nullptr);
 
-// Several checks may find the same fault. Keeps one violation for each guarantee and wrong
-// operation, namely the one that names the most operations, and counts each omitted one once.
+// Removes duplicates, since several checks may find the same fault. For each guarantee and
+// offending operation, keeps the violation that mentions the most operations. Merges the "and N
+// more" counts.
 std::vector<Violation> WithoutRepeats(const std::vector<Violation>& violations);
 
 }  // namespace tidemark::check

@@ -22,8 +22,8 @@ enum class Answer { kOrdered, kImpossible, kSpent };
 
 constexpr uint32_t kNobody = UINT32_MAX;
 
-// The timeline takes operations that touch in time for concurrent. Returns for each operation the
-// one of its session that comes before it nevertheless, or kNobody.
+// Returns each operation's predecessor in its session, if that returned exactly when the operation
+// was invoked; otherwise kNobody. Timestamps alone would make the two look concurrent.
 std::vector<uint32_t> Predecessors(const History& history, const Group& group) {
   std::vector<uint32_t> before(group.operations.size(), kNobody);
   absl::flat_hash_map<uint64_t, uint32_t> ended;  // by session: the last operation that returned
@@ -39,11 +39,12 @@ std::vector<uint32_t> Predecessors(const History& history, const Group& group) {
   return before;
 }
 
-// Of equal transactions without an answer, an earlier one can always take the place of a later one.
-// So each is made to follow the one before it. Otherwise the search would try every subset of the
-// open increments of a counter.
+// Forces identical unanswered transactions to take effect in invocation order, since they are
+// interchangeable. Otherwise the search would try every subset of a counter's unanswered
+// increments.
 void ChainEqual(const History& history, const Group& group, std::vector<uint32_t>* before) {
-  absl::flat_hash_map<std::vector<int64_t>, uint32_t> latest;  // by steps
+  // Maps a list of steps to the latest unanswered transaction with those steps.
+  absl::flat_hash_map<std::vector<int64_t>, uint32_t> latest;
   for (uint32_t i = 0; i < group.operations.size(); ++i) {
     const Operation& op = history.operations()[group.operations[i]];
     if (!Indeterminate(op) || op.function != Function::kTxn || (*before)[i] != kNobody) continue;
@@ -81,7 +82,7 @@ class Search {
         --*steps;
         at = Do(at) ? timeline_.first() : entry.after;
       } else {
-        // The operation must have happened before its return, but has not.
+        // Reached the return of an operation that is not linearized yet: backtrack.
         if (done_.size() >= best_done_) Remember(at);
         if (done_.empty()) return Answer::kImpossible;
         at = Undo();
@@ -111,13 +112,14 @@ class Search {
   }
 
  private:
-  // The kinds of members in the digest.
+  // Tags for the two kinds of facts hashed into `digest_`: an operation is done, or a key holds a
+  // state.
   static constexpr uint64_t kDone = 0;
   static constexpr uint64_t kHeld = 1;
   using Replaced = absl::InlinedVector<std::pair<uint32_t, State>, 1>;
   struct Done {
     uint32_t call;      // index in the timeline
-    Replaced replaced;  // what the slots held before
+    Replaced replaced;  // the overwritten key states, for undo
   };
 
   const Operation& At(uint32_t operation) const {
@@ -127,14 +129,14 @@ class Search {
     return Describe(history_, group_.operations[operation]);
   }
 
-  // Does the operation next, if its answer allows that and the resulting state was not tried
-  // before. Returns whether it did.
+  // Appends the operation invoked at timeline entry `call` to the order, if its reply allows that
+  // and the resulting search state is new. Returns whether the operation was appended.
   bool Do(uint32_t call) {
     Replaced replaced;
     const uint32_t operation = timeline_.entry(call).operation;
     if (before_[operation] != kNobody && !is_done_[before_[operation]]) return false;
     if (!Apply(At(operation), &replaced)) return false;
-    // An indeterminate operation that changes nothing need not be done.
+    // Skip an indeterminate operation that changes nothing.
     if (replaced.empty() && Indeterminate(At(operation))) return false;
     digest_.Toggle(MemberDigest(kDone, operation, 0));
     if (!tried_.insert(digest_).second) {
@@ -148,7 +150,7 @@ class Search {
     return true;
   }
 
-  // Undoes the last operation. Returns the entry to try instead.
+  // Undoes the last operation. Returns the timeline entry to try next.
   uint32_t Undo() {
     const Done last = std::move(done_.back());
     done_.pop_back();
@@ -187,8 +189,8 @@ class Search {
     digest_.Toggle(MemberDigest(kHeld, slot, state));
   }
 
-  // Remembers the longest order so far and the operations that could not follow it. `at` is the
-  // first return that the order does not reach.
+  // Records the longest order so far and the operations that could not follow it. `at` is the
+  // return entry at which the search got stuck.
   void Remember(uint32_t at) {
     constexpr size_t kTold = 8;
     best_done_ = done_.size();
@@ -204,13 +206,13 @@ class Search {
   const History& history_;
   const Model& model_;
   const Group& group_;
-  Timeline timeline_;  // the operations that are not done
+  Timeline timeline_;  // the operations not yet linearized
   std::vector<uint32_t> before_;
   std::vector<bool> is_done_;
   absl::flat_hash_map<TextId, uint32_t> slots_;
-  std::vector<State> states_;  // of the group's keys
+  std::vector<State> states_;  // the current state of each key in the group
   std::vector<Done> done_;
-  Digest digest_;  // of what is done and of `states_`
+  Digest digest_;  // hashes the set of done operations and `states_`
   absl::flat_hash_set<Digest> tried_;
   size_t best_done_ = 0;
   uint32_t last_ = kNobody;

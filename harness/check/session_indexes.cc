@@ -10,7 +10,7 @@
 namespace tidemark::check {
 namespace {
 
-// The highest index of some kind that a session has seen, and the operation that showed it.
+// The highest log index among a session's reads or writes, and the operation that reported it.
 struct Highest {
   uint64_t index = 0;
   size_t operation = 0;
@@ -21,8 +21,8 @@ struct Highest {
 };
 
 struct Session {
-  Highest write;  // of acknowledged writes
-  Highest read;   // of reads that the session remembers
+  Highest write;  // the highest index of an acknowledged write
+  Highest read;   // the highest index of a read that the session remembers
 };
 
 class IndexChecker {

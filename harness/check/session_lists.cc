@@ -23,7 +23,7 @@ absl::string_view Abseil(std::string_view text) { return {text.data(), text.size
 
 // The appends of one element to a key.
 struct Appended {
-  int attempts = 0;  // those that did not fail
+  int attempts = 0;  // the number of appends that did not definitely fail
   uint32_t operation = 0;
 };
 
@@ -31,12 +31,15 @@ struct Key {
   std::string_view longest = kEmpty;  // the longest list that was read
   uint32_t longest_read = 0;
   absl::flat_hash_map<absl::string_view, Appended> appended;  // by the element's text
-  absl::flat_hash_map<absl::string_view, size_t> ends;        // of the longest list's elements
+  absl::flat_hash_map<absl::string_view, size_t> ends;  // end offset of each element in `longest`
 };
 
-// What a session's next read of a key must contain at least, as sizes of an open list.
+// Lower bounds on the length of the list that a session may next read from a key. Lengths are in
+// bytes of JSON text, without the closing bracket.
 struct KnownOfList {
-  size_t own = 0;  // SIZE_MAX: an element that is in no list that was read
+  // The list length needed to include the session's own appends. SIZE_MAX if one of those appends
+  // is missing from the longest list that was read.
+  size_t own = 0;
   uint32_t own_operation = 0;
   size_t read = 0;
   uint32_t read_operation = 0;
@@ -75,8 +78,8 @@ class ListChecker {
     }
   }
 
-  // Visits the steps of transactions that concern these keys, and treats reads outside of
-  // transactions as such steps.
+  // Calls `visit` for each transaction step on a key in `keys_`. A read outside a transaction
+  // counts as one step.
   template <typename Visit>
   void ForEachStep(const Visit& visit) const {
     if (keys_.empty()) return;
@@ -141,7 +144,9 @@ class ListChecker {
 
   void KnowAppend(uint32_t i, const Operation& op, const Key& lists, const TxnStep& step) {
     const absl::string_view element = Abseil(history_.Text(step.value));
-    if (lists.appended.find(element)->second.attempts > 1) return;  // which of them is in a list?
+    // Skip an element that was appended more than once: a list cannot show which append took
+    // effect.
+    if (lists.appended.find(element)->second.attempts > 1) return;
     auto end = lists.ends.find(element);
     const size_t size = end == lists.ends.end() ? SIZE_MAX : end->second;
     KnownOfList& known = known_[{op.session, step.key}];

@@ -17,8 +17,8 @@
 namespace tidemark::check {
 namespace {
 
-// Of the writes to a key that a session knows, the one that was invoked last. Values whose writes
-// returned before that are too old for the session.
+// The most recently invoked write to a key that a session has made or read. The session must not
+// later read a value whose write returned before this write was invoked.
 struct Latest {
   int64_t invoked = INT64_MIN;
   uint32_t operation = 0;
@@ -31,23 +31,23 @@ struct Latest {
 };
 
 struct Known {
-  Latest own;   // from its own acknowledged writes and deletes
-  Latest read;  // from the values that it read and remembers
+  Latest own;   // the session's own latest acknowledged write or delete
+  Latest read;  // the latest write that the session has read and must keep seeing
 };
 
-// What a session knows about a key now, and what it knew earlier. The latter matters to sessions
-// that read what it wrote then.
+// Tracks the newest writes to a key that a session has made or read. Also keeps the past states,
+// because a client that reads this session's write must see what this session had seen by then.
 class Knowledge {
  public:
   const Known& now() const { return now_; }
   void Write(int64_t invoked, uint32_t operation) {
     if (now_.own.Raise(invoked, operation)) past_.emplace_back(operation, now_);
   }
-  // `by` has read what `operation` wrote.
+  // Records that operation `by` read the value that `operation` wrote.
   void Read(uint32_t by, int64_t invoked, uint32_t operation) {
     if (now_.read.Raise(invoked, operation)) past_.emplace_back(by, now_);
   }
-  // Returns what was known when `operation` began.
+  // Returns what the session knew when `operation` began.
   Known Before(uint32_t operation) const {
     auto after = std::lower_bound(past_.begin(), past_.end(), operation,
                                   [](const auto& step, uint32_t op) { return step.first < op; });
@@ -56,10 +56,11 @@ class Knowledge {
 
  private:
   Known now_;
-  std::vector<std::pair<uint32_t, Known>> past_;  // by operation: what was known when it ended
+  // Each operation that changed `now_`, with the value of `now_` after it.
+  std::vector<std::pair<uint32_t, Known>> past_;
 };
 
-// Says that a session has read what another session wrote in `operation`.
+// Records that a reader has seen the value that `session` wrote in `operation`.
 struct Heard {
   uint64_t session = 0;
   uint32_t operation = 0;
@@ -91,7 +92,7 @@ class ValueChecker {
     const Transaction& txn = history_.txn(op.txn - 1);
     for (const TxnStep& step : txn) {
       if (list_keys_.contains(step.key)) continue;
-      // A kRead does not tell a missing key from the value null.
+      // Skip a kRead step that found nothing: it cannot distinguish a missing key from null.
       const bool tells = step.kind == TxnStep::Kind::kGet || step.kind == TxnStep::Kind::kDelete ||
                          (step.kind == TxnStep::Kind::kRead && step.value != kMissing);
       if (tells && !WritesBefore(txn, step)) Read(i, op, step.key, step.value);
@@ -125,15 +126,15 @@ class ValueChecker {
     Hear(op.session, write->operation);
   }
 
-  // Returns whether the value was written only after `read`. Of several writes, all began at the
-  // time of this one or later, but others than this one may have been concurrent with the read.
+  // Returns whether `write` was invoked after operation `read` returned. Session order breaks a tie
+  // in time only if no other operation wrote the same value.
   bool IsLater(const Written::Write& write, uint32_t read) const {
     if (write.invoked > history_.operations()[read].returned) return true;
     return write.unique && Before(history_, read, write.operation);
   }
 
-  // From now on the session must read nothing older than what the writer knew when it wrote that
-  // value.
+  // Records that `session` read the value written by `operation`. The session's later reads must be
+  // at least as new as what the writer had written or read by then.
   void Hear(uint64_t session, uint32_t operation) {
     const uint64_t writer = history_.operations()[operation].session;
     if (writer == session) return;
@@ -147,8 +148,8 @@ class ValueChecker {
     }
   }
 
-  // Checks whether the session should have read something newer. What it read was written by
-  // `write` (null: it found nothing).
+  // Checks whether the session should have read a newer value. `write` wrote the value that was
+  // read, and is null if the key was missing.
   void JudgeAge(uint32_t i, const Operation& op, TextId key, const Written::Write* write) {
     const Known known = KnowledgeOf(op.session, key).now();
     bool reported = false;

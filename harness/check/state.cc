@@ -12,7 +12,7 @@
 namespace tidemark::check {
 namespace {
 
-// Set in the hashes of lists, but not in the ids of texts.
+// This bit is set in list hashes, which distinguishes them from string ids.
 constexpr State kListBit = State{1} << 63;
 
 // Continues an FNV-1a hash, so an append only has to hash the new element.
@@ -151,9 +151,10 @@ std::optional<Model::Changes> Model::ApplyTxn(const Operation& op,
                                               absl::FunctionRef<State(TextId)> held) const {
   Changes changes;
   if (op.txn == 0) return changes;
-  // Most transactions are too short to gain from a table, so the first changes are searched.
+  // Search this many changes linearly, because most transactions are too short to gain from a hash
+  // table.
   constexpr size_t kSearched = 16;
-  absl::flat_hash_map<TextId, size_t> places;  // of the later changes
+  absl::flat_hash_map<TextId, size_t> places;  // positions in `changes` beyond kSearched
   const auto change_of = [&](TextId key) {
     for (size_t i = 0; i < std::min(changes.size(), kSearched); ++i) {
       if (changes[i].first == key) return changes.begin() + i;
@@ -175,7 +176,8 @@ std::optional<Model::Changes> Model::ApplyTxn(const Operation& op,
     } else {
       state = &changes.emplace_back(step.key, held(step.key)).second;
     }
-    // Without an answer, nothing tells whether it has counted on or begun anew.
+    // An unanswered add leaves the counter unknown if the key may have expired, because the count
+    // may have restarted.
     const bool is_open_add = step.kind == TxnStep::Kind::kAdd && !Ok(op) && *state != kNothing;
     if (is_open_add && MayHaveExpired(step.key, *state, op)) *state = kUnknown;
     if (Step(step, Ok(op), state)) continue;
@@ -185,7 +187,7 @@ std::optional<Model::Changes> Model::ApplyTxn(const Operation& op,
       if (Step(step, Ok(op), state)) continue;
     }
     if (!Indeterminate(op)) return std::nullopt;
-    return Changes();  // either all of its steps happened or none
+    return Changes();  // a transaction is atomic, so none of its steps happened
   }
   return changes;
 }

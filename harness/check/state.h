@@ -16,15 +16,18 @@
 
 namespace tidemark::check {
 
-// What a key holds, in one word: kNothing, the id of a text, or a hash of the list if some
-// operation appends to the key. The hash has 64 bits, so lists of thousands of elements cost
-// nothing. Sums that no text has get ids after those of the texts.
+// A key's value, encoded as one integer. It is one of:
+// - kNothing (the key is missing) or kUnknown;
+// - the id of an interned string;
+// - a 64-bit hash of a list, for keys with appends, so that long lists are cheap;
+// - an id above those of the strings, for a counter value that is not in the history.
 using State = uint64_t;
 constexpr State kNothing = 0;
-// Every answer fits this state. An `add` without an answer leaves it if the key may have expired.
+// A wildcard state that matches every reply. Used, for example, after an unanswered `add` to a
+// counter that may have expired.
 constexpr State kUnknown = State{1} << 62;
 
-// Returns nullopt unless `text` is an integer of 64 bits.
+// Parses `text` as an int64, or returns nullopt.
 std::optional<int64_t> IntegerIn(std::string_view text);
 
 class Model {
@@ -34,24 +37,23 @@ class Model {
   State Of(TextId key, TextId value) const;
   // Whether some transaction appends or adds to `key`.
   bool IsComputed(TextId key) const { return list_keys_.contains(key) || counters_.contains(key); }
-  // Returns the list with one more element; nullopt if `state` is no list.
+  // Returns the state after appending `element`; nullopt if `state` is not a list.
   std::optional<State> Append(State state, TextId element) const;
 
-  // Returns the state after `op`, which must not be a txn, if the key held `state` before. Returns
-  // nullopt if `op` cannot have ended as it did in that state. An indeterminate operation does
-  // whatever the state allows. A value expires only when an answer needs that, which leaves the
-  // most room for later ones.
+  // Applies `op` to a key in `state`. Returns the new state, or nullopt if the reply is impossible
+  // in `state`. An indeterminate operation takes effect if it can. A value is treated as expired
+  // only when the operation requires that, which constrains later operations least.
+  // REQUIRES: `op` is not a txn.
   std::optional<State> Apply(const Operation& op, State state) const;
 
-  // Returns the new states of the keys that the steps of `op` change. `held` returns what a key
-  // held before.
+  // The new state of each key that a transaction changes. ApplyTxn gets the old states from `held`.
   using Changes = absl::InlinedVector<std::pair<TextId, State>, 4>;
   std::optional<Changes> ApplyTxn(const Operation& op, absl::FunctionRef<State(TextId)> held) const;
-  // Applies a step of a transaction. Returns false if the step cannot have ended as it did.
+  // Applies one transaction step to `*state`. Returns false if the step's result is impossible.
   bool Step(const TxnStep& step, bool reads_known, State* state) const;
 
-  // Returns a key on which it cannot be told whether an append found a list or came after its
-  // expiry; nullopt if there is none.
+  // Returns a key that is both appended to and may expire, which the model cannot check; nullopt if
+  // there is none.
   std::optional<TextId> ExpiringList() const;
 
  private:
@@ -61,17 +63,19 @@ class Model {
   std::optional<State> ApplyUnexpired(const Operation& op, State state) const;
   bool MayHaveExpired(TextId key, State state, const Operation& op) const;
   bool ReadsAs(TextId key, TextId value, State state) const;
-  // Returns whether a read of `value` fits. Stores may answer [] for a list without elements.
+  // Returns whether a read may return `value` in `state`. Some stores return [] for a missing key.
   bool Holds(TextId key, TextId value, State state) const;
 
   const History& history_;
   const absl::flat_hash_set<TextId> list_keys_;
-  absl::flat_hash_map<std::pair<TextId, State>, int64_t> lives_until_;  // of values that expire
-  // By key, for lifetimes that belong to no one value: that of a counter, or one that a step sets.
-  // From the first time at which one may end, any value of the key may expire.
+  // The earliest expiry time of each (key, value) written with a TTL.
+  absl::flat_hash_map<std::pair<TextId, State>, int64_t> lives_until_;
+  // By key: the earliest time at which any of its values may expire. Covers TTLs that are not tied
+  // to one value: a counter's, or one set by a transaction step.
   absl::flat_hash_map<TextId, int64_t> key_lives_until_;
   absl::flat_hash_set<TextId> counters_;
-  // The integers, if there are counters. Add extends both.
+  // The integer that each state stands for, if the history has counters. The method Add extends
+  // this map and its inverse, `state_of_`.
   mutable absl::flat_hash_map<State, int64_t> integer_of_;
   mutable absl::flat_hash_map<int64_t, State> state_of_;
   TextId null_ = kMissing;  // the id of "null", which a transaction reads from a missing key

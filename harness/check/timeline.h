@@ -14,9 +14,9 @@ namespace tidemark::check {
 class Timeline {
  public:
   struct Entry {
-    uint32_t operation;  // index among the operations that the constructor got
+    uint32_t operation;  // index into the constructor's `operations`
     bool call;           // true for an invocation, false for a return
-    uint32_t match = 0;  // the return of this call; 0 if it is indeterminate
+    uint32_t match = 0;  // the entry of this call's return; 0 if it never returned
     uint32_t before = 0;
     uint32_t after = 0;
   };
@@ -26,10 +26,11 @@ class Timeline {
 
   uint32_t first() const { return entries_[0].after; }
   const Entry& entry(uint32_t number) const { return entries_[number]; }
-  // How many returns are left. If there is one, a walk from first() reaches it.
+  // Returns the number of return entries still in the list.
   size_t returns() const { return returns_; }
 
-  // Take removes a call and its return. PutBack puts back the call that was removed last.
+  // Take removes an invocation and its return from the list. PutBack restores the pair that was
+  // removed last.
   void Take(uint32_t call);
   void PutBack(uint32_t call);
 
@@ -38,7 +39,7 @@ class Timeline {
   void Unlink(uint32_t number);
   void Relink(uint32_t number);
 
-  std::vector<Entry> entries_;  // entry 0 is both before the first and after the last
+  std::vector<Entry> entries_;  // a circular list with entry 0 as the sentinel
   size_t returns_ = 0;
 };
 

@@ -15,7 +15,7 @@
 namespace tidemark::check {
 namespace {
 
-// What a key holds within a transaction, and the last step that has shown or changed it.
+// A key's state within a transaction, and the last step that read or changed the key.
 struct HeldInTxn {
   State state = kNothing;
   const TxnStep* step = nullptr;
@@ -42,22 +42,23 @@ void CheckSteps(const History& history, const Model& model, uint32_t i, Findings
     State state = kNothing;
     if (known != held.end()) {
       state = known->second.state;
-      // What a read has taken for a missing key may be null or [].
+      // A key that an earlier kRead step took for missing may really hold null or [].
       const bool guessed = state == kNothing && known->second.step->kind == TxnStep::Kind::kRead;
       if (guessed && IsExact(step)) state = kUnknown;
     } else if (IsExact(step)) {
       state = kUnknown;
     } else if (step.kind == TxnStep::Kind::kAppend) {
-      continue;  // to a list that is not known
+      continue;  // the list's contents are unknown
     } else if (step.kind == TxnStep::Kind::kRead && !model.Step(step, true, &state)) {
-      // A missing key comes first, because it fits the most answers: nil, null and [].
+      // The key's first read does not fit a missing key, so assume that the key held the value
+      // read. A missing key is tried first because it matches the most replies: nil, null and [].
       state = model.Of(step.key, step.value);
     }
     if (model.Step(step, true, &state)) {
       held[step.key] = {state, &step};
       continue;
     }
-    if (step.kind == TxnStep::Kind::kAppend) return;  // to what is no list
+    if (step.kind == TxnStep::Kind::kAppend) return;  // the value is not a list
     return findings->Add("strict serializability", i, [&] {
       return Compose(Describe(history, i), Contradiction(history, *known->second.step, step));
     });

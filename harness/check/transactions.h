@@ -9,9 +9,8 @@
 
 namespace tidemark::check {
 
-// Nothing happens between the steps of a transaction, so a read must find what the steps before it
-// have read or left ("strict serializability"). No order of the operations can explain anything
-// else, but a search would have to try them all.
+// Checks that each read in a transaction agrees with the transaction's earlier steps ("strict
+// serializability"). SearchOrder would find such a fault only after trying every order.
 std::vector<Violation> CheckTransactions(const History& history);
 
 }  // namespace tidemark::check

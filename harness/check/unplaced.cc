@@ -11,7 +11,8 @@ Unplaced::Unplaced(const History& history, const Model& model) : history_(histor
     if (Indeterminate(op) && IsUpdate(op) && op.index == 0) Add(i, op);
   }
   if (changers_.empty()) return;
-  // A cas may have a position, but what it did there depends on which of the others happened.
+  // Also add indeterminate cas operations whose log index is known. Whether they succeeded depends
+  // on the updates whose index is unknown.
   for (uint32_t i = 0; i < operations.size(); ++i) {
     const Operation& op = operations[i];
     if (!Indeterminate(op) || op.function != Function::kCas) continue;
@@ -56,7 +57,8 @@ void Unplaced::AddStep(uint32_t operation, const TxnStep& step) {
 std::optional<uint32_t> Unplaced::MakerOf(const Operation& op, TextId value) const {
   const State state = model_.Of(op.key, value);
   if (const auto maker = Find(makers_, std::pair(op.key, state), op.returned)) return maker;
-  // What an append or an add makes depends on every update before it.
+  // The result of an append or add depends on all earlier updates, so any update of the key may
+  // explain it.
   return model_.IsComputed(op.key) ? Find(changers_, op.key, op.returned) : std::nullopt;
 }
 

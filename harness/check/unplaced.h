@@ -16,24 +16,24 @@ class Unplaced {
  public:
   Unplaced(const History& history, const Model& model);
 
-  // Returns an update that, if it happened at some time, may explain why `op` found a state that
-  // the log does not have; nullopt if there is none.
+  // Returns an indeterminate update that, if it took effect, may explain why `op` found a state
+  // that the log does not have; nullopt if there is none.
   std::optional<uint32_t> Explains(const Operation& op) const;
 
  private:
   void Add(uint32_t operation, const Operation& op);
   void AddStep(uint32_t operation, const TxnStep& step);
-  // Returns an update that may leave `value` in op's key.
+  // Returns an indeterminate update that may have written `value` to `op.key`.
   std::optional<uint32_t> MakerOf(const Operation& op, TextId value) const;
-  // Returns what the map has for the key, if that was invoked at `by` or before.
+  // Returns the update that `map` holds for `key`, if it was invoked at or before time `by`.
   template <typename Map>
   std::optional<uint32_t> Find(const Map& map, const typename Map::key_type& key, int64_t by) const;
 
   const History& history_;
   const Model& model_;
-  // Each map has the update that was invoked first.
+  // The first-invoked indeterminate update that may produce each (key, state).
   absl::flat_hash_map<std::pair<TextId, State>, uint32_t> makers_;
-  absl::flat_hash_map<TextId, uint32_t> changers_;  // by the key that they change, to any value
+  absl::flat_hash_map<TextId, uint32_t> changers_;  // each key's first indeterminate update
 };
 
 }  // namespace tidemark::check

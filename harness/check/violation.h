@@ -14,10 +14,11 @@ struct Violation {
   // "unknown" if the checker could not finish.
   std::string check;
   std::string text;  // for the user: what was seen, and why it is wrong
-  // The operations of the history that `text` names, in its order and each once.
+  // The operations that `text` mentions, in order and without duplicates.
   std::vector<size_t> operations = {};
-  std::vector<size_t> wrong = {};    // those of `operations` whose results are wrong
-  std::vector<size_t> omitted = {};  // if not empty, `text` only counts these wrong operations
+  std::vector<size_t> wrong = {};  // the subset of `operations` with wrong results
+  // For an "and N more" summary: the offending operations that it counts.
+  std::vector<size_t> omitted = {};
 };
 
 }  // namespace tidemark::check

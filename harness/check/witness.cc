@@ -19,7 +19,7 @@
 namespace tidemark::check {
 namespace {
 
-// A position in the log, and the operation that has it.
+// A log index, and the operation placed at it.
 struct Place {
   uint64_t index = 0;
   uint32_t operation = kNone;
@@ -31,7 +31,7 @@ struct Running {
   bool operator>(const Running& other) const { return returned > other.returned; }
 };
 
-// The last operation of a session that returned, and the highest position of those so far.
+// A session's last returned operation, and the highest log index that the session has reached.
 struct Ended {
   uint32_t operation = kNone;
   Place place;
@@ -54,13 +54,14 @@ class WitnessChecker {
     for (uint32_t i = 0; i < operations.size(); ++i) {
       if (!MayBeStale(history_, operations[i])) Sweep(i, operations[i]);
     }
-    // If an update without a position may have caused one of the findings, it may have caused all
-    // of them.
+    // If any finding is inconclusive, return only the inconclusive ones. The update with an unknown
+    // log index that may explain one finding may explain the others too.
     return std::move(unknown_.empty() ? findings_ : unknown_).Take();
   }
 
  private:
-  // REQUIRES: operations come in the order of their invocations.
+  // Places operation `i` in the log, and reports it if that contradicts real-time order.
+  // REQUIRES: calls are in invocation order.
   void Sweep(uint32_t i, const Operation& op) {
     while (!running_.empty() && running_.top().returned < op.invoked) {
       if (running_.top().place.index > ended_.index) ended_ = running_.top().place;
@@ -88,13 +89,13 @@ class WitnessChecker {
     return op.index;
   }
 
-  // Returns the first position, not before the floor, at which the key holds what `op` found. The
-  // first one leaves the most room for later operations.
+  // Returns the lowest log index, at or after `floor_`, at which the key holds what `op` found.
+  // Choosing the lowest constrains later operations least.
   uint64_t FirstPlace(uint32_t i, const Operation& op) {
     const uint32_t first = log_.VersionAt(op.key, ended_.index, floor_.index);
     for (uint32_t at = first; at != kNone; at = log_.version(at).next) {
       const Version& version = log_.version(at);
-      // An update that was invoked after `op` had returned comes after it.
+      // Stop at an update that was invoked after `op` returned: `op` cannot have seen it.
       if (at != first && Before(history_, i, version.operation)) break;
       if (!model_.Apply(op, version.state)) continue;
       if (at != first && !doubt_) doubt_ = unplaced_.Explains(op);
@@ -165,19 +166,22 @@ class WitnessChecker {
   const Model model_;
   const Unplaced unplaced_;
   LogOrder log_;
-  Place ended_;  // the highest position of all operations that had returned at some earlier time
-  Place floor_;  // the same with those that came before the present one in its session
+  // The highest log index among operations that returned before the current one began.
+  Place ended_;
+  // The lowest log index at which the current operation may be placed: `ended_`, or the highest
+  // index that its session has reached, if that is higher.
+  Place floor_;
   absl::flat_hash_map<uint64_t, Ended> sessions_;
   std::priority_queue<Running, std::vector<Running>, std::greater<>> running_;
-  // An update without a position that might allow some read an earlier position than the one it
-  // got.
+  // An update with an unknown log index that may have written the value that some read saw. That
+  // read may then belong earlier in the log, so later findings are reported as "unknown".
   std::optional<uint32_t> doubt_;
   Findings findings_;
   Findings unknown_;
 };
 
-// Returns an acknowledged update or a linearizable batch read whose position is unknown; nullopt if
-// there is none.
+// Returns an acknowledged update or a linearizable batch read without a log index; nullopt if there
+// is none.
 std::optional<uint32_t> WithoutIndex(const History& history) {
   const std::vector<Operation>& operations = history.operations();
   for (uint32_t i = 0; i < operations.size(); ++i) {

@@ -82,7 +82,8 @@ void Written::AddWrite(TextId key, TextId value, uint32_t operation, const Opera
   if (is_new) {
     write = {op.invoked, returned, operation, true, failed};
   } else if (write.operation != operation && !failed) {
-    // A failed attempt does not count.
+    // Replace earlier writes of this value if they all failed; the value then still counts as
+    // unique.
     if (write.failed) {
       write = {op.invoked, returned, operation, true, false};
     } else {
@@ -99,7 +100,7 @@ void Written::AddTxn(const Transaction& txn, uint32_t operation, const Operation
     }
     if (op.outcome == Outcome::kFailed) continue;
     if (adds && !Ok(op)) unknown_sums_.insert(step.key);
-    if (Ok(op) && step.value == kMissing) continue;  // it has found no key
+    if (Ok(op) && step.value == kMissing) continue;  // the step found no key
     if (step.kind == TxnStep::Kind::kDelete)
       deletes_[step.key].emplace_back(op.invoked, op.returned);
     if (SetsTtl(step)) deletes_[step.key].emplace_back(LivesUntil(op, step.number), kNever);

@@ -13,15 +13,15 @@
 
 namespace tidemark::check {
 
-// Returns the keys whose values are lists: those to which some transaction appends. If there are
-// any, also those that transactions only read, because a store of lists may answer an empty one.
+// Returns the keys that hold lists: those to which some transaction appends. If there are any, also
+// includes keys that transactions read and nothing writes, since those may read as an empty list.
 absl::flat_hash_set<TextId> ListKeys(const History& history);
 
 class Written {
  public:
   struct Write {
-    int64_t invoked = 0;   // of the only write, or of the first of several
-    int64_t returned = 0;  // when it had certainly happened; kNever if that is unknown
+    int64_t invoked = 0;   // when the first write of this value was invoked
+    int64_t returned = 0;  // when that write returned; kNever if it was not acknowledged
     uint32_t operation = 0;
     bool unique = true;  // no other operation may have written the same value to the key
     bool failed = true;  // every attempt has definitely failed
@@ -35,19 +35,20 @@ class Written {
   // Whether an `add` without an answer may have written any value to `key`.
   bool HasUnknownSums(TextId key) const { return unknown_sums_.contains(key); }
 
-  // Of the deletes of `key` and the writes of "no value" that may have happened and were invoked at
-  // `by` or before, returns the latest return. Returns kNever if one may still happen, and
-  // INT64_MIN if there are none. An expiry is a delete that begins when the lifetime is over, and
-  // never returns.
+  // Returns the latest time at which a delete of `key` returned; kNever if one may still happen;
+  // INT64_MIN if there is none. Considers only deletes invoked at or before `by` that may have
+  // happened. A write of nil counts as a delete. So does an expiry, which is invoked when the TTL
+  // ends and never returns.
   int64_t LatestDelete(TextId key, int64_t by) const;
 
  private:
   void AddWrite(TextId key, TextId value, uint32_t operation, const Operation& op);
   void AddTxn(const Transaction& txn, uint32_t operation, const Operation& op);
 
-  absl::flat_hash_map<uint64_t, Write> writes_;  // by KeyValue
+  absl::flat_hash_map<uint64_t, Write> writes_;  // keyed by KeyValue(key, value)
   absl::flat_hash_set<TextId> unknown_sums_;
-  // For each key, ordered by time of invocation: that time, and the latest return up to then.
+  // Each key's deletes, sorted, as (invocation time, latest return among the deletes invoked so
+  // far).
   absl::flat_hash_map<TextId, std::vector<std::pair<int64_t, int64_t>>> deletes_;
 };
 

@@ -1,4 +1,4 @@
-# Does again what a recorded node has done: see docs/transcripts.md, recordings.
+# Records nodes, and replays and merges their recordings: see docs/transcripts.md, recordings.
 
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("//:tools/bundle.bzl", "bundled_library", "sources")
@@ -32,7 +32,7 @@ bundled_library(
     ],
 )
 
-# tests/harness:recording_test runs it.
+# A fuzzer for recordings, run by tests/harness:recording_test.
 cc_binary(
     name = "forged",
     testonly = True,

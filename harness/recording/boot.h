@@ -1,4 +1,4 @@
-// What a recording says about one start of a node.
+// The recorded data of one node process, from its start to its end.
 #ifndef TIDEMARK_HARNESS_RECORDING_BOOT_H_
 #define TIDEMARK_HARNESS_RECORDING_BOOT_H_
 
@@ -9,36 +9,37 @@
 
 namespace tidemark::recording {
 
-// What was run.
+// The program and flags with which a recorded node was started.
 struct Launch {
-  bool own = false;               // it is Tidemark's node
-  std::vector<std::string> args;  // of Tidemark's node: the flags on which its answers depend
-  std::string command;            // as `harness record` was given it
-  bool in_memory = false;         // the command is known to keep no data
+  bool own = false;               // true for Tidemark's own node
+  std::vector<std::string> args;  // for Tidemark's node: the flags that affect its replies
+  std::string command;            // the command line given to `harness record`
+  bool in_memory = false;         // the command is known not to persist data
 };
 
-// Times are microseconds since 1970, on the clock of the node's machine.
+// One recorded run of a node process. Times are Unix microseconds, on the clock of the node's
+// machine.
 struct Boot {
   struct Line {
     int64_t us = 0;
-    bool sent = false;  // by the node
-    std::string text;   // a message as JSON; or a note, if it is none
+    bool sent = false;  // true if the node sent the line, false if it received it
+    std::string text;   // a message as JSON, or a note for any other line
   };
   std::string node;
-  std::vector<std::string> cluster;  // as its `init` names it
+  std::vector<std::string> cluster;  // the node_ids in the node's `init`
   Launch launch;
   int64_t began_us = 0;
-  int64_t ended_us = 0;  // the last sign of life
+  int64_t ended_us = 0;  // the time of the last recorded activity
   std::vector<Line> lines;
-  std::optional<uint64_t> init_id;  // Maelstrom's number of that message
-  uint64_t incarnation = 0;         // of Tidemark's node; 0 if it is not known
+  std::optional<uint64_t> init_id;  // the `id` that Maelstrom gave the `init` message
+  uint64_t incarnation = 0;  // the random id of a Tidemark node's data directory; 0 if unknown
 
-  // Only `node --record` knows the rest.
-  std::optional<uint64_t> virtual_seed;  // its seed, if its clock was virtual
-  std::optional<int64_t> due_us;         // when it would have taken its next step
+  // The remaining fields are set only for recordings made by `node --record`.
+  std::optional<uint64_t> virtual_seed;  // the node's seed, if it ran on a virtual clock
+  std::optional<int64_t> due_us;         // the node's next timer deadline
   bool ended_itself = false;
-  bool had_data = false;  // when its recording began
-  bool connects = false;  // to its peers, as `node serve` does
+  bool had_data = false;  // the node had stored data when the recording began
+  bool connects = false;  // the node uses connections to its peers (`node serve`)
 };
 
 }  // namespace tidemark::recording

@@ -17,14 +17,16 @@ namespace {
 struct Connection {
   std::string name;
   int64_t requests = 0;
-  std::map<std::string, int64_t> numbers;  // by place, which is used again after the answer
+  // Maps the recorded msg_id, a table slot that is reused after each reply, to the request's
+  // number.
+  std::map<std::string, int64_t> numbers;
 };
 
 bool IsConnection(const std::string& client) {
   return client.size() == sizeof(uint64_t) && client.find('\0') != std::string::npos;
 }
 
-// Removes a member of the body, and returns its value as text.
+// Removes the field `name` from the JSON body `*text`, and returns its value as text.
 std::string TakeOut(std::string_view name, std::string* text) {
   absl::StatusOr<json::Json> body = json::ParseJson(*text, json::kNestedLimits);
   const json::Json* const found = body.ok() ? body->Find(name) : nullptr;
@@ -43,7 +45,7 @@ void NameConnections(Timeline* timeline) {
   std::map<std::string, std::map<std::string, Connection>> by_node;
   int64_t named = 0;
   for (Event& event : timeline->events) {
-    // Each start counts its connections from the beginning.
+    // Connection ids start over when a node restarts.
     if (event.kind == Event::Kind::kRestart) by_node.erase(event.node);
     const bool asks = event.kind == Event::Kind::kHeard;
     std::string& client = asks ? event.src : event.dest;

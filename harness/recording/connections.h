@@ -1,4 +1,4 @@
-// Makes clients of the connections in recordings of `node serve`.
+// Assigns client names to the connections in recordings of `node serve`.
 #ifndef TIDEMARK_HARNESS_RECORDING_CONNECTIONS_H_
 #define TIDEMARK_HARNESS_RECORDING_CONNECTIONS_H_
 
@@ -6,8 +6,8 @@
 
 namespace tidemark::recording {
 
-// Such a node knows a client by the bytes of its connection's number, and a request by its place in
-// a table. Names the connections c1, c2 and so on, and replaces the places by Event::number.
+// Renames client connections to c1, c2 and so on, and numbers their requests in Event::number.
+// `node serve` records a client as a binary connection id, and a request as a reusable table slot.
 void NameConnections(Timeline* timeline);
 
 }  // namespace tidemark::recording

@@ -1,4 +1,4 @@
-// Directives of transcripts as text, without a newline.
+// Helpers that format transcript directives as JSON, without a trailing newline.
 #ifndef TIDEMARK_HARNESS_RECORDING_DIRECTIVE_TEXT_H_
 #define TIDEMARK_HARNESS_RECORDING_DIRECTIVE_TEXT_H_
 

@@ -10,7 +10,8 @@
 namespace tidemark::recording {
 namespace {
 
-// The size and the checksum are only known once the snapshot is on disk.
+// Compares two snapshots, ignoring size and checksum, which are known only once a snapshot is on
+// disk.
 bool SameState(const std::optional<raft::Snapshot>& one, const raft::Snapshot& other) {
   return one && one->last_included == other.last_included &&
          one->configuration == other.configuration;
@@ -50,7 +51,7 @@ absl::Status DiskReports::Take(const server::Input& input) {
           [this](const server::SnapshotTaken& taken) { return TakeReport(taken); },
           [this](const server::SnapshotBytes& read) { return TakeReport(read); },
           [this](const server::SnapshotReceived& installed) { return TakeReport(installed); },
-          // The server takes these at any time.
+          // The server accepts the remaining inputs at any time, so they need no check.
           [](const server::SliceAccepted&) { return absl::OkStatus(); },
           [](const server::LogEntries&) { return absl::OkStatus(); },
           [](const server::PieceWritten&) { return absl::OkStatus(); },
@@ -77,7 +78,7 @@ absl::Status DiskReports::CheckSequence(uint64_t sequence) const {
                                     ", the last that the node wrote"));
 }
 
-// If a later snapshot was installed meanwhile, the disk reports that one.
+// Accepts a report of the node's own snapshot, or of a later one that was installed meanwhile.
 absl::Status DiskReports::TakeReport(const server::SnapshotTaken& taken) const {
   if (!taken.snapshot || SameState(own_, *taken.snapshot) || installed_ == taken.snapshot) {
     return absl::OkStatus();

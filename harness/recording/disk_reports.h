@@ -1,5 +1,5 @@
-// Checks what the disk reports in a recording against what the node has asked of it. The server
-// relies on that, and a file may contain anything.
+// Validates the disk completions in a recording against the I/O that the node requested. The server
+// trusts disk completions, but a recording may be corrupt.
 #ifndef TIDEMARK_HARNESS_RECORDING_DISK_REPORTS_H_
 #define TIDEMARK_HARNESS_RECORDING_DISK_REPORTS_H_
 
@@ -15,14 +15,14 @@ namespace tidemark::recording {
 
 class DiskReports {
  public:
-  // Takes what a step has asked of the disk. DataLoss if a piece of a snapshot does not continue
-  // the one before it.
+  // Records the disk requests in a step's output. Returns DataLoss if a snapshot chunk does not
+  // continue the previous one.
   absl::Status Expect(const server::Output& output);
-  // The same for the pieces of the snapshot that the node began with.
+  // Records one chunk of a snapshot. Returns DataLoss if it does not continue the previous chunk.
   absl::Status Expect(const raft::SnapshotPiece& piece);
 
-  // To be called with each input before the node gets it. DataLoss if the disk cannot report this.
-  // The message says what it could report.
+  // Validates an input before the node gets it. Returns DataLoss, saying what was expected, if the
+  // disk could not have reported it.
   absl::Status Take(const server::Input& input);
 
  private:
@@ -31,12 +31,12 @@ class DiskReports {
   absl::Status TakeReport(const server::SnapshotBytes& read);
   absl::Status TakeReport(const server::SnapshotReceived& installed);
 
-  uint64_t sequence_ = 0;                    // of the last output with records
-  std::optional<raft::Snapshot> own_;        // the last one that the node took
-  std::optional<raft::Snapshot> installed_;  // the last one that it was sent completely
+  uint64_t sequence_ = 0;              // the sequence number of the last output with log records
+  std::optional<raft::Snapshot> own_;  // the last snapshot that the node took itself
+  std::optional<raft::Snapshot> installed_;  // the last snapshot received in full
   std::optional<raft::Snapshot> receiving_;
-  uint64_t received_bytes_ = 0;            // of receiving_
-  std::vector<raft::SnapshotRead> reads_;  // without an answer
+  uint64_t received_bytes_ = 0;            // the bytes of `receiving_` so far
+  std::vector<raft::SnapshotRead> reads_;  // snapshot reads not yet completed
 };
 
 }  // namespace tidemark::recording

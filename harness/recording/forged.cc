@@ -37,15 +37,14 @@ using recorder::ReadRecordedFile;
 namespace {
 
 constexpr unsigned kMaxSeconds = 60;
-// A recording may be long, and it is run from its beginning each time.
+// Limits the records used from a recording, because every attempt replays it from the start.
 constexpr size_t kMaxParts = 1'500;
 
 using Parts = std::vector<std::string>;
 
 size_t Below(size_t limit, Random* random) { return static_cast<size_t>(random->Next() % limit); }
 
-// Returns one of the parts. Each kind is as likely as the others, however rare
-// it is.
+// Returns the index of a random record. Every kind of record is equally likely, however rare it is.
 size_t AnyPart(const Parts& parts, Random* random) {
   std::map<char, std::vector<size_t>> kinds;
   for (size_t i = 0; i < parts.size(); ++i) kinds[parts[i].front()].push_back(i);
@@ -53,8 +52,7 @@ size_t AnyPart(const Parts& parts, Random* random) {
   return kind->second[Below(kind->second.size(), random)];
 }
 
-// Changes a number, whose place is not known: any of the bytes may be its
-// first.
+// Corrupts a number at a random offset in `part`, since the field boundaries are unknown here.
 void ChangeField(std::string* part, Random* random) {
   constexpr std::array<uint64_t, 6> kNumbers = {0, 1, 2, 0xffffffff, INT64_MAX, UINT64_MAX};
   const size_t at = 1 + Below(part->size() - 1, random);
@@ -107,7 +105,7 @@ std::string FileOf(const std::string& first_line, const Parts& parts) {
   return file;
 }
 
-// Returns the status of a process that reads the recording, as waitpid does.
+// Merges or reruns the recording in a child process, and returns its waitpid status.
 int Try(const std::string& path, bool merges) {
   std::fflush(nullptr);
   const pid_t child = fork();

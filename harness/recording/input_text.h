@@ -1,4 +1,4 @@
-// Shows the inputs of a recorded step to people.
+// Formats the inputs of a recorded server step for display.
 #ifndef TIDEMARK_HARNESS_RECORDING_INPUT_TEXT_H_
 #define TIDEMARK_HARNESS_RECORDING_INPUT_TEXT_H_
 
@@ -14,7 +14,7 @@ namespace tidemark::recording {
 // Returns the message or request as a line of a transcript, and everything else as a sentence.
 std::string InputText(const NodeId& node, const server::Input& input);
 
-// Returns the error with the place in a recording at which it was found.
+// Returns `error` prefixed with the recording's path and the step number.
 absl::Status AtStep(const std::string& path, uint64_t step, const absl::Status& error);
 
 }  // namespace tidemark::recording

@@ -12,13 +12,14 @@
 namespace tidemark::recording {
 namespace {
 
-// The harness chooses these itself, or they concern only files and logs. Each has a value.
+// Flags that are left out of a transcript, because the harness sets them itself or they affect only
+// files and logs. Each takes a value.
 constexpr std::array<std::string_view, 7> kNotKept = {
     "--clock", "--seed", "--data-dir", "--record", "--record-bytes", "--log-level", "--log-format"};
 
 }  // namespace
 
-// The defaults are those of node/flags. If one were wrong, a flag would be missing or needless.
+// The defaults below must match node/flags, or a flag would be wrongly omitted or added.
 Launch LaunchOf(const server::Options& options, bool stock_replies) {
   std::vector<std::string> args;
   const auto number = [&](const char* flag, uint64_t value, uint64_t usual) {
@@ -68,7 +69,7 @@ Launch LaunchOf(const server::Options& options, bool stock_replies) {
 Launch LaunchOf(const std::string& command) {
   Launch launch{.command = command};
   const std::vector<std::string> words = absl::StrSplit(command, ' ', absl::SkipEmpty());
-  // If the node is started by another program, its flags are not known.
+  // If the command is a wrapper that starts the node, the node's flags are unknown.
   launch.own = words.size() == 1 || (words.size() > 1 && words[1].starts_with("--"));
   launch.in_memory = launch.own;
   for (size_t i = 1; launch.own && i < words.size(); ++i) {

@@ -1,4 +1,4 @@
-// Finds the flags with which a transcript starts nodes like the recorded ones.
+// Works out the flags that a transcript needs to start nodes like the recorded ones.
 #ifndef TIDEMARK_HARNESS_RECORDING_LAUNCH_H_
 #define TIDEMARK_HARNESS_RECORDING_LAUNCH_H_
 
@@ -9,14 +9,15 @@
 
 namespace tidemark::recording {
 
-// Returns whether these are the options of --maelstrom.
+// Returns whether `options` come from a node started with --maelstrom.
 inline bool UnderMaelstrom(const server::Options& options) {
   return options.raft.silent_until_contacted;
 }
 
-// For a recording of `node --record`. Names only flags that are not at their defaults.
+// Reconstructs the non-default flags from the options in a `node --record` recording.
 Launch LaunchOf(const server::Options& options, bool stock_replies);
-// For a file of `harness record` whose messages show that Tidemark's node has sent them.
+// Extracts the flags from a command line in a `harness record` file that is known to be from
+// Tidemark's node.
 Launch LaunchOf(const std::string& command);
 
 }  // namespace tidemark::recording

@@ -41,14 +41,14 @@ bool IsMessage(const json::Json& json) {
   return body != nullptr && body->is_object();
 }
 
-// A file with a string that is no UTF-8 could not be read again.
+// Returns `text`, sanitized if it is not valid UTF-8, which would make the file unparsable.
 std::string Readable(std::string_view text) {
   std::string quoted;
   json::AppendQuoted(text, &quoted);
   return json::ParseJson(quoted).ok() ? std::string(text) : OneLine(text);
 }
 
-// Returns the line of a file for something that is no message.
+// Returns the JSON note that records a `line` which is not a message.
 std::string NoteOf(LineFile::Direction direction, std::string_view line) {
   std::string text;
   json::ObjectWriter object(&text);
@@ -78,10 +78,11 @@ absl::Status LineFile::Create() {
   if (DescriptorNamed(path_, STDOUT_FILENO) == STDOUT_FILENO) {
     return absl::InvalidArgumentError("stdout carries the node's messages: name a file for --out");
   }
-  // If the folder cannot be made, opening the file says why.
+  // Ignore errors in creating the folder: opening the file will report them.
   std::error_code ignored;
   std::filesystem::create_directories(std::filesystem::path(path_).parent_path(), ignored);
-  // No AtomicFile, because the lines must survive when this process is killed.
+  // Write directly instead of through AtomicFile, so that the lines survive if this process is
+  // killed.
   fd_ = OpenOutput(path_, O_CREAT | O_TRUNC | O_APPEND, kOwner);
   if (fd_ < 0) {
     return absl::InternalError(Concat("cannot write ", path_, ": ", std::strerror(errno)));
@@ -104,7 +105,8 @@ void LineFile::Add(Direction direction, std::string_view line) {
   Write(Concat(line.substr(0, brace), ", \"us\": ", NowUs(), "}\n"));
 }
 
-// Keeps an older file: it may be of the node's last start, or of another test.
+// Renames the file after `node`. Never overwrites an existing file, which may be from an earlier
+// start or another test.
 void LineFile::TakeName(const std::string& node) {
   if (node.empty()) return;
   named_ = true;
@@ -113,7 +115,7 @@ void LineFile::TakeName(const std::string& node) {
     const std::string path = Concat(name, number == 1 ? "" : Concat("-", number), ".jsonl");
     if (link(path_.c_str(), path.c_str()) != 0) {
       if (errno == EEXIST) continue;
-      return;  // the file keeps the name that it has
+      return;  // keep the current name
     }
     unlink(path_.c_str());
     path_ = path;

@@ -1,4 +1,4 @@
-// The file in which `harness record` writes down the lines of one node, with their times.
+// The file in which `harness record` logs one node's input and output lines, with timestamps.
 #ifndef TIDEMARK_HARNESS_RECORDING_LINE_FILE_H_
 #define TIDEMARK_HARNESS_RECORDING_LINE_FILE_H_
 
@@ -10,18 +10,17 @@
 
 namespace tidemark::recording {
 
-// Both threads of the recorder use this.
+// Appends a node's lines to its recording. Thread-safe.
 //
 // Messages are written as they are, with the time at their end, as harness/report reads it:
 // {"src": "c1", "dest": "n1", "body": {…}, "us": 1766505600000000}. The time is in microseconds
-// since 1970. Lines that are no messages become notes.
+// since 1970. Lines that are not messages become notes.
 class LineFile {
  public:
   enum class Direction { kToNode, kFromNode };
 
-  // `path` is a file, or a folder if it ends with a slash. In a folder, the file gets the name that
-  // the node is told with `init`; `command` is what runs there. If there is such a file already,
-  // a number is added.
+  // `path` is a file, or a folder if it ends with a slash. In a folder, the file is named after the
+  // node id in `init`, plus a number if that name is taken. `command` is the recorded command line.
   LineFile(std::string path, const std::string& command);
   ~LineFile();
   LineFile(const LineFile&) = delete;
@@ -35,7 +34,7 @@ class LineFile {
   void Write(std::string_view text) TM_REQUIRES(mutex_);
   void TakeName(const std::string& node) TM_REQUIRES(mutex_);
 
-  const std::string folder_;  // empty: the file has its name already
+  const std::string folder_;  // empty if the caller gave a file name
   const std::string command_;
   Mutex mutex_;
   std::string path_ TM_GUARDED_BY(mutex_);

@@ -35,7 +35,8 @@ class Printer {
     }
   }
 
-  // A directive has no time of its own.
+  // Prints a transcript directive, such as a fault. Directives have no timestamp, so if time has
+  // passed, an advance_ms line is printed first.
   void Directive(int64_t us, std::string_view line) {
     const int64_t ms = us / 1000;
     if (ms > stated_ms_) ConcatTo(out_, AdvanceLine(ms - stated_ms_), "\n");
@@ -67,7 +68,8 @@ std::string Merge(const std::vector<Timeline>& tests) {
     if (i > 0) {
       printer.Directive(us, NoteLine(Concat("test ", i + 1, " of ", tests.size(), " begins")));
     }
-    // Otherwise the picture would show them as dead in this test too.
+    // Restart nodes killed in an earlier test, so that the diagram does not show them as still
+    // dead.
     for (const std::string& node : tests[i].recorded) {
       if (down.erase(node) > 0)
         printer.Directive(us, FaultLine(cluster::Restart{node, /*wipe=*/true}));

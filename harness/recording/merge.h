@@ -1,4 +1,4 @@
-// Writes what several nodes were recorded to do as one file, which `harness report` draws.
+// Merges the recordings of several nodes into one file for `harness report` to draw.
 #ifndef TIDEMARK_HARNESS_RECORDING_MERGE_H_
 #define TIDEMARK_HARNESS_RECORDING_MERGE_H_
 
@@ -9,7 +9,7 @@
 
 namespace tidemark::recording {
 
-// The notation is described in harness/report/read_transcript.h.
+// Returns the tests as one transcript, in the notation of harness/report/read_transcript.h.
 std::string Merge(const std::vector<Timeline>& tests);
 
 }  // namespace tidemark::recording

@@ -1,4 +1,4 @@
-// Texts in the messages of a Maelstrom node of any kind.
+// Reads string fields from the messages of any Maelstrom node.
 #ifndef TIDEMARK_HARNESS_RECORDING_MESSAGE_TEXT_H_
 #define TIDEMARK_HARNESS_RECORDING_MESSAGE_TEXT_H_
 
@@ -9,7 +9,7 @@
 
 namespace tidemark::recording {
 
-// Returns the text that a member of an object has; empty if there is none, or if it is no text.
+// Returns the string field `name` of `object`; empty if it is missing or not a string.
 inline std::string TextAt(const json::Json& object, std::string_view name) {
   const json::Json* const found = object.Find(name);
   return found == nullptr || !found->is_string() ? "" : found->string_value();

@@ -41,8 +41,8 @@ bool WriteAll(int fd, std::string_view bytes) {
   return true;
 }
 
-// Copies bytes until there are no more, or nobody takes them. Then closes both ends, so that either
-// side sees that the other one is gone.
+// Copies and records bytes until EOF or an error. Then closes both descriptors, so that each side
+// sees that the other is gone.
 void Copy(int from, int to, LineFile::Direction direction, LineFile* file) {
   std::array<char, size_t{64} << 10> buffer;
   LineSplitter lines(kMaxLine);
@@ -50,7 +50,7 @@ void Copy(int from, int to, LineFile::Direction direction, LineFile* file) {
     const ssize_t got = read(from, buffer.data(), buffer.size());
     if (got < 0 && errno == EINTR) continue;
     if (got <= 0) break;
-    // Written down first, so that the sending of a message precedes its arrival elsewhere.
+    // Record before forwarding, so that a message's send time precedes its arrival at another node.
     const std::string_view bytes(buffer.data(), static_cast<size_t>(got));
     std::string_view left = bytes;
     while (const auto line = lines.Next(&left)) file->Add(direction, line->text);
@@ -61,9 +61,9 @@ void Copy(int from, int to, LineFile::Direction direction, LineFile* file) {
   close(to);
 }
 
-// Ends when the program has closed its stdout, which it does at the latest when it ends.
+// Copies stdin and stdout in the helper process. Exits when the program closes its stdout or exits.
 [[noreturn]] void CopyBoth(const Pipe& in, const Pipe& out, LineFile* file) {
-  // Signals to the whole group are for the program.
+  // Ignore signals sent to the process group: they are meant for the recorded program.
   for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE}) {
     std::signal(signal, SIG_IGN);
   }
@@ -80,7 +80,8 @@ absl::Status Failed(std::string_view what) {
   return absl::InternalError(Concat("cannot ", what, ": ", std::strerror(errno)));
 }
 
-// Forks twice, so that the program has no child that it does not know.
+// Starts the copying process with a double fork, so that the recorded program has no unexpected
+// child.
 absl::Status StartCopying(const Pipe& in, const Pipe& out, LineFile* file) {
   const pid_t child = fork();
   if (child < 0) return Failed("start a process");
@@ -105,7 +106,7 @@ absl::Status BecomeRecorded(const std::vector<std::string>& command, const std::
   const std::optional<Pipe> out = MakePipe();
   if (!in || !out) return Failed("make a pipe");
   if (absl::Status copying = StartCopying(*in, *out, &file); !copying.ok()) return copying;
-  std::signal(SIGXFSZ, SIG_DFL);  // BeginProgram ignores it
+  std::signal(SIGXFSZ, SIG_DFL);  // undo BeginProgram's SIG_IGN
   dup2(in->read_end, STDIN_FILENO);
   dup2(out->write_end, STDOUT_FILENO);
   std::vector<char*> arguments;

@@ -1,5 +1,4 @@
-// Runs a program as if it had been started directly, and writes down what goes through its stdin
-// and stdout.
+// Runs a program transparently while recording its stdin and stdout.
 #ifndef TIDEMARK_HARNESS_RECORDING_PASS_THROUGH_H_
 #define TIDEMARK_HARNESS_RECORDING_PASS_THROUGH_H_
 
@@ -10,10 +9,10 @@
 
 namespace tidemark::recording {
 
-// This process becomes the program: its pid, its parent, its stderr, signals and the exit status
-// are those of the program. A second process, which is no child of it, copies stdin and stdout.
-// It ends a moment after the program, so the file is complete only when stdout has ended. `path` is
-// described in line_file.h. Returns only if that is impossible.
+// Execs `command`, so the program keeps this process's pid, parent, stderr, signals and exit
+// status. A detached helper process copies and records stdin and stdout. The helper exits just
+// after the program, so the file is complete only once stdout is closed. line_file.h describes
+// `path`. Returns only on an error.
 absl::Status BecomeRecorded(const std::vector<std::string>& command, const std::string& path);
 
 }  // namespace tidemark::recording

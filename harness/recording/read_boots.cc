@@ -47,7 +47,7 @@ using recorder::StepOutput;
 
 namespace {
 
-// Sums of a few such times do not overflow.
+// Clamps a timestamp, so that adding a few of them cannot overflow.
 int64_t Plausible(int64_t us) { return std::clamp<int64_t>(us, 0, int64_t{1} << 56); }
 
 // --- Files of `harness record` ------------------------------------------------------------------
@@ -64,8 +64,8 @@ void TakeInit(const json::Json& message, Boot* boot) {
   }
 }
 
-// Returns whether only Tidemark's node sends such a message. Its name is no sign: Node.js and many
-// a node of others are called `node` too.
+// Returns whether `message` can only come from Tidemark's node. The program's name is no evidence,
+// since Node.js and other implementations are also called `node`.
 bool ShowsOwnNode(const json::Json& message, Boot* boot) {
   const json::Json* const body = message.Find("body");
   if (body == nullptr) return false;
@@ -76,7 +76,7 @@ bool ShowsOwnNode(const json::Json& message, Boot* boot) {
     std::from_chars(incarnation.data(), incarnation.data() + 16, boot->incarnation, 16);
     return true;
   }
-  // A lone node has no peers.
+  // A single node sends no peer messages, so recognize it by its session token's format.
   if (const json::Json* const token = body->Find("session")) {
     return TextAt(*token, "cluster").size() == 8 && TextAt(*token, "stamp").size() == 8;
   }
@@ -90,10 +90,10 @@ std::string ProgramOf(const Boot& boot) {
   return boot.launch.command.substr(0, boot.launch.command.find(' '));
 }
 
-// Adds the program to `own` if it is Tidemark's node.
+// Parses a `harness record` file. Adds the recorded program to `own` if it is Tidemark's node.
 absl::StatusOr<Boot> ReadLines(const std::string& path, std::string_view text,
                                std::set<std::string>* own) {
-  // The clean text would not show whether its last line was cut off.
+  // Use CleanText only to validate: its result would hide whether the last line was truncated.
   if (const absl::StatusOr<std::string> clean = CleanText(text); !clean.ok()) {
     return absl::InvalidArgumentError(Concat(path, ":", std::string(clean.status().message())));
   }
@@ -105,7 +105,7 @@ absl::StatusOr<Boot> ReadLines(const std::string& path, std::string_view text,
     if (line.empty()) continue;
     const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
     if (!json.ok() || !json->is_object()) {
-      // The disk was full, or the process was killed.
+      // Tolerate a truncated last line: the disk was full, or the process was killed.
       if (std::string_view(line.end(), text.end()).find_first_of("\r\n") == text.npos) break;
       return absl::DataLossError(Concat(path, ":", number, ": no line of a recording"));
     }
@@ -114,7 +114,8 @@ absl::StatusOr<Boot> ReadLines(const std::string& path, std::string_view text,
     if (time != nullptr && time->is_number()) us = Plausible(time->AsInt64().value_or(us));
     if (number == 1) boot.launch.command = TextAt(*json, "note");
     if (us == 0) continue;
-    // A follower may pass on a client's request, whose `src` is the client.
+    // Count a line as sent if its `dest` is not this node. `src` alone is not enough, because a
+    // follower may forward a request with the client still as `src`.
     const std::string dest = TextAt(*json, "dest");
     const bool passed_on = !dest.empty() && dest != boot.node;
     const bool sent = !boot.node.empty() && (TextAt(*json, "src") == boot.node || passed_on);
@@ -131,14 +132,15 @@ absl::StatusOr<Boot> ReadLines(const std::string& path, std::string_view text,
 
 // --- Recordings of `node --record` --------------------------------------------------------------
 
-// The recording does not say which number the front end gave to a reply.
+// Removes the placeholder msg_id from a reply, because the recording lacks the real one.
 std::string WithoutNumber(std::string reply) {
   constexpr std::string_view kNumber = R"(, "msg_id": 0)";
   const size_t at = reply.find(kNumber);
   return at == reply.npos ? reply : reply.erase(at, kNumber.size());
 }
 
-// An empty store gives back other records too.
+// Returns whether a record that the node loaded at startup is a log entry. Only entries show that
+// it had data, since even an empty store yields other records.
 bool IsEntry(std::string_view bytes) {
   const absl::StatusOr<server::Record> record = wire::DecodeRecord(bytes);
   return record.ok() && std::holds_alternative<raft::EntryRef>(*record);
@@ -149,7 +151,7 @@ class PartReader {
  public:
   explicit PartReader(std::vector<Boot>* boots) : boots_(*boots) {}
 
-  // `follows`: the file before it was the last one read.
+  // Reads one file of the recording. `follows` is true if it directly follows the last file read.
   absl::Status Read(const std::string& path, const RecordedFile& file, bool follows) {
     if (file.parts.empty()) return absl::OkStatus();
     const bool starts = static_cast<Part>(file.parts.front().front()) == Part::kStart;
@@ -192,7 +194,7 @@ class PartReader {
     persisted_ = 0;
   }
 
-  // The node's own clock begins anywhere.
+  // Converts the node's clock, whose origin is arbitrary, to Unix microseconds.
   int64_t UnixUs(const RecordedFile& file, Time now) {
     if (!clock_) clock_ = Plausible(file.unix_us) - Plausible(now.us);
     return std::max(boot().ended_us, *clock_ + Plausible(now.us));
@@ -236,7 +238,8 @@ class PartReader {
     return absl::OkStatus();
   }
 
-  // As NodeHost does. What is still held when the node is killed has never been sent.
+  // Adds to the node's sent messages those that waited for their log records to reach the disk, as
+  // NodeHost does. Messages still waiting when the node was killed were never sent.
   void SendDurableMessages() {
     for (; !held_.empty() && held_.front().first <= persisted_; held_.pop_front()) {
       Add(true, std::move(held_.front().second));
@@ -248,14 +251,14 @@ class PartReader {
   }
 
   std::vector<Boot>& boots_;
-  bool living_ = false;  // the last of them is of this recording
+  bool living_ = false;  // `boots_.back()` belongs to this recording
   bool stock_ = false;
-  std::optional<int64_t> clock_;  // what to add to the node's time
+  std::optional<int64_t> clock_;  // the offset from the node's clock to Unix time
   std::deque<std::pair<uint64_t, std::string>> held_;
   uint64_t persisted_ = 0;
 };
 
-using Files = std::map<uint64_t, std::string>;  // of one recording, by number
+using Files = std::map<uint64_t, std::string>;  // the paths of one recording's files, by number
 
 absl::Status ReadParts(const Files& paths, Boots* to) {
   PartReader reader(&to->boots);
@@ -279,19 +282,22 @@ absl::Status ReadParts(const Files& paths, Boots* to) {
   return absl::OkStatus();
 }
 
-// Returns whether both are recordings of the same start: copies, or one of each kind.
+// Returns whether `boot` and `kept` record the same node process: either they are copies, or `boot`
+// is from `harness record` and `kept` from `node --record`.
 bool Repeats(const Boot& boot, const Boot& kept) {
   if (boot.node != kept.node) return false;
   const bool outside = !boot.launch.command.empty();
   if (outside == !kept.launch.command.empty()) {
     return boot.began_us == kept.began_us && boot.virtual_seed == kept.virtual_seed;
   }
-  // The node begins its own recording between `init` and its answer.
+  // The recordings are of one process if `kept` begins within the time span of `boot`, and their
+  // data directory ids do not conflict. (`node --record` starts between `init` and its reply.)
   const bool other = boot.incarnation != 0 && boot.incarnation != kept.incarnation;
   return outside && !other && boot.began_us <= kept.began_us && kept.began_us <= boot.ended_us;
 }
 
-// Of both kinds, that of `node --record` stays, because it knows more.
+// Removes duplicate recordings of a process. Prefers the one from `node --record`, which has more
+// detail.
 void LeaveOutRepeats(Boots* read) {
   std::ranges::stable_partition(read->boots,
                                 [](const Boot& boot) { return boot.launch.command.empty(); });
@@ -318,7 +324,7 @@ std::optional<std::pair<std::string, uint64_t>> Numbered(const std::string& path
   return std::pair(path.substr(0, dot), number);
 }
 
-// Equal for all spellings of a path.
+// Returns the canonical absolute path, so that different spellings compare equal.
 std::string Resolved(const std::string& path) {
   std::error_code error;
   const std::filesystem::path resolved =
@@ -330,7 +336,7 @@ Files FilesOf(const std::string& recording) {
   return FindFiles(*storage::PosixFileSystem(), recording).value_or(Files());
 }
 
-// Returns nothing if `path` is no folder, or if it is also the name of a recording.
+// Returns the paths in the folder `path`; nullopt if it is not a folder, or also names a recording.
 std::optional<std::set<std::string>> PathsIn(const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = storage::PosixFileSystem()->List(path);
   if (!names.ok() || !FilesOf(path).empty()) return std::nullopt;
@@ -348,7 +354,7 @@ class PathReader {
     if (!inside) return AddNamed(path);
     for (const std::string& file : *inside) {
       if (!Numbered(file) && !file.ends_with(".jsonl")) continue;
-      // A folder may have other files too, such as the one to which our output goes.
+      // Skip other files in the folder, such as the one to which this command's output goes.
       const absl::StatusOr<std::string> text = ReadWholeFile(file);
       if (text.ok() && !Numbered(file) && (text->empty() || text->starts_with(R"({"start")")))
         continue;
@@ -381,7 +387,8 @@ class PathReader {
     const absl::StatusOr<std::string> text = ReadWholeFile(path);
     if (!text.ok()) return text.status();
     absl::Status added = AddFile(path, *text);
-    // `harness record` leaves such a file if its node is killed before `init`.
+    // Skip a file without `init` instead of failing: `harness record` leaves such a file if the
+    // node is killed before its `init`.
     const bool unnamed = path.substr(path.rfind('/') + 1).starts_with("process-");
     const bool cut = text->starts_with(R"({"note")") && std::ranges::count(*text, '\n') <= 1;
     if (added.ok() || !(unnamed || cut)) return added;
@@ -403,8 +410,8 @@ class PathReader {
   }
 
   std::map<std::string, Files> recordings_;
-  std::set<std::string> lines_;  // the files of `harness record`
-  std::set<std::string> own_;    // the programs in them that are Tidemark's node
+  std::set<std::string> lines_;  // the `harness record` files read so far
+  std::set<std::string> own_;    // the recorded programs recognized as Tidemark's node
   Boots read_;
 };
 
@@ -419,14 +426,14 @@ absl::StatusOr<Boots> ReadBoots(const std::vector<std::string>& paths) {
 }
 
 std::vector<std::string> RecordingsIn(const std::string& path, std::vector<std::string>* others) {
-  std::map<std::string, bool> names;  // whether any of its files begins like a recording
+  std::map<std::string, bool> names;  // by name: whether any file starts like a recording
   for (const std::string& file : PathsIn(path).value_or(std::set<std::string>())) {
     const auto numbered = Numbered(file);
     if (!numbered) continue;
     std::ifstream stream(file, std::ios::binary);
     std::string beginning(64, '\0');
     beginning.resize(static_cast<size_t>(stream.read(beginning.data(), 64).gcount()));
-    // One that cannot be opened is tried, so that the error is shown.
+    // Treat a file that cannot be opened as a recording, so that its error is reported later.
     names[numbered->first] |=
         !stream.is_open() || (!beginning.empty() && CanBeRecording(beginning));
   }

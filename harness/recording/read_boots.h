@@ -1,4 +1,4 @@
-// Reads what nodes have received and sent, from either kind of recording.
+// Reads the nodes' messages from recordings made by `harness record` or `node --record`.
 #ifndef TIDEMARK_HARNESS_RECORDING_READ_BOOTS_H_
 #define TIDEMARK_HARNESS_RECORDING_READ_BOOTS_H_
 
@@ -11,17 +11,18 @@
 namespace tidemark::recording {
 
 struct Boots {
-  std::vector<Boot> boots;            // at least one
-  std::vector<std::string> left_out;  // what cannot be read, and why
+  std::vector<Boot> boots;            // never empty
+  std::vector<std::string> left_out;  // a message for each input that was skipped, with the reason
 };
 
-// Each path is a file of `harness record`, a recording of `node --record` or one of its files, or a
-// folder of those. Errors: those of reading them; DataLoss if a path is none of these.
+// Reads the recordings at `paths`. Each is a `harness record` file, a `node --record` recording or
+// one of its files, or a folder of those. Errors: read errors; DataLoss or InvalidArgument if a
+// path is none of these.
 absl::StatusOr<Boots> ReadBoots(const std::vector<std::string>& paths);
 
-// Returns the recordings of `node --record` in a folder, without the numbers of their files.
-// Returns `path` itself if it is no such folder. `others` gets the names of numbered files that are
-// empty or no recordings.
+// Returns the `node --record` recordings in the folder `path`, as file names without the numeric
+// suffix; or just `path` if there are none. Adds to `others` the names whose numbered files are all
+// empty or not recordings.
 std::vector<std::string> RecordingsIn(const std::string& path, std::vector<std::string>* others);
 
 }  // namespace tidemark::recording

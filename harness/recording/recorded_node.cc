@@ -15,7 +15,7 @@ using recorder::StepInputs;
 
 namespace {
 
-// Adding any timeout to this does not overflow.
+// The latest time accepted, low enough that adding a timeout cannot overflow.
 constexpr Time kLatest{int64_t{1} << 60};
 
 absl::Status CheckTime(Time earliest, Time now) {
@@ -24,7 +24,7 @@ absl::Status CheckTime(Time earliest, Time now) {
       Concat("time: expected from ", earliest.us, " to ", kLatest.us, " us, got ", now.us));
 }
 
-// What every front end ensures before it creates a server.
+// Checks the preconditions of the Server constructor, which a real node ensures at startup.
 absl::Status Check(const Start& start) {
   const raft::Identity& identity = start.parameters.identity;
   const raft::Options& raft = start.options.raft;

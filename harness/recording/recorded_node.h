@@ -1,4 +1,4 @@
-// One start of a recorded node: takes the data that it began with, and does its steps again.
+// Re-executes one recorded node process: loads its initial data, and replays its steps.
 #ifndef TIDEMARK_HARNESS_RECORDING_RECORDED_NODE_H_
 #define TIDEMARK_HARNESS_RECORDING_RECORDED_NODE_H_
 
@@ -22,32 +22,35 @@
 
 namespace tidemark::recording {
 
-// Errors are DataLoss: no node records this. The message says what was expected instead.
+// Replays one recorded node process. Methods return DataLoss, saying what was expected, for input
+// that no node would record.
 class RecordedNode {
  public:
   // Outputs are written in `format`, so that they can be compared with the recorded ones.
   RecordedNode(NodeId name, recorder::Start start, uint32_t format);
 
-  // To be called before the first step.
+  // Loads a chunk of the snapshot, or a log record, that the node had at startup. Call before the
+  // first step.
   absl::Status Take(const raft::SnapshotPiece& piece);
   absl::Status Take(const server::Record& record);
 
   absl::Status Step(recorder::StepInputs step);
-  // Of the last step, with its Part.
+  // Returns the last step's encoded output, including the leading Part byte.
   std::string_view output() const { return output_; }
 
  private:
   absl::Status CheckNotBegun() const;
   absl::Status Begin();
-  // Gives the node the state of a snapshot that it was sent.
+  // If `input` reports a received snapshot, loads the snapshot's state machine and stores it in
+  // `input`.
   absl::Status Install(server::Input* input);
 
   const NodeId name_;
   const recorder::Start start_;
   const uint32_t format_;
-  storage::NodeStorage disk_;  // has the snapshots that the node was sent
+  storage::NodeStorage disk_;  // stores the snapshots that the node received
   storage::RecordReplay records_;
-  std::optional<raft::Snapshot> snapshot_;  // that the node began with
+  std::optional<raft::Snapshot> snapshot_;  // the node's initial snapshot
   std::shared_ptr<kv::StateMachine> machine_;
   DiskReports reports_;
   std::unique_ptr<server::Server> server_;  // null until the first step

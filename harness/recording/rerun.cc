@@ -90,18 +90,18 @@ class Runner {
       if (!result_.difference.empty()) return absl::OkStatus();
     }
     Note(**file);
-    // Steps are missing, so the state is unknown until the next start.
+    // A truncated file lacks steps, so the node's state is unknown until its next start.
     if (!(*file)->complete) node_.reset();
     next_number_ = number + 1;
     return absl::OkStatus();
   }
 
   const RerunResult& result() const { return result_; }
-  // Why the first file that is damaged was left out.
+  // Returns the error of the first damaged file, or OK.
   const absl::Status& damage() const { return damage_; }
 
  private:
-  // The state is unknown from there until the next start.
+  // Skips a file, which makes the node's state unknown until its next start.
   void LeaveOut(uint64_t number, const std::string& why) {
     ConcatTo(&result_.notes, why, ": it is left out\n");
     node_.reset();
@@ -170,8 +170,8 @@ class Runner {
     return absl::OkStatus();
   }
 
-  // An assertion of the node has failed, so nothing can be run any more. That is no crash of this
-  // program: what happened is the result.
+  // Reports a failed assertion in the replayed node, and exits. This is the rerun's result, not a
+  // crash of the harness.
   [[noreturn]] void EndProcess(bool goes_on) const {
     const std::string text = Concat(
         inputs_.empty() ? OneLine(Concat(path_, ": the start of ", name_)) + "\n" : StepText(),
@@ -183,7 +183,7 @@ class Runner {
     std::_Exit(kStopped);
   }
 
-  // Which step this is, and its inputs.
+  // Describes the current step and its inputs.
   std::string StepText() const {
     const absl::StatusOr<StepInputs> step = ReadInputs(inputs_, format_);
     TM_ASSERT(step.ok());
@@ -222,14 +222,14 @@ class Runner {
   storage::FileSystem* const files_;
   const bool colour_;
   RerunResult result_;
-  uint64_t next_number_ = 0;  // of the file that continues the last one
+  uint64_t next_number_ = 0;  // the number expected for the next file
   std::string path_;
-  uint32_t format_ = 0;  // of that file
+  uint32_t format_ = 0;  // the format version of `path_`
   NodeId name_;
   std::unique_ptr<RecordedNode> node_;
-  std::string_view inputs_;  // of the last step
+  std::string_view inputs_;  // the encoded inputs of the last step
   absl::Status damage_;
-  uint64_t skipped_ = 0;  // parts of this file, because no start was seen
+  uint64_t skipped_ = 0;  // parts of this file skipped because the node's state is unknown
 };
 
 }  // namespace

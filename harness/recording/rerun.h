@@ -1,7 +1,7 @@
-// Lets this program's node do again what a recorded one has done, and compares what it does.
+// Re-executes a recording with this program's server code, and compares the outputs.
 //
-// Only the server is run: consensus, requests and the state machine, which decide everything. Time,
-// messages, chance and what the disk reported come from the recording (node/recorder).
+// Only the server runs: consensus, request handling and the state machine. Time, messages,
+// randomness and disk completions come from the recording (node/recorder).
 #ifndef TIDEMARK_HARNESS_RECORDING_RERUN_H_
 #define TIDEMARK_HARNESS_RECORDING_RERUN_H_
 
@@ -15,24 +15,24 @@
 namespace tidemark::recording {
 
 struct RerunResult {
-  uint64_t starts = 0;  // of the node
+  uint64_t starts = 0;  // how often the node was started
   uint64_t steps = 0;
-  uint64_t requests = 0;  // of clients
-  uint64_t messages = 0;  // of other nodes
-  // Parts of the recording from which nothing can be run again, and why; a sentence each.
+  uint64_t requests = 0;  // client requests replayed
+  uint64_t messages = 0;  // peer messages replayed
+  // One sentence for each part of the recording that could not be replayed, with the reason.
   std::string notes;
-  // The first step that has another output than the recorded one: its file, number and time, its
-  // inputs, and the expected and the actual output. Empty if there is none.
+  // Describes the first step whose output differs from the recording: its file, number, time,
+  // inputs, and both outputs. Empty if none differs.
   std::string difference;
 };
 
-// The process ends with this status if an assertion of the node fails, after it has said in which
-// step and what the node was given.
+// The exit status if an assertion fails in the replayed node. The step and its inputs are printed
+// first.
 inline constexpr int kStopped = 1;
 
-// Runs the recording `path`, which is the name of its files without their number, or a single file
-// with it. Errors: InvalidArgument if it is a directory; those of ReadRecordedFile; DataLoss if a
-// part cannot be read; FailedPrecondition if the recording contains no start of the node.
+// Replays the recording `path`: its files' name without the numeric suffix, or a single file.
+// Errors: InvalidArgument for a directory; those of ReadRecordedFile; DataLoss if a part is
+// unreadable; FailedPrecondition if the node's start is not in the recording.
 absl::StatusOr<RerunResult> Rerun(storage::FileSystem* files, const std::string& path, bool colour);
 
 }  // namespace tidemark::recording

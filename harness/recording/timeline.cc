@@ -17,13 +17,15 @@
 namespace tidemark::recording {
 namespace {
 
-// A node that misses its deadline by this much, while others go on, counts as killed.
+// A node counts as killed if its recording has ended, and other nodes' recordings continue this
+// long past its next timer deadline.
 constexpr int64_t kOverdueUs = 300'000;
 
-// `test` has the lives that began before `boot`.
+// Returns whether the process `boot` starts a new test. `test` holds the current test's earlier
+// processes.
 bool BeginsAnotherTest(const std::vector<Boot>& test, const Boot& boot) {
   if (boot.virtual_seed) {
-    // Each start within a replay has a seed of its own.
+    // Within one replay every start has a different seed, so a repeated seed means a new test.
     return std::ranges::any_of(test, [&](const Boot& one) {
       return one.node == boot.node && one.virtual_seed == boot.virtual_seed;
     });
@@ -37,8 +39,9 @@ bool BeginsAnotherTest(const std::vector<Boot>& test, const Boot& boot) {
     return boot.incarnation != 0 && former->incarnation != 0 &&
            boot.incarnation != former->incarnation;
   }
-  // A test begins with the inits of all nodes and their answers. A node that the test has not had
-  // so far is one of these in any case, unless it names another cluster and is not joining.
+  // A node not seen before begins a new test if all nodes of the current test have started and its
+  // init has a low id. With N nodes, Maelstrom uses a test's first 2 * N message ids for the inits
+  // and their replies.
   if (former == nullptr) {
     const bool all_began = std::ranges::all_of(test.front().cluster, [&](const std::string& name) {
       return std::ranges::count(test, name, &Boot::node) > 0;
@@ -51,9 +54,10 @@ bool BeginsAnotherTest(const std::vector<Boot>& test, const Boot& boot) {
 struct Entry {
   Event event;
   size_t boot = 0;
-  std::string key = {};      // equal for equal messages between recorded nodes; empty for the rest
-  Entry* sending = nullptr;  // of an arrival
-  bool arrives = false;      // of a sending
+  // Src, dest and body, to pair sends with arrivals; empty unless to a recorded node.
+  std::string key = {};
+  Entry* sending = nullptr;  // for an arrival: the matching send
+  bool arrives = false;      // for a send: it has a matching arrival
   bool done = false;
 };
 
@@ -160,7 +164,8 @@ class Merger {
             .push_back(&entry);
       }
     }
-    // Messages that cannot be mistaken set the clocks, by which the others are told apart.
+    // Align the clocks using unique messages first, so that identical messages can then be matched
+    // by time.
     for (const auto& [key, equal] : messages) {
       if (equal.sendings.size() != 1 || equal.arrivals.size() != 1) continue;
       const Entry &sending = *equal.sendings[0], &arrival = *equal.arrivals[0];
@@ -170,8 +175,9 @@ class Merger {
     for (const auto& [key, equal] : messages) Pair(equal.sendings, equal.arrivals);
   }
 
-  // Of equal messages, such as heartbeats, those have arrived that were sent last before an
-  // arrival. Otherwise each loss would make all later ones seem late.
+  // Pairs the sends and arrivals of identical messages, such as heartbeats. Each arrival is matched
+  // with the latest unused send before it. Matching first to first would make every message after a
+  // lost one seem late.
   static void Pair(const std::vector<Entry*>& all, const std::vector<Entry*>& arrivals) {
     std::multimap<int64_t, Entry*> sendings, arrived;
     for (Entry* const sending : all) sendings.emplace(sending->event.us, sending);
@@ -193,8 +199,9 @@ class Merger {
     lead->second = std::max(lead->second, first_us - second_us);
   }
 
-  // Sets each clock that is behind forward, as little as possible. Those of other machines can be,
-  // and virtual ones are after a restart. Clocks that drift apart stay as they are.
+  // Shifts each lagging clock forward as little as possible, so that no message arrives before it
+  // was sent. A clock may lag because it is on another machine, or because it is virtual and its
+  // node restarted. Changes nothing if clock drift makes that impossible.
   void SetClocks() {
     std::vector<int64_t> forward(boots_.size());
     bool changed = true;
@@ -216,8 +223,9 @@ class Merger {
     }
   }
 
-  // The earliest of the nodes' next events that does not wait for a sending. If all wait, which
-  // only happens if messages were mistaken for each other, the earliest.
+  // Returns the earliest of the nodes' next events, skipping arrivals whose send has not been
+  // emitted yet. If all are blocked, which means that messages were mismatched, returns the
+  // earliest anyway.
   Entry* Next() {
     const auto rank = [](const Entry& entry) {
       return std::pair(entry.sending != nullptr && !entry.sending->done, entry.event.us);
@@ -233,10 +241,11 @@ class Merger {
 
   std::vector<Boot> boots_;
   Timeline timeline_;
-  std::map<std::string, std::deque<Entry>> entries_;  // by node; pointers to them stay valid
-  std::map<std::string, size_t> latest_;              // of each node's lives so far
-  std::map<std::string, size_t> next_;                // of each node's entries
-  // By how much the clock of one life is at least ahead of that of another.
+  std::map<std::string, std::deque<Entry>> entries_;  // by node; a deque keeps pointers valid
+  std::map<std::string, size_t> latest_;              // each node's latest index in `boots_`
+  std::map<std::string, size_t> next_;                // each node's next index in `entries_`
+  // For a pair of indexes into `boots_`: the minimum by which the first one's clock is ahead, in
+  // microseconds.
   std::map<std::pair<size_t, size_t>, int64_t> leads_;
 };
 
@@ -260,7 +269,8 @@ std::vector<Timeline> TimelinesOf(std::vector<Boot> boots) {
   for (std::vector<Boot>& test : tests) {
     std::vector<Event>& events = timelines.emplace_back(Merger(std::move(test)).Run()).events;
     if (events.empty()) continue;
-    // A virtual clock runs ahead of the next test's beginning.
+    // Keep the tests from overlapping: a virtual clock may run past the next test's real start
+    // time.
     zero_us = std::min(zero_us.value_or(events.front().us), events.front().us - last_us);
     for (Event& event : events) {
       event.us -= *zero_us;

@@ -1,4 +1,4 @@
-// Orders what several nodes were recorded to do, and tells the tests apart to which it belongs.
+// Puts the recorded events of several nodes in order, and splits them into separate tests.
 #ifndef TIDEMARK_HARNESS_RECORDING_TIMELINE_H_
 #define TIDEMARK_HARNESS_RECORDING_TIMELINE_H_
 
@@ -15,42 +15,44 @@ namespace tidemark::recording {
 
 struct Event {
   enum class Kind {
-    kNote,     // `text` is the whole line
-    kHeard,    // from somebody who was not recorded, such as a client
-    kSaid,     // to such a one
+    kNote,     // a line that is not a message; `text` is the whole line
+    kHeard,    // received from an unrecorded sender, such as a client
+    kSaid,     // sent to an unrecorded recipient, such as a client
     kPassed,   // between recorded nodes; `us` is when it arrived
-    kLost,     // the same, but it never arrived; `us` is when it was sent
-    kKill,     // at the node's last sign of life
+    kLost,     // sent between recorded nodes but lost; `us` is the send time
+    kKill,     // the node was killed; `us` is its last recorded activity
     kEnd,      // the node ended by itself
-    kRestart,  // also the first start of a node that joins later
+    kRestart,  // the node restarted, or started for the first time to join the cluster
   };
   Kind kind = Kind::kNote;
   int64_t us = 0;
-  std::string node;  // of a message between nodes, the sender; `src` may be a client
+  // The node where it happened; between nodes, the sender (`src` may be a client).
+  std::string node;
   std::string src = {};
   std::string dest = {};
   std::string type = {};
-  std::string text = {};  // of the body
+  std::string text = {};  // the message body
   int64_t sent_us = 0;
-  bool wipes = false;  // of a restart: the node has lost its data
-  // Of a request on a connection, and of its answer. It stands for the msg_id, which `node serve`
-  // does not record.
+  bool wipes = false;  // for kRestart: the node lost its data
+  // The number of a request on its client connection; the reply has the same number. It replaces
+  // the msg_id, which `node serve` does not record.
   std::optional<int64_t> number = {};
 };
 
-// One test. No message arrives before it was sent, whatever the clocks say.
+// The events of one test, ordered so that no message arrives before it was sent, even if the clocks
+// disagree.
 struct Timeline {
   std::set<std::string> recorded;
-  std::set<std::string> founders;  // the nodes that it began with, whether recorded or not
+  std::set<std::string> founders;  // the initial nodes, whether recorded or not
   std::set<std::string> had_data;  // the nodes whose recording does not begin with an empty store
   bool connects = false;  // the nodes connect to each other, which takes a while after a start
-  // The last sign of life of each node that is known not to have run until the end.
+  // The last recorded activity of each node that is known to have stopped before the test's end.
   std::map<std::string, int64_t> gone_us;
-  std::vector<Launch> launches;  // of each start
-  std::vector<Event> events;     // in order; times count from the first one of the first test
+  std::vector<Launch> launches;  // one per start of a node
+  std::vector<Event> events;     // in order; times count from the first test's first event
 };
 
-// Returns the tests in order.
+// Groups the recorded processes into tests, and returns each test's timeline, in order.
 std::vector<Timeline> TimelinesOf(std::vector<Boot> boots);
 
 }  // namespace tidemark::recording

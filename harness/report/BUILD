@@ -10,7 +10,7 @@ exports_files(
     visibility = ["//tests:__subpackages__"],
 )
 
-# Modules for the type checker. A page has them as one script, in this order, so their names must differ.
+# ES modules for the type checker. The page concatenates them in this order, so their top-level names must differ.
 SCRIPTS = ["page/%s.js" % name for name in [
     "run",
     "scale",
@@ -28,7 +28,7 @@ SCRIPTS = ["page/%s.js" % name for name in [
     "controls",
 ]]
 
-# The page's own files, as constants.
+# Embeds the page's HTML, CSS and scripts as C++ constants.
 cc_library(
     name = "page_files",
     srcs = ["page_files.cc"],

@@ -40,14 +40,15 @@ Group GroupOfType(std::string_view type) {
   return forwarded ? Group::kForwarded : Group::kOther;
 }
 
-// Few appends need to be parsed, but a user's value may contain the same words.
+// Returns whether an append_entries body has no entries. Searching for "[]" first avoids most
+// parsing, but is not enough, because a user's value may contain "[]" too.
 bool HasNoEntries(const std::string& append) {
   if (append.find("[]") == std::string::npos) return false;
   const absl::StatusOr<json::Json> body = json::ParseJson(append, json::kNestedLimits);
   return body.ok() && body->is_object() && TextAt(*body, "entries") == "[]";
 }
 
-// Finds the appends without entries, and the replies that tell the leader nothing new.
+// Detects heartbeats: append_entries without entries, and replies that report no new progress.
 class Heartbeats {
  public:
   bool Take(const Event& message) {
@@ -57,8 +58,8 @@ class Heartbeats {
 
  private:
   struct Follower {
-    bool got_heartbeat = false;  // last
-    std::string progress;        // what it has last told
+    bool got_heartbeat = false;  // the last append delivered had no entries
+    std::string progress;        // the term and match_index last reported
   };
 
   bool TakeAppend(const Event& append) {

@@ -1,4 +1,4 @@
-// Sorts the events of a run into the groups that a picture colours and hides together.
+// Classifies a run's events into groups. The diagram colours and hides events by group.
 #ifndef TIDEMARK_HARNESS_REPORT_GROUPS_H_
 #define TIDEMARK_HARNESS_REPORT_GROUPS_H_
 
@@ -8,14 +8,14 @@
 
 namespace tidemark::report {
 
-// In the order of GROUPS in run.js.
+// The order must match GROUPS in run.js.
 enum class Group {
   kClients,
   kReplication,
   kElections,
   kForwarded,
-  kOther,       // between nodes, and of a type that Tidemark does not explain
-  kHeartbeats,  // messages that only say that their sender lives
+  kOther,       // messages between nodes whose type fits no other group
+  kHeartbeats,  // messages that only show that the sender is alive
   kWords,       // logs, faults and notes
 };
 

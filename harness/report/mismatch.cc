@@ -6,7 +6,8 @@
 namespace tidemark::report {
 namespace {
 
-// Each colour begins or ends a marked part.
+// Splits `text` into alternating unmarked and marked parts, at ANSI colour codes or where `carets`
+// has "^".
 std::vector<std::string> PartsOf(std::string_view text, std::string_view carets) {
   std::vector<std::string> parts(1);
   size_t column = 0;
@@ -47,7 +48,7 @@ std::vector<DiffLine> DiffIn(std::string_view report) {
     if (begin == line.npos) continue;
     carets.remove_prefix(std::min(begin, carets.size()));
     const std::string label(line.substr(2, gap - 2));
-    // These are in the problem's text.
+    // Skip "differs" lines, which the problem's text already contains.
     if (label != "differs") diff.push_back({label, PartsOf(line.substr(begin), carets)});
   }
   return diff;

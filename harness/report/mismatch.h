@@ -1,4 +1,4 @@
-// Reads what `harness replay` prints about a transcript that fails.
+// Parses the output of `harness replay` for a failing transcript.
 #ifndef TIDEMARK_HARNESS_REPORT_MISMATCH_H_
 #define TIDEMARK_HARNESS_REPORT_MISMATCH_H_
 
@@ -9,8 +9,8 @@
 
 namespace tidemark::report {
 
-// Returns the lines that compare the expected message with the actual one. The report may mark
-// what differs with colours or with lines of "^".
+// Extracts the lines of `report` that compare the expected and actual messages. Differences may be
+// marked by ANSI colours or by lines of "^".
 std::vector<DiffLine> DiffIn(std::string_view report);
 
 }  // namespace tidemark::report

@@ -36,7 +36,7 @@ void AppendColumn(std::string_view name, const Items& items, const ValueOf& valu
   out->push_back(']');
 }
 
-// The same, with the differences between the values, which are shorter.
+// Appends `"name": [...]` with a number for each item, delta-encoded to save space.
 template <typename Items, typename ValueOf>
 void AppendSteps(std::string_view name, const Items& items, const ValueOf& value_of,
                  std::string* out) {
@@ -79,10 +79,11 @@ class Encoder {
   }
 
  private:
-  // Begins an object of columns.
+  // Opens the JSON object `name`, which holds one array per column.
   void Begin(std::string_view name) { ConcatTo(&out_, ",\"", name, "\":{"); }
 
-  // Adds two columns, from which run.js makes the texts.
+  // Appends one string per item, compressed into two JSON arrays: `<name>Shape` (the templates) and
+  // `<name>Words` (the words that fill them). run.js rebuilds the strings.
   template <typename Items, typename TextOf>
   void AddTexts(std::string_view name, const Items& items, const TextOf& text_of) {
     std::vector<Texts::Parts> parts;
@@ -99,7 +100,7 @@ class Encoder {
     Begin("events");
     AppendSteps(
         "at", events, [](const Event& event) { return event.at_us; }, &out_);
-    // How long it was on its way; for a lost message, -1 minus that.
+    // A message's transit time in microseconds. A lost message is encoded as -1 minus that time.
     const auto took = [](const Event& event) {
       const int64_t us = event.at_us - event.sent_us;
       return event.lost ? -1 - us : us;
@@ -222,7 +223,7 @@ std::string Fill(const std::string& data) {
 
 std::string PageData(const Run& run) {
   const std::string data = OneLineOfJson(Encoder(run).Encode());
-  // Inside a script, "<" could begin its end. In JSON it only occurs in strings.
+  // Escape "<", which could close the page's script element. In JSON it occurs only inside strings.
   std::string safe;
   safe.reserve(data.size());
   for (const char c : data) {

@@ -11,8 +11,8 @@ namespace tidemark::report {
 
 constexpr size_t kMaxPageBytes = 10'000'000;
 
-// Returns a page of at most `max_bytes`. If the run is too large for that, the page has the part
-// around its first violation, or else its end, and says what was left out.
+// Returns an HTML page of at most `max_bytes`. A run that is too large is cut to the part around
+// its first violation (or its end), and the page says what is omitted.
 std::string Page(const Run& run, size_t max_bytes = kMaxPageBytes);
 
 // Returns the run as the JSON text that run.js reads. It contains no '<'.

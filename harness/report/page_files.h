@@ -1,5 +1,5 @@
-// The files that a page is made of. The build turns them into constants, so that the harness needs
-// no other files.
+// The HTML, CSS and JavaScript of the report page. The build embeds them as constants, so the
+// harness needs no other files.
 #ifndef TIDEMARK_HARNESS_REPORT_PAGE_FILES_H_
 #define TIDEMARK_HARNESS_REPORT_PAGE_FILES_H_
 
@@ -9,7 +9,7 @@ namespace tidemark::report {
 
 extern const std::string_view kPageHtml;
 extern const std::string_view kPageCss;
-extern const std::string_view kPageJs;  // the scripts, one after the other
+extern const std::string_view kPageJs;  // all scripts, concatenated
 
 }  // namespace tidemark::report
 

@@ -1,4 +1,4 @@
-// Reads the files that can be drawn.
+// Loads transcript and history files for drawing.
 #ifndef TIDEMARK_HARNESS_REPORT_READ_FILE_H_
 #define TIDEMARK_HARNESS_REPORT_READ_FILE_H_
 
@@ -10,9 +10,9 @@
 
 namespace tidemark::report {
 
-// Reads a transcript, or a history, which it also checks. A history is what harness check reads.
-// Errors: NotFound; InvalidArgument, which
-// names the file and the place in it.
+// Reads a transcript or a history file. A history is also checked for violations. Errors: the
+// system's, if the file is unreadable; InvalidArgument, with the file name, if it is malformed or
+// has nothing to draw.
 absl::StatusOr<Run> ReadRun(const std::string& path, TimeUnit of_history = TimeUnit::kGuessed);
 
 }  // namespace tidemark::report

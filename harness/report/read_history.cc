@@ -15,7 +15,8 @@ namespace {
 using check::Function;
 using check::History;
 
-// Returns microseconds, unless the store would then be implausibly fast or slow.
+// Guesses the unit of the timestamps: microseconds, unless the store would then be implausibly fast
+// or slow.
 TimeUnit GuessUnit(const History& history) {
   constexpr int64_t kTooFast = 100;
   constexpr int64_t kTooSlow = 10'000;
@@ -87,12 +88,13 @@ Operation Convert(const History& history, size_t number, const Clock& clock) {
   operation.invoked_us = clock.Us(from.invoked);
   if (from.returned != check::kNever) operation.returned_us = clock.Us(from.returned);
   operation.outcome = OutcomeOf(from.outcome);
-  // The answer is part of these words.
+  // OperationText includes the reply, so `operation.answered` stays empty.
   operation.asked = Shortened(check::OperationText(history, number), 100);
   operation.keys = KeysIn(history, from);
   operation.writes = from.function == Function::kWrite || from.function == Function::kCas ||
                      from.function == Function::kDelete || from.function == Function::kTxn;
-  // Changes that are not complete need not reach the session.
+  // Omit the required log index for a partial reply to `changes`. Such a reply may validly end
+  // below that index, and should not be drawn as stale.
   operation.need = history.details(from).complete ? from.need : 0;
   operation.index = from.index;
   return operation;
@@ -116,7 +118,8 @@ Run FromHistory(const History& history, const std::vector<check::Violation>& vio
                 bool has_times, TimeUnit unit) {
   Run run;
   run.has_times = has_times;
-  const Clock clock(history, has_times ? unit : TimeUnit::kMillis);  // a step is a millisecond
+  // Without timestamps, each event takes 1 ms.
+  const Clock clock(history, has_times ? unit : TimeUnit::kMillis);
   std::map<uint64_t, int64_t> lanes;
   for (const check::Operation& operation : history.operations()) lanes[operation.session] = kNone;
   for (auto& [session, lane] : lanes) {

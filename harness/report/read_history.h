@@ -1,4 +1,4 @@
-// Turns histories of clients (docs/histories.md) into runs.
+// Converts a history of client operations (docs/histories.md) into a drawable Run.
 #ifndef TIDEMARK_HARNESS_REPORT_READ_HISTORY_H_
 #define TIDEMARK_HARNESS_REPORT_READ_HISTORY_H_
 
@@ -10,11 +10,12 @@
 
 namespace tidemark::report {
 
-// Of the times in a history, which does not name it. docs/histories.md says how it is guessed.
+// The unit of a history's timestamps, which the file does not state. docs/histories.md explains how
+// it is guessed.
 enum class TimeUnit { kGuessed, kNanos, kMicros, kMillis };
 
-// Operation i of the history becomes operation i of the run. `violations` are the checkers' about
-// this history. `has_times` is false if the history only has an order.
+// Converts `history` and its `violations` into a Run, keeping the operations' numbers. `has_times`
+// is false if the history gives only the order of events.
 Run FromHistory(const check::History& history, const std::vector<check::Violation>& violations,
                 bool has_times, TimeUnit unit = TimeUnit::kGuessed);
 

@@ -13,7 +13,8 @@
 namespace tidemark::report {
 namespace {
 
-// Returns the message that came, or null. Of several equal ones, it is the nearest in time.
+// Returns the event for the mismatch's actual message, or null. If several match, returns the
+// nearest in time.
 const Event* EventOf(const transcript::Mismatch& mismatch, const Run& run) {
   const absl::StatusOr<json::Json> actual = json::ParseJson(mismatch.actual, json::kNestedLimits);
   if (!actual.ok() || !actual->is_object() || actual->Find("body") == nullptr) return nullptr;
@@ -61,7 +62,7 @@ absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOpti
   if (const absl::StatusOr<Run> written = ReadTranscript(transcript); written.ok()) {
     run->title = written->title;
   }
-  // They count the lines of the recording, which nobody sees.
+  // Clear the line numbers: they refer to the temporary recording, which the user never sees.
   for (Event& event : run->events) event.line = 0;
   if (mismatch != nullptr && played.mismatch) Locate(*played.mismatch, *run, mismatch);
   return run;

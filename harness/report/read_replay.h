@@ -1,5 +1,5 @@
-// Plays a transcript with real nodes and reads what happens, which includes the messages between
-// them and all times.
+// Replays a transcript on real nodes and records the run, including the messages between nodes and
+// all timestamps.
 #ifndef TIDEMARK_HARNESS_REPORT_READ_REPLAY_H_
 #define TIDEMARK_HARNESS_REPORT_READ_REPLAY_H_
 
@@ -11,9 +11,10 @@
 
 namespace tidemark::report {
 
-// The run has the transcript's title. `options` needs neither a directory nor a recording. Errors:
-// those of ParseScript, and what the system reports. If the play has a mismatch, `*mismatch` gets
-// its time, which is that of the wrong message if one came, and the operations that it concerns.
+// Replays `transcript` and returns the run, with the transcript's title. Overrides `options.dir`
+// and `options.recording`. If the replay has a mismatch, `*mismatch` gets its time (that of the
+// wrong message, if any) and the operations involved. Errors: those of ParseScript and
+// RefuseMergedRun, and system errors.
 absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOptions options,
                                Problem* mismatch = nullptr);
 

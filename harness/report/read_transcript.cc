@@ -37,7 +37,7 @@ bool IsStrings(const Json& json) {
                                         [](const Json& item) { return item.is_string(); });
 }
 
-// Takes "at 167 ms: " from the beginning of a note, because the picture shows the time.
+// Strips a prefix like "at 167 ms: " from a note, because the diagram shows the time.
 std::string_view WithoutTime(std::string_view note) {
   const size_t end = note.find(" ms: ");
   const bool timed = note.starts_with("at ") && end != std::string_view::npos &&
@@ -129,7 +129,8 @@ class Reader {
 
   Time Now() const { return Time{now_us_}; }
 
-  // Without times in the file, each event gets a millisecond of its own, so that the order shows.
+  // Advances the clock so that events stay in order: by 1 ms if the file has no timestamps, else by
+  // 1 microsecond.
   void Tick() { now_us_ += run_.has_times ? 1 : kMs; }
 
   void Advance(int64_t ms) {
@@ -142,7 +143,8 @@ class Reader {
     }
   }
 
-  // Reads "us". Returns whether it is well-formed.
+  // Sets the event's times from the "us" field, if present. Returns false if the field is
+  // malformed.
   bool TakeTimes(const Json& json, Event* event) {
     const Json* const us = json.Find("us");
     if (us == nullptr) {
@@ -176,7 +178,7 @@ class Reader {
     }
     const std::string& from = json.Find("src")->string_value();
     const std::string& to = dest->string_value();
-    // A transcript without a `start` has one node, to which its first message goes.
+    // Without a `start` directive there is one node: the recipient of the first message.
     if (nodes_.empty()) LaneOf(to, true);
     Event event;
     if (!TakeTimes(json, &event)) {
@@ -270,7 +272,9 @@ class Reader {
     const absl::StatusOr<cluster::Fault> fault = cluster::ParseFault(name, fields);
     if (!fault.ok()) return Wrong(MessageOf(fault.status()));
     const std::string* const node = cluster::NodeOf(*fault);
-    if (node != nullptr && !IsNode(*node)) return absl::OkStatus();  // a capture
+    // Skip a fault whose target is not a known node, such as a variable that only a replay fills
+    // in.
+    if (node != nullptr && !IsNode(*node)) return absl::OkStatus();
     Announce(*fault);
     faults_.Apply(*fault, Now());
     return absl::OkStatus();
@@ -286,7 +290,8 @@ class Reader {
     return absl::OkStatus();
   }
 
-  // Only a replay knows which node gets which role. Here the nodes get them in their order.
+  // Handles a `roles` directive, whose names stand for nodes. Assigns the names to the nodes in
+  // order, as an example, because only a replay determines the real assignment.
   absl::Status Roles(const Json& roles, const Json* among) {
     if (!IsStrings(roles) || (among != nullptr && !IsStrings(*among))) {
       return Wrong(R"("roles" and "among" must be lists of names)");
@@ -314,7 +319,7 @@ class Reader {
     }
   }
 
-  // Nothing of one test lasts into the next.
+  // Handles the start of the next test: ends all faults, and forgets node states and open requests.
   void Border(std::string_view words) {
     Tick();
     faults_.Apply(cluster::Heal{}, Now());
@@ -349,7 +354,7 @@ class Reader {
     return false;
   }
 
-  // Adds the words for a fault that is about to be applied.
+  // Adds an event that describes a fault. Call it before applying the fault.
   void Announce(const cluster::Fault& fault) {
     const auto at = [this](const std::string& node, std::string_view words) {
       AddWords(lanes_[node], "fault", Concat(node, words));
@@ -361,7 +366,7 @@ class Reader {
                        Concat(MessagesOn(delay.link), " take ", delay.span.ToMillis(), " ms"));
             },
             [&](const cluster::Partition& partition) { AddFault(kNone, WordsFor(partition)); },
-            [](const cluster::Drop&) {},  // its bands say it
+            [](const cluster::Drop&) {},  // a drop is drawn only as a band
             [&](const cluster::HoldEntries& hold) {
               at(hold.node, hold.until_read ? " is held until a read" : " is held");
             },
@@ -391,7 +396,8 @@ class Reader {
         fault);
   }
 
-  // No directive ends such a hold. It is over when entries arrive, or the node answers a read.
+  // Ends the fault that withholds log entries from a node until a read, if `message` brings the
+  // node entries or is its reply to a read. No transcript line marks that fault's end.
   void EndHoldAfterRead(const Event& message, const cluster::Link& link, const Json& body) {
     const auto& holds = faults_.state().entry_holds();
     if (holds.empty() || message.lost) return;
@@ -401,15 +407,16 @@ class Reader {
     if (holds.contains(node) && holds.at(node)) faults_.EndEntryHold(node, Time{message.at_us});
   }
 
-  // To be called just before the node goes down, so that the next period is that one.
+  // Records that `node` stops. Call just before applying the fault to `faults_`, because this saves
+  // the index of the fault period that will be added next.
   void NoteStop(const std::string& node, std::string_view how) {
     states_.Restart(now_us_, lanes_[node]);
     AddFault(lanes_[node], Concat(node, " ", how));
     if (!IsDown(node)) stops_[node] = {run_.events.size() - 1, faults_.periods().size()};
   }
 
-  // A stop is stated in whole milliseconds, and above the node's last messages if these arrive
-  // later.
+  // Moves the sender's stop to just after `message` if both fall in the same millisecond. Otherwise
+  // a stopped node would seem to send, because transcripts round stop times to milliseconds.
   void StopAfter(const Event& message, const std::string& sender) {
     if (!run_.has_times || !IsDown(sender)) return;
     const auto [event, period] = stops_.at(sender);
@@ -457,7 +464,7 @@ class Reader {
     return absl::OkStatus();
   }
 
-  // A note in which a recorder states a fact.
+  // Handles a structured note in a recording: cut links, a violation, or a node's state.
   absl::Status TakeFact(const Json& fact) {
     if (const Json* const cut = fact.Find("cut"); cut != nullptr && cut->is_array()) {
       std::set<cluster::Link> links;
@@ -487,7 +494,8 @@ class Reader {
     return kNone;
   }
 
-  // Adds the words for a directive, unless a recorder has just described the same fault.
+  // Adds an event for a fault directive, unless the previous event already describes the same
+  // fault.
   void AddFault(int64_t lane, std::string text) {
     const bool reported = !run_.events.empty() && run_.events.back().kind == "fault" &&
                           run_.events.back().line >= line_before_ && run_.events.back().to == lane;
@@ -506,19 +514,20 @@ class Reader {
   States states_;
   std::map<std::string, int64_t> lanes_;
   std::map<std::string, int64_t> nodes_;
-  std::map<std::string, Json> roles_;  // the names of their nodes
+  std::map<std::string, Json> roles_;  // the node name for each role
   std::map<RequestName, size_t> open_;
-  // By node: the event and the period of its last stop.
+  // Each node's last stop, as indexes into `run_.events` and `faults_.periods()`.
   std::map<std::string, std::pair<size_t, size_t>> stops_;
-  std::map<size_t, int64_t> late_stops_us_;  // by period: its true beginning
+  std::map<size_t, int64_t> late_stops_us_;  // stop times moved by StopAfter, by fault period
   size_t line_ = 0;
-  size_t fault_note_line_ = 0;  // of the last note that describes a fault
-  size_t line_before_ = 0;      // the last one above it that is not empty
+  size_t fault_note_line_ = 0;  // the line of the last note that describes a fault
+  size_t line_before_ = 0;      // the number of the previous non-empty line
   int64_t now_us_ = 0;
   int64_t stated_us_ = 0;  // the sum of all advance_ms
 };
 
-// Few lines need to be parsed, but a user's value may contain the same word.
+// Returns whether the line has a "us" timestamp field. Searching for the substring first avoids
+// most parsing, but is not enough, because a user's value may contain "us" too.
 bool HasTime(const TextLine& line) {
   if (line.text.find(R"("us")") == std::string_view::npos) return false;
   const absl::StatusOr<Json> json = json::ParseJson(line.text, json::kNestedLimits);

@@ -1,6 +1,6 @@
 // Reads transcripts (docs/transcripts.md) as runs: those that people write, and those that
-// `harness simulate` and `harness replay` record. Only the recorded ones say when things happened.
-// They add this to the notation:
+// harness commands such as `simulate` and `merge` generate. Only generated ones have timestamps.
+// They extend the transcript format with:
 //
 //   "us": 143212             in a message: when it was sent to or by a client, in microseconds
 //   "us": [141000, 143212]   in a message between nodes: when it was sent and when it arrived;
@@ -11,8 +11,8 @@
 //                            no message arrives on these links, each from the first to the second
 //   {"note": {"violation": "Durable Commit", "text": "…"}}
 //   {"note": "test 2 of 3 begins"}
-//                            new nodes take over the lanes
-//   {"note": "at 167 ms: …"} a fault, which lasts if the note ends like "for 200 ms"
+//                            new nodes take over the diagram's lanes
+//   {"note": "at 167 ms: …"} a fault; it has a duration if the note ends like "for 200 ms"
 //   {"note": "n2 logs: …"}   a line of a node's log
 //
 // Users keep such files, so the wording of the last three is part of the format.
@@ -26,7 +26,8 @@
 
 namespace tidemark::report {
 
-// Errors: InvalidArgument with the text "LINE: what is wrong".
+// Parses a transcript into a drawable Run. Errors: InvalidArgument with the text "LINE: what is
+// wrong".
 absl::StatusOr<Run> ReadTranscript(std::string_view text);
 
 }  // namespace tidemark::report

@@ -19,7 +19,8 @@ bool Touches(int64_t begin, int64_t end, int64_t from_us, int64_t to_us) {
   return begin <= to_us && (end == kNone || end >= from_us);
 }
 
-// Keeps the last state of each lane before the window, because it still holds inside.
+// Returns the nodes' states in the time window. Includes each node's last state before the window,
+// which still holds at the window's start.
 std::vector<State> StatesWithin(const Run& run, int64_t from_us, int64_t to_us) {
   std::vector<State> before(run.lanes.size());
   std::vector<State> within;

@@ -17,23 +17,23 @@ constexpr int64_t kNone = -1;
 // A row of the picture: a node, a service such as lin-kv, or a client's session.
 struct Lane {
   std::string name;
-  bool is_node = false;  // also of a service, which is drawn like a node
+  bool is_node = false;  // also true for a service (such as lin-kv), which is drawn like a node
   bool is_service = false;
 };
 
-// A message, or something that happened at one place.
+// A message, or a local event such as a log line, fault or note.
 struct Event {
   int64_t sent_us = 0;
   int64_t at_us = 0;     // when it arrived; for a lost message, when it was sent
-  int64_t from = kNone;  // a lane; both are kNone for what concerns the whole cluster
-  int64_t to = kNone;    // equals `from` if this is no message
+  int64_t from = kNone;  // the sender's lane; kNone for a cluster-wide event
+  int64_t to = kNone;    // the recipient's lane; equals `from` for a non-message
   bool lost = false;
-  std::string kind;  // a message's type; "log", "fault", "note" or "border" (of a test)
-  std::string text;  // a message's body, or words
-  size_t line = 0;   // in the file, from 1
+  std::string kind;  // a message's type, or "log", "fault", "note" or "border" (between tests)
+  std::string text;  // a message's body, or the event's description
+  size_t line = 0;   // the line in the source file, from 1; 0: none
 };
 
-// What a session asked for, and the answer.
+// A client's request and its reply.
 struct Operation {
   enum class Outcome { kOk, kFailed, kOpen };
 
@@ -45,14 +45,14 @@ struct Operation {
   std::string answered;  // for example "ok" or "3"
   std::vector<std::string> keys;
   bool writes = false;
-  uint64_t need = 0;          // the index that the request carried; 0: none
-  uint64_t index = 0;         // the index that the answer carried; 0: none
-  int64_t node = kNone;       // the lane that was asked
-  int64_t served_by = kNone;  // the lane that answered, if the answer names it
-  bool wrong = false;         // a violation names it
+  uint64_t need = 0;          // the minimum log index that the request demands; 0: none
+  uint64_t index = 0;         // the log index in the reply; 0: none
+  int64_t node = kNone;       // the lane of the node that received the request
+  int64_t served_by = kNone;  // the lane of the serving node, if the reply names it
+  bool wrong = false;         // its result violates a guarantee, or is not the expected one
 };
 
-// From here on, until its next State, a node is in this state.
+// A node's Raft state from `at_us` until its next State.
 struct State {
   int64_t at_us = 0;
   int64_t lane = kNone;
@@ -62,7 +62,7 @@ struct State {
   uint64_t applied = 0;
 };
 
-// A fault that lasts.
+// A fault with a duration, drawn as a band across that time span.
 struct Band {
   int64_t from_us = 0;
   int64_t to_us = kNone;  // kNone: until the end of the run
@@ -70,32 +70,32 @@ struct Band {
   std::string text;
 };
 
-// A line of the comparison of what was expected with what came.
+// One line of the comparison of an expected message with the actual one.
 struct DiffLine {
   std::string label;               // for example "expected"
-  std::vector<std::string> parts;  // of its text; every second one differs
+  std::vector<std::string> parts;  // alternately matching and differing pieces of the line
 };
 
 struct Problem {
-  std::string check;  // the guarantee that was broken
+  std::string check;  // the broken guarantee, or a label such as "mismatch"
   std::string text;
   int64_t at_us = kNone;
-  std::vector<size_t> operations;  // places in Run::operations
+  std::vector<size_t> operations;  // indexes into Run::operations
   std::vector<DiffLine> diff = {};
 };
 
 struct Run {
   std::string title;
-  std::string source;  // the file's name
+  std::string source;  // the file or command that the run comes from
   // False if the file does not say when things happened, but only in which order.
   bool has_times = true;
-  std::vector<Lane> lanes;            // nodes first
+  std::vector<Lane> lanes;            // the diagram's rows: nodes before client sessions
   std::vector<Event> events;          // in the order of at_us
   std::vector<Operation> operations;  // in the order of invoked_us
   std::vector<State> states;          // in the order of at_us
   std::vector<Band> bands;
   std::vector<Problem> problems;
-  std::string left_out;  // for the reader: what is missing; empty: nothing
+  std::string left_out;  // a notice for the reader, such as what was omitted; may be empty
 
   int64_t end_us() const;
 };
@@ -104,20 +104,22 @@ struct Run {
 // in the order in which they appeared.
 void PutNodesFirst(Run* run);
 
-// Returns the part of the run that touches this span of time. Numbers in `problems` stay right.
+// Returns the part of the run that overlaps this time span, and renumbers the operations in
+// `problems` to match.
 Run Window(const Run& run, int64_t from_us, int64_t to_us);
 
-// Returns the time of the first problem, or the end of the run.
+// Returns the time of the first problem that has one, or else the end of the run.
 int64_t MostInteresting(const Run& run);
 
-// Returns the given share of the run's time, around the most interesting moment: mostly what led to
-// it. `left_out` says what is missing.
+// Returns the fraction `share` of the run's duration around MostInteresting(run), mostly before
+// that time. Sets `left_out` to say what is omitted.
 Run Around(const Run& run, double share);
-// The same, with at most this many events and operations. (A single moment may have more.)
+// Returns a time range of the run with at most `max` events and operations, around its first
+// problem or its end. The result is larger only if a single instant has more.
 Run Excerpt(const Run& run, size_t max);
 
-// Returns, for example, "needed ≥ 42, got 39" if an answer is older than its request asked for;
-// otherwise an empty text.
+// Returns a text like "needed ≥ 42, got 39" if a read's reply has a lower log index than its
+// request demanded; otherwise "".
 std::string TooOld(const Operation& operation);
 
 }  // namespace tidemark::report

@@ -9,7 +9,7 @@
 namespace tidemark::report {
 namespace {
 
-// Returns whether only a leader sends this.
+// Returns whether only a leader sends messages of this type.
 bool IsFromLeader(const std::string& type) {
   return type == "append_entries" || type == "commit_notice" || type == "install_snapshot";
 }
@@ -22,7 +22,7 @@ void States::Know(const State& state) {
 }
 
 void States::Infer(const Event& message, const json::Json& body) {
-  // A pre-vote asks about a term in which its sender is not yet.
+  // Ignore pre-votes: they carry a term that the sender has not entered yet.
   if (!known_.empty() || TextAt(body, "ballot") == "pre_vote") return;
   const uint64_t term = NumberAt(body, "term");
   TakeTerm(message.sent_us, message.from, term);
@@ -42,7 +42,8 @@ void States::Infer(const Event& message, const json::Json& body) {
   if (message.lost) return;
   TakeTerm(message.at_us, message.to, term);
   const json::Json* const entries = body.Find("entries");
-  // The prev_index of a heartbeat may be that of entries which have not arrived.
+  // Update the follower's match index only if the message has entries. A heartbeat's prev_index may
+  // refer to entries that have not arrived.
   if (entries != nullptr && entries->is_array() && !entries->items().empty()) {
     matched_[message.to] = NumberAt(body, "prev_index") + entries->items().size();
   }

@@ -1,4 +1,5 @@
-// Collects the states of the nodes: as a recorder noted them, or else as their messages show them.
+// Collects the nodes' Raft states over time: from a recording's notes if it has any, or else
+// inferred from messages.
 #ifndef TIDEMARK_HARNESS_REPORT_STATES_H_
 #define TIDEMARK_HARNESS_REPORT_STATES_H_
 
@@ -13,15 +14,16 @@ namespace tidemark::report {
 
 class States {
  public:
-  // Takes a state that was noted. From the first one on, nothing is inferred.
+  // Adds a state that a recording reports explicitly. After the first call, no states are inferred
+  // from messages.
   void Know(const State& state);
 
   // Infers what a message between nodes shows about its sender and its receiver.
   void Infer(const Event& message, const json::Json& body);
 
-  // To be called when a node ends: it neither leads nor knows what is committed.
+  // Call when a node stops: clears its leadership and its commit and applied indexes.
   void Restart(int64_t now_us, int64_t lane);
-  // Another node takes over the lane.
+  // Resets the lane's state, because a new node takes over the lane.
   void Forget(int64_t now_us, int64_t lane);
 
   // Returns the states in the order of time.
@@ -34,8 +36,8 @@ class States {
 
   std::vector<State> known_;
   std::vector<State> inferred_;
-  std::map<int64_t, State> last_;        // by lane
-  std::map<int64_t, uint64_t> matched_;  // up to where the node's log is its leader's
+  std::map<int64_t, State> last_;        // the latest state of each lane
+  std::map<int64_t, uint64_t> matched_;  // each node's Raft match index, by lane
 };
 
 }  // namespace tidemark::report

@@ -21,7 +21,7 @@ namespace {
 
 using Point = SvgLabels::Point;
 
-// An image grows between these widths, so that its operations have room for their words.
+// The image's width varies within these limits, so that the operations' labels fit.
 constexpr int64_t kMinWidth = 1200;
 constexpr int64_t kMaxWidth = 2400;
 constexpr int64_t kRightMargin = 110;  // for the labels of the last messages
@@ -30,7 +30,7 @@ constexpr int64_t kSessionHeight = 62;
 constexpr int64_t kCurveHeight = 24;
 constexpr int64_t kLineHeight = 17;
 constexpr size_t kMaxSessions = 16;
-constexpr size_t kMaxLabels = 100;  // with more messages than this, their types are not written
+constexpr size_t kMaxLabels = 100;  // with more events than this, message types are not labelled
 constexpr size_t kMaxName = 30;
 
 std::string_view ColourOf(Group group) {
@@ -66,7 +66,7 @@ struct Drawn {
   Group group;
 };
 
-// Heartbeats are left out, unless there is nothing else.
+// Returns the events to draw. Omits heartbeats, unless there is nothing else.
 std::vector<Drawn> EventsToDraw(const Run& run) {
   const std::vector<Group> groups = GroupsOf(run);
   std::vector<Drawn> drawn;
@@ -97,7 +97,8 @@ class SvgRenderer {
     PlaceLanes();
   }
 
-  // Texts that are added first get the better places.
+  // Returns the SVG. Labels are added in order of priority, because earlier ones get the better
+  // positions.
   std::string Draw() {
     Axis();
     for (const auto& [lane, top] : tops_) Name(lane);
@@ -125,7 +126,7 @@ class SvgRenderer {
   }
 
  private:
-  // --- Places ---
+  // --- Layout ---
 
   void PlaceLanes() {
     Paragraph(run_.title.empty() ? run_.source : run_.title, {"ink", true});
@@ -155,7 +156,7 @@ class SvgRenderer {
     bottom_ = y_;
   }
 
-  // Breaks the text into lines at spaces, or else between characters.
+  // Adds a paragraph above the diagram, wrapped at spaces where possible.
   void Paragraph(std::string_view text, const SvgLabels::Style& style) {
     while (!text.empty()) {
       size_t end = std::min(text.size(), static_cast<size_t>(width_ / kLetterWidth));
@@ -182,12 +183,12 @@ class SvgRenderer {
   std::string NameOf(int64_t lane) const {
     return Shortened(run_.lanes[static_cast<size_t>(lane)].name, kMaxName);
   }
-  // The line that carries the lane's name, where messages begin and end.
+  // Returns the y of the lane's horizontal line, on which message arrows begin and end.
   int64_t Wire(int64_t lane) const { return tops_.at(lane) + (IsNode(lane) ? 36 : 12); }
   bool HasArrow(const Event& event) const {
     return event.from != event.to && tops_.contains(event.from) && tops_.contains(event.to);
   }
-  // Where the arrow of a message ends.
+  // Returns the end point of a message's arrow.
   Point EndOf(const Event& event) const {
     const Point end = {X(event.at_us), Wire(event.to)};
     if (!event.lost) return end;
@@ -251,7 +252,7 @@ class SvgRenderer {
     labels_.Add(text, {state.leads ? "ink" : "faint"}, Along(x, x + width, y - 17, text));
   }
 
-  // Returns the places in a row at which the text is between these ends.
+  // Returns candidate positions at height `y` for a label that must fit between `left` and `right`.
   static std::vector<Point> Along(int64_t left, int64_t right, int64_t y, std::string_view text) {
     std::vector<Point> places;
     const int64_t last = right - TextWidth(text);
@@ -277,7 +278,8 @@ class SvgRenderer {
                static_cast<int64_t>((index - min) * uint64_t{kCurveHeight} /
                                     std::max<uint64_t>(max - min, 1));
       };
-      // An area, because a line could be taken for the node's own.
+      // Draw the commit index as a filled area, because a curve could be mistaken for the node's
+      // own horizontal line.
       if (const std::string steps = Steps(lane, &State::commit, y); !steps.empty()) {
         ConcatTo(&body_, R"(<path d=")", steps, "V", base, "z\"", Paint("fill", "committed"),
                  "/>\n");
@@ -374,7 +376,8 @@ class SvgRenderer {
                op.outcome == Operation::Outcome::kOk ? "" : R"( stroke-dasharray="3 3")"));
   }
 
-  // Writes the words into the box, or at least the request, or else below it.
+  // Labels the operation's box with its request and reply. If they do not fit, puts only the
+  // request inside. If even that does not fit, or the reply is wrong, puts both below the box.
   void NameOperation(const Operation& op) {
     if (!tops_.contains(op.lane)) return;
     const int64_t x = X(op.invoked_us);
@@ -392,7 +395,8 @@ class SvgRenderer {
     if (const std::string old = TooOld(op); !old.empty()) below(Concat("✖ ", old), {"wrong", true});
   }
 
-  // The token of the first session that a violation names, or else of the first session.
+  // Draws the path of one session's token: the first session with a wrong operation, or else the
+  // first session.
   void Thread() {
     int64_t session = kNone;
     for (const Operation& op : run_.operations) {
@@ -411,7 +415,8 @@ class SvgRenderer {
     Path(Concat("M", X(begin), " ", Wire(session), "H", width_), "token", R"(stroke-width="3")");
   }
 
-  // Draws the thread from the session to the node that is asked, and names a new token.
+  // Draws the session token's line from the client to the node that `op` goes to, and labels the
+  // token that a write returns.
   void Stitch(const Operation& op) {
     const int64_t y = Wire(op.lane);
     if (op.need != 0) {
@@ -457,7 +462,7 @@ class SvgRenderer {
   int64_t y_ = 0;
   int64_t top_ = 0;
   int64_t bottom_ = 0;
-  std::map<int64_t, int64_t> tops_;  // of the lanes that are drawn
+  std::map<int64_t, int64_t> tops_;  // the top y of each drawn lane
   std::string body_;
 };
 

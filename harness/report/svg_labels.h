@@ -1,4 +1,4 @@
-// Finds room for the texts of an image, so that none is cut, covered or struck through.
+// Places an image's labels so that none is clipped, covered or crossed by a line.
 #ifndef TIDEMARK_HARNESS_REPORT_SVG_LABELS_H_
 #define TIDEMARK_HARNESS_REPORT_SVG_LABELS_H_
 
@@ -25,20 +25,20 @@ class SvgLabels {
   struct Style {
     std::string_view colour;
     bool bold = false;
-    std::string_view ground = "paper";  // covers the lines behind the text
-    bool yields = false;                // it is rather left out than hide an arrow
+    std::string_view ground = "paper";  // the background colour, which hides lines behind the text
+    bool yields = false;                // omit the label rather than hide an arrow
   };
 
   explicit SvgLabels(int64_t width) : width_(width) {}
 
-  // Keeps texts away from a rectangle.
+  // Reserves a rectangle that no label may overlap.
   void Reserve(Point corner, int64_t width, int64_t height);
   void NoteArrow(Point from, Point to) { arrows_.emplace_back(from, to); }
-  // Writes the text at the first of these places that is free: its left end, at half its height.
-  // Returns false if there is none.
+  // Draws `text` at the first free position in `places`. A position gives the middle of the label's
+  // left edge. Returns false if no position is free.
   bool Add(std::string_view text, const Style& style, const std::vector<Point>& places);
 
-  // The elements, which belong after all others.
+  // Returns the labels' SVG elements, which must be drawn last.
   const std::string& svg() const { return svg_; }
 
  private:

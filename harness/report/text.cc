@@ -14,7 +14,7 @@
 namespace tidemark::report {
 namespace {
 
-constexpr size_t kColumn = 6;      // of a node
+constexpr size_t kColumn = 6;      // the width of a node's column, in characters
 constexpr int64_t kTimeline = 48;  // columns for the time in TimeLines
 constexpr size_t kMaxTimeLines = 60;
 
@@ -85,7 +85,7 @@ class TextRenderer {
     ConcatTo(&out_, names, "clients\n");
   }
 
-  // Says when a node begins to lead.
+  // Updates a node's state, and prints a line if the node has just become leader.
   void Enter(const State& state) {
     State& now = now_[state.lane];
     const bool is_new = state.leads && (!now.leads || now.term != state.term);
@@ -130,8 +130,8 @@ class TextRenderer {
 
   using Operations = std::vector<const Operation*>;
 
-  // In virtual time, a client may send or get several messages at one moment. Removes and returns
-  // the operation whose `field` has these words, or else the first one; null if there is none.
+  // Removes and returns the operation whose `field` equals `words`, or else the first one; null if
+  // the list is empty. The text tells apart operations that share a timestamp.
   static const Operation* Take(Operations* operations, std::string Operation::*field,
                                const std::string& words) {
     if (operations->empty()) return nullptr;

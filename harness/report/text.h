@@ -1,4 +1,4 @@
-// Draws runs with characters, for terminals and logs.
+// Renders runs as plain text, for terminals and logs.
 #ifndef TIDEMARK_HARNESS_REPORT_TEXT_H_
 #define TIDEMARK_HARNESS_REPORT_TEXT_H_
 
@@ -10,15 +10,15 @@
 
 namespace tidemark::report {
 
-// Draws each event on a line, with a column for each node and one for all clients. A run without
-// messages is drawn as time lines.
+// Renders one line per event, with a column for each node and one for all clients. A run without
+// events is rendered with TimeLines.
 std::string Text(const Run& run);
 
 // Draws these operations, each on a line, with the time from left to right.
 std::string TimeLines(const Run& run, const std::vector<size_t>& operations);
 
-// Returns the operations that the problem names, and those on the same keys that happened at the
-// same time, ordered by time; at most `max`.
+// Returns the problem's operations, plus concurrent operations on the same keys up to a total of
+// `max`, in time order.
 std::vector<size_t> Involved(const Run& run, const Problem& problem, size_t max);
 
 }  // namespace tidemark::report

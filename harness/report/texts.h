@@ -1,5 +1,5 @@
-// Stores many similar texts in little space: their common shapes once, and for each text only the
-// words that differ. run.js puts them together again.
+// Compresses many similar strings by storing each template once, and only the varying words per
+// string. run.js reassembles them.
 #ifndef TIDEMARK_HARNESS_REPORT_TEXTS_H_
 #define TIDEMARK_HARNESS_REPORT_TEXTS_H_
 
@@ -13,12 +13,14 @@ namespace tidemark::report {
 
 class Texts {
  public:
-  // Returns the number of a text that is stored as it is.
+  // Interns `text` unchanged, and returns its index in all().
   size_t Number(std::string_view text);
 
   struct Parts {
-    size_t shape = 0;   // the number of a text that has kGap in place of each word with a digit
-    std::string words;  // these words, with spaces between them. "~7" stands for text 7
+    // The index in all() of the template: the string with kGap in place of each word that contains
+    // a digit.
+    size_t shape = 0;
+    std::string words;  // the replaced words, space-separated; "~7" means string 7 of all()
   };
   Parts Split(std::string_view text);
 

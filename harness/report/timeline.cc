@@ -30,7 +30,8 @@ Timeline::Timeline(std::vector<int64_t> moments, const std::vector<Span>& spans)
   for (const Span& span : spans) moments_.insert(moments_.end(), {span.from_us, span.to_us});
   std::sort(moments_.begin(), moments_.end());
   moments_.erase(std::unique(moments_.begin(), moments_.end()), moments_.end());
-  // At first, each place holds the width of the step that leads to it.
+  // Until the prefix sum below, places_[i] holds the width of the interval that ends at
+  // moments_[i].
   places_.resize(moments_.size());
   for (size_t i = 1; i < moments_.size(); ++i) {
     places_[i] = WidthOfStep(moments_[i] - moments_[i - 1]);

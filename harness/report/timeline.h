@@ -1,5 +1,5 @@
-// Gives each moment of a run its place in an image: short steps are widened, and idle time is
-// folded. scale.js does the same for the page, where it depends on what the reader hides.
+// Maps a run's times to x positions: short intervals are widened, and idle time is compressed.
+// scale.js does the same for the HTML page, taking hidden events into account.
 #ifndef TIDEMARK_HARNESS_REPORT_TIMELINE_H_
 #define TIDEMARK_HARNESS_REPORT_TIMELINE_H_
 
@@ -14,17 +14,17 @@ class Timeline {
   struct Span {
     int64_t from_us = 0;
     int64_t to_us = 0;
-    double min = 0;  // how wide it should be
+    double min = 0;  // the minimum width, roughly in pixels
   };
 
-  // `moments` must not be empty. The ends of `spans` are moments too.
+  // `moments` are the event times, and must not be empty. The ends of `spans` are added to them.
   Timeline(std::vector<int64_t> moments, const std::vector<Span>& spans);
 
-  // In about pixels, from 0 to width(). Times outside the run are at its ends.
+  // Returns the x position of time `us`, roughly in pixels, clamped to [0, width()].
   double Place(int64_t us) const;
   double width() const { return places_.back(); }
   const std::vector<int64_t>& moments() const { return moments_; }
-  // Returns the long steps, in which nothing happens.
+  // Returns the idle intervals, which are drawn compressed.
   std::vector<Span> Folds() const;
 
  private:

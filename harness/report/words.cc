@@ -43,7 +43,7 @@ std::string AskedText(const Json& body) {
   }
   if (type == "txn") return Concat("txn ", ValueAt(body, "txn"));
   if (body.Find("prefix") != nullptr) return Concat(type, " prefix ", ValueAt(body, "prefix"));
-  // What the requests of Maelstrom's other workloads carry.
+  // These fields hold the argument in Maelstrom's other workloads.
   for (const std::string_view field : {"message", "element", "delta", "echo"}) {
     if (key.empty() && body.Find(field) != nullptr) return Concat(type, " ", ValueAt(body, field));
   }

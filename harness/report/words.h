@@ -11,7 +11,8 @@
 
 namespace tidemark::report {
 
-// Returns the string or number under `key`, without quotes; empty if there is none.
+// Returns the value under `key`: a string without its quotes, anything else as JSON; empty if there
+// is none.
 std::string TextAt(const json::Json& object, std::string_view key);
 // Returns the number under `key`; 0 if there is none.
 uint64_t NumberAt(const json::Json& object, std::string_view key);
@@ -22,10 +23,11 @@ std::string AskedText(const json::Json& body);
 std::string AnsweredText(const json::Json& body);
 // Returns the keys that a request names.
 std::vector<std::string> KeysOf(const json::Json& body);
-// Returns whether a request with this type may change the state.
+// Returns whether a request of this type may change keys: write, cas, delete or txn.
 bool IsWrite(std::string_view type);
 
-// Returns the highest index that the request carries, or that the answer proves; 0 if none.
+// NeedOf returns the log index that a request demands. IndexOf returns the highest log index that a
+// reply reports. Both return 0 if there is none.
 uint64_t NeedOf(const json::Json& request);
 uint64_t IndexOf(const json::Json& answer);
 

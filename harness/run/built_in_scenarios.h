@@ -1,4 +1,4 @@
-// The transcripts of the folder `scenarios`, in the order of their names.
+// The transcripts embedded from the folder `scenarios`, in file name order.
 #ifndef TIDEMARK_HARNESS_RUN_BUILT_IN_SCENARIOS_H_
 #define TIDEMARK_HARNESS_RUN_BUILT_IN_SCENARIOS_H_
 
@@ -8,7 +8,7 @@
 namespace tidemark::run {
 
 struct BuiltInScenario {
-  std::string_view name;  // of the file, without its number and its ending
+  std::string_view name;  // the file name without its number and extension
   std::string_view text;
 };
 

@@ -94,7 +94,7 @@ const Call& ClientPool::Somewhere(const Attempt& attempt, Duration limit) {
     if (call.reply) {
       trial_.Pass(Duration::Millis(30));
     } else {
-      timeout.us += timeout.us / 4;  // the node may be slow
+      timeout.us += timeout.us / 4;  // no reply: wait longer next time, as the node may be slow
     }
   }
 }
@@ -133,7 +133,8 @@ void ClientPool::SendRandomRequests(Duration span, size_t max, Nemesis* nemesis)
   trial_.clients().GiveUp();
 }
 
-// A write is followed at once by a read. The client's next read may be of another's key.
+// Sends the client's next requests in the read-your-writes workload. Calls alternate between a
+// write followed at once by a read of its key, and a single read, possibly of another client's key.
 void ClientPool::AskRyw(size_t who) {
   Member& member = members_[who];
   if (!std::exchange(member.writes_next, !member.writes_next)) {
@@ -147,7 +148,8 @@ void ClientPool::AskRyw(size_t who) {
   });
 }
 
-// The search for an order takes long if many updates of a key have no answer, so keys change soon.
+// Sends a random request for the key that all clients share. A new key is chosen often, because
+// many unanswered updates to one key slow the linearizability search.
 void ClientPool::AskLinKv(size_t who) {
   constexpr int kUses = 30;
   if (--hot_.uses_left < 0) hot_ = {NewKey(), NewValue(), kUses};

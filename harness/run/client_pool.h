@@ -1,4 +1,4 @@
-// The clients of a trial, and the requests that its workload makes of them.
+// A pool of test clients, and the requests that the workload sends through them.
 #ifndef TIDEMARK_HARNESS_RUN_CLIENT_POOL_H_
 #define TIDEMARK_HARNESS_RUN_CLIENT_POOL_H_
 
@@ -19,20 +19,20 @@ using workload::Client;
 using workload::Then;
 using workload::Trial;
 
-// What the node was found to understand.
+// The protocol features that the node under test was found to support.
 struct Dialect {
   bool strings = true;     // keys and values are strings; otherwise integers, as in lin-kv
-  bool try_tokens = true;  // false if a request with `session` has made it crash
+  bool try_tokens = true;  // false if a request with `session` made the node fail
   bool has_tokens = false;
-  bool serves_missing_keys = true;  // false if a read of one has brought only errors or silence
+  bool serves_missing_keys = true;  // false if reading a missing key got only errors or no reply
 };
 
-// Returns a number from which keys can count. It does not follow from the seed, because a node may
-// keep its data where the next cluster finds it.
+// Returns a random base for key numbers. It does not depend on the seed, because a new cluster may
+// find an earlier cluster's data, and must then use different keys.
 int64_t FirstKey();
 
-// Each client has a key that only it writes, and no value is written twice. So a read shows which
-// write it has seen.
+// Each client has a key that only that client writes, and no value is written twice. So a read's
+// value identifies the write that the read saw.
 class ClientPool {
  public:
   static constexpr size_t kSize = 9;
@@ -41,25 +41,27 @@ class ClientPool {
   ~ClientPool();
 
   Client& operator[](size_t who) { return *members_[who].client; }
-  // How long a client normally waits.
+  // Returns the clients' default request timeout.
   Duration timeout() const { return timeout_; }
   void AllowFor(Duration write_time);
-  // The node that has acknowledged a write last.
+  // Returns the node that last acknowledged a request sent by Write; initially the first node.
   const std::string& writer() const { return writer_; }
 
-  // These return one that nobody has used.
+  // NewKey and NewValue each return a key or value that has not been used yet.
   json::Json NewKey();
   json::Json NewValue();
-  // Returns a write whose key comes after all those of the pool.
+  // Returns a sample write for Probes, which finds the leader by writing. Keys derived from this
+  // sample do not collide with the pool's.
   workload::Request ModelWrite();
   const Call& Write(size_t who, const std::string& node, Duration timeout, Then then = nullptr);
   const Call& Cas(size_t who, const std::string& node);
-  // Reads the key of the client `whose`.
+  // Makes client `who` read the key that belongs to client `whose`.
   const Call& Read(size_t who, size_t whose, const std::string& node, Duration timeout,
                    bool prefer_follower = true);
   // Tries the nodes in turn until one acknowledges a write. Returns the last attempt.
   const Call& WriteSomewhere(size_t who, Duration limit);
-  // The same for a read of the client's own key.
+  // Tries the nodes in turn until one serves a read of the client's own key. Returns the last
+  // attempt.
   const Call& ReadSomewhere(size_t who, Duration limit);
 
   // Sends random requests to random nodes, until the time or the number of requests is used up.
@@ -92,7 +94,7 @@ class ClientPool {
   // The key that all clients share in lin-kv.
   struct {
     json::Json key;
-    json::Json value;  // the last that was acknowledged
+    json::Json value;  // the last acknowledged value
     int uses_left = 0;
   } hot_;
 };

@@ -1,4 +1,4 @@
-// Finds out whether the nodes have a leader that nobody ever tries to replace.
+// Detects whether the implementation has a fixed leader and never holds elections.
 #ifndef TIDEMARK_HARNESS_RUN_FIXED_LEADER_H_
 #define TIDEMARK_HARNESS_RUN_FIXED_LEADER_H_
 
@@ -12,8 +12,8 @@ class FixedLeader {
   explicit FixedLeader(Duration election_limit) : election_limit_(election_limit) {}
 
   void Add(const Outcome& outcome);
-  // Returns whether a leader was away for as long as an election may take, and no cluster has shown
-  // a sign of one. A later outcome can make this false again.
+  // Returns whether the leader seems fixed: it was unreachable long enough for an election, yet no
+  // cluster has shown a sign of one. A later Add can make this false again.
   bool IsEvident() const { return leader_was_away_ && !may_elect_; }
 
  private:

@@ -27,7 +27,7 @@ using workload::Clients;
 using workload::Reply;
 using workload::Request;
 
-// Says what Maelstrom's schema does not allow in the reply; empty if it allows everything.
+// Returns why the reply violates Maelstrom's schema; empty if it is valid.
 std::string Malformed(const Call& call, const Json& reply) {
   const Json* const type = reply.Find("type");
   if (type != nullptr && *type == Json::String("error")) {
@@ -68,7 +68,8 @@ class MaelstromEmulation {
  private:
   bool Over() const { return bed_.Stopped(); }
 
-  // Up to 200 ms apart, and the first in the list mostly last.
+  // Starts the nodes at random times within about 200 ms. The first node in the list usually starts
+  // last.
   void Launch() {
     std::multimap<Time, std::string> order;
     for (const std::string& name : bed_.names()) {
@@ -99,7 +100,8 @@ class MaelstromEmulation {
     }
   }
 
-  // Each node has two clients: one reads, the other writes and compares.
+  // Sends a request from a random idle client. Each node has two clients: one for reads, one for
+  // writes and cas.
   void Ask() {
     std::vector<size_t> idle;
     for (size_t i = 0; i < pool_.size(); ++i) {

@@ -1,5 +1,5 @@
-// Runs nodes as Maelstrom's lin-kv does: its launches, its clients, and what it refuses. The
-// answers are not judged.
+// Emulates Maelstrom's lin-kv workload: how it launches nodes, its clients, and its message
+// validation. Replies are not checked for consistency.
 #ifndef TIDEMARK_HARNESS_RUN_LIKE_MAELSTROM_H_
 #define TIDEMARK_HARNESS_RUN_LIKE_MAELSTROM_H_
 
@@ -8,8 +8,8 @@
 
 namespace tidemark::run {
 
-// Writes run.history into the store, and prints a line of JSON with figures. Returns whether
-// Maelstrom would have accepted the nodes; stderr says why not.
+// Runs the nodes, writes run.history to the results folder, and prints statistics as a JSON line.
+// Returns whether Maelstrom would have accepted the nodes; stderr says why not.
 bool RunLikeMaelstrom(const Options& options, const Place& place);
 
 }  // namespace tidemark::run

@@ -79,7 +79,8 @@ void Nemesis::End(FaultKind fault) {
 }
 
 void Nemesis::Inject(const cluster::Fault& fault) {
-  bed_.world().Inject(fault).IgnoreError();  // another fault may have killed the node
+  // Ignore errors: another fault may already have killed the node.
+  bed_.world().Inject(fault).IgnoreError();
 }
 
 void Nemesis::Partition() {
@@ -96,7 +97,7 @@ void Nemesis::Partition() {
       links.emplace(ring[(first + other) % count], ring[(first + majority / 2) % count]);
     }
   }
-  bed_.world().CutOnly(links);  // each node hears only a majority, and each another one
+  bed_.world().CutOnly(links);  // each node receives from a different bare majority
 }
 
 std::vector<std::string> Nemesis::Shuffled(size_t count) {

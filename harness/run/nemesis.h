@@ -14,8 +14,9 @@
 
 namespace tidemark::run {
 
-// Under Maelstrom the kinds of faults overlap. Otherwise they take turns, so that more requests
-// succeed in a short run. FaultKind::kKill cannot end, and is left to the caller.
+// Injects random faults. With `like_maelstrom` different kinds may overlap; otherwise one is active
+// at a time, so that more requests succeed in a short run. Does not inject FaultKind::kKill, which
+// is permanent.
 class Nemesis {
  public:
   Nemesis(const Options& options, Testbed* bed);

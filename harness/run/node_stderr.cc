@@ -33,8 +33,8 @@ bool BeginsException(std::string_view line) {
                              [line](auto phrase) { return line.find(phrase) != line.npos; });
 }
 
-// A stack trace is indented. The message, and the log of other threads, add a few lines that are
-// not.
+// Returns the first stack trace in the file. Traces are indented, but the message and other
+// threads' logs may add a few unindented lines.
 std::vector<std::string> FirstException(const std::string& path) {
   constexpr int kMaxUnindented = 5;
   constexpr size_t kMaxLineBytes = 300;
@@ -48,7 +48,8 @@ std::vector<std::string> FirstException(const std::string& path) {
     std::ranges::replace(line, '\t', ' ');
     unindented = begins || line.starts_with(' ') ? 0 : unindented + 1;
     lines.push_back(OneLine(line, kMaxLineBytes));
-    // Some languages name the cause first, and others last.
+    // Shorten a long stack trace in the middle, because some languages print the cause first and
+    // others last.
     if (std::ssize(lines) > kMaxStderrLines) *lines.erase(lines.begin() + 4) = "  …";
   }
   return lines;

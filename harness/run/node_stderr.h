@@ -9,14 +9,17 @@
 
 namespace tidemark::run {
 
-// `scratch` is the folder of the node's cluster. The text begins with a newline.
+// Returns the last lines of the node's stderr, starting with a newline and a heading. `scratch` is
+// the cluster's folder.
 std::string EndOfStderr(const std::string& node, const std::string& scratch);
 
-// Looks for an exception that has ended a thread or a task. The node may have logged much since.
+// Returns the first uncaught exception of a thread or task in a node's stderr, which may be far
+// from the end.
 std::string UncaughtException(const Outcome& outcome);
 
-// For a cluster that could not be tested: returns its exception, or else the end of the stderr of a
-// node that has not served a request. Adds nothing if the outcome's trouble quotes a stderr.
+// Returns stderr lines that explain why a cluster could not be tested: an exception, or else the
+// last lines of a node that did not serve a request. Returns "" if `outcome.trouble` already quotes
+// stderr.
 std::string StderrOfUntested(const Outcome& outcome);
 
 }  // namespace tidemark::run

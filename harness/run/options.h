@@ -1,4 +1,4 @@
-// What the user chooses for `harness run`.
+// The command-line options of `harness run`.
 #ifndef TIDEMARK_HARNESS_RUN_OPTIONS_H_
 #define TIDEMARK_HARNESS_RUN_OPTIONS_H_
 
@@ -16,13 +16,14 @@
 
 namespace tidemark::run {
 
-// The exit statuses, apart from 128 plus the number of a signal.
+// The exit statuses of `harness run`. After a signal, the shell sees 128 plus the signal number
+// instead.
 enum class Status : uint8_t { kKept = 0, kBroken = 1, kWrongUsage = 2, kNoVerdict = 3 };
 
 using cluster::FaultKind;
 using workload::Workload;
 
-// As --nemesis spells them.
+// The names of the fault kinds in --nemesis.
 inline constexpr std::pair<std::string_view, FaultKind> kFaultNames[] = {
     {"partition", FaultKind::kPartition},
     {"lag", FaultKind::kLag},
@@ -34,32 +35,35 @@ inline constexpr std::string_view kDefaultStore = "harness-run";
 
 struct Options {
   std::vector<std::string> command;
-  std::vector<Workload> workloads;  // empty: ryw, and lin-kv if the node knows its requests
-  // kKill is for good, and hits a minority: that is fair to a node that keeps nothing on disk.
+  std::vector<Workload> workloads;  // empty: ryw, and also lin-kv if the node supports it
+  // The fault kinds to inject. kKill permanently stops a minority, which even a node without
+  // persistence must tolerate.
   std::set<FaultKind> faults = {FaultKind::kPartition, FaultKind::kLag, FaultKind::kPause,
                                 FaultKind::kKill};
   int nodes = 3;
   double rate = 200;                             // random requests a second
-  Duration time_limit = Duration::Millis(3000);  // of the random requests of a workload
+  Duration time_limit = Duration::Millis(3000);  // how long each workload sends random requests
   Duration fault_interval = Duration::Millis(300);
-  Duration hold = Duration::Millis(6000);  // the longest wait of a node that is outlasted
+  // How long a scenario withholds log entries from a follower. Must exceed the time that a node
+  // lets a read wait for a missing log index.
+  Duration hold = Duration::Millis(6000);
   Duration init_limit = Duration::Millis(10'000);
   Duration latency;
   bool exponential_latency = false;
   bool like_maelstrom = false;
   uint64_t seed = 1;
-  std::string store;                        // a folder
-  std::vector<std::string> scenario_files;  // the user's own
-  // Only these scenarios are played, whatever `faults` says, and no random faults. Empty: all.
+  std::string store;                        // the folder for results
+  std::vector<std::string> scenario_files;  // the user's own scenarios
+  // If not empty, play only these scenarios, regardless of `faults`, and inject no random faults.
   std::vector<std::string> only;
-  bool strict = false;      // a scenario that cannot be carried out prevents a pass
-  bool keep_going = false;  // after a failure
+  bool strict = false;      // do not pass if a scenario could not be carried out
+  bool keep_going = false;  // continue after a failure
   bool fail_on_warning = false;
-  std::string junit;  // a file; empty: none
-  int jobs = 0;       // the most clusters at a time; 0: as many as the node allows
+  std::string junit;  // the JUnit report's path; empty: none
+  int jobs = 0;       // the maximum number of concurrent clusters; 0: automatic
 
   Duration ElectionLimit() const { return Duration{hold.us * 5 / 2 + latency.us * 20}; }
-  // For nodes that must serve again.
+  // Returns how long to wait for the nodes to serve again after a fault.
   Duration RecoveryLimit() const { return std::max(init_limit, ElectionLimit() * 2); }
 };
 

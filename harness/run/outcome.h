@@ -1,4 +1,4 @@
-// What one cluster of a run has shown.
+// The result of testing one cluster.
 #ifndef TIDEMARK_HARNESS_RUN_OUTCOME_H_
 #define TIDEMARK_HARNESS_RUN_OUTCOME_H_
 
@@ -14,15 +14,16 @@ namespace tidemark::run {
 struct Outcome {
   workload::Result result;
   std::string trouble;  // why the nodes could not be tested, safe to print; empty if they could
-  std::string scratch;  // has the nodes' stderr and their folder
-  std::string scenario = {};         // its name; empty for random requests
+  std::string scratch;  // the folder with the nodes' stderr and working directory
+  std::string scenario = {};         // the scenario's name; empty for random requests
   std::string not_carried_out = {};  // why a step of the scenario was skipped; empty if none was
-  Duration took = {};                // by the scenario
-  bool crashed = false;              // the scenario's trouble is that a node has ended
-  bool awaited_election = false;     // it was not carried out because that wait ran out
-  // Safe to print. Each begins with a line in lower case, and may go on with an indented example.
+  Duration took = {};                // how long the scenario ran
+  bool crashed = false;              // a node exited during the scenario
+  bool awaited_election = false;     // a step was skipped because no election came in time
+  // Warnings, sanitized for printing. Each is a lower-case line, optionally followed by an indented
+  // example.
   std::vector<std::string> warnings = {};
-  std::string exception = {};  // see UncaughtException
+  std::string exception = {};  // an uncaught exception found in a node's stderr; may be empty
 
   bool failed() const { return !result.violations.empty() || !trouble.empty(); }
   bool HadElection() const {
@@ -32,7 +33,7 @@ struct Outcome {
     }
     return leaders.size() > 1;
   }
-  // Returns an empty name if no leader was found.
+  // Returns the first leader that was observed; "" if none was.
   std::string FirstLeader() const {
     for (const workload::Call& call : result.calls) {
       if (!call.leader.empty()) return call.leader;

@@ -1,4 +1,4 @@
-// Turns a trial into a run that harness/report can draw.
+// Converts a workload's result into a report::Run for drawing.
 #ifndef TIDEMARK_HARNESS_RUN_PICTURE_H_
 #define TIDEMARK_HARNESS_RUN_PICTURE_H_
 

@@ -19,7 +19,8 @@ using json::Json;
 using workload::Call;
 using Events = std::multimap<Time, std::string>;
 
-// Returns the nodes, with the one first that has sent the most messages just before this time.
+// Returns the nodes with the likely leader first: sorted by how many messages each sent just before
+// `at`.
 std::vector<std::string> LeaderFirst(const workload::Result& result, Time at) {
   std::map<std::string, int> sent;
   for (const workload::Trace::Message& message : result.trace.messages()) {
@@ -42,8 +43,8 @@ std::string RequestLine(const Call& call, bool waits) {
                 body.Spaced(), waits ? "" : R"(, "wait_ms": 0)", "}\n");
 }
 
-// Adds the requests that the violation names, and the last few that their clients sent for that key
-// before.
+// Adds the requests `named` in the violation, and up to four earlier served requests that have the
+// same client and key as one of them.
 void AddRequests(const workload::Result& failed, const std::vector<size_t>& named, Events* events) {
   int more = 4;
   for (size_t i = std::ranges::max(named) + 1; i-- > 0;) {
@@ -62,12 +63,12 @@ void AddRequests(const workload::Result& failed, const std::vector<size_t>& name
   }
 }
 
-// Adds the faults from the beginning of the first one that touches this span of time.
+// Adds the fault directives up to `to`, starting with the first fault that overlaps [`from`, `to`].
 void AddFaults(const cluster::FaultLog& faults, Time from, Time to, Events* events) {
   const std::vector<const cluster::FaultPeriod*> periods = faults.During(from, to);
   for (auto [at, fault] : faults.applied()) {
     if (periods.empty() || at < periods[0]->from || at >= to) continue;
-    // The run's own latency is added to each scenario when it is played.
+    // Subtract the base latency, which is added again when the scenario is played.
     if (auto* const delay = std::get_if<cluster::Delay>(&fault))
       delay->span.us = std::max<int64_t>(1000, delay->span.us - faults.usual_delay().us);
     events->emplace(at, cluster::FaultLine(fault) + "\n");

@@ -1,4 +1,4 @@
-// Writes the random requests and faults that led to a violation as a checked transcript.
+// Turns the random requests and faults that led to a violation into a replayable transcript.
 #ifndef TIDEMARK_HARNESS_RUN_REENACT_H_
 #define TIDEMARK_HARNESS_RUN_REENACT_H_
 
@@ -8,8 +8,8 @@
 
 namespace tidemark::run {
 
-// Keeps the keys and clients of the violation, and the faults around it. With `other_writes`, a
-// burst stands for the writes that it leaves out.
+// Returns a transcript with only the violation's keys and clients, and the faults around it. With
+// `other_writes`, one `burst` directive replaces the omitted writes.
 std::string Reenact(const workload::Result& failed, bool other_writes);
 
 }  // namespace tidemark::run

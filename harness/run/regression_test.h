@@ -17,8 +17,8 @@ struct RegressionTest {
   size_t failures = 0;
 };
 
-// Returns the transcript that failed most reliably within a minute. `origin` is the scenario of
-// `failed`, or null if that had random requests. `others` may show the same fault.
+// Searches for up to a minute, and returns the transcript that failed most reliably. `origin` is
+// the failed scenario, or null for random requests. `others` are scenarios that may fail too.
 std::optional<RegressionTest> FindRegressionTest(const workload::Result& failed,
                                                  const Scenario* origin,
                                                  std::vector<Scenario> others,

@@ -59,7 +59,7 @@ transcript::Verdict ResultOf(Status status) {
                                    : transcript::Verdict::kCannotRun;
 }
 
-// Looks where execvp does. Returns an empty text if the program is there.
+// Searches for `program` as execvp does. Returns why it was not found, or "" if it was.
 std::string WhyNoProgram(const std::string& program) {
   constexpr char kMissing[] = "there is no such file, and no such program in PATH";
   std::error_code error;
@@ -76,7 +76,8 @@ std::string WhyNoProgram(const std::string& program) {
   return kMissing;
 }
 
-// Returns whether a folder that the command names has been written to, for example by a recording.
+// Returns whether a folder has a file modified since `since`, such as a recording. Looks at the
+// absolute paths in the node's command and in HARNESS_RECORD_DIR.
 bool WritesToNamedFolder(std::vector<std::string> words, fs::file_time_type since) {
   if (const char* const folder = std::getenv("HARNESS_RECORD_DIR")) words.emplace_back(folder);
   for (const std::string& word : words) {
@@ -124,7 +125,8 @@ class Runner {
       worst = Status::kNoVerdict;
       headlines_[worst] = " No answer was wrong, but the JUnit report could not be written.";
     }
-    // The line has only the headlines of the worst workloads.
+    // The summary line repeats only the headlines of the workloads with the worst status. If other
+    // workloads had warnings too, add the total number of warnings.
     if (warnings_.size() > warnings_in_headlines_[worst])
       ConcatTo(&headlines_[worst], " In all, ", Counted(warnings_.size(), "warning"), ".");
     std::printf("%s %s\n", LabelOf(worst), headlines_[worst].c_str());
@@ -141,7 +143,7 @@ class Runner {
     std::map<std::string, const Scenario*> by_name;
 
     bool Failed() const { return std::ranges::any_of(outcomes, &Outcome::failed); }
-    // Returns null for random requests.
+    // Returns the scenario that produced `outcome`; null for random requests.
     const Scenario* ScenarioOf(const Outcome& outcome) const {
       const auto found = by_name.find(outcome.scenario);
       return found == by_name.end() ? nullptr : found->second;
@@ -188,7 +190,8 @@ class Runner {
     }
     const bool serves = reached == Reached::kTested || !test.outcomes[0].result.violations.empty();
     if (serves && GoesOn(test) && !test.unplayed.empty()) {
-      // The node can start, so from now on a slow start means only that the machine is busy.
+      // Raise the startup timeout: the node is known to start, so a slow start means only a busy
+      // machine.
       options_.init_limit = options_.RecoveryLimit();
       PlayScenarios(&test, &runner);
       if (GoesOn(test) && !test.Failed() && options_.only.empty()) {
@@ -204,18 +207,22 @@ class Runner {
     return status;
   }
 
-  // Not if the user has asked for it, or for one of its scenarios.
+  // Returns whether `workload` may be skipped if the node does not support it. It may not if the
+  // user asked for it or for one of its scenarios, or if the other workload was skipped. Without
+  // --only, ryw is never skipped.
   bool MaySkip(Workload workload) const {
     if (!options_.workloads.empty() || has_skipped_) return false;
     if (options_.only.empty()) return workload == Workload::kLinKv;
     return std::ranges::all_of(scenarios_, [workload](const Scenario& one) {
-      // Released commands name these scenarios for a node that has only lin-kv.
+      // For compatibility, the workload stays optional even if --only names one of these three
+      // scenarios.
       return one.workload != workload || one.name == "lost_reply" ||
              one.name == "late_heartbeat_reply" || one.name == "new_leader_read";
     });
   }
 
-  // A wrong answer says more than a crash, and an early scenario is simpler than a later one.
+  // Moves the most informative failure to the end: a wrong answer before a crash, and an earlier,
+  // simpler scenario before a later one.
   static void PutWorstLast(WorkloadRun* test) {
     const auto worst = std::ranges::max_element(test->outcomes, {}, [&](const Outcome& outcome) {
       const Scenario* const scenario = test->ScenarioOf(outcome);
@@ -242,13 +249,14 @@ class Runner {
     has_test_ = found.has_value();
   }
 
-  // Without scenarios, the same cluster gets the random faults.
+  // Finds out what the node supports. If there are no scenarios to play, also runs the random
+  // faults on this cluster.
   Reached Survey(WorkloadRun* test) {
     while (true) {
       Schedule schedule = NewSchedule(test);
       const Reached reached = schedule.Survey();
       if (reached == Reached::kTested && test->unplayed.empty()) RandomFaults(*test, &schedule);
-      // A single scenario has too few requests for a verdict.
+      // A single scenario sends too few requests for a verdict, so send more here.
       if (reached == Reached::kTested && !options_.only.empty()) schedule.GoOnUntilServed(50);
       test->outcomes = {schedule.Finish()};
       fixed_leader_.Add(test->outcomes[0]);
@@ -269,8 +277,9 @@ class Runner {
     }
   }
 
-  // Clusters that share their files would damage each other's data, and so cause false alarms.
-  // Returns the outcome of a cluster that was to show this, if it did not start.
+  // Detects whether separate clusters share files, which would corrupt their data and cause false
+  // alarms. May start a second cluster to find out. Returns that cluster's outcome if it failed to
+  // start; otherwise nullopt.
   std::optional<Outcome> FindSharedFiles(WorkloadRun* test) {
     using Found = Schedule::Found;
     if (std::exchange(knows_files_, true)) return std::nullopt;
@@ -279,10 +288,11 @@ class Runner {
       Schedule schedule = NewSchedule(test);
       found = schedule.LookFor(test->outcomes[0].result.calls[0].key());
       if (found == Found::kNotStarted) {
-        conditions_.shares_files = true;  // nobody knows
+        conditions_.shares_files = true;  // unknown, so assume the worst
         return schedule.Finish();
       }
-      // The first cluster has survived the same requests, so the cause may be its files.
+      // Only note the second cluster's failure. The first cluster survived the same requests, so
+      // the cause may be files that it left behind.
       if (const std::string trouble = schedule.Finish().trouble; !trouble.empty()) {
         test->status.Begin(Concat("in a second cluster, ", trouble));
         test->outcomes[0].result.notes.push_back(
@@ -308,7 +318,8 @@ class Runner {
     while (GoesOn(*test) && !test->unplayed.empty()) {
       std::vector<PlayedScenario> played = runner->Play(
           test->unplayed, options_.keep_going ? Until::kAllHaveEnded : Until::kViolation);
-      // The other clusters may have taken the CPU time or the ports, so that is no verdict yet.
+      // Retry stalled scenarios with fewer parallel clusters, since the others may have used up the
+      // CPU or the ports.
       const auto stalled = [](const PlayedScenario& one) { return one.stalled; };
       if (runner->jobs() > 1 && std::erase_if(played, stalled) > 0) {
         conditions_.max_jobs = std::max<size_t>(1, runner->jobs() / 4);
@@ -336,15 +347,17 @@ class Runner {
     if (missing > 0) schedule->GoOnUntilServed(static_cast<size_t>(missing));
   }
 
-  // Nodes could hide a lost write by never serving again. But a simple design without elections
-  // need not send again what was lost.
+  // Returns whether the nodes must serve again after the faults, so that silence cannot hide a lost
+  // write. False only if the faults include partitions but no restarts, and no election was seen.
+  // Such a simple implementation may never resend lost messages.
   bool MustRecover(const WorkloadRun& test) const {
     return options_.faults.contains(FaultKind::kRestart) ||
            !options_.faults.contains(FaultKind::kPartition) ||
            std::ranges::any_of(test.outcomes, &Outcome::HadElection);
   }
 
-  // Returns those that no earlier workload has had. A wrong answer is shown without any.
+  // Returns the warnings that no earlier workload has shown. Returns none if there was a wrong
+  // answer.
   std::vector<std::string> NewWarnings(const WorkloadRun& test) {
     if (!test.outcomes.back().result.violations.empty()) return {};
     std::vector<std::string> warnings = WarningsOf(test.outcomes);
@@ -355,7 +368,8 @@ class Runner {
     return warnings;
   }
 
-  // Returns the sentence that says why scenarios were not carried out, if the leader is fixed.
+  // If the nodes seem to have a fixed leader, returns a sentence that says how many scenarios could
+  // not be carried out for lack of an election; otherwise "".
   std::string WhyNoElection(const WorkloadRun& test) const {
     const auto count =
         static_cast<size_t>(std::ranges::count_if(test.outcomes, &Outcome::awaited_election));
@@ -364,7 +378,8 @@ class Runner {
                   " an election, but no follower ever began one.");
   }
 
-  // `serves`: the scenarios could have been played.
+  // Prints and saves the workload's verdict. `serves` says whether the nodes worked well enough to
+  // play scenarios.
   Status Report(const WorkloadRun& test, Reached reached, bool serves) {
     Verdict verdict = VerdictOn(test.outcomes, options_);
     const std::vector<std::string> warnings = NewWarnings(test);
@@ -375,7 +390,8 @@ class Runner {
     }
     const std::string no_election = WhyNoElection(test);
     const Scoreboard board(test.scenarios, test.outcomes, options_.strict);
-    // If the first requests have failed already, the count would read like the verdict's reason.
+    // If the requests before the scenarios failed, omit the scenario counts from the headline,
+    // where they would look like the cause of the failure.
     const bool counts_first = serves && (test.outcomes.size() > 1 || !test.Failed());
     const std::string headline = Concat(
         NameOf(test.workload), ": ", counts_first ? board.Counts() + " " : "", verdict.headline,
@@ -433,14 +449,14 @@ class Runner {
   Dialect dialect_;
   Conditions conditions_;
   FixedLeader fixed_leader_;
-  std::set<std::string> warnings_;  // those that were shown
+  std::set<std::string> warnings_;  // the warnings already shown
   std::map<Status, size_t> warnings_in_headlines_;
   std::vector<transcript::Result> results_;  // for JUnit
-  std::map<Status, std::string> headlines_;  // of the workloads, for the run's last line
+  std::map<Status, std::string> headlines_;  // the workloads' headlines, for the final summary line
   bool has_test_ = false;
   bool knows_files_ = false;
-  bool has_skipped_ = false;  // a workload, so the other workload is required
-  bool only_lacks_ = false;   // the last workload has a request that the node does not serve
+  bool has_skipped_ = false;  // one workload was skipped, so the other is required
+  bool only_lacks_ = false;   // the last workload failed only because the node lacks a feature
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Tests any node with real processes, clients and faults (docs/run.md).
+// Tests any node implementation with real processes, clients and faults (docs/run.md).
 #ifndef TIDEMARK_HARNESS_RUN_RUN_H_
 #define TIDEMARK_HARNESS_RUN_RUN_H_
 
@@ -15,7 +15,8 @@ int RunWorkloads(Options options);
 // `status` as an exit status.
 int RefuseRun(const Options& options, const std::string& why, Status status = Status::kWrongUsage);
 
-// These print the built-in scenarios, and return the exit status too.
+// ListScenarios prints the built-in scenarios' names, and PrintScenario one scenario's text. Both
+// return the exit status.
 int ListScenarios();
 int PrintScenario(const std::string& name);
 

@@ -30,7 +30,8 @@ using json::Json;
 constexpr int kScenarioNodes = 3;
 constexpr std::string_view kRulePrefix = "Rule: ";
 
-// The text must be a valid transcript.
+// Parses each non-empty line as JSON.
+// REQUIRES: `text` is a valid transcript.
 std::vector<Json> JsonLines(std::string_view text) {
   std::vector<Json> lines;
   for (const std::string_view line : transcript::SplitLines(text)) {
@@ -60,8 +61,8 @@ std::string TitleOf(const std::vector<Json>& lines) {
   return lines[0].Find("note")->string_value();
 }
 
-// If the only fault of the network is that one node is held until the end, a partition shows nearly
-// as much. Returns whether that has taken the place of the hold.
+// If the script's only network fault delays all of one node's messages until the end, replaces that
+// fault with a partition, which tests nearly as much. Returns whether it did.
 bool PartitionInsteadOfHold(transcript::Script* script) {
   transcript::ScriptLine* only = nullptr;
   for (transcript::ScriptLine& line : script->lines) {
@@ -82,14 +83,16 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
   std::set<FaultKind> kinds;
   bool conditional = false;
   for (const transcript::ScriptLine& line : script.lines) {
-    // Steps after an `if_served` step run only if the client's request was served. Without `else`,
-    // a correct node may leave that request unserved, so the later steps are optional. With `else`,
-    // every implementation should serve the request, so the later steps are required.
+    // Treat the steps after an `if_served` without `else` as optional. They run only if a request
+    // was served, and a correct node may leave it unserved. With an `else`, every implementation
+    // should serve the request.
     const auto* const condition = std::get_if<transcript::IfServed>(&line.step);
     conditional |= condition != nullptr && condition->otherwise.empty();
     const auto* const fault = std::get_if<cluster::Fault>(&line.step);
     const std::optional<FaultKind> kind = fault == nullptr ? std::nullopt : KindOf(*fault);
-    // A node need not keep anything on disk, unless it acknowledges a write that only it has.
+    // Count a restart among the optional steps as a mere kill, so that the scenario runs without
+    // --durable. Those steps need a disk only if a node acknowledges a write that no other node
+    // has.
     if (kind) kinds.insert(conditional && kind == FaultKind::kRestart ? FaultKind::kKill : *kind);
     if (std::holds_alternative<transcript::DropAfterWrites>(line.step) ||
         std::holds_alternative<transcript::Elect>(line.step))
@@ -118,8 +121,8 @@ std::string WhyLeftOut(const transcript::Script& script, const Options& options)
   return missing.empty() ? "" : Concat("--nemesis lacks ", missing);
 }
 
-// Further nodes are on the side of the majority. A wait as long as the default of --hold follows
-// that option.
+// Adapts a three-node scenario to `options.nodes`, with the extra nodes on the majority's side.
+// Durations equal to the default --hold are replaced by that option's value.
 std::string Resized(std::vector<Json> lines, const Options& options) {
   std::vector<Json> names, further;
   for (int i = 1; i <= options.nodes; ++i) {
@@ -128,7 +131,7 @@ std::string Resized(std::vector<Json> lines, const Options& options) {
   }
   std::string text;
   for (Json& line : lines) {
-    if (!RuleIn(line).empty()) continue;  // the test of a failure is to be short
+    if (!RuleIn(line).empty()) continue;  // keeps the generated regression test short
     for (auto& [key, value] : line.mutable_members()) {
       if (key == "start") value = Json::Array(names);
       if (value == Json::Number(Options().hold.ToMillis()))
@@ -136,7 +139,8 @@ std::string Resized(std::vector<Json> lines, const Options& options) {
       if (!value.is_array() || (key != "roles" && key != "among" && key != "read_back")) continue;
       value.mutable_items().insert(value.items().end(), further.begin(), further.end());
     }
-    // Only faults of all nodes name them directly.
+    // In a built-in scenario, lines for n1, n2 and n3 stand for all nodes. So repeat n1's line for
+    // every node, and drop the lines for n2 and n3.
     Json& subject = line.mutable_members()[0].second;
     if (subject == Json::String("n2") || subject == Json::String("n3")) continue;
     for (const Json& each : subject == names[0] ? names : std::vector{subject}) {
@@ -159,7 +163,7 @@ Scenario Prepared(const BuiltInScenario& built_in, const Options& options) {
   for (const transcript::ScriptLine& line : script.lines) ConcatTo(&scenario.text, line.text, "\n");
   const std::vector<Json> lines = JsonLines(scenario.text);
   scenario.text = Resized(lines, options);
-  // The first note is a sentence that begins with a capital.
+  // The title is the first note, a sentence. Lower-case its first letter, and remove its period.
   scenario.title = TitleOf(lines);
   scenario.title[0] = static_cast<char>(scenario.title[0] - 'A' + 'a');
   scenario.title.pop_back();
@@ -234,7 +238,8 @@ class RequestAdapter {
     return numbers->try_emplace(value.Canonical(), std::ssize(*numbers) + 1).first->second;
   }
 
-  // Maelstrom writes 0 too, which some nodes take for a missing value.
+  // Maps a value to an integer. "0" becomes 0, because Maelstrom also writes 0 and some nodes
+  // mistake it for a missing value.
   Json IntegerFor(const Json& value) {
     return Json::Number(value == Json::String("0") ? int64_t{0} : NumberOf(value, &values_));
   }
@@ -256,13 +261,13 @@ class RequestAdapter {
 
 absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options) {
   std::vector<Scenario> scenarios;
-  std::map<std::string, size_t> places;  // by name
+  std::map<std::string, size_t> places;  // index in `scenarios`, by name
   for (const BuiltInScenario& built_in : BuiltInScenarios()) {
     places.emplace(built_in.name, scenarios.size());
     scenarios.push_back(Prepared(built_in, options));
   }
   for (std::string path : options.scenario_files) {
-    if (ScenarioText(path).ok()) path.insert(0, "./");  // names must differ
+    if (ScenarioText(path).ok()) path.insert(0, "./");  // avoid a built-in scenario's name
     if (!places.emplace(OneLine(path), scenarios.size()).second) continue;
     absl::StatusOr<Scenario> scenario = UsersScenario(path, options);
     if (!scenario.ok()) return scenario.status();

@@ -1,5 +1,5 @@
-// A scenario is a checked transcript with directed faults. It is written for three nodes with
-// string keys, and is adapted to the node under test.
+// A scenario is a transcript with scripted faults, whose replies are checked for consistency.
+// Built-in ones are written for three nodes and string keys, and adapted to the node under test.
 #ifndef TIDEMARK_HARNESS_RUN_SCENARIO_H_
 #define TIDEMARK_HARNESS_RUN_SCENARIO_H_
 
@@ -16,17 +16,17 @@ namespace tidemark::run {
 
 inline constexpr std::string_view kNeedsLinKv = "it is only for lin-kv";
 
-// All but `text` are safe to print.
+// One scenario to play. All its strings except `text` are sanitized for printing.
 struct Scenario {
-  std::string name;  // that of a user's scenario is its path
+  std::string name;  // for a user's scenario, its path
   std::string text;
-  Workload workload = Workload::kRyw;  // one for ryw serves lin-kv too
+  Workload workload = Workload::kRyw;  // a ryw scenario is also played for lin-kv
   std::string title = {};
-  std::string rule = {};       // the sentence that says which rule it tests; may be empty
-  std::string left_out = {};   // why the options do not allow it; empty if they do
-  std::string arguments = {};  // of `harness run`, to play it alone
+  std::string rule = {};       // a sentence stating the rule under test; may be empty
+  std::string left_out = {};   // why the options exclude the scenario; empty if they do not
+  std::string arguments = {};  // the `harness run` arguments that play only this scenario
   bool built_in = false;
-  std::vector<std::string> warnings = {};  // about its text
+  std::vector<std::string> warnings = {};  // warnings from parsing `text`
 };
 
 // Returns the built-in scenarios and the user's own, or those of Options::only. Prints warnings.
@@ -40,8 +40,8 @@ std::string ScenarioList();
 // Returns a built-in scenario as it is written. Errors: NotFound.
 absl::StatusOr<std::string_view> ScenarioText(const std::string& name);
 
-// Returns the transcript with the requests of this workload and dialect, and with the latency of
-// the options. With `new_keys`, no earlier cluster has used its keys.
+// Returns the transcript `text`, rewritten for the workload, the node's supported features and the
+// latency option. With `new_keys`, it uses keys that earlier clusters did not.
 std::string Adapted(const std::string& text, Workload workload, const Dialect& dialect,
                     const Options& options, bool new_keys);
 

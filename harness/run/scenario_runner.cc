@@ -24,7 +24,7 @@
 namespace tidemark::run {
 namespace {
 
-// Returns how a node has ended in the middle of the scenario; empty if none has.
+// Returns a description of a node's exit during the scenario; empty if no node exited.
 std::string CrashIn(const transcript::Played& played) {
   if (!played.mismatch) return "";
   const absl::StatusOr<json::Json> actual = json::ParseJson(played.mismatch->actual);
@@ -58,11 +58,12 @@ Duration TimeAfterStart(const Outcome& outcome) {
   return first == outcome.result.calls.end() ? outcome.took : Time() + outcome.took - first->ended;
 }
 
-// `step` was not carried out.
+// Returns whether the scenario's `step` was skipped because the wait for an election timed out.
 bool AwaitedElection(const transcript::Warning& step, const transcript::Script& script,
                      const transcript::PlayOptions& play, const cluster::FaultLog& faults) {
   if (!step.text.ends_with(" within " + workload::Seconds(play.election_wait))) return false;
-  // A read_back of all nodes ends the faults, so the old leader could serve unless a node is dead.
+  // A read_back of all nodes heals the network first. So its timeout means a missing election only
+  // if a node was killed.
   const bool had_no_fault = std::ranges::any_of(script.lines, [&](const auto& line) {
     const auto* const read_back = std::get_if<transcript::ReadBack>(&line.step);
     return read_back != nullptr && read_back->nodes.empty() && step.line == line.number;
@@ -83,7 +84,7 @@ void NumberAsInFile(const Scenario& scenario, transcript::Script* adapted) {
   }
 }
 
-// Returns nothing if it was cancelled.
+// Plays one scenario. Returns nullopt if it was cancelled.
 std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::string& text,
                                       const transcript::PlayOptions& play) {
   absl::StatusOr<transcript::Script> script = transcript::ParseScript(text);
@@ -100,7 +101,7 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   outcome.exception = UncaughtException(outcome);
   if (!played.mismatch && played.run.ok()) {
     std::error_code error;
-    std::filesystem::remove_all(play.dir, error);  // it may be in memory
+    std::filesystem::remove_all(play.dir, error);  // free the space early: it may be on a RAM disk
   }
   if (absl::IsCancelled(played.run)) return std::nullopt;
   outcome.crashed = played.ended_at_init || !CrashIn(played).empty();
@@ -155,7 +156,8 @@ transcript::PlayOptions ScenarioRunner::NewPlayOptions() const {
   play.command = options_.command;
   play.dir = new_folder_();
   play.real_clock = true;
-  // The same wait must suffice for a fixed leader to serve again after a partition.
+  // Shorten the wait for an election if the leader seems fixed, but leave that leader enough time
+  // to recover from a partition.
   const Duration limit = options_.ElectionLimit();
   play.election_wait = Hurries() ? std::clamp(Duration::Millis(3000), limit / 5, limit) : limit;
   play.start_wait = options_.RecoveryLimit();
@@ -164,10 +166,9 @@ transcript::PlayOptions ScenarioRunner::NewPlayOptions() const {
   return play;
 }
 
-// Returns whether to replay a scenario in which a step could not be carried out. The cause is often
-// unlucky timing, so another try helps. But if the nodes never hold elections, every try fails
-// after a long wait. So a slow scenario is replayed only if the nodes have replaced their leader in
-// some scenario.
+// Returns whether to retry a scenario in which a step could not be carried out, often through
+// unlucky timing. A slow scenario is retried only if the nodes have been seen to replace a leader.
+// Without elections, every try would fail after a long wait.
 bool ScenarioRunner::IsWorthAnotherTry(const Try& last, const Outcome& outcome) const {
   constexpr int kMaxTries = 4;
   if (outcome.failed() || outcome.not_carried_out.empty() || IsLimited()) return false;
@@ -185,7 +186,8 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
   std::deque<Try> waiting;
   for (const Scenario& scenario : scenarios) waiting.push_back({&scenario});
   std::list<std::pair<Try, std::future<std::optional<PlayedScenario>>>> running;
-  // These get another try with the full wait, if a later cluster shows signs of an election.
+  // Scenarios whose shortened election wait ran out. They are retried with the full wait if a later
+  // cluster shows signs of an election.
   std::vector<std::pair<Try, PlayedScenario>> hurried;
   bool starts_more = true;
   const auto may_start = [&] { return starts_more && !waiting.empty() && !cancelled(); };

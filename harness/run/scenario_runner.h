@@ -16,12 +16,14 @@
 
 namespace tidemark::run {
 
-// What the node needs of the machine.
+// Constraints on how the node's clusters may be run on this machine.
 struct Conditions {
   bool own_folder = true;
   size_t max_jobs = SIZE_MAX;
-  bool shares_files = false;  // so clusters must take turns, and use different keys
-  Duration init_time;  // clusters start this far apart, because a start takes the most CPU time
+  bool shares_files = false;  // if true, clusters run one at a time and use different keys
+  // How long a cluster takes to start. Clusters start this far apart (at most 1 s), because
+  // starting uses the most CPU.
+  Duration init_time;
 };
 
 struct PlayedScenario {
@@ -32,16 +34,15 @@ struct PlayedScenario {
 
 class ScenarioRunner {
  public:
-  // All must outlive this object. `new_folder` returns an empty folder.
+  // All references and pointers must outlive this object. `new_folder` returns an empty folder.
   ScenarioRunner(const Options& options, Workload workload, const Dialect& dialect,
                  const Conditions& conditions, FixedLeader* fixed_leader,
                  std::function<std::string()> new_folder, StatusLine* status);
 
   enum class Until { kAllHaveEnded, kViolation };
-  // Plays the scenarios, and returns their results. A signal or the deadline cancels the unfinished
-  // scenarios. A scenario may be replayed if one of its steps could not be carried out; only the
-  // result of the last replay is returned. Waits for an election are short while the leader is
-  // evidently fixed.
+  // Plays the scenarios, and returns their results. A signal or the deadline cancels unfinished
+  // ones. A scenario may be retried if a step could not be carried out; only the last result is
+  // returned. Waits for an election are shortened while the nodes seem to have a fixed leader.
   std::vector<PlayedScenario> Play(const std::vector<Scenario>& scenarios, Until until);
 
   // Sets a deadline, `limit` from now, for all further scenarios. Those scenarios are not announced

@@ -16,7 +16,8 @@ namespace {
 
 using json::Json;
 
-// The clients with odd numbers send session tokens, if the node has any.
+// Even-numbered clients normally send plain requests. Odd-numbered ones send session tokens, if the
+// node supports them.
 constexpr size_t kPlainClient = 0;
 constexpr size_t kTokenClient = 1;
 
@@ -64,7 +65,7 @@ bool Schedule::AwaitInits() {
   return trial_.Until([this] { return !bed_.AwaitsInit(); }, options_.init_limit * 2);
 }
 
-// --- What the node understands ---
+// --- Feature discovery ---
 
 Reached Schedule::Survey() {
   Begin(Concat("starting ", options_.nodes, options_.nodes == 1 ? " node" : " nodes",
@@ -88,7 +89,7 @@ Reached Schedule::SurveyWrites() {
     return Reached::kNoWrite;
   }
   const Call& second = pool_.WriteSomewhere(kPlainClient, limit * 2);
-  if (trial_.over()) return Reached::kNoWrite;  // no token can be the cause yet
+  if (trial_.over()) return Reached::kNoWrite;  // not kBadToken: no token was sent yet
   if (!second.ok) {
     bed_.Fail(Concat("One write was acknowledged, but no second one.\nThe last attempt:",
                      WhatCameOf(second)));
@@ -105,7 +106,8 @@ Reached Schedule::SurveyWrites() {
     bed_.Fail(Concat("A write_ok needs an integer as its commit_index.", WhatCameOf(first)));
     return Reached::kNotOffered;
   }
-  // With --stock-replies, only a request with a token is told its index.
+  // A node run with --stock-replies returns a log index only to requests with a session token. For
+  // such a node, give every client a token.
   for (size_t who = 0; dialect_.has_tokens && who < ClientPool::kSize; ++who) {
     if (!pool_[who].token && (who % 2 == 1 || !has_index)) pool_[who].token = Json::Object();
   }
@@ -119,14 +121,15 @@ Reached Schedule::SurveyWrites() {
   return Reached::kTested;
 }
 
-// The newest write must be readable while nothing else is written.
+// Checks that ryw_read can read the newest write without any further write.
 Reached Schedule::SurveyRywReads() {
   const Duration limit = std::max(options_.init_limit, pool_.timeout() * 4);
   const auto write = [&](size_t who) {
     return !trial_.over() && pool_.WriteSomewhere(who, limit).ok;
   };
   bool serves_reads = false;
-  // The arrival of the write may wake up the first read at a follower, but not the second one.
+  // Read twice, to catch a follower that answers a read only when a new log entry arrives. The
+  // preceding write can trigger the first reply, but not the second.
   const auto read_twice = [&](Duration patience) {
     const Call& first = pool_.ReadSomewhere(kPlainClient, patience);
     serves_reads |= first.ok;
@@ -134,7 +137,8 @@ Reached Schedule::SurveyRywReads() {
   };
   write(kPlainClient);
   const Call* read = read_twice(std::min(limit, options_.ElectionLimit()));
-  // After an election, a correct leader may need another write to learn what is committed.
+  // If the read failed, write again and retry: a newly elected leader may need a write to learn
+  // what is committed.
   if (!read->ok && write(kPlainClient)) read = read_twice(limit);
   if (read->ok || trial_.violated()) return Reached::kTested;
 
@@ -156,7 +160,7 @@ Reached Schedule::SurveyLinKv() {
   // A node need not know the requests of lin-kv, and may ignore them.
   const bool optional = options_.workloads.empty();
   const Duration limit = std::max(options_.init_limit, pool_.timeout() * 4);
-  // The first attempt may meet an election.
+  // For an optional workload, retry once, because the first attempt may coincide with an election.
   const auto twice = [&](const auto& attempt) {
     const Call* const first = attempt();
     return first->served || !optional || !pool_.WriteSomewhere(kPlainClient, limit).ok ? first
@@ -169,7 +173,7 @@ Reached Schedule::SurveyLinKv() {
     return Reached::kNotOffered;
   }
   if (!optional) return Reached::kTested;
-  // Without cas, `read` is not lin-kv's, and may promise less.
+  // Require cas too: without it the node is not a lin-kv store, and its `read` may promise less.
   const Call* const cas = twice([&] {
     const Call& call = pool_.Cas(kPlainClient, pool_.writer());
     trial_.Await(call);
@@ -180,7 +184,8 @@ Reached Schedule::SurveyLinKv() {
   return Reached::kNotOffered;
 }
 
-// LookFor needs such a read. In its cluster, a crash could also come from shared files.
+// Tests how the nodes answer a read of a missing key. This catches a crash on such a read before
+// LookFor can mistake it for a sign that clusters share files.
 void Schedule::ReadMissingKey() {
   if (trial_.over()) return;
   const Json key = pool_.NewKey();
@@ -218,7 +223,7 @@ Schedule::Found Schedule::LookFor(const Json& key) {
     const Call& read = trial_.clients().Ask(&client, pool_.writer(),
                                             {ReadOf(trial_.workload()), key}, pool_.timeout() * 4);
     if (trial_.Await(read)) return read.found ? Found::kYes : Found::kNo;
-    // These nodes would have served the read if they had the key.
+    // These nodes fail reads of missing keys, so a failed read means that the key is absent.
     if (!dialect_.serves_missing_keys) return Found::kNo;
   }
   return Found::kNoAnswer;

@@ -1,5 +1,5 @@
-// The steps of a run that are no transcripts: finding out what the node understands, and random
-// requests and faults.
+// The phases of a run other than scenarios: discovering what the node supports, and random requests
+// and faults.
 #ifndef TIDEMARK_HARNESS_RUN_SCHEDULE_H_
 #define TIDEMARK_HARNESS_RUN_SCHEDULE_H_
 
@@ -16,35 +16,39 @@
 
 namespace tidemark::run {
 
-// How far a survey came. If it is not kTested, the outcome's trouble says why.
+// How far the initial check of the node's features got. If it fell short of kTested without a wrong
+// answer or a signal, Outcome::trouble says why.
 enum class Reached : uint8_t {
   kNotStarted,  // a node did not answer init
-  kNoWrite,     // the first writes brought no acknowledgement, or trouble
+  kNoWrite,     // the first writes were not acknowledged, or a node failed
   kStalled,     // the nodes served a write or a read, but not the next one
-  kBadToken,    // trouble came during the request with a session token
+  kBadToken,    // a node failed during the request with a session token
   kNotOffered,  // the node writes, but lacks something else that the workload needs
   kTested,
 };
 
-// Has a cluster of its own.
+// Runs the feature checks and the random phase on a cluster of its own.
 class Schedule {
  public:
   Schedule(const Options& options, Workload workload, const Place& place, Dialect* dialect,
            StatusLine* status);
   ~Schedule();
 
-  // Starts the nodes, and sends requests without faults.
+  // Starts the nodes, and finds out which requests they support, without faults.
   Reached Survey();
-  // After Survey, and before any fault: looks for requests that get no answer.
+  // Looks for requests that get no reply. Call it after Survey and before any fault.
   void CheckSilence();
-  // After Survey. `must_recover`: it is trouble if the nodes do not serve afterwards.
+  // Sends random requests with faults, then reads all keys back. With `must_recover`, the nodes
+  // must serve again afterwards. Call it after Survey.
   void RandomFaults(bool must_recover);
-  // A slow node needs longer to show enough.
+  // Sends more random requests until `count` have been served in total, or time runs out. This
+  // gives slow nodes enough requests for a verdict.
   void GoOnUntilServed(size_t count);
-  // In place of Survey: looks for a key of an earlier cluster.
+  // The result of LookFor: whether a key written in an earlier cluster is visible in this one. Call
+  // LookFor instead of Survey.
   enum class Found : uint8_t { kNo, kYes, kNoAnswer, kNotStarted };
   Found LookFor(const json::Json& key);
-  // Kills the nodes.
+  // Kills the nodes, and returns the outcome.
   Outcome Finish();
 
   bool crashed() const { return bed_.some_node_ended(); }
@@ -70,8 +74,9 @@ class Schedule {
   ClientPool pool_;
   workload::Probes probes_;
   Duration init_time_;
-  std::string occasion_;      // a line that says what led to the testbed's trouble; may be empty
-  std::string dropped_read_;  // is the trouble, unless there is other
+  // A line appended to the testbed's error to say what led to it; may be empty.
+  std::string occasion_;
+  std::string dropped_read_;  // the error about an unanswered read; reported if `bed_` has no error
   std::vector<std::string> warnings_;
 };
 

@@ -1,4 +1,4 @@
-// What has become of each scenario of a workload.
+// The result of each scenario in one workload.
 #ifndef TIDEMARK_HARNESS_RUN_SCOREBOARD_H_
 #define TIDEMARK_HARNESS_RUN_SCOREBOARD_H_
 
@@ -17,7 +17,7 @@ class Scoreboard {
   enum class Score : uint8_t {
     kFailed,  // an answer was wrong
     kCrashed,
-    kNoVerdict,  // other trouble, such as a line that is not a message
+    kNoVerdict,  // another error, such as output that is not a message
     kNotCarriedOut,
     kPassed,
     kNotPlayed,
@@ -36,7 +36,7 @@ class Scoreboard {
   std::string Lines() const;
   // Returns a line that counts the reasons for which scenarios were left out; empty if none was.
   std::string LeftOutLine() const;
-  // Adds a test case for each scenario.
+  // Adds a JUnit test case for each scenario to `results`.
   void AddResults(Workload workload, std::vector<transcript::Result>* results) const;
 
  private:
@@ -44,7 +44,7 @@ class Scoreboard {
     const Scenario* scenario = nullptr;
     const Outcome* outcome = nullptr;  // null if it was not played
     Score score = Score::kNotPlayed;
-    std::string why = {};  // may be empty
+    std::string why = {};  // the reason for the score; may be empty
 
     std::string Words() const;
   };

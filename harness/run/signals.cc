@@ -25,7 +25,7 @@ void CatchSignals() {
   for (const int number : {SIGINT, SIGTERM, SIGQUIT}) sigaction(number, &action, nullptr);
   struct sigaction before = {};
   sigaction(SIGHUP, &action, &before);
-  if (before.sa_handler == SIG_IGN) std::signal(SIGHUP, SIG_IGN);  // under nohup
+  if (before.sa_handler == SIG_IGN) std::signal(SIGHUP, SIG_IGN);  // keep ignoring it under nohup
 }
 
 int CaughtSignal() { return caught_signal; }

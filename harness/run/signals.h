@@ -1,4 +1,5 @@
-// Lets a run end in good order after Ctrl-C, so that it kills what its nodes have started.
+// Lets a run shut down cleanly after Ctrl-C, so that it can kill the processes that its nodes
+// started.
 #ifndef TIDEMARK_HARNESS_RUN_SIGNALS_H_
 #define TIDEMARK_HARNESS_RUN_SIGNALS_H_
 
@@ -6,7 +7,7 @@ namespace tidemark::run {
 
 // From now on SIGINT, SIGTERM, SIGHUP and SIGQUIT do not end the process.
 void CatchSignals();
-// Returns the last of them that came; 0 if none did.
+// Returns the number of the last signal caught; 0 if there was none.
 int CaughtSignal();
 
 }  // namespace tidemark::run

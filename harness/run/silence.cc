@@ -19,8 +19,8 @@ using workload::Seconds;
 constexpr int kSilencesThatCount = 2;
 constexpr int kMaxSilenceAttempts = 6;
 
-// Watches what the followers send while it exists. It uses the network's only tap, as a search for
-// the leader does.
+// Observes the followers' outgoing messages during its lifetime. It occupies the network's only
+// message hook, so Probes cannot search for the leader meanwhile.
 class FollowerWatch {
  public:
   FollowerWatch(Trial* trial, const std::string& leader)
@@ -36,9 +36,10 @@ class FollowerWatch {
   FollowerWatch(const FollowerWatch&) = delete;
   FollowerWatch& operator=(const FollowerWatch&) = delete;
 
-  // Whether a follower has written to another follower or to a service.
+  // Returns whether a follower has sent to another follower or a service, which suggests an
+  // election.
   bool election() const { return election_; }
-  // Lets time pass until `done` or an election.
+  // Runs the cluster until `done()`, an election, or the end of `limit`.
   void Until(const std::function<bool()>& done, Duration limit) {
     trial_.Until([&] { return election_ || done(); }, limit);
   }
@@ -74,7 +75,8 @@ struct Question {
   const Call* call = nullptr;  // the latest attempt
 };
 
-// Returns one warning for each kind. A node that ignores all reads gets none for the special ones.
+// Returns one warning per kind of ignored request. A node that ignores plain reads gets no extra
+// warnings for other reads.
 std::vector<std::string> WarningsAbout(const std::vector<Question>& ignored, Duration patience) {
   std::set<RequestKind> told;
   std::set<std::string> ignore_reads;
@@ -126,8 +128,8 @@ std::vector<std::string> SilenceCheck::Followers(const std::string& leader) cons
 
 // --- A read at a follower that is behind ---
 
-// After the short hold, the write arrives while the follower still waits for it. The long hold
-// outlasts that wait.
+// Checks whether a follower drops a read while the write that the read needs is delayed. Tries a
+// short delay first, and then one longer than the follower's read timeout.
 std::string SilenceCheck::FindDroppedRead() {
   for (Duration hold : {Duration::Millis(30), options_.hold}) {
     int silences = 0;
@@ -158,7 +160,8 @@ SilenceCheck::Attempt SilenceCheck::ReadBehind(Duration* hold) {
     return {watch.election() ? End::kElection : End::kCannotTell};
   }
 
-  // A follower that asks the leader gets its answer soon, because it need not wait for that long.
+  // If the follower sends anything, release the leader's delayed messages early. The follower may
+  // be asking the leader, and may time out soon.
   bool spoke = false, passed_key_on = false;
   watch.on_send = [&, key = write.key().Spaced()](const std::string& node, std::string_view line) {
     spoke = spoke || node == follower;
@@ -173,7 +176,8 @@ SilenceCheck::Attempt SilenceCheck::ReadBehind(Duration* hold) {
   if (watch.election()) *hold = held * 2 / 3;
   if (!read.open()) return {End::kAnswered};
 
-  // No write from here on: a new entry would rescue a follower that has missed its wake-up.
+  // Probe the follower with a read, not a write. A new log entry could unblock the stuck read and
+  // hide the bug.
   const Call& later = Ask(NewClient(), follower, {Function::kRywRead, old_key_});
   watch.Until([&] { return !read.open() || !later.open(); }, patience_);
   if (later.ok) watch.Until([&] { return !read.open(); }, patience_);

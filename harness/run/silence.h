@@ -1,6 +1,6 @@
-// Looks for requests that get no answer. Silence is correct during a partition or an election, and
-// a slow machine looks the same for a while. So a request counts as dropped only if no message was
-// lost, no election began, and the same happened in a repeat.
+// Looks for requests that get no reply. Silence is legal during a partition or an election, and a
+// slow machine is silent for a while too. So a request counts as dropped only if no message was
+// lost, no election began, and a retry is also unanswered.
 #ifndef TIDEMARK_HARNESS_RUN_SILENCE_H_
 #define TIDEMARK_HARNESS_RUN_SILENCE_H_
 
@@ -16,11 +16,12 @@ namespace tidemark::run {
 
 class SilenceCheck {
  public:
-  // All must outlive this object. The nodes must have acknowledged a write, and have had no fault.
+  // All arguments must outlive this object.
+  // REQUIRES: the nodes have acknowledged a write, and have had no fault.
   SilenceCheck(const Options& options, Trial* trial, ClientPool* pool, workload::Probes* probes);
 
-  // Sends reads to a follower that is behind. Returns the trouble if the follower drops them, and
-  // otherwise an empty text.
+  // Sends reads to a lagging follower. Returns an error message if the follower drops them;
+  // otherwise "".
   std::string FindDroppedRead();
   // Sends each kind of request to the leader and to followers. Returns a warning for each kind that
   // a node ignores.
@@ -32,13 +33,16 @@ class SilenceCheck {
       kAnswered,
       kDropped,
       kElection,
-      kCannotTell,  // no write is acknowledged without the follower, or it serves no read at all
+      // No leader was found, no write succeeded without the follower, or the follower serves no
+      // reads.
+      kCannotTell,
     };
     End end = End::kCannotTell;
-    std::string trouble = {};  // of kDropped
+    std::string trouble = {};  // the error message, for kDropped
   };
 
-  // Keeps a follower behind for at most `*hold`, and lowers that if it has led to an election.
+  // Reads at a follower while holding back the leader's messages for at most `*hold`. Lowers
+  // `*hold` if that causes an election.
   Attempt ReadBehind(Duration* hold);
   Client* NewClient();
   const Call& Ask(Client* client, const std::string& node, const workload::Request& request);
@@ -49,8 +53,8 @@ class SilenceCheck {
   Trial& trial_;
   ClientPool& pool_;
   workload::Probes& probes_;
-  const Duration patience_;   // with a request that a node could answer at once
-  const json::Json old_key_;  // was written before this check began
+  const Duration patience_;   // how long to wait for a reply that could be immediate
+  const json::Json old_key_;  // a key written before this check began
 };
 
 }  // namespace tidemark::run

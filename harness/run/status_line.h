@@ -15,14 +15,15 @@ class StatusLine {
   explicit StatusLine(std::string_view workload);
 
   Duration Elapsed() const;
-  // Tells the user what comes next.
+  // Prints a line that announces the next step.
   void Begin(const std::string& step);
-  // The same for one of many small steps. A terminal does not get these, because they would push
-  // the results off the screen.
+  // Prints a line that announces a minor step, except on a terminal, where many such lines would
+  // push the results off the screen.
   void Log(const std::string& step);
-  // A terminal gets one line that changes, and anything else a new line every two seconds.
+  // Shows progress: by overwriting one line on a terminal, or else with a new line every two
+  // seconds.
   void Update(const std::string& text);
-  // To be called before anything else is printed.
+  // Erases the progress line. Call it before printing anything else.
   void Erase() const;
 
  private:

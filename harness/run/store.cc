@@ -38,7 +38,8 @@ std::vector<std::string> InputsOf(const Options& options) {
   return inputs;
 }
 
-// The test of an earlier run may be a scenario of this one.
+// Returns the path for the generated regression test, avoiding an earlier one that is an input of
+// this run.
 std::string TestPath(const Options& options) {
   std::string path = fs::path(options.store) / "failure.jsonl";
   for (int number = 2; !transcript::CheckSparesInputs(path, InputsOf(options)).ok(); ++number)
@@ -57,7 +58,7 @@ bool Save(const std::string& path, const std::string& text) {
   return written.ok();
 }
 
-// Returns false if there is nothing to copy.
+// Copies a file or folder. Returns false if there is nothing to copy or the copy fails.
 bool CopyResult(const fs::path& from, const std::string& to) {
   using Copy = fs::copy_options;
   std::error_code error;
@@ -76,7 +77,8 @@ struct OldResults {
 OldResults FindOldResults(const Options& options) {
   std::error_code error;
   std::vector<std::string> files, folders;
-  // Whoever plays the failed scenario alone after a fix still wants its test.
+  // With --only, keep the regression test: a user who reruns the failed scenario after a fix still
+  // wants it.
   if (options.only.empty()) files.push_back(TestPath(options));
   for (const Workload workload : {Workload::kRyw, Workload::kLinKv}) {
     files.push_back(PathOf(options, workload, ".history"));
@@ -113,7 +115,7 @@ void PrintFailedScenario(const Options& options, Workload workload, const Scenar
   PrintRow("the scenario:", Concat(scenario.title, ". To play it alone:"));
   const Options usual;
   std::string command = Concat(HarnessCommand(), " run ", scenario.arguments);
-  // Without -w, lin-kv has keys of another type.
+  // Keep -w if it was given, because it changes the type of lin-kv's keys.
   if (!options.workloads.empty()) ConcatTo(&command, " -w ", NameOf(workload));
   if (options.nodes != usual.nodes) ConcatTo(&command, " --nodes ", options.nodes);
   for (const auto& [flag, span] :
@@ -158,9 +160,9 @@ void SaveRegressionTest(const Options& options, const std::optional<RegressionTe
   PrintRow("the test:", Concat(TestPath(options), " failed in ", test->failures, " of ",
                                test->replays, " replays. To replay it:"));
   const bool slow = options.ElectionLimit() > Options().ElectionLimit();
-  // The nodes' timers are random, so even a transcript that has failed every time may pass once.
-  // The replays take turns, because nodes may use fixed ports. Nodes that share files get a single
-  // replay, because a second replay would find the first replay's data.
+  // Suggest ten replays, because with random timers a failing transcript may pass once. Run them
+  // one at a time, because nodes may use fixed ports. If clusters share files, suggest one replay,
+  // since a second would find the first one's data.
   const char* const repeat = nodes_share_files ? "" : "--repeat 10 --jobs 1 ";
   const std::string command = Concat(
       HarnessCommand(), " replay --clock real ",

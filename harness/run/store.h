@@ -1,4 +1,4 @@
-// The folder with the results of a run. Its functions print the paths that they write.
+// Writes a run's results to the results folder, and prints the paths written.
 #ifndef TIDEMARK_HARNESS_RUN_STORE_H_
 #define TIDEMARK_HARNESS_RUN_STORE_H_
 
@@ -12,7 +12,7 @@
 
 namespace tidemark::run {
 
-// Errors: InvalidArgument if the run reads a file that it would remove or write.
+// Returns InvalidArgument if the run would remove or overwrite one of its own input files.
 absl::Status CheckOutputsSpareInputs(const Options& options);
 // Removes the results of an earlier run, which could be mistaken for this run's.
 // REQUIRES: CheckOutputsSpareInputs has passed.

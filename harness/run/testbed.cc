@@ -41,14 +41,14 @@ cluster::WorldOptions WorldFor(const Options& options, const Place& place) {
   world.command = options.command;
   world.delay = options.exponential_latency ? Duration() : options.latency;
   world.stderr_dir = place.scratch;
-  world.timeout = Duration::Millis(1000);  // for a node that has closed its stdout to end
+  world.timeout = Duration::Millis(1000);  // how long a node may take to exit after closing stdout
   world.numbers_messages = true;
   world.ignores_blank_lines = world.holds_until_init = !options.like_maelstrom;
   if (place.own_folder) world.scratch = place.scratch;
   return world;
 }
 
-// Returns why Maelstrom would not take the line for a message; empty if it would.
+// Returns why Maelstrom would reject `line` as a message; empty if it is valid.
 std::string SchemaViolation(const std::string& line) {
   const absl::StatusOr<Json> message = json::ParseJson(line, json::kNestedLimits);
   if (!message.ok()) return cluster::WhyNoMessage(line);
@@ -147,9 +147,9 @@ void Testbed::Write(const std::string& name, std::string_view line) {
 }
 
 void Testbed::Pass(Time until) {
-  // Neither a signal nor a message that is delayed here ends the world's wait.
+  // Poll in short intervals, because neither a signal nor a message in `delayed_` interrupts Poll.
   until = std::min(until, Now() + Duration::Millis(options_.exponential_latency ? 1 : 20));
-  world_.Poll(until - Now()).IgnoreError();  // there are none in real time
+  world_.Poll(until - Now()).IgnoreError();  // Poll cannot fail on the real clock
   for (const cluster::Seen& seen : world_.TakeSeen()) {
     if (const auto* line = std::get_if<cluster::Line>(&seen)) {
       Hear(*line);
@@ -270,7 +270,8 @@ void Testbed::Lost(uint64_t number, const cluster::Network::Delivery& delivery, 
   sent_.erase(number);
 }
 
-// The network keeps the order of a link. Random latencies must not, so they are added here.
+// Applies random latency here, because it must be able to reorder messages, and Network keeps each
+// link in order.
 void Testbed::Arrive(DelayedMessage delayed) {
   const auto sender = nodes_.find(delayed.delivery.from);
   if (sender != nodes_.end() && sender->second.ignored) return;

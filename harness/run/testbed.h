@@ -1,5 +1,5 @@
-// The nodes of a run. Nothing is assumed of them: what keeps one from being tested is put into
-// words (`trouble`).
+// Runs the nodes under test, assuming nothing about their behaviour. Anything that prevents testing
+// is described in `trouble()`.
 #ifndef TIDEMARK_HARNESS_RUN_TESTBED_H_
 #define TIDEMARK_HARNESS_RUN_TESTBED_H_
 
@@ -23,7 +23,7 @@ using workload::Trace;
 
 struct Place {
   std::string scratch;     // an empty folder
-  std::string logs;        // if not empty: a node's stderr goes to this, its name and ".log"
+  std::string logs;        // if not empty, a node's stderr goes to `logs` + its name + ".log"
   bool own_folder = true;  // nodes run in a folder below `scratch`
 };
 
@@ -46,7 +46,8 @@ class Testbed final : public workload::Transport, private cluster::Network::Obse
   const std::string& trouble() const { return trouble_; }
   bool some_node_ended() const { return some_node_ended_; }
   void Fail(std::string why);
-  // With Options::like_maelstrom: is told what Maelstrom would not accept, after which it goes on.
+  // With Options::like_maelstrom, called for behaviour that Maelstrom would reject. The run
+  // continues.
   std::function<void(const std::string& topic, const std::string& text)> complain;
 
   // Starts the node and sends its init.
@@ -58,17 +59,18 @@ class Testbed final : public workload::Transport, private cluster::Network::Obse
   Time Send(const std::string& client, const std::string& node, const json::Json& body) override;
   void Pass(Time until) override;
 
-  // The messages between nodes so far.
+  // Returns the number of messages sent between nodes so far.
   uint64_t between() const { return between_; }
-  // Maelstrom's services that have got a message.
+  // Returns the Maelstrom services that the nodes have sent a message to.
   const std::set<std::string>& services_used() const { return services_used_; }
 
  private:
   struct Node {
-    std::string init_client;  // empty: it has answered
+    std::string init_client;  // the client awaiting init_ok; empty once the node has replied
     Time init_due;
     bool ignored = false;
-    std::vector<std::string> missed;  // what came for it while it was dead
+    // With like_maelstrom: messages that arrived while it was down.
+    std::vector<std::string> missed;
   };
   struct DelayedMessage {
     Time sent;
@@ -98,11 +100,11 @@ class Testbed final : public workload::Transport, private cluster::Network::Obse
   Trace trace_;
   std::string trouble_;
   bool some_node_ended_ = false;
-  std::map<std::string, Node> nodes_;  // those that were launched
+  std::map<std::string, Node> nodes_;  // the nodes launched so far
   std::set<std::string> clients_;
   std::set<std::string> services_used_;
-  std::map<uint64_t, Time> sent_;  // of the messages in the network
-  Time last_sent_;                 // of the one that has just arrived
+  std::map<uint64_t, Time> sent_;  // the send time of each message in flight
+  Time last_sent_;                 // the send time of the message that just arrived
   std::multimap<Time, DelayedMessage> delayed_;
   uint64_t between_ = 0;
 };

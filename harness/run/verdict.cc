@@ -27,11 +27,12 @@ Verdict NotTested(std::string headline, const std::string& cause) {
 struct Tally {
   size_t asked = 0;
   size_t served = 0;
-  size_t calm_asked = 0;  // without a fault
+  size_t calm_asked = 0;  // requests that overlapped no fault
   size_t calm_served = 0;
-  const Call* failure = nullptr;  // a calm one if possible
+  const Call* failure = nullptr;  // an unserved request, preferably outside any fault
 
-  // A node without a leader may refuse a lot in a short time.
+  // Returns whether enough requests were served for a verdict. The required share is low, because a
+  // node that has no leader may quickly refuse many requests.
   bool Enough() const { return served >= 40 || (served >= 10 && calm_served * 10 >= calm_asked); }
 
   void Add(const Call& call, const cluster::FaultLog& faults) {
@@ -44,8 +45,8 @@ struct Tally {
   }
 };
 
-// If the reply does not say who served the read, the node's messages show whether it passed the key
-// on.
+// Returns whether the read was forwarded. If the reply does not say who served it, checks whether
+// the node sent the key to another node.
 bool WasRedirected(const Call& read, const workload::Traffic& traffic) {
   if (read.Redirected()) return !traffic.RulesOutRedirect(read);
   return read.Text("served_by").empty() && traffic.PassedKeyOn(read);
@@ -96,9 +97,8 @@ bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
                              [](const Outcome& one) { return !one.not_carried_out.empty(); });
 }
 
-// Returns whether the leader seems to have delayed this write until a follower came back. That
-// means: the write went to the leader while the only fault was one unreachable follower, and the
-// write was not acknowledged before that fault ended.
+// Returns whether the leader seems to have waited for an unreachable follower before acknowledging
+// `write`. That follower must have been the only fault when the write was sent.
 bool WaitedForFollower(const Outcome& outcome, const Call& write) {
   const auto faults = outcome.result.faults.During(write.invoked, write.invoked);
   const std::string leader = outcome.FirstLeader();
@@ -106,10 +106,11 @@ bool WaitedForFollower(const Outcome& outcome, const Call& write) {
          write.node == leader && (!write.ok || write.ended > faults[0]->to);
 }
 
-// Returns whether the cluster seems to acknowledge writes only while all nodes are reachable. That
-// is assumed if a write waited for an unreachable follower, in a scenario that then could not be
-// completed, and no write was ever acknowledged while a node was unreachable. A wait in a test with
-// random faults does not count, because a random fault may end before even a correct node replies.
+// Returns whether the cluster seems to need all nodes to acknowledge a write. Both must hold:
+// - in a scenario that could not be completed, a write waited for an unreachable follower;
+// - no write was ever acknowledged while a node was unreachable.
+// Waits during random faults do not count, because those may end before even a correct node
+// replies.
 bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
   bool waited = false;
   for (const Outcome& outcome : outcomes) {

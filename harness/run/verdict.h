@@ -1,4 +1,4 @@
-// Says in plain words what a workload has shown.
+// Summarizes a workload's outcomes for the user.
 #ifndef TIDEMARK_HARNESS_RUN_VERDICT_H_
 #define TIDEMARK_HARNESS_RUN_VERDICT_H_
 
@@ -14,7 +14,8 @@ struct Verdict : workload::Explanation {
   Status status = Status::kNoVerdict;
 };
 
-// If an outcome has failed, it must be the last.
+// Returns the workload's verdict.
+// REQUIRES: if any outcome has failed, the last one is a failure.
 Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options);
 
 }  // namespace tidemark::run

@@ -15,7 +15,7 @@ namespace {
 
 using workload::Call;
 
-// How often one mistake was seen, and where first.
+// Counts the occurrences of one mistake, and keeps the first as an example.
 struct Sightings {
   size_t count = 0;
   std::string example;
@@ -46,7 +46,8 @@ class ReplyAudit {
   }
 
   void AppendWarnings(std::vector<std::string>* warnings) const {
-    // A race can make a field untrue now and then, but a mistake does so again and again.
+    // Warn about a wrong field only if at least this many replies have it: a race can cause a few,
+    // but a bug recurs.
     constexpr size_t kMinUntrue = 3;
     if (second_replies_.count > 0) {
       warnings->push_back(
@@ -59,13 +60,15 @@ class ReplyAudit {
     };
     add(served_by_, "have a served_by that cannot have served the read");
     add(reason_, "have a reason that tells of a redirect that did not happen");
-    // A node that is descheduled after it has read its clock counts too much for some reads.
+    // Warn only if at least a quarter of the large waited_ms values are wrong, since a descheduled
+    // node may report too much for a few reads.
     if (waited_ms_.count * 4 >= long_waits_)
       add(waited_ms_, "have a waited_ms that does not fit the time that the request took");
   }
 
  private:
-  // A restarted node may answer again while it replays its log.
+  // Records a duplicate reply, unless a node was restarted: it may reply again while replaying its
+  // log.
   void AddSecondReply(const Outcome& outcome, const Call& call, const workload::Reply& second) {
     if (HadFault(outcome, cluster::FaultKind::kRestart, call.invoked, second.at)) return;
     second_replies_.Add(outcome, call,
@@ -85,7 +88,8 @@ class ReplyAudit {
     if (traffic.HeardNobody(read.node, read)) {
       return reason_.Add(outcome, read, Concat(read.node, " heard from no other node meanwhile."));
     }
-    // After a fault, a node may win an election while its read is under way.
+    // Warn if a supposedly redirected read was served by the node that was asked. Skip this once a
+    // fault has occurred: the node may have redirected the read, become leader, and then served it.
     if (read.Text("served_by") == read.node &&
         outcome.result.faults.During(Time(), read.ended).empty()) {
       reason_.Add(outcome, read, "served_by names the node that was asked.");
@@ -93,7 +97,7 @@ class ReplyAudit {
   }
 
   void CheckWaitedMs(const Outcome& outcome, const Call& read) {
-    constexpr double kSlackMs = 20;  // for a coarse clock
+    constexpr double kSlackMs = 20;  // allows for a coarse clock
     const json::Json* const field = read.reply ? read.reply->Find("waited_ms") : nullptr;
     if (field == nullptr || !field->is_number()) return;
     const double waited = std::strtod(field->Spaced().c_str(), nullptr);

@@ -1,4 +1,4 @@
-// Finds mistakes of a node that make no answer wrong.
+// Finds mistakes of a node that do not cause a wrong answer.
 #ifndef TIDEMARK_HARNESS_RUN_WARNINGS_H_
 #define TIDEMARK_HARNESS_RUN_WARNINGS_H_
 

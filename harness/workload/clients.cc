@@ -20,7 +20,7 @@ bool Reads(Function function) {
   return function == Function::kRead || function == Function::kRywRead;
 }
 
-// Returns what a field of the reply means; null if the field is not set.
+// Returns a field of the reply, normalized by NormalizeReply; null if it is not set.
 Json MeantField(const std::optional<Json>& reply, const char* name) {
   const Json* const value = reply ? reply->Find(name) : nullptr;
   if (value == nullptr) return Json();
@@ -181,8 +181,9 @@ void Clients::End(Client* client, const Reply* reply) {
   op.returned = call.ended.us;
 }
 
-// The index of a write stays out of the history. The checkers would take it for the write's own
-// place in the log, but a node may answer with any later index that is committed.
+// Updates the call, its operation and the client's session from the reply. A write's commit_index
+// is not recorded in the history, because checkers would treat it as the write's own log index,
+// whereas a node may return any later committed index.
 void Clients::TakeAnswer(Client* client, size_t number) {
   Call* const call = &calls_[number];
   check::Operation* const op = &history_.operations()[number];
@@ -202,7 +203,8 @@ void Clients::TakeAnswer(Client* client, size_t number) {
   }
   if (!call->ok) return;
 
-  // Nobody writes null or "", which typed languages answer for a missing key.
+  // Null and "" count as not found: typed languages return them for a missing key, and no client
+  // writes them.
   call->found = Reads(op->function) && acknowledged && value != nullptr && cluster::HasValue(reply);
   if (call->found) op->value = history_.Intern(value->Canonical());
   const Json token = MeantField(call->reply, "session");
@@ -210,7 +212,8 @@ void Clients::TakeAnswer(Client* client, size_t number) {
   if (new_token) client->token = token;
   if (op->function == Function::kRywRead) {
     TakeFollowersIndex(*call, op);
-    op->carried = new_token;  // only then has the node promised monotonic reads
+    // Require monotonic reads after this read only if its reply updated the session token.
+    op->carried = new_token;
   }
   const std::optional<int64_t> index = call->Integer("commit_index");
   if (op->function == Function::kWrite && index >= client->index &&
@@ -220,8 +223,8 @@ void Clients::TakeAnswer(Client* client, size_t number) {
   }
 }
 
-// Takes the index of the state that a follower says it has read. A reply that was redirected may
-// still name what the follower that was behind had applied.
+// Records in `op` the log index at which the follower says it read. Ignores redirected replies,
+// which may still carry the lagging follower's index.
 void Clients::TakeFollowersIndex(const Call& call, check::Operation* op) {
   const std::optional<int64_t> applied = call.Integer("follower_applied_index");
   const int64_t index =
@@ -229,7 +232,8 @@ void Clients::TakeFollowersIndex(const Call& call, check::Operation* op) {
                  int64_t{0}, json::kMaxSafeInteger);
   if (call.Text("served_by") != call.node || call.Redirected()) return;
   if (index == 0) {
-    // Typed languages write 0 for a field that was not set, as a leader's often is.
+    // Ignore index 0 if it may just mean "unset": statically typed languages send 0 for an unset
+    // field, and leaders often leave follower_applied_index unset.
     zero_is_no_index_ = zero_is_no_index_ || (applied == 0 && call.found);
     const bool may_lead = call.node == call.leader ||
                           (call.index_from && calls_[*call.index_from].replier == call.node);

@@ -1,4 +1,4 @@
-// The clients of a run: what each remembers, what they asked, and the history for the checkers.
+// A run's clients: their session state, their requests, and the resulting history for the checkers.
 #ifndef TIDEMARK_HARNESS_WORKLOAD_CLIENTS_H_
 #define TIDEMARK_HARNESS_WORKLOAD_CLIENTS_H_
 
@@ -26,50 +26,50 @@ constexpr int64_t kMalformed = 12;
 constexpr int64_t kKeyDoesNotExist = 20;
 constexpr int64_t kPreconditionFailed = 22;
 
-// Returns whether the error promises that nothing has happened.
+// Returns whether the error code guarantees that the request had no effect.
 bool IsDefinite(std::optional<int64_t> code);
 
-// A request and what came of it.
+// A client's request and its outcome.
 struct Call {
   check::Function function = check::Function::kRead;
   std::string client;
   std::string node;
-  std::string leader;   // when it was sent; empty if that is not known
-  std::string replier;  // a node may let another one reply
+  std::string leader;   // the leader when the request was sent; empty if unknown
+  std::string replier;  // the node that replied, which may differ from `node`
   json::Json request;
   std::optional<json::Json> reply;
   Time invoked;
   Time ended = Time::Never();
   bool found = false;                // a read has found a value
   bool ok = false;                   // acknowledged, or a read that found no such key
-  bool served = false;               // ok, or a cas that found another value or none
-  std::optional<size_t> index_from;  // the write whose commit_index a ryw_read carries
-  // The first reply that came after another one, unless the client has used its msg_id twice.
+  bool served = false;               // `ok` is true, or a cas found a different value or no key
+  std::optional<size_t> index_from;  // for a ryw_read: the write call whose commit_index it sends
+  // The first duplicate reply. Not set if the client reused the request's msg_id.
   std::optional<Reply> second_reply;
 
   bool open() const { return ended == Time::Never(); }
   bool IsRead() const;
   const json::Json& key() const { return *request.Find("key"); }
-  // Returns whether the reply suggests that the leader, or another node than `node`, has served the
-  // request. Traffic says whether the messages agree.
+  // Returns whether the reply suggests that the leader, or a node other than `node`, served the
+  // request. The class Traffic checks this against the messages.
   bool Redirected() const;
-  // Returns the member of the reply if it is a string, and otherwise an empty text.
+  // Returns the reply's field `member` if it is a string; otherwise "".
   std::string Text(const char* member) const;
-  // Returns the member of the reply if it means an integer (see cluster::NormalizeReply).
+  // Returns the reply's field `member` if it is an integer after cluster::NormalizeReply.
   std::optional<int64_t> Integer(const char* member) const;
   std::optional<int64_t> ErrorCode() const;
 };
 
 using Then = std::function<void(const Call&)>;
 
-// Has one request at a time.
+// A client's session state. A client has at most one request in flight.
 struct Client {
   std::string name;
   uint64_t session = 0;
-  std::optional<json::Json> token;  // absent: it sends none
-  int64_t index = 0;                // the largest commit_index that it has got
+  std::optional<json::Json> token;  // the session token; nullopt if the client sends none
+  int64_t index = 0;                // the largest commit_index received for a write
   std::optional<size_t> index_from;
-  std::optional<size_t> open;  // the number of its call
+  std::optional<size_t> open;  // the index in calls() of the request in flight
   Time deadline;
   Then then;
 };
@@ -80,35 +80,35 @@ class Clients {
   ~Clients();
 
   Client* Add() { return Named(transport_.NewClient()); }
-  // Adds the client if it is new.
+  // Returns the client with this name, creating it if needed.
   Client* Named(const std::string& name);
-  // Leaves the msg_ids up to this one to requests that name their own.
+  // Reserves msg_ids up to `last` for requests that choose their own; generated ids start above it.
   void ReserveIds(int64_t last) { last_id_ = last; }
-  // For Call::leader.
+  // Sets the current leader, which later requests record in Call::leader.
   void set_leader(std::string leader) { leader_ = std::move(leader); }
-  // Gives up the client's open request, if it has one. `then` is called when this one ends, also
-  // without an answer.
+  // Sends `request`, abandoning the client's previous request if it is still in flight. Calls
+  // `then` on the reply or the timeout.
   const Call& Ask(Client* client, const std::string& node, const Request& request, Duration timeout,
                   Then then = nullptr);
-  // Returns the call that the reply ends; null if its client has given up.
+  // Handles a reply, and returns the call that it completes; null if no call is waiting for it.
   const Call* Hear(const Reply& reply);
-  // Gives up the requests that have timed out.
+  // Abandons the requests that have timed out.
   void Expire();
   Time NextDeadline() const;
-  // Gives up all requests, and calls no `then`.
+  // Abandons all requests in flight, without running their callbacks.
   void GiveUp();
   bool Idle() const { return NextDeadline() == Time::Never(); }
 
-  // Call i is operation i of the history, whose times are microseconds. An open call is
-  // indeterminate there.
+  // Returns all calls. Call i is operation i of history(), where times are in microseconds and a
+  // pending call is indeterminate.
   const std::deque<Call>& calls() const { return calls_; }
   const check::History& history() const { return history_; }
 
  private:
   struct Asked {
-    size_t call = 0;  // the latest with this msg_id
+    size_t call = 0;  // the index of the latest call with this msg_id
     bool repeated = false;
-    bool answered = false;  // also after the client had given up
+    bool answered = false;  // a reply arrived, even if after the timeout
   };
 
   void End(Client* client, const Reply* reply);
@@ -117,15 +117,16 @@ class Clients {
 
   Transport& transport_;
   std::deque<Client> clients_;
-  std::map<std::string, size_t> places_;  // in `clients_`, by name
-  std::set<std::pair<Time, size_t>>
-      deadlines_;  // of the clients with an open call, and their places
+  std::map<std::string, size_t> places_;         // each client's index in `clients_`, by name
+  std::set<std::pair<Time, size_t>> deadlines_;  // (deadline, client index) for each pending call
   std::map<std::pair<std::string, int64_t>, Asked> asked_;  // by client and msg_id
   std::deque<Call> calls_;
   check::History history_;
   int64_t last_id_ = 0;
   std::string leader_;
-  bool zero_is_no_index_ = false;  // a node has named the index 0 together with a value
+  // Whether a reported log index of 0 means "unset". True once a node has returned a value together
+  // with index 0.
+  bool zero_is_no_index_ = false;
 };
 
 }  // namespace tidemark::workload

@@ -23,8 +23,8 @@ std::string ValueOf(const Call& call) {
   return call.found ? OneLine(call.reply->Find("value")->Spaced(), 60) : "nothing";
 }
 
-// Returns whether a fault had cut the node off, and nothing from another node or a service reached
-// it.
+// Returns whether a fault isolated `node` between `from` and `to`, and no message from another node
+// or a service reached it.
 bool WasCutOff(const Result& result, const std::string& node, Time from, Time to) {
   const auto& messages = result.trace.messages();
   const auto cuts = [&](const cluster::FaultPeriod* period) {
@@ -86,7 +86,8 @@ std::string Cause(const Result& result, const Call& write, const Call& read) {
                : Concat("The write_ok had no commit_index for ", read.node, " to wait for.");
 }
 
-// Returns whether the period lay only between two lines of a transcript that make up one fault.
+// Returns whether `period` is a brief intermediate state, from a fault that takes two transcript
+// lines to set up.
 bool IsTransient(const cluster::FaultLog& faults, const cluster::FaultPeriod& period) {
   return period.kind != cluster::FaultKind::kRestart &&
          period.to - period.from < Duration::Millis(1) &&
@@ -97,7 +98,7 @@ bool IsTransient(const cluster::FaultLog& faults, const cluster::FaultPeriod& pe
 
 std::string Meanwhile(const cluster::FaultLog& faults, Time from, Time to) {
   constexpr size_t kMaxEnded = 6;
-  constexpr Duration kBefore = Duration::Millis(1000);  // a fault may act after its end
+  constexpr Duration kBefore = Duration::Millis(1000);  // a fault's effects may outlast it
   const std::vector<const cluster::FaultPeriod*> periods = faults.During(from - kBefore, to);
   std::string text;
   size_t ended = 0;
@@ -115,7 +116,8 @@ std::string Meanwhile(const cluster::FaultLog& faults, Time from, Time to) {
   return text;
 }
 
-// Returns the exchange in which the reader has seen the value of `write`, if there is one.
+// Returns the request and reply in which the same client read the value of `write`; "" if there is
+// none.
 std::string EarlierSight(const Result& result, const Call& write, const Call& read) {
   for (const Call& call : result.calls) {
     if (&call == &read || write.IsRead()) break;
@@ -125,7 +127,8 @@ std::string EarlierSight(const Result& result, const Call& write, const Call& re
   return "";
 }
 
-// The checkers name the read that is wrong first, and what it has missed last.
+// Explains a wrong read. `named` lists that read first, and the operation that it should have seen
+// last.
 Explanation WrongRead(const Result& result, const check::Violation& violation,
                       std::vector<size_t> named) {
   const std::deque<Call>& calls = result.calls;
@@ -171,7 +174,8 @@ Explanation WrongRead(const Result& result, const check::Violation& violation,
   return explanation;
 }
 
-// Returns whether the key's operations have no order even if only these had got their replies.
+// Returns whether the operations on `key` violate linearizability when only the replies to those in
+// `answered` are considered.
 bool Conflict(const check::History& whole, check::TextId key, const std::set<size_t>& answered,
               check::History* part) {
   part->operations().clear();
@@ -189,8 +193,8 @@ bool Conflict(const check::History& whole, check::TextId key, const std::set<siz
   return violation && violation->check != "unknown";
 }
 
-// Returns operations whose replies contradict each other, none of which can be left out, and the
-// updates whose values they have seen.
+// Returns a minimal set of operations on `key` whose replies contradict each other, plus the
+// updates whose values they saw.
 std::set<size_t> ConflictingCalls(const check::History& history, check::TextId key) {
   const std::vector<check::Operation>& ops = history.operations();
   std::set<size_t> all;
@@ -291,7 +295,8 @@ Explanation NoOrder(const Result& result, const check::Violation& violation) {
 
 Explanation Explain(const Result& result) {
   const std::vector<check::Violation>& violations = result.violations;
-  // One that names a write beside the read says more than one about indexes.
+  // Prefer a violation that mentions both the read and a write, since that explains more than one
+  // that only compares log indexes.
   auto best = std::find_if(violations.begin(), violations.end(), [&](const auto& violation) {
     const std::vector<size_t>& named = violation.operations;
     return named.size() > 1 && !result.calls[named.back()].IsRead();

@@ -1,4 +1,4 @@
-// Says in plain words which answers were wrong. All texts are safe to print.
+// Explains to the user which replies were wrong. All strings are sanitized for printing.
 #ifndef TIDEMARK_HARNESS_WORKLOAD_EXPLANATION_H_
 #define TIDEMARK_HARNESS_WORKLOAD_EXPLANATION_H_
 
@@ -14,21 +14,22 @@ namespace tidemark::workload {
 struct Explanation {
   std::string headline;
   std::string details;  // indented lines
-  // Of a broken guarantee: its name, and the numbers of the calls that show it, the wrong one
-  // first.
+  // The name of the violated guarantee, if any. `calls` lists the calls that show the violation,
+  // the wrong one first.
   std::string guarantee;
   std::vector<size_t> calls;
   // The lines of `details` that explain the headline, not indented. May be empty.
   std::string cause;
-  // One sentence that says which answer was wrong. It is more specific than `headline` if that
-  // gives only the kind of violation. Otherwise the two are equal.
+  // One sentence that says which answer was wrong. Equals `headline`, unless that names only the
+  // kind of violation.
   std::string sentence = {};
 };
 
-// The result must have a violation.
+// Explains the most informative violation in `result`.
+// REQUIRES: `result` has a violation.
 Explanation Explain(const Result& result);
 
-// Returns whether the node was cut off, and acknowledged the write all the same.
+// Returns whether a node acknowledged `write` while it was cut off from the others.
 bool AcknowledgedAlone(const Result& result, const Call& write);
 
 std::string Indented(std::string_view lines);

@@ -14,7 +14,8 @@ namespace {
 
 using json::Json;
 
-// Long enough to stand out in the messages between nodes.
+// Probe values count up from here. They are long, so that they are easy to find in messages between
+// nodes.
 constexpr int64_t kFirstProbeValue = 734'000'000;
 
 // What a node has sent to the others during a probe.
@@ -23,9 +24,12 @@ struct ProbeTraffic {
   std::set<std::string> peers;
   size_t messages = 0;
 
-  // A follower passes a write on to one node only.
+  // Returns whether the node sent the probe's value to several peers, as a leader does. A follower
+  // forwards a write to only one.
   bool Replicates() const { return got_value.size() > 1; }
-  // If the value cannot be seen: a leader talks to all others, and they only to it.
+  // Returns a sort key that is highest for the likely leader. If the probe's value is not visible
+  // in messages, the number of peers decides: a leader contacts everyone, but followers only the
+  // leader.
   auto Rank() const { return std::tuple(Replicates(), peers.size(), messages); }
 };
 
@@ -90,7 +94,8 @@ std::string Probes::AwaitLeader(const std::vector<std::string>& group, Duration 
   return leader;
 }
 
-// The pauses grow, because a node may keep all these writes for its next leader.
+// Sends writes to `group` until one is acknowledged. Backs off between rounds, because a node may
+// queue all these writes for the next leader.
 const Call* Probes::AwaitAcknowledgement(const std::vector<std::string>& group, Time end) {
   const cluster::World& world = trial_.transport().world();
   std::vector<const Call*> attempts;
@@ -109,7 +114,8 @@ const Call* Probes::AwaitAcknowledgement(const std::vector<std::string>& group, 
   return acknowledged();
 }
 
-// `writer` may only have forwarded its write, so this follows the way of another one.
+// Finds the leader by tracing a new write through the network. `writer` acknowledged the last
+// write, but may only have forwarded it.
 std::string Probes::FindLeader(const std::string& writer, const std::vector<std::string>& group,
                                Time end) {
   cluster::World& world = trial_.transport().world();
@@ -124,9 +130,9 @@ std::string Probes::FindLeader(const std::string& writer, const std::vector<std:
     if (line.find(value) != line.npos) sent.got_value.insert(link.second);
   });
   const Call& write = Write(writer);
-  // A write that meets an election may never be answered.
+  // Limit the wait, because a write sent during an election may never be answered.
   trial_.Await(write, std::max(timeout_, Duration{(end - trial_.Now()).us / 3}));
-  trial_.Pass(Duration::Millis(120));  // for the slower followers
+  trial_.Pass(Duration::Millis(120));  // let slower followers receive the write
   const auto talks_to_all = [&](const std::string& node) {
     return traffic[node].peers.size() + 1 >= trial_.transport().names().size();
   };

@@ -1,4 +1,4 @@
-// Writes of the harness's own, with which it finds the leader of any node from outside.
+// Probe writes, with which the harness finds the leader of any implementation from the outside.
 #ifndef TIDEMARK_HARNESS_WORKLOAD_PROBES_H_
 #define TIDEMARK_HARNESS_WORKLOAD_PROBES_H_
 
@@ -16,29 +16,32 @@ namespace tidemark::workload {
 // Probes::NextMark).
 std::vector<std::string> MarksIn(std::string_view text);
 
-// Each probe has a client and a key of its own, so it says nothing about any other request.
+// Sends probe writes to find the leader. Each uses a new client and key, so it does not affect
+// other requests.
 class Probes {
  public:
-  // Keys and values get the types of those in `model`, and the keys come after its key.
+  // The probes' keys and values have the same JSON types as those of the sample write `model`, and
+  // the probes' keys sort after the key of `model`.
   Probes(Trial* trial, Request model);
 
-  // How long a reply may take: a second, or more if the nodes have been slow.
+  // Returns how long to wait for a reply: one second, or more if the nodes have been slow.
   Duration timeout() const { return timeout_; }
-  // Whether the nodes tell an index only to clients that send a session token.
+  // Returns whether a probe write in the ryw workload was acknowledged without a commit_index. The
+  // nodes then presumably return one only to clients that send a session token.
   bool needs_tokens() const { return needs_tokens_; }
 
   bool Owns(const std::string& client) const { return clients_.contains(client); }
 
-  // Returns the text by which the next write can be recognized in a message between nodes.
+  // Returns the next probe write's value, by which it can be recognized in messages between nodes.
   std::string NextMark() const;
   // Returns the values of the probe writes that were acknowledged, oldest first.
   std::vector<std::string> AcknowledgedMarks() const;
   // The time at which the last search for the leader began.
   Time last_search() const { return last_search_; }
-  // Does not wait for the reply.
+  // Sends a probe write to `node`, without waiting for the reply.
   const Call& Write(const std::string& node);
-  // Writes until a node of the group acknowledges, and returns the one that leads. Returns an empty
-  // name if none does within `limit`.
+  // Sends probe writes until a node in `group` acknowledges one, and returns the leader's name; ""
+  // if none is found within `limit`.
   std::string AwaitLeader(const std::vector<std::string>& group, Duration limit);
 
  private:

@@ -20,7 +20,8 @@ struct WrittenKey {
   bool served = false;
 };
 
-// The keys of refused writes are among them, because those writes must not have happened.
+// Returns the keys to read back. Includes those of refused writes, to check that they had no
+// effect.
 std::vector<WrittenKey> WrittenKeys(Trial* trial, const Probes& probes) {
   const bool by_session = trial->workload() == Workload::kRyw;
   std::vector<WrittenKey> keys;
@@ -30,20 +31,24 @@ std::vector<WrittenKey> WrittenKeys(Trial* trial, const Probes& probes) {
     if (call.ok && by_session && !call.Integer("commit_index")) continue;
     if (!known.emplace(by_session ? call.client : "", call.key().Canonical()).second) continue;
     Client* const client = trial->clients().Named(call.client);
-    // The late reply to an open write may yet show a fault.
+    // In lin-kv, read with a new client if this one has a write in flight. Reusing the client would
+    // abandon the write, whose late reply may still reveal a bug.
     const bool writes = client->open && !trial->clients().calls()[*client->open].IsRead();
     keys.push_back({writes && !by_session ? trial->clients().Add() : client, call.key()});
   }
-  // The user knows the other requests, so those make the better explanation.
+  // Read the probes' keys last, because a failure on the user's own requests is easier to
+  // understand.
   std::stable_partition(keys.begin(), keys.end(),
                         [&](const WrittenKey& key) { return !probes.Owns(key.client->name); });
   return keys;
 }
 
-// If a write is lost, its read waits until other entries have reached that index. One more write
-// tells the followers that those are committed.
+// Writes until the commit index exceeds every index acknowledged so far. If the cluster lost a
+// write, a read that demands that write's index would otherwise wait forever. The last write also
+// tells followers that the earlier ones are committed.
 void PassAllIndexes(Trial* trial, Probes* probes, const std::string& leader, Time end) {
-  constexpr int kMaxStalls = 5;  // some nodes answer every write with the same index
+  // Give up after this many writes without a higher index: some nodes always return the same one.
+  constexpr int kMaxStalls = 5;
   std::optional<int64_t> highest, reached;
   for (const Call& call : trial->clients().calls())
     highest = std::max(highest, call.Integer("commit_index"));
@@ -57,7 +62,8 @@ void PassAllIndexes(Trial* trial, Probes* probes, const std::string& leader, Tim
   }
 }
 
-// Reads a few keys at a time, so that a slow node is not flooded. Ends if the node is silent.
+// Reads `keys` at `node` in small batches, to avoid flooding a slow node. Stops if a whole batch
+// gets no reply.
 void ReadAt(Trial* trial, const std::string& node, Duration timeout,
             std::vector<WrittenKey>* keys) {
   constexpr size_t kAtOnce = 32;

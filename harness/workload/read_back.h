@@ -1,4 +1,4 @@
-// After a fault: waits for a leader, and lets each client read what it has written.
+// After a fault, waits for a leader and has each client read back the keys that it wrote.
 #ifndef TIDEMARK_HARNESS_WORKLOAD_READ_BACK_H_
 #define TIDEMARK_HARNESS_WORKLOAD_READ_BACK_H_
 
@@ -13,17 +13,18 @@ namespace tidemark::workload {
 
 struct ReadBackResult {
   enum class Kind : uint8_t {
-    kRead,         // some node has served each key
+    kRead,         // every key was read at some node, or the run ended early
     kNoLeader,     // no node has acknowledged a write
-    kUnknownRead,  // the nodes do not know the workload's read
-    kUnread,       // there is a leader, but no node has served a key
+    kUnknownRead,  // the nodes do not support the workload's read request
+    kUnread,       // there is a leader, but some key could not be read
   };
   Kind kind = Kind::kRead;
-  std::string why;  // for the user, unless it is kRead
+  std::string why;  // a message for the user; empty for kRead
   std::string leader = {};
 };
 
-// Reads at each running node of the group. Without a leader the nodes are still asked once.
+// Reads the written keys at each node in `group` that is running and not paused. If no leader is
+// found, still tries each such node once.
 ReadBackResult ReadBack(Trial* trial, Probes* probes, const std::vector<std::string>& group,
                         Duration leader_limit, Duration read_limit);
 

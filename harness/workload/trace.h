@@ -1,4 +1,4 @@
-// What happened to the messages of a run, for its page and its verdict.
+// Records a run's messages and their delivery times, for the HTML report and the verdict.
 #ifndef TIDEMARK_HARNESS_WORKLOAD_TRACE_H_
 #define TIDEMARK_HARNESS_WORKLOAD_TRACE_H_
 
@@ -15,14 +15,14 @@ class Trace {
  public:
   struct Message {
     Time sent;
-    Time arrived;  // Never: it was lost
+    Time arrived;  // Time::Never() if the message was lost
     std::string from;
     std::string to;
     std::string type;
     std::string body;
   };
 
-  // Keeps only the beginning of a long message, and of too many messages the latest.
+  // Records a message. Truncates long bodies, and drops the oldest message when the trace is full.
   void Add(Time sent, Time arrived, std::string_view line);
 
   const std::deque<Message>& messages() const { return messages_; }

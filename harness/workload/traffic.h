@@ -1,4 +1,4 @@
-// Says what the messages between the nodes show about the way that a request took.
+// Infers from the messages between nodes which route a request took.
 #ifndef TIDEMARK_HARNESS_WORKLOAD_TRAFFIC_H_
 #define TIDEMARK_HARNESS_WORKLOAD_TRAFFIC_H_
 
@@ -13,32 +13,34 @@ namespace tidemark::workload {
 
 // Returns whether the `reason` of the reply says that the read was redirected.
 bool ReasonIsRedirect(const Call& read);
-// Returns whether `served_by` or `reason` says that the node which was asked has passed the read
-// on.
+// Returns whether the reply's `served_by` or `reason` claims that the read was forwarded to another
+// node.
 bool ClaimsRedirect(const Call& read);
 
-// A read that is neither shown nor ruled out to be redirected may have gone either way, because a
-// node need not put keys into its messages as text.
+// Checks whether a read was really redirected to another node, using the recorded messages. The
+// result may be inconclusive, because nodes need not send keys as plain text.
 class Traffic {
  public:
   // `result` must outlive this object.
   explicit Traffic(const Result& result);
   ~Traffic();
 
-  // Returns whether another node has replied, or the reply claims a redirect and PassedKeyOn.
+  // Returns whether another node sent the reply, or the reply claims a redirect that the messages
+  // confirm.
   bool ShowsRedirect(const Call& read) const;
-  // Returns whether the node that was asked has replied, and either heard from no other node or
-  // reached none during the call.
+  // Returns whether the messages prove that the read was not forwarded. That is so if the contacted
+  // node replied itself, and no peer messages got through in one direction during the call.
   bool RulesOutRedirect(const Call& read) const;
-  // Returns whether the node that was asked sent another node a message about a read of the key.
+  // Returns whether the node that was asked sent a peer a message that contains the key and the
+  // word "read" during the call.
   bool PassedKeyOn(const Call& read) const;
-  // These return whether the trace shows that no message of the node arrived at another node or a
-  // service during the call, and that none of theirs arrived at the node.
+  // ReachedNobody returns whether the trace shows that no message from `node` reached another node
+  // or service during the call. HeardNobody checks the opposite direction.
   bool ReachedNobody(const std::string& node, const Call& call) const;
   bool HeardNobody(const std::string& node, const Call& call) const;
 
  private:
-  // By node, in the order of arrival.
+  // Each node's messages, in order of arrival.
   using Messages = std::map<std::string, std::vector<const Trace::Message*>>;
 
   static std::span<const Trace::Message* const> During(const Messages& messages,
@@ -46,7 +48,7 @@ class Traffic {
 
   Messages from_;
   Messages to_;
-  Time complete_from_;  // the trace has forgotten earlier messages
+  Time complete_from_;  // the trace has dropped the messages before this time
 };
 
 }  // namespace tidemark::workload

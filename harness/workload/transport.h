@@ -1,4 +1,4 @@
-// What a workload needs of the cluster that it runs on.
+// The interface through which a workload uses the cluster.
 #ifndef TIDEMARK_HARNESS_WORKLOAD_TRANSPORT_H_
 #define TIDEMARK_HARNESS_WORKLOAD_TRANSPORT_H_
 
@@ -27,14 +27,15 @@ class Transport {
   virtual const std::vector<std::string>& names() const = 0;
   virtual const Trace& trace() const = 0;
   virtual Time Now() const = 0;
-  // Once this is true, no more time may pass.
+  // Returns whether the run must stop, after which Pass must not be called.
   virtual bool Stopped() const = 0;
 
-  // Returns a name that no client has.
+  // Returns an unused client name.
   virtual std::string NewClient() = 0;
-  // Returns the time that the trace has for it.
+  // Sends a request, and returns the send time recorded in the trace.
   virtual Time Send(const std::string& client, const std::string& node, const json::Json& body) = 0;
-  // Moves messages until something happens, at most until then. Replies go to `on_reply`.
+  // Delivers messages until something happens or the time `until` is reached. Passes replies to
+  // `on_reply`.
   virtual void Pass(Time until) = 0;
 
   std::function<void(const Reply&)> on_reply = [](const Reply&) {};

@@ -44,7 +44,8 @@ bool Trial::Await(const Call& call, Duration limit) {
   return call.ok;
 }
 
-// No message moves during a check, so checks get at most a tenth of the time.
+// Checks the history and schedules the next periodic check. Checks block message delivery, so the
+// periodic ones are spaced to use at most a tenth of the time.
 void Trial::Judge() {
   if (judged_ == served_ || violated()) return;
   constexpr size_t kLongHistory = 200;

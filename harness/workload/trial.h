@@ -1,4 +1,4 @@
-// One workload on one cluster. Lets time pass, and judges the answers as they come.
+// Runs one workload on one cluster: advances time, and checks replies as they arrive.
 #ifndef TIDEMARK_HARNESS_WORKLOAD_TRIAL_H_
 #define TIDEMARK_HARNESS_WORKLOAD_TRIAL_H_
 
@@ -18,10 +18,10 @@ namespace tidemark::workload {
 // Returns, for example, "1.25 s".
 std::string Seconds(Duration span);
 
-// As a timeout: the client takes the reply whenever it comes.
+// A timeout so long that the client accepts the reply whenever it arrives.
 inline constexpr Duration kNoTimeout = Duration::Millis(1'000'000'000);
 
-// What a finished trial has shown.
+// The record of one finished workload run: its calls, messages, faults and violations.
 struct Result {
   Workload workload = Workload::kRyw;
   std::vector<std::string> names;
@@ -30,13 +30,13 @@ struct Result {
   Trace trace;
   cluster::FaultLog faults;
   std::vector<check::Violation> violations;
-  std::string unjudged;  // why the history could not be judged; empty if it could
+  std::string unjudged;  // why the checkers gave no verdict; empty if they gave one
   std::vector<std::string> notes;
 };
 
 class Trial {
  public:
-  // Takes the replies of `transport`, which must outlive this object.
+  // Installs itself as the reply handler of `transport`, which must outlive this object.
   Trial(Workload workload, Transport* transport);
   ~Trial();
 
@@ -46,25 +46,27 @@ class Trial {
   Time Now() const { return transport_.Now(); }
   size_t served() const { return served_; }
 
-  // After a violation no more time passes.
+  // Returns whether the trial has ended, through a violation or because the transport stopped.
   bool over() const { return violated() || transport_.Stopped(); }
   bool violated() const { return !violations_.empty(); }
-  // Lets time pass until `done`, at most for `limit`. Returns `done()`, or false if it is over.
+  // Runs the cluster until `done()` is true, for at most `limit`. Returns false on a timeout or if
+  // the trial has ended.
   bool Until(const std::function<bool()>& done, Duration limit);
   void Pass(Duration span);
   // Waits for the end of the call. Returns whether it succeeded.
   bool Await(const Call& call, Duration limit = kNoTimeout);
-  // Is called again and again while time passes.
+  // A callback that Until runs after each round of message delivery.
   std::function<void()> on_progress = [] {};
 
-  // Checks the history if it has new answers. Until does that too, unless it only just did.
+  // Checks the history for violations if more requests have been served since the last check. Until
+  // also calls this periodically.
   void Judge();
-  // From now on, Judge leaves a long history alone until that has grown by an eighth. Otherwise a
-  // caller that judges after each answer takes quadratic time.
+  // Makes Judge skip a long history until the history has grown by an eighth since the last check.
+  // Otherwise checking after each reply would take quadratic time.
   void JudgeLongHistoriesInBatches() { in_batches_ = true; }
-  // Something that the verdict should mention.
+  // Adds a remark to print with the verdict.
   void Note(std::string text) { notes_.push_back(std::move(text)); }
-  // Gives up the open requests, and judges the whole history.
+  // Abandons the pending requests, checks the whole history, and returns the result.
   Result Finish();
 
  private:

@@ -30,10 +30,10 @@ constexpr check::Function ReadOf(Workload workload) {
 struct Request {
   check::Function function = check::Function::kRead;  // read, ryw_read, write or cas
   json::Json key;
-  json::Json value;  // of a write, or the new one of a cas
+  json::Json value;  // the value to write, for a write or cas
   json::Json from;
   bool prefer_follower = true;
-  std::optional<int64_t> msg_id = std::nullopt;  // default: a new one
+  std::optional<int64_t> msg_id = std::nullopt;  // nullopt: generate a new id
 };
 
 }  // namespace tidemark::workload

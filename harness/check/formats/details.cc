@@ -76,7 +76,8 @@ void ParseVersions(JsonFields* fields, Operation* op, Details* details) {
   const bool of_txn = op->function == Function::kTxn;
   if (of_txn && !fields->Has("key")) fields->Wrong("key", "the key of \"mod_index\"", nullptr);
   details->found = {of_txn ? fields->Text("key") : op->key, *index};
-  // That would say that the key was missing.
+  // For a write refused by its condition, clear `observed`, which would wrongly imply that the key
+  // was missing.
   if (refused) op->observed = false;
 }
 

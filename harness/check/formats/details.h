@@ -1,4 +1,5 @@
-// The members of a history's line about versions, expiry, staleness, scans and changes.
+// Parses and writes the JSON fields of an operation that concern versions, expiry, staleness, scans
+// and changes.
 #ifndef TIDEMARK_HARNESS_CHECK_FORMATS_DETAILS_H_
 #define TIDEMARK_HARNESS_CHECK_FORMATS_DETAILS_H_
 
@@ -9,10 +10,12 @@
 
 namespace tidemark::check {
 
-// Reads those that go with the function and the outcome of `op`, whose other members are read.
+// Parses the optional fields that apply to the function and outcome of `op`.
+// REQUIRES: the other fields of `op` are already parsed.
 void ParseDetails(JsonFields* fields, History* history, Operation* op, Details* details);
 
-// Appends them, except for the conditions of a transaction, which are among its steps.
+// Appends the details of `op` as JSON fields, except a transaction's conditions, which are written
+// with its steps.
 void AppendDetails(const History& history, const Operation& op, std::string* out);
 
 }  // namespace tidemark::check

@@ -45,7 +45,7 @@ std::optional<Function> FunctionOf(const Edn& f) {
   return std::nullopt;
 }
 
-// Returns whether this is the cause of a failure. `code` is Maelstrom's number for it.
+// Returns whether `error` is the error `name`, or Maelstrom's numeric `code` for it.
 bool IsCause(const Edn* error, std::string_view name, std::string_view code) {
   if (error == nullptr) return false;
   const Edn& cause = error->is_list() && !error->items.empty() ? error->items[0] : *error;
@@ -77,7 +77,8 @@ class Builder {
     if (reads_without_key_ && !reads_with_key_) JoinPairs();
     if (has_ryw_reads_ && !bad_index_.ok()) return bad_index_;
     if (has_ryw_reads_) return std::move(history_);
-    // Other workloads may mean something else by the members that TakeSession reads.
+    // Without ryw_reads, discard the indexes and session fields: other workloads may use those
+    // names differently.
     for (Operation& op : history_.operations()) {
       op.index = op.need = 0;
       op.at_index_zero = false;
@@ -87,7 +88,8 @@ class Builder {
   }
 
  private:
-  // Events of the nemesis do not concern the store, but no operation may stay unchecked.
+  // Skips an event of a non-client process, such as the nemesis. Fails if the event invokes an
+  // operation, which would go unchecked.
   absl::Status LeaveOut(const Edn& event, const Edn& process) {
     const std::string name = Canonical(process);
     const Edn* const type = event.Find("type");
@@ -149,7 +151,7 @@ class Builder {
     pending_.erase(found);
     op.outcome = ok ? Outcome::kOk : Outcome::kFailed;
     op.returned = now_;
-    if (IsRead(op)) op.value = kMissing;  // the invocation has no value
+    if (IsRead(op)) op.value = kMissing;  // discard the invocation's placeholder
     if (const Edn* const node = event.Find("node")) op.node = Text(*node);
     TakeSession(event, &op);
     if (!ok) NoteFailure(event, &op);
@@ -160,7 +162,8 @@ class Builder {
     return ok ? TakeValue(event, &op) : absl::OkStatus();
   }
 
-  // Only a session token carries on what was read. A bare last_write_index does not.
+  // Reads :session and :need. The operation counts as remembered by its session (`carried`) only if
+  // :session is set, since a client without a session token tracks only its writes.
   void TakeSession(const Edn& event, Operation* op) {
     const Edn* const session = event.Find("session");
     op->carried |= session != nullptr && !session->is_nil() && Canonical(*session) != "false";
@@ -187,8 +190,7 @@ class Builder {
     if (op->observed) op->value = kMissing;
   }
 
-  // Takes the value that was read or written, and its key. If an answer leaves them out, those of
-  // the invocation stay.
+  // Parses the event's key and value into `op`. If a reply omits them, `op` keeps the invocation's.
   absl::Status TakeValue(const Edn& event, Operation* op) {
     const Edn* value = event.Find("value");
     if (value == nullptr || value->is_nil()) return absl::OkStatus();
@@ -237,13 +239,14 @@ class Builder {
     return absl::OkStatus();
   }
 
-  // In the history of a single register, a pair is a value and not [key value].
+  // For a single-register history: turns each pair that was parsed as [key value] back into one
+  // value.
   void JoinPairs() {
     for (Operation& op : history_.operations()) {
       if (op.key == kMissing || op.function == Function::kDelete) continue;
       if (op.function != Function::kCas) {
         op.value = Pair(op.key, op.value);
-      } else {  // [from to], which was taken for [key [from to]]
+      } else {  // the cas's [old [a b]] was misparsed as [key [from to]]
         if (!op.observed) op.value = Pair(op.from, op.value);
         op.from = history_.Text(op.key) == "null" ? kMissing : op.key;
       }
@@ -259,7 +262,7 @@ class Builder {
 
   History history_;
   absl::flat_hash_map<uint64_t, size_t> pending_;  // each process's unfinished operation
-  absl::Status bad_index_;                         // the first
+  absl::Status bad_index_;                         // the first error about a malformed index
   bool has_ryw_reads_ = false;
   bool reads_with_key_ = false;
   bool reads_without_key_ = false;

@@ -13,7 +13,7 @@
 //             [[:r k v] [:w k v] [:append k v]] for :txn. If the history has several keys, it is
 //             [key value]. If reads are invoked with nil and never with [key nil], there is a
 //             single register, and pairs are its values
-//   :error    of a :fail. It shows that the state was evaluated if it is :key-does-not-exist or
+//   :error    for a :fail. The failure reveals the state if the error is :key-does-not-exist or
 //             :precondition-failed, a list that begins with one of them, or one of Maelstrom's
 //             codes 20 and 22
 //
@@ -21,10 +21,10 @@
 //
 // A history with a :ryw_read may also have:
 //
-//   :session       a session token, or true: later operations of the process carry on what it read
+//   :session       a session token, or true: the process remembers what it read
 //   :need          the index in the request
-//   :commit-index  of an update that has ended
-//   :as-of         of a read that has ended: the index of the state that it saw
+//   :commit-index  the log index of a finished update
+//   :as-of         the log index of the state that a finished read saw
 //
 // The order of the events is their order in time, as for Knossos. All other members are ignored. A
 // read that was answered with nil found nothing, and a write of nil leaves nothing behind: a
@@ -39,12 +39,12 @@
 
 namespace tidemark::check {
 
-// Errors: InvalidArgument, with line and column.
+// Parses a Jepsen history in EDN. Errors: InvalidArgument, with line and column.
 absl::StatusOr<History> ParseEdn(std::string_view text);
 
-// The same events may be written as JSON: one on each line, or one list of them.
+// Parses Jepsen events written as JSON: one per line, or one array of them.
 absl::StatusOr<History> ParseJsonEvents(std::string_view text);
-// Returns whether a file that is no EDN has such events, and not the operations of jsonl.h.
+// Returns whether JSON `text` holds Jepsen events, as opposed to the operations of jsonl.h.
 bool HasJsonEvents(std::string_view text);
 
 }  // namespace tidemark::check

@@ -46,7 +46,8 @@ std::string DecimalText(std::string_view number) {
   return digits.empty() ? "0M" : Concat(digits, "e", exponent, "M");
 }
 
-// What EDN does not know, such as 1/2 and 0xFF, stays as it is spelled.
+// Normalizes an unsigned number. Forms that EDN does not define, such as 1/2 and 0xFF, keep their
+// spelling.
 std::string MagnitudeText(std::string_view number) {
   const std::string_view without_suffix = number.substr(0, number.size() - 1);
   if (number.ends_with('M')) return DecimalText(without_suffix);
@@ -65,7 +66,7 @@ std::string NumberText(std::string_view number) {
   return number[0] == '-' && !zero ? "-" + magnitude : magnitude;
 }
 
-// `name` is what comes after the backslash.
+// Normalizes an EDN character literal. `name` is the text after the backslash.
 std::string CharacterText(std::string_view name) {
   constexpr std::pair<std::string_view, std::string_view> kNamed[] = {
       {"newline", "\n"}, {"return", "\r"},   {"space", " "},
@@ -83,7 +84,7 @@ std::string CharacterText(std::string_view name) {
   return text;
 }
 
-// The two tags that EDN itself defines have several spellings for each value.
+// Normalizes #uuid and #inst strings, which have several spellings for one value.
 std::string TaggedString(std::string_view tag, const std::string& text) {
   if (tag == "uuid") return absl::AsciiStrToLower(text);
   absl::Time time;
@@ -91,7 +92,7 @@ std::string TaggedString(std::string_view tag, const std::string& text) {
   return absl::FormatTime(time, absl::UTCTimeZone());
 }
 
-// Returns what a key means in #:space{...}.
+// Returns `key` with the namespace that it gets inside the map #:space{...}.
 Edn Qualified(Edn key, std::string_view space) {
   const bool is_name = key.kind == Edn::Kind::kKeyword || key.kind == Edn::Kind::kSymbol;
   if (!is_name || key.text.starts_with('\\')) return key;
@@ -129,7 +130,7 @@ std::string Untagged(const Edn& edn, std::string_view tag, std::string_view spac
       return ":" + edn.text;
     case Edn::Kind::kSymbol:
       if (edn.text.starts_with('\\')) return CharacterText(std::string_view(edn.text).substr(1));
-      return edn.text == "null" ? "'null" : edn.text;  // the symbol is not nil
+      return edn.text == "null" ? "'null" : edn.text;  // keep the symbol `null` distinct from nil
     case Edn::Kind::kList:
       return Concat("[", ItemsText(edn, ""), "]");
     case Edn::Kind::kSet:

@@ -1,5 +1,5 @@
-// Says which values of EDN are equal. Where EDN leaves that open, Clojure decides, in which
-// Jepsen's checkers are written: 5N is 5, and 1.0M is 1.00M.
+// Defines equality of EDN values. Where EDN's specification is silent, equality follows Clojure,
+// the language of Jepsen's checkers: 5N equals 5, and 1.0M equals 1.00M.
 #ifndef TIDEMARK_HARNESS_CHECK_FORMATS_EDN_EQUALITY_H_
 #define TIDEMARK_HARNESS_CHECK_FORMATS_EDN_EQUALITY_H_
 
@@ -9,9 +9,10 @@
 
 namespace tidemark::check {
 
-// Returns a text that two values share exactly if they are equal. It is canonical JSON for nil,
-// booleans, integers, strings and lists, and like EDN for the others. Its brackets and quotes are
-// paired, as list_text.h needs it. Numbers of JSON stay as they are spelled, as in a node.
+// Returns a string that is the same for two values exactly if they are equal: canonical JSON for
+// nil, booleans, integers, strings and lists, and EDN-like text for the rest. Brackets and quotes
+// are balanced, as list_text.h requires. Numbers from JSON keep their spelling, because a node
+// compares them by spelling too.
 std::string Canonical(const Edn& edn);
 
 }  // namespace tidemark::check

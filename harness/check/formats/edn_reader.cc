@@ -58,7 +58,7 @@ std::string ListAsJson(const std::vector<Edn>& items) {
   return json + "]";
 }
 
-// Maps are equal whatever the order of their keys.
+// Sorts the keys, so that equal maps give the same JSON.
 std::string MapAsJson(const std::vector<Edn>& items) {
   std::map<std::string, std::string> members;
   for (size_t i = 0; i + 1 < items.size(); i += 2) {
@@ -209,7 +209,8 @@ absl::Status EdnReader::String(Edn* edn) {
   return absl::OkStatus();
 }
 
-// Stops at the last character of the escape. A backslash that begins none stands for itself.
+// Decodes one backslash escape, and stops on its last character. A backslash that starts no valid
+// escape is kept.
 void EdnReader::Escape(std::string* out) {
   const std::string_view rest = text_.substr(at_);
   const size_t letter = rest.size() > 1 ? std::string_view("ntrbf\"\\/").find(rest[1]) : rest.npos;
@@ -228,9 +229,10 @@ void EdnReader::Escape(std::string* out) {
   while (--length > 0) Advance();
 }
 
-// Also reads everything that looks like no other form: symbols, characters, ##Inf.
+// Reads one unquoted token: nil, a boolean, a number, a keyword, or else a symbol. Character
+// literals and ##Inf count as symbols.
 void EdnReader::Atom(Edn* edn) {
-  // The character itself may be one that ends atoms, as in `\(`.
+  // In a character literal such as `\(`, the character after the backslash may be a delimiter.
   const size_t begin = at_;
   const bool character = Peek() == '\\';
   Advance();

@@ -19,15 +19,15 @@ struct Edn {
   Kind kind = Kind::kNil;
   // The characters of a string; a keyword without its colon; otherwise the text as it is spelled.
   std::string text;
-  std::vector<Edn> items;  // of a map: each key, followed by its value
-  size_t line = 1;         // where it begins; both count from 1
+  std::vector<Edn> items;  // the elements; a map alternates keys and values
+  size_t line = 1;         // where the form begins; line and column count from 1
   size_t column = 1;
   std::vector<std::string> tags = {};  // without "#", the outermost first; ":a" for #:a{...}
   bool from_json = false;
 
   bool is_nil() const { return kind == Kind::kNil && tags.empty(); }
   bool is_list() const { return kind == Kind::kList; }  // a list or a vector
-  // Returns whether this is the keyword, or, as JSON has no keywords, the string.
+  // Returns whether this value is the keyword `name`, or the string `name` (JSON has no keywords).
   bool is_name(std::string_view name) const {
     return (kind == Kind::kKeyword || kind == Kind::kString) && text == name;
   }
@@ -71,8 +71,8 @@ class EdnReader {
   size_t at_ = 0;
   size_t line_ = 1;
   size_t column_ = 1;
-  std::vector<std::string> tags_;  // of the next form
-  char close_ = 0;                 // the end of the top-level list that is being read; 0: none
+  std::vector<std::string> tags_;  // the tags read so far for the next form
+  char close_ = 0;                 // the bracket that closes the current top-level list; 0: none
 };
 
 }  // namespace tidemark::check

@@ -15,8 +15,8 @@
 namespace tidemark::check {
 namespace {
 
-// Looks at the first key, so that a mistake after it is reported in the terms of its format. The
-// name of the file decides only if that shows nothing.
+// Detects EDN from the first key alone, so that a later syntax error is reported for the right
+// format. Falls back on the file extension.
 bool IsEdn(const std::string& path, std::string_view text) {
   const auto from = [&](size_t at) { return text.substr(std::min(at, text.size())); };
   text = from(text.find_first_not_of(" \t\n[{,"));

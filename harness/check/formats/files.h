@@ -10,16 +10,16 @@
 
 namespace tidemark::check {
 
-// Reads a history in any format, which its content shows. `*has_times` becomes false if it only
-// gives the order of its events. Errors: NotFound; InvalidArgument, which names the file and the
-// place in it.
+// Reads a history, detecting the format from the content. Sets `*has_times` to false if the format
+// gives only the order of events. Errors: the system's, if the file is unreadable; InvalidArgument,
+// with the file name, if it is malformed or has no operations.
 absl::StatusOr<History> ReadHistory(const std::string& path, bool* has_times = nullptr);
 
-// The same if ReadTextFile has returned `text` for that file.
+// Like ReadHistory, but parses `text`, which ReadTextFile returned for `path`.
 absl::StatusOr<History> ParseHistory(const std::string& path, std::string_view text,
                                      bool* has_times);
 
-// Returns whether that text begins like a history, and not like a transcript.
+// Returns whether `text` looks like a history of operations rather than a transcript.
 bool IsHistory(const std::string& path, std::string_view text);
 
 }  // namespace tidemark::check

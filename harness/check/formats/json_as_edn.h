@@ -1,4 +1,4 @@
-// Jepsen's events may also be written as JSON. This makes them what the reader of EDN returns.
+// Converts Jepsen events written as JSON into Edn values, so that one parser handles both.
 #ifndef TIDEMARK_HARNESS_CHECK_FORMATS_JSON_AS_EDN_H_
 #define TIDEMARK_HARNESS_CHECK_FORMATS_JSON_AS_EDN_H_
 
@@ -9,7 +9,7 @@
 
 namespace tidemark::check {
 
-// `line` is where the value stands in its file.
+// Converts `json` to Edn. `line` is the value's line number in its file.
 Edn AsEdn(const json::Json& json, size_t line);
 
 }  // namespace tidemark::check

@@ -14,7 +14,7 @@ using json::Json;
 
 namespace {
 
-// Returns what a list should have been that has the wrong step `item`.
+// Returns the "must be ..." text of the error message for the malformed step `item`.
 std::string ExpectedSteps(const Json& item) {
   const bool is_named = item.is_array() && !item.items().empty() && item.items()[0].is_string();
   const std::string name = is_named ? item.items()[0].string_value() : "";
@@ -99,7 +99,7 @@ std::optional<TxnStep> JsonFields::Step(const Json& json, bool answered) {
   TxnStep step{static_cast<TxnStep::Kind>(name - kStepNames),
                history_->Intern(parts[1].Canonical())};
   const bool adds = step.kind == TxnStep::Kind::kAdd;
-  size_t at = 2;  // of the value
+  size_t at = 2;  // the index of the value in `parts`
   if (adds || SetsTtl(step)) {
     if (parts.size() == at) return std::nullopt;
     const std::optional<int64_t> number = IntegerIn(parts[at++].Canonical());

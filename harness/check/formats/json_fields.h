@@ -16,7 +16,7 @@
 
 namespace tidemark::check {
 
-// By TxnStep::Kind, without that of batch reads.
+// The JSON names of transaction steps, indexed by TxnStep::Kind. kGet has none.
 inline constexpr std::string_view kStepNames[] = {"r",      "w",       "append",         "add",
                                                   "delete", "set_ttl", "set_ttl_if_none"};
 
@@ -31,19 +31,21 @@ class JsonFields {
   // Returns `otherwise` if the member is missing.
   int64_t IntegerOr(std::string_view name, int64_t min, int64_t max, int64_t otherwise);
   bool BoolOr(std::string_view name, bool otherwise);
-  // Returns the position in `names` of the member's value.
+  // Returns the index in `names` of the field's string value.
   size_t OneOf(std::string_view name, const std::vector<std::string_view>& names);
-  // Returns any JSON value as its canonical text; kMissing if the member is missing.
+  // Interns the field's value as canonical JSON, and returns its id; kMissing if the field is
+  // absent.
   TextId Text(std::string_view name);
-  // Adds the steps that are conditions to `conditions`, and returns the others. Only those
-  // of a transaction that was `answered` have results.
+  // Parses a transaction. Appends its conditions to `conditions`, and returns the other steps.
+  // `answered` says whether the steps may include results.
   Transaction Steps(std::string_view name, bool answered, std::vector<KeyIndex>* conditions);
   // Calls `read` for each object in a list.
   void Objects(std::string_view name, absl::FunctionRef<void(JsonFields*)> read);
 
-  // Remembers an error about a member, unless there is an earlier one.
+  // Records the error that field `name` must be `expected` but is `came` (null: missing), unless an
+  // error is already recorded.
   void Wrong(std::string_view name, std::string_view expected, const json::Json* came);
-  // Returns the first error, which may be an unknown member.
+  // Returns the first error. A field that was never read counts as an error.
   absl::Status Finish();
 
  private:

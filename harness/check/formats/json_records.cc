@@ -9,8 +9,8 @@
 namespace tidemark::check {
 namespace {
 
-// Returns the record at the beginning of `text`. One that is cut off ends before the next line that
-// begins with "{", so that the error names its own line.
+// Returns the JSON record at the beginning of `text`. Outside an array, a truncated record ends
+// before the next line that begins with "{", so that the parse error names the truncated line.
 std::string_view RecordAt(std::string_view text, bool in_array) {
   int depth = 0;
   bool quoted = false;

@@ -1,5 +1,5 @@
-// Finds the records of a history in JSON: values that begin on lines of their own, or, if the text
-// begins with an array, the items of arrays. A record may take several lines.
+// Splits a JSON history into records: values that each begin on a new line, or the array items if
+// the text begins with an array. A record may span several lines.
 #ifndef TIDEMARK_HARNESS_CHECK_FORMATS_JSON_RECORDS_H_
 #define TIDEMARK_HARNESS_CHECK_FORMATS_JSON_RECORDS_H_
 
@@ -18,7 +18,7 @@ using RecordHandler = std::function<absl::Status(const json::Json& record, size_
 // with the line and the byte in it.
 absl::Status ForEachRecord(std::string_view text, const RecordHandler& take);
 
-// Returns null if the text does not begin with a record.
+// Returns the first JSON record of `text`, or JSON null if there is no valid one.
 json::Json FirstRecord(std::string_view text);
 
 }  // namespace tidemark::check

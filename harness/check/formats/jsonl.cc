@@ -72,7 +72,7 @@ void ParseSubject(JsonFields* fields, History* history, Operation* op, Details* 
   op->create_if_not_exists = fields->BoolOr("create_if_not_exists", false);
 }
 
-// Reads what is known about the state that the operation met.
+// Parses the fields `carried`, `observed` and `found_nothing`.
 void ParseView(JsonFields* fields, Operation* op) {
   op->carried = fields->BoolOr("carried", true);
   op->observed = !IsListing(*op) && !IsBatch(*op) && fields->BoolOr("observed", false);
@@ -180,9 +180,9 @@ void AppendOperation(const History& history, const Operation& op, std::string* o
   out->append("}\n");
 }
 
-// Each session must have only one operation at a time: the checks rely on their order.
+// Fails if two operations of one session overlap in time, because the checks rely on their order.
 absl::Status CheckSessions(const History& history) {
-  absl::flat_hash_map<uint64_t, const Operation*> latest;  // by session: what returned last
+  absl::flat_hash_map<uint64_t, const Operation*> latest;  // each session's last returned operation
   for (const Operation& op : history.operations()) {
     const Operation*& before = latest[op.session];
     if (before != nullptr && before->returned > op.invoked) {

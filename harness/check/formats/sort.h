@@ -1,5 +1,5 @@
-// Sorts the operations of a file into the order that a History requires. Of several that begin at
-// the same time, one that ends later is the last. The others stay in the order of the file.
+// Sorts operations by invocation time, as History requires. Among those invoked at the same time,
+// instantaneous and indeterminate operations come first. Other ties keep the file order.
 #ifndef TIDEMARK_HARNESS_CHECK_FORMATS_SORT_H_
 #define TIDEMARK_HARNESS_CHECK_FORMATS_SORT_H_
 

@@ -16,7 +16,7 @@ bool IsPlaced(const Operation& op) { return Ok(op) && op.index != 0; }
 
 bool MayBeEqual(TextId a, TextId b) { return a == kMissing || b == kMissing || a == b; }
 
-// Returns whether `reader` may see this in the state that `update` leaves, or after its expiry.
+// Returns whether `reader` may see `observation` after `update`, allowing for the value's expiry.
 bool Leaves(const KeyUpdate& update, const Observation& observation, const Operation& reader) {
   if (!observation.present) {
     return update.kind == Item::Kind::kDelete ||
@@ -28,7 +28,8 @@ bool Leaves(const KeyUpdate& update, const Observation& observation, const Opera
 
 }  // namespace
 
-// A transaction may keep a lifetime, so the updates before it must be known, and all open ones.
+// Adds the updates without a known index first, and the rest in log order, because a transaction
+// may inherit the TTL of an earlier update.
 KeyLog::KeyLog(const History& history) : history_(history) {
   const std::vector<Operation>& operations = history.operations();
   std::vector<std::pair<uint64_t, uint32_t>> updates;
@@ -64,7 +65,7 @@ void KeyLog::AddSteps(uint32_t operation, const Operation& op, TextId key) {
   KeyUpdates& updates = Of(key);
   KeyUpdate update{Item::Kind::kWrite, op.index, operation};
   update.keeps_ttl = true;
-  // Whether the key existed before, which the first step may show.
+  // Whether the key existed before the transaction, as far as the first step shows.
   bool existed = false;
   bool is_first = true;
   bool changes = false;
@@ -156,7 +157,8 @@ Fit KeyLog::Learn(uint32_t operation, const Item& change) {
   KeyUpdate& learned = updates.placed[change.index] = *first;
   learned.index = change.index;
   if (change.value != kMissing) learned.value = change.value;
-  // If it can be one of several, only what is true of all is known, and each may still happen.
+  // If several indeterminate updates could have caused the change, record only what they have in
+  // common, and keep them all in `updates.open`.
   bool only = true;
   for (auto other = std::next(first); other != updates.open.end(); ++other) {
     if (!may_be_it(*other)) continue;

@@ -17,7 +17,7 @@ namespace tidemark::check {
 
 constexpr uint64_t kAnyIndex = UINT64_MAX;
 
-// An index, and the operation that shows it.
+// A log index, and the operation that is evidence for it.
 struct Shown {
   uint64_t index = 0;
   uint32_t operation = 0;
@@ -25,33 +25,34 @@ struct Shown {
 
 struct KeyUpdate {
   Item::Kind kind = Item::Kind::kDelete;
-  uint64_t index = 0;            // 0: not known; or the beginning, when the key is missing
-  uint32_t operation = 0;        // of an expiry: the write that has expired
-  TextId value = kMissing;       // kMissing: not known
-  int64_t lives_until = kNever;  // if that is not certain: the earliest that it may be
-  bool keeps_ttl = false;        // of an open update: it may keep the lifetime that it finds
-  // An expiry that no watcher has reported lies between these.
+  uint64_t index = 0;            // the log index; 0 if unknown, or for the key's initial absence
+  uint32_t operation = 0;        // the updating operation; for an expiry, the expired write
+  TextId value = kMissing;       // the value written; kMissing if unknown
+  int64_t lives_until = kNever;  // the earliest time at which the value may expire
+  bool keeps_ttl = false;        // the update may preserve the key's existing TTL
+  // The last log index at which a read saw the value. If the value expired and no watcher reported
+  // it, the expiry lies between this index and `first_missed`.
   Shown last_seen;
   std::optional<Shown> first_missed;
 };
 
 struct KeyUpdates {
   TextId key = kMissing;
-  std::map<uint64_t, KeyUpdate> placed = {{0, {}}};  // by index
-  std::vector<KeyUpdate> open;                       // they may have happened, or changed nothing
+  std::map<uint64_t, KeyUpdate> placed = {{0, {}}};  // updates by log index
+  std::vector<KeyUpdate> open;  // updates that may or may not have changed the key
 };
 
-// What an answer says about a key.
+// A key's state as one reply reports it.
 struct Observation {
   bool present = false;
-  TextId value = kMissing;  // kMissing: not told
-  uint64_t mod_index = 0;   // 0: not told
+  TextId value = kMissing;  // kMissing if the reply does not report the value
+  uint64_t mod_index = 0;   // the log index of the key's last change; 0 if not reported
 };
 
 struct Fit {
   enum class Kind { kFits, kExpiredEarly, kWrong };
   Kind kind = Kind::kFits;
-  const KeyUpdate* update = nullptr;  // the one that contradicts the answer
+  const KeyUpdate* update = nullptr;  // on a mismatch, the update that contradicts the reply
   bool fits() const { return kind == Kind::kFits; }
 };
 
@@ -59,33 +60,38 @@ class KeyLog {
  public:
   explicit KeyLog(const History& history);
 
-  // Adds a change that the watcher `operation` was told of, and returns whether it can have
-  // happened. Changes must come in the order of their indexes, and before any other call.
+  // Records a change reported to the watcher `operation`, and returns whether it is possible.
+  // REQUIRES: changes are added in index order, before any other method is called.
   Fit Learn(uint32_t operation, const Item& change);
 
-  // Returns whether `operation` can have seen this at some index from `low` to `high`.
+  // Returns whether `operation` can have seen `observation` at some log index from `low` to `high`.
   Fit Judge(uint32_t operation, TextId key, const Observation& observation, uint64_t low,
             uint64_t high) const;
-  // The same at one index. Remembers what that shows about an expiry.
+  // Returns whether `operation` can have seen `observation` at log index `index`, and records what
+  // the observation implies about the key's expiry.
   Fit See(uint32_t operation, TextId key, const Observation& observation, uint64_t index);
 
-  // Returns the keys in `range` that some update names, in their order.
+  // Returns the updates of each known key in `range`, in key order.
   std::vector<const KeyUpdates*> In(const KeyRange& range) const;
 
-  // Returns the update as Describe does, or says that the key was never written.
+  // Returns a clause for a report that names `update` as the key's last change or expiry, or says
+  // that the key was never written.
   Description UpdateText(const KeyUpdate& update) const;
-  // Returns the end of a sentence about an answer that shows the expiry of `update` too early.
+  // Returns the clause ", although ... may not expire before time T", for a report of an early
+  // expiry.
   Description EarlyText(const KeyUpdate& update) const;
 
  private:
   void AddUpdates(uint32_t operation, const Operation& op);
   // Adds what the steps of a transaction do to `key`.
   void AddSteps(uint32_t operation, const Operation& op, TextId key);
-  // Returns what an update at `index` finds. Only what is certain has a value.
+  // Returns the key's state just before log index `index`. The result's `value` is kMissing unless
+  // the value is known for certain.
   KeyUpdate FoundAt(const KeyUpdates& updates, uint64_t index, const Operation& op) const;
   KeyUpdates& Of(TextId key);
   Fit LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* updates);
-  // Returns whether an open update may lie after index `after` and up to `high`, for `reader`.
+  // Returns whether `reader` may have seen the uncertain update `open` at a log index in (`after`,
+  // `high`].
   bool MayLie(const KeyUpdate& open, uint64_t after, uint64_t high, const Operation& reader) const;
 
   const History& history_;

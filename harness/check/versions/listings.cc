@@ -14,7 +14,7 @@
 namespace tidemark::check {
 namespace {
 
-// Returns the keys about which the answer says something.
+// Returns the key range that the reply to `op` covers.
 KeyRange RangeOf(const History& history, const Operation& op) {
   const Details& details = history.details(op);
   KeyRange range;
@@ -58,7 +58,7 @@ void CheckCount(const History& history, uint32_t operation, const KeyLog& log, F
   });
 }
 
-// Returns whether the expiry of `write`, which only reads have shown, lies within the answer.
+// Returns whether reads prove that `write` expired at a log index in (`since`, `until`].
 bool ExpiredWithin(const KeyUpdate& write, uint64_t since, uint64_t until) {
   return write.first_missed && write.first_missed->index <= until &&
          std::max(write.index, write.last_seen.index) >= since;
@@ -134,7 +134,7 @@ void CheckChanges(const History& history, uint32_t operation, const KeyLog& log,
     findings->Add("changes", operation,
                   [&] { return Compose(Describe(history, operation), words...); });
   };
-  // Without a position in the request, the node chose where to begin.
+  // If the request had no `since`, the node chose the start, so infer it from the reply.
   const uint64_t since =
       answer.since.value_or(answer.items.empty() ? op.index : answer.items.front().index - 1);
   if (op.index < since) return report(" moves its position back, so changes will come twice");

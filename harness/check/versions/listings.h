@@ -1,4 +1,4 @@
-// Judges the answers that list keys: pages of scans, and changes.
+// Checks the replies that list keys: scan pages, and changes reported to watchers.
 #ifndef TIDEMARK_HARNESS_CHECK_VERSIONS_LISTINGS_H_
 #define TIDEMARK_HARNESS_CHECK_VERSIONS_LISTINGS_H_
 
@@ -10,13 +10,16 @@
 
 namespace tidemark::check {
 
-// Adds to `log` what watchers were told: expiries, and the places of updates that had no answer.
+// Adds the changes reported to watchers to `log`. These changes reveal expiries, and the log
+// indexes of unanswered updates.
 void LearnChanges(const History& history, KeyLog* log, Findings* findings);
 
-// The page must be the state at its index, in order, with nothing left out.
+// Checks that a scan's page matches the state at its log index, in key order and with no key left
+// out.
 void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings* findings);
 
-// The answer must have each change between its two positions once, in the order of the log.
+// Checks that a reply to `changes` lists every change in its index range exactly once, in log
+// order.
 void CheckChanges(const History& history, uint32_t operation, const KeyLog& log,
                   Findings* findings);
 

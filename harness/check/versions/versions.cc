@@ -46,7 +46,7 @@ class VersionChecker {
     const std::vector<Operation>& operations = history_.operations();
     LearnChanges(history_, &log_, &findings_);
     for (uint32_t i = 0; i < operations.size(); ++i) Take(i, operations[i]);
-    // Only now is it known which expiries the reads have shown.
+    // The remaining checks run last, because they need the expiries that the reads above revealed.
     CheckNoneComesBack();
     for (uint32_t i = 0; i < operations.size(); ++i) {
       if (operations[i].function != Function::kChanges || !Ok(operations[i])) continue;
@@ -77,7 +77,8 @@ class VersionChecker {
     }
   }
 
-  // Returns the highest index of the updates that were acknowledged more than `age` before `op`.
+  // Returns the highest log index among updates acknowledged more than `age` before `op` was
+  // invoked.
   Shown AcknowledgedBefore(const Operation& op, int64_t age) const {
     if (op.invoked < INT64_MIN + age) return {};
     const auto after = acknowledged_.lower_bound(op.invoked - age);
@@ -112,7 +113,7 @@ class VersionChecker {
     if (bounded && log_.Judge(i, key, observation, op.need, kAnyIndex).fits()) {
       return ReportStale(i, due);
     }
-    // Any other wrong value is for the witness and the search.
+    // Report only expiry and version errors. CheckWitness and SearchOrder find other wrong values.
     if (fit.update->kind == Item::Kind::kExpire) {
       Report("expiry", i, " found the key again: ", log_.UpdateText(*fit.update));
     } else if (found) {
@@ -133,7 +134,8 @@ class VersionChecker {
     }
   }
 
-  // The first step on a key may show whether the key has expired. Its value is for the witness.
+  // Checks what a transaction's first step on each key implies about expiry. CheckWitness checks
+  // the values.
   void CheckResults(uint32_t i, const Operation& op) {
     std::set<TextId> keys;
     for (const TxnStep& step : StepsOf(history_, op)) {
@@ -194,8 +196,9 @@ class VersionChecker {
 
   const History& history_;
   KeyLog log_;
-  std::map<int64_t, Shown> acknowledged_;  // by time: the highest index up to then
-  // The texts that an `add` takes for 0. The first stands for one that only an open `add` has made.
+  std::map<int64_t, Shown> acknowledged_;  // by time: the highest index acknowledged so far
+  // The ids of the history's strings that parse as the integer 0. UINT32_MAX stands for a zero that
+  // is not in the history, because an unanswered `add` produced it.
   std::vector<TextId> zeros_ = {UINT32_MAX};
   Findings findings_;
 };

@@ -1,4 +1,5 @@
-// Checks answers against every version of every key, which the indexes of the updates give.
+// Checks replies against each key's version history, which is reconstructed from the log indexes of
+// updates.
 #ifndef TIDEMARK_HARNESS_CHECK_VERSIONS_VERSIONS_H_
 #define TIDEMARK_HARNESS_CHECK_VERSIONS_VERSIONS_H_
 
@@ -9,8 +10,8 @@
 
 namespace tidemark::check {
 
-// Reports "versions" (a mod_index or a condition), "scans", "changes", "expiry" and "bounded
-// staleness". An update without an answer or an index may explain what it could have caused.
+// Reports violations of "versions" (a mod_index or a condition), "scans", "changes", "expiry" and
+// "bounded staleness". A reply is accepted if an update with no reply or no index could explain it.
 std::vector<Violation> CheckVersions(const History& history);
 
 }  // namespace tidemark::check

@@ -20,11 +20,12 @@ namespace {
 
 using json::Json;
 
-// An election may end this much later than the recorded one.
+// How long past its recorded time to wait for a reply, since an election may take longer in the
+// replay.
 constexpr Duration kAnswerTimeout = Duration::Millis(1'000);
 constexpr Duration kHandOverTimeout = Duration::Millis(100);
 
-// Plays the schedule once, and writes down what it does and what comes.
+// Plays the recorded requests and faults once, and writes them and the replies as a transcript.
 class Take {
  public:
   Take(const Schedule& schedule, const transcript::PlayOptions& options, int64_t seed)
@@ -32,7 +33,8 @@ class Take {
     for (const std::string& line : Opening(schedule, seed)) Write(line);
   }
 
-  // Adds the requests that get another answer than the recorded one to `differ`.
+  // Plays `actions` and returns the transcript. Adds the requests whose reply differs from the
+  // recorded one to `differ`.
   absl::StatusOr<Golden> Run(const std::vector<Action>& actions, std::vector<size_t>* differ) && {
     const Time began = stage_.Now();
     for (const Action& action : actions) {
@@ -40,7 +42,8 @@ class Take {
       stage_.Pass(due - stage_.Now());
       Do(action, due);
     }
-    // The recording may end during a request, and a silence without any time would check nothing.
+    // Wait for replies to the last requests, so that they are not declared unanswered the moment
+    // they are sent.
     const Time end = stage_.Now() + kAnswerTimeout;
     for (const size_t index : sent_at_[stage_.Now()]) stage_.Await(index, end - stage_.Now());
     CatchUp();
@@ -72,7 +75,7 @@ class Take {
         return Send(action.request, schedule_.requests[action.request],
                     stage_.BodyOf(action.request));
       case Action::Kind::kAnswer:
-        // What followed an answer in the recorded run follows it here, too.
+        // Wait for the reply, so that later actions follow it as they did in the recording.
         if (stage_.Running(schedule_.requests[action.request].node)) {
           stage_.Await(action.request, due + kAnswerTimeout - stage_.Now());
         }
@@ -92,7 +95,8 @@ class Take {
     if (request.msg_id) sent_at_[stage_.Now()].push_back(index);
   }
 
-  // Chance decides elections, and what a fault does depends on whether it hits the leader.
+  // Transfers leadership to the recorded `leader` before a fault, because elections are random and
+  // a fault's effect depends on who leads.
   void HandOverTo(const std::string& leader) {
     const std::string now = stage_.Leader();
     if (now == leader || !stage_.Running(now) || !stage_.Running(leader)) return;
@@ -111,11 +115,11 @@ class Take {
     CatchUp();
     Write(line);
     stage_.Do(line);
-    stated_ = stage_.Now();  // a node may have taken its time to answer `init`
+    stated_ = stage_.Now();  // a restarted node's `init` may have taken time
   }
 
-  // Writes how much time has passed, and what has come. Even 0 ms let messages without delay
-  // arrive, so that line is always there.
+  // Appends an advance_ms line and the newly received replies to the transcript. After a request or
+  // fault, it advances even by 0 ms, which delivers the messages that have no delay.
   void CatchUp() {
     stage_.Pass(Duration());
     const std::vector<Json> heard = stage_.TakeHeard();
@@ -137,7 +141,7 @@ class Take {
   Time stated_;
   bool caught_up_ = false;  // nothing was done since the last CatchUp
   std::vector<std::pair<size_t, Asked>> sent_;
-  std::map<Time, std::vector<size_t>> sent_at_;  // the requests that need an answer
+  std::map<Time, std::vector<size_t>> sent_at_;  // the requests that expect a reply, by send time
   int64_t hand_overs_ = 0;
   Golden golden_;
 };

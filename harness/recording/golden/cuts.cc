@@ -17,17 +17,18 @@ using Group = std::set<std::string>;
 using Groups = std::vector<Group>;
 
 constexpr int64_t kNeverUs = std::numeric_limits<int64_t>::max() / 2;
-// Beyond the usual delays: how long a message may be under way when its node is killed, and after
-// how long it has waited for a node that was paused.
+// Margins on top of the usual message delay. A message sent less than kInFlightUs before a node is
+// killed may be lost without a network fault. A message that takes another kLateUs is assumed to
+// have waited for a paused node.
 constexpr int64_t kInFlightUs = 20'000;
 constexpr int64_t kLateUs = 200'000;
 // How long after a start nodes may take to connect.
 constexpr int64_t kConnectingUs = 1'000'000;
-// A change is put this long before its first sign, if it can be: the request that led to the sign
-// must come after it.
+// A network change is placed up to this long before the first message that reveals it, so that the
+// change also precedes the client request that caused the message.
 constexpr int64_t kBeforeSignUs = 5'000;
 
-// What a message says about its link.
+// One message as evidence of whether its link worked.
 struct Sign {
   int64_t sent_us = 0;
   int64_t arrived_us = kNeverUs;
@@ -35,7 +36,7 @@ struct Sign {
 };
 using Signs = std::map<Link, std::vector<Sign>>;
 
-// A link has changed after the first time, and by the second.
+// The interval (`after_us`, `by_us`] in which a link's state changed.
 struct Window {
   int64_t after_us = 0;
   int64_t by_us = kNeverUs;
@@ -47,7 +48,7 @@ struct Outage {
   Window ends;
 };
 
-// When each node ran.
+// The time spans during which each node was running.
 class Uptimes {
  public:
   explicit Uptimes(const Timeline& timeline) {
@@ -56,13 +57,15 @@ class Uptimes {
       auto& spans = spans_[arrives ? event.dest : event.node];
       if (spans.empty() || event.kind == Event::Kind::kRestart) spans.emplace_back(event.us, 0);
       spans.back().second = event.us;
-      // Not at any event of the node: its last messages may arrive after its end.
+      // Mark a stopped node as running again only on a restart. Other events prove nothing, because
+      // the node's last messages may arrive after it stopped.
       if (event.kind == Event::Kind::kRestart) last_.erase(event.node);
       if (event.kind == Event::Kind::kKill || event.kind == Event::Kind::kEnd) {
         last_.insert(event.node);
       }
     }
-    // A node that is cut off may have nothing to do until the end.
+    // Extend the uptime of each node that did not stop past its last event, because an isolated
+    // node may be running without any events.
     for (auto& [node, spans] : spans_) {
       if (last_.contains(node)) continue;
       const auto gone = timeline.gone_us.find(node);
@@ -78,7 +81,7 @@ class Uptimes {
            });
   }
 
-  // Returns the node's latest start by then; kNeverUs if it has had none.
+  // Returns the node's latest start time at or before `us`; kNeverUs if there is none.
   int64_t StartBy(const std::string& node, int64_t us) const {
     int64_t start_us = kNeverUs;
     const auto found = spans_.find(node);
@@ -91,7 +94,7 @@ class Uptimes {
 
  private:
   std::map<std::string, std::vector<std::pair<int64_t, int64_t>>> spans_;
-  std::set<std::string> last_;  // the nodes whose latest event is their end
+  std::set<std::string> last_;  // the nodes that stopped and have not restarted
 };
 
 Signs SignsIn(const Timeline& timeline, const Uptimes& uptimes) {
@@ -143,8 +146,9 @@ std::vector<Outage> OutagesIn(const Signs& signs) {
   return outages;
 }
 
-// Returns as few windows as possible, such that each of the outages' has one inside it. A fault
-// changes many links at once, but each shows it only with its next message.
+// Returns the fewest time windows in which network changes would explain the start and end of every
+// link outage. One fault changes many links at once, but each link reveals that only with its next
+// message.
 std::vector<Window> SharedWindows(const std::vector<Outage>& outages) {
   std::vector<Window> windows;
   for (const Outage& outage : outages) {
@@ -160,8 +164,8 @@ std::vector<Window> SharedWindows(const std::vector<Outage>& outages) {
   return shared;
 }
 
-// Returns groups of nodes between which all of `cut` lies, and nothing of `working`; no groups if
-// there are none such.
+// Splits `nodes` into groups such that all `cut` links, and no `working` ones, run between groups.
+// Returns no groups if that is impossible.
 Groups GroupsOf(const std::set<std::string>& nodes, const Links& cut, const Links& working) {
   Groups groups;
   for (const std::string& node : nodes) groups.push_back({node});
@@ -187,7 +191,8 @@ Groups GroupsOf(const std::set<std::string>& nodes, const Links& cut, const Link
   return groups;
 }
 
-// Returns a time shortly before the first message that went from one group to another.
+// Returns a time shortly before the first message after `after_us` that got from one group to
+// another.
 int64_t FirstCrossing(const Signs& signs, const Groups& groups, int64_t after_us) {
   int64_t first_us = kNeverUs;
   for (const auto& [link, list] : signs) {
@@ -232,7 +237,8 @@ std::vector<NetworkChange> InferCuts(const Timeline& timeline) {
   for (const Window& one : windows) {
     moments.push_back(one.by_us - std::min(kBeforeSignUs, (one.by_us - one.after_us) / 2));
   }
-  // Period n is the time after the first n moments.
+  // Returns the index of the period that contains time `us`. Each network change begins a new
+  // period.
   const auto period = [&](int64_t us) {
     return static_cast<size_t>(std::ranges::upper_bound(moments, us) - moments.begin());
   };
@@ -244,7 +250,8 @@ std::vector<NetworkChange> InferCuts(const Timeline& timeline) {
   for (const auto& [link, list] : signs) {
     for (const Sign& sign : list) {
       const size_t when = period(sign.sent_us);
-      // The change may have come at any time within its window.
+      // Count the link as working in this period only if the message surely travelled after one
+      // network change and before the next. Each change's time is known only to within a window.
       const bool after = when > 0 && sign.sent_us >= windows[when - 1].by_us;
       const bool before = when == windows.size() || sign.arrived_us <= windows[when].after_us;
       if (!sign.lost() && after && before) working[when].insert(link);
@@ -259,7 +266,8 @@ std::vector<NetworkChange> InferCuts(const Timeline& timeline) {
              uptimes.StartBy(node, windows[i].by_us) == kNeverUs;
     });
     const Groups groups = GroupsOf(started, cut[i + 1], working[i + 1]);
-    // The links that showed a partition may be silent long after it, under another leader.
+    // End the partition as soon as any message crosses it. The links that first revealed the
+    // partition may never show its end, because they can stay idle under a new leader.
     if (i + 1 < moments.size()) {
       const int64_t after_us = std::max(windows[i + 1].after_us, moments[i]);
       moments[i + 1] = std::min(moments[i + 1], FirstCrossing(signs, groups, after_us));
@@ -267,7 +275,7 @@ std::vector<NetworkChange> InferCuts(const Timeline& timeline) {
     std::vector<std::string> lines = LinesFor(cut[i + 1], groups);
     if (lines == before) continue;
     NetworkChange& change = changes.emplace_back(NetworkChange{moments[i], lines});
-    // A partition replaces another one.
+    // A new partition replaces the previous one, so it needs no `heal` first.
     const auto parts = [](const auto& some) {
       return !some.empty() && some[0].starts_with(R"({"partition")");
     };

@@ -1,5 +1,4 @@
-// Infers what the network did. No node knows of a partition, but its messages were sent and never
-// arrived.
+// Infers network faults from lost messages, since no node records a partition directly.
 #ifndef TIDEMARK_HARNESS_RECORDING_GOLDEN_CUTS_H_
 #define TIDEMARK_HARNESS_RECORDING_GOLDEN_CUTS_H_
 
@@ -13,11 +12,11 @@ namespace tidemark::recording {
 
 struct NetworkChange {
   int64_t us = 0;
-  std::vector<std::string> lines;  // `partition`, `drop` and `heal`
+  std::vector<std::string> lines;  // `partition`, `drop` and `heal` directives
 };
 
-// Returns the fewest changes that explain the losses, in order. A node that was paused counts as
-// cut off.
+// Returns the fewest network changes that explain the lost messages, in order. A paused node counts
+// as cut off.
 std::vector<NetworkChange> InferCuts(const Timeline& timeline);
 
 // Returns the median of the times that messages between nodes took; -1 if there were none.

@@ -11,18 +11,20 @@ namespace tidemark::recording {
 namespace {
 
 constexpr int64_t kNoSuchKey = 20, kOtherValue = 22;
-// Bound the search. Writes whose outcome is unknown would stay candidates for ever.
+// The search keeps at most kMaxWorlds candidate orders, and kMaxUnknown writes with an unknown
+// outcome, which would otherwise stay candidates forever.
 constexpr size_t kMaxWorlds = 256;
 constexpr size_t kMaxUnknown = 6;
 
-// What a request and its answer say about a key. Values are canonical texts; empty: no such key.
+// What one request read from and wrote to a key. Values are canonical JSON; empty means a missing
+// key.
 struct Access {
   size_t request = 0;
-  size_t asked = 0;                // the index of its action
-  std::optional<size_t> answered;  // the same, if its outcome is known
-  std::optional<std::string> saw;  // none: any value
-  bool saw_another = false;        // it saw any value but that
-  bool or_nothing = false;         // or no key
+  size_t asked = 0;                // the request's index in Schedule::actions
+  std::optional<size_t> answered;  // the reply's action index, if the outcome is known
+  std::optional<std::string> saw;  // the value observed; nullopt: any
+  bool saw_another = false;        // the request saw some value other than `saw`
+  bool or_nothing = false;         // the request also succeeds if the key is missing
   std::optional<std::string> wrote;
 
   bool Fits(const std::string& value) const {
@@ -36,7 +38,8 @@ std::string ValueAt(const json::Json& body, std::string_view name) {
   return value == nullptr || value->is_null() ? "" : value->Canonical();
 }
 
-// Returns nothing for a request of another kind, or one that shows nothing and changes nothing.
+// Returns the request's effect on its key; nullopt for other request types, or if it neither
+// reveals nor changes anything.
 std::optional<Access> AccessOf(const Asked& request) {
   const std::string type = TextAt(request.body, "type");
   const std::optional<int64_t> code =
@@ -58,13 +61,14 @@ std::optional<Access> AccessOf(const Asked& request) {
   return access;
 }
 
-// A change, and the action before which it has taken effect.
+// A read or write of a key, and the index in Schedule::actions before which it takes effect.
 struct Change {
   const Access* access = nullptr;
   size_t at = 0;
 };
 
-// Follows all orders that fit the answers so far. Each request takes effect as late as it can.
+// Tracks the orders of writes that fit the replies so far. Each write takes effect as late as
+// possible.
 class ChangeSearch {
  public:
   void Ask(const Access* access) {
@@ -114,7 +118,7 @@ class ChangeSearch {
   struct World {
     std::string value;
     std::set<size_t> done;       // the open requests that have taken effect
-    std::optional<size_t> last;  // in steps_
+    std::optional<size_t> last;  // the index in `steps_` of the last write applied
   };
 
   void Look(World* world) const {
@@ -134,11 +138,12 @@ class ChangeSearch {
 
   std::vector<const Access*> open_;
   std::vector<World> worlds_ = {World{}};
-  std::vector<std::pair<Change, std::optional<size_t>>> steps_;  // each with the one before it
+  // Each write of a candidate order, with the index of the write before it.
+  std::vector<std::pair<Change, std::optional<size_t>>> steps_;
 };
 
-// Returns the accesses of one key in the order of their effects, with the actions before which
-// these are.
+// Returns one key's reads and writes in linearization order, each with its position in
+// Schedule::actions.
 std::vector<Change> EffectsOf(const std::vector<Access>& accesses) {
   std::map<size_t, const Access*> by_action;
   for (const Access& access : accesses) {
@@ -150,12 +155,13 @@ std::vector<Change> EffectsOf(const std::vector<Access>& accesses) {
     at == access->asked ? search.Ask(access) : search.Answer(access);
   }
   const std::vector<Change> changes = search.Changes();
-  // By the number of changes before them; a change comes after those that look at the former value.
+  // Sort the reads and writes by the number of writes that precede them. Each write goes after the
+  // reads of the value that it replaces.
   std::multimap<std::pair<size_t, size_t>, Change> ordered;
   for (size_t i = 0; i < changes.size(); ++i) ordered.insert({{i, SIZE_MAX}, changes[i]});
   for (const Access& access : accesses) {
     if (access.wrote) continue;
-    // As late as possible, since its node may have been cut off before.
+    // Linearize a read as late as possible, since its node may have been partitioned away earlier.
     size_t at = *access.answered;
     auto next = std::ranges::upper_bound(changes, at, {}, &Change::at);
     const auto value = [&] {
@@ -172,7 +178,7 @@ std::vector<Change> EffectsOf(const std::vector<Access>& accesses) {
   return effects;
 }
 
-// Returns them by key, in the order of their requests.
+// Returns the schedule's accesses grouped by key, in request order.
 std::map<std::string, std::vector<Access>> AccessesIn(const Schedule& schedule) {
   std::map<size_t, size_t> answers;
   for (size_t i = 0; i < schedule.actions.size(); ++i) {

@@ -1,5 +1,5 @@
-// Finds an order in which the recorded requests can have taken effect. Among those that overlap, a
-// race decided it, which another run does not repeat.
+// Finds an order in which the recorded requests can have taken effect. Overlapping requests raced
+// in the recording, and without this order a replay might end those races differently.
 #ifndef TIDEMARK_HARNESS_RECORDING_GOLDEN_EFFECT_ORDER_H_
 #define TIDEMARK_HARNESS_RECORDING_GOLDEN_EFFECT_ORDER_H_
 
@@ -12,31 +12,34 @@
 
 namespace tidemark::recording {
 
-// Knows reads, writes, cas and deletes of single keys. It only suggests an order, and judges
-// nothing: what it cannot explain stays where it is.
+// Suggests an order for single-key reads, writes, cas and deletes. This class is not a checker:
+// requests whose replies fit no order keep their recorded position.
 class EffectOrder {
  public:
   // `schedule` must outlive this object.
   explicit EffectOrder(const Schedule& schedule);
 
-  // Adds the requests that overlap and on whose order the answer to `request` depends.
+  // Adds to `rivals` the requests whose order determines the reply to `request`: its group of
+  // overlapping requests, and the last earlier group that changed the key.
   void AddRivalsOf(size_t request, std::set<size_t>* rivals) const;
-  // Returns the schedule's actions, with each of `moved` sent and answered at the moment of its
-  // effect. That is between its recorded request and its answer.
+  // Returns the schedule's actions, with each request in `moved` sent and answered at its
+  // linearization point, which lies between its recorded send and reply.
   std::vector<Action> Actions(const std::set<size_t>& moved) const;
 
  private:
-  // Requests of one key that overlap, directly or through others.
+  // A group of requests on one key that overlap in time, directly or transitively.
   struct Race {
     std::vector<size_t> requests;
-    const Race* last_change = nullptr;  // the latest earlier one that changed the key
+    const Race* last_change = nullptr;  // the latest earlier group that changed the key
   };
 
   const Schedule& schedule_;
-  std::multimap<size_t, size_t> effects_;  // requests in order, by the action before which they are
-  std::set<size_t> placed_;                // the same requests
-  std::map<size_t, Race> races_;           // by their first requests
-  std::map<size_t, const Race*> race_of_;  // by request
+  // The requests in the order in which they took effect. Each key is the index in Schedule::actions
+  // before which the request took effect.
+  std::multimap<size_t, size_t> effects_;
+  std::set<size_t> placed_;                // the requests in `effects_`
+  std::map<size_t, Race> races_;           // keyed by each group's first request
+  std::map<size_t, const Race*> race_of_;  // each request's group in `races_`
 };
 
 }  // namespace tidemark::recording

@@ -1,4 +1,4 @@
-// Makes a recorded run a transcript that passes, with as many of the recorded answers as possible.
+// Turns a recorded run into a passing transcript that keeps as many recorded replies as possible.
 #ifndef TIDEMARK_HARNESS_RECORDING_GOLDEN_GOLDEN_H_
 #define TIDEMARK_HARNESS_RECORDING_GOLDEN_GOLDEN_H_
 
@@ -14,18 +14,19 @@ namespace tidemark::recording {
 
 struct Golden {
   std::string text;
-  size_t reproduced = 0;             // of the recorded answers
-  std::vector<std::string> remarks;  // what else differs from the recorded run; a sentence each
+  size_t reproduced = 0;             // the number of recorded replies reproduced
+  std::vector<std::string> remarks;  // one sentence per other difference from the recording
 };
 
-// Both have replayed what they return. Errors: those of running the nodes; Unavailable if their
-// answers keep changing.
+// AsRecorded and OneAtATime verify their transcript by replaying it. They return any error from
+// running the nodes, and Unavailable if the replies keep changing.
 
-// For the virtual clock: requests overlap as they did. Keeps the best of `tries` runs.
+// Builds a transcript for the virtual clock, in which requests overlap as recorded. Keeps the best
+// of at most `tries` runs.
 absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::PlayOptions& options,
                                   int tries);
-// For the real clock, where requests that overlap would race: each waits for the answer to the one
-// before it. This many replays must pass in a row.
+// Builds a transcript for the real clock. Each request waits for the previous reply, because
+// overlapping requests would race. `confirmations` replays must pass in a row.
 absl::StatusOr<Golden> OneAtATime(const Schedule& schedule, const transcript::PlayOptions& options,
                                   int confirmations);
 

@@ -23,7 +23,8 @@ Golden WithoutIdleFaults(Golden golden, const std::vector<transcript::Warning>& 
     const bool is_idle = fault != nullptr && warned.contains(line.number);
     const bool is_partition = std::get_if<cluster::Partition>(fault) != nullptr;
     removed += is_idle ? 1 : 0;
-    // Even an idle partition ends the partition before it.
+    // Replace a removed partition with a `heal`, because a new partition also ends the previous
+    // one.
     if (std::get_if<cluster::Heal>(fault) != nullptr || (is_idle && is_partition)) {
       if (std::exchange(is_cut, false)) ConcatTo(&golden.text, FaultLine(cluster::Heal{}), "\n");
     } else if (!is_idle) {

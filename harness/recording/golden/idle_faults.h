@@ -1,4 +1,5 @@
-// A fault of a recorded run may touch nothing in the new run, and a replay would warn of it.
+// Removes recorded faults that have no effect in the generated transcript, since a replay would
+// warn about them.
 #ifndef TIDEMARK_HARNESS_RECORDING_GOLDEN_IDLE_FAULTS_H_
 #define TIDEMARK_HARNESS_RECORDING_GOLDEN_IDLE_FAULTS_H_
 
@@ -8,8 +9,8 @@
 
 namespace tidemark::recording {
 
-// Removes the faults that the `warnings` of the golden's replay name. The nodes cannot tell the
-// difference, so the golden still passes.
+// Removes the faults that a replay's `warnings` refer to. They had no effect, so the transcript
+// still passes.
 Golden WithoutIdleFaults(Golden golden, const std::vector<transcript::Warning>& warnings);
 
 }  // namespace tidemark::recording

@@ -30,7 +30,8 @@ using json::Json;
 constexpr int64_t kTimedOut = 0, kNotReady = 11, kCrashed = 13;
 constexpr Duration kAskAgainAfter = Duration::Millis(50);
 constexpr Duration kRetryFor = Duration::Millis(10'000);
-// Many nodes send again after a second what was not acknowledged.
+// The minimum time to wait after a fault, because many node implementations resend unacknowledged
+// messages after one second.
 constexpr Duration kMinRecovery = Duration::Millis(1'200);
 constexpr int kRehearsals = 2;
 constexpr int kMaxBacktracks = 5;
@@ -56,13 +57,15 @@ Duration QuietFor(const Schedule& schedule) {
   return Duration::Millis(std::clamp<int64_t>(3 * hop_ms, 100, 1'500));
 }
 
-// What the runs so far have shown about a request.
+// What the trial runs have shown about one request.
 struct Learned {
   bool left_out = false;
   bool unanswered = false;
-  std::optional<Json> answer;                 // a message with patterns
-  std::map<std::string, std::string> brings;  // by field: the name of a capture
-  std::map<std::string, std::string> gives;   // the same, in the answer
+  std::optional<Json> answer;  // the expected reply, with wildcards where runs differ
+  // By request field: the transcript variable that fills it.
+  std::map<std::string, std::string> brings;
+  // By reply field: the transcript variable that captures it.
+  std::map<std::string, std::string> gives;
 };
 
 class Serializer {
@@ -72,14 +75,15 @@ class Serializer {
         options_(options),
         quiet_(QuietFor(schedule)),
         learned_(schedule.requests.size()) {
-    // Maelstrom's broadcast and g-set read sets, whose order may differ in one run of a hundred.
+    // Replies in Maelstrom's broadcast and g-set workloads hold sets. Mark those fields as
+    // unordered in advance, since their order may vary in only one run of a hundred.
     for (const Asked& request : schedule.requests) {
       if (TextAt(request.body, "type") == "broadcast") sets_.insert("messages");
       if (request.body.Find("element") != nullptr) sets_.insert("value");
     }
     std::set<size_t> all;
     for (size_t i = 0; i < learned_.size(); ++i) all.insert(i);
-    // If nothing better is known, a request has its effect when it is answered.
+    // Order the requests by when they took effect, or else by when they were answered.
     for (const Action& action : EffectOrder(schedule).Actions(all)) {
       if (action.kind != Action::Kind::kFault) {
         const std::optional<Json>& answer = schedule.requests[action.request].answer;
@@ -112,17 +116,18 @@ class Serializer {
   }
 
  private:
-  // How long the nodes are left alone after a fault.
+  // Returns how long to let the nodes recover after a fault.
   Duration RecoveryFrom(const Action& fault) const {
     const bool kills = fault.lines.back().starts_with(R"({"kill")");
     return schedule_.lone || kills ? Duration() : std::max(quiet_ * 2, kMinRecovery);
   }
 
-  // Plays all requests. Returns false if further ones must be left out, which changes what follows.
+  // Plays all requests once to learn the replies. Returns false if it removed requests with
+  // unpredictable replies, since that changes the replies to later ones.
   absl::StatusOr<bool> Rehearse() {
     Stage stage(schedule_, options_, 1);
     std::set<size_t> open, unfit;
-    bool spreads = false;  // what a request has changed may not have reached all nodes
+    bool spreads = false;  // the last write may not have reached all nodes yet
     Duration timeout = options_.wait;
     for (const Action& action : order_) {
       const bool fault = action.kind == Action::Kind::kFault;
@@ -146,7 +151,8 @@ class Serializer {
     }
     stage.Pass(quiet_);
     if (!stage.status().ok()) return stage.status();
-    // An answer that takes this long has no predictable place in a transcript.
+    // Drop requests that were answered late or only in some runs: their replies have no predictable
+    // position in a transcript.
     for (const size_t index : open) {
       if (stage.answer(index) != nullptr || learned_[index].answer) unfit.insert(index);
       learned_[index].unanswered = true;
@@ -155,7 +161,8 @@ class Serializer {
     return unfit.empty();
   }
 
-  // Returns whether an answer came.
+  // Sends the request, retrying while the node says that it is not ready. Returns whether a reply
+  // came.
   bool Ask(size_t index, Duration timeout, Stage* stage) {
     Progress::ReportPart(Concat("request ", index + 1, " of ", learned_.size()));
     const Asked& request = schedule_.requests[index];
@@ -176,7 +183,8 @@ class Serializer {
     std::optional<Json>& known = learned_[index].answer;
     const Json actual = transcript::EscapeLiteral(message);
     known = known ? transcript::CommonValue(*known, actual) : actual;
-    // A list that has had another order once is a set, also where the runs agree by chance.
+    // Once a field's list has appeared in a different order, treat that field as a set in all
+    // replies.
     const Json& body = *known->Find("body");
     const Json common = request.answer ? transcript::CommonValue(body, *request.answer) : body;
     if (!common.is_object()) return;
@@ -185,8 +193,8 @@ class Serializer {
     }
   }
 
-  // Lets each request copy its fields from earlier answers. An expected line can capture only a
-  // field that its answer has had in every run, so each further run may change the choice.
+  // Chooses the earlier reply from which each request copies its fields. Only a field present in
+  // every run can be captured, so each new run may change the choice.
   void ChooseCaptures() {
     for (Learned& one : learned_) one.gives.clear();
     std::set<size_t> earlier;
@@ -213,7 +221,7 @@ class Serializer {
       if (!sets_.contains(name) || !value.is_array() || transcript::IsInAnyOrder(value)) continue;
       value.mutable_items().insert(value.mutable_items().begin(), Json::String("<any_order>"));
     }
-    // It may count gossip, or requests that were repeated.
+    // Accept any msg_id, because the node's counter may include gossip and retried requests.
     Replace(&body, "msg_id", Json::String("<any>"));
     for (const auto& [name, capture] : learned_[index].gives) {
       Replace(&body, name, Json::String(capture));
@@ -235,7 +243,8 @@ class Serializer {
     return InputLine(request, body);
   }
 
-  // `expecting` gets the request whose answer each expected line is, by the index of the line.
+  // Returns the transcript. Fills `expecting` with the request that each expected line answers, by
+  // line index.
   std::string Text(std::map<size_t, size_t>* expecting) const {
     std::vector<std::string> lines = Opening(schedule_), unanswered;
     const auto wait = [&](Duration span) {
@@ -244,7 +253,8 @@ class Serializer {
     bool changed = false;
     for (const Action& action : order_) {
       if (action.kind == Action::Kind::kFault) {
-        // Reads have shown only that some nodes are up to date, so more time than in a rehearsal.
+        // Before a fault, give writes twice as long to replicate as in the trial runs. Those runs
+        // showed only that the nodes that were read had caught up.
         if (std::exchange(changed, false)) wait(quiet_ * 2);
         lines.insert(lines.end(), action.lines.begin(), action.lines.end());
         wait(RecoveryFrom(action));
@@ -271,7 +281,8 @@ class Serializer {
     return absl::StrJoin(lines, "\n") + "\n";
   }
 
-  // Replays the transcript. If an answer differs, it is less exact from now on.
+  // Replays the transcript, and returns whether it passed. If a reply differs, makes the expected
+  // reply less specific, so that it matches both.
   absl::StatusOr<bool> Confirm() {
     std::map<size_t, size_t> expecting;
     const absl::StatusOr<transcript::Script> script = transcript::ParseScript(Text(&expecting));
@@ -335,13 +346,13 @@ class Serializer {
 
   const Schedule& schedule_;
   const transcript::PlayOptions& options_;
-  const Duration quiet_;  // until the nodes have told each other what they know
+  const Duration quiet_;  // how long changes take to reach all nodes
   std::vector<Action> order_;
   std::vector<Learned> learned_;  // by request
   std::set<std::string> sets_;    // fields whose lists come in any order
   bool may_refuse_ = false;       // some node has said that it is not ready
-  bool passes_on_ = false;        // another node has answered than the one that was asked
-  std::vector<transcript::Warning> warnings_;  // of the last replay that passed
+  bool passes_on_ = false;        // some reply came from a node other than the one asked
+  std::vector<transcript::Warning> warnings_;  // the warnings of the last replay that passed
   int runs_ = 0;
   int backtracks_ = 0;
 };

@@ -20,10 +20,11 @@ namespace {
 using json::Json;
 
 constexpr int64_t kLatelyUs = 150'000;
-// What a node sends this soon after it has heard something is a reaction to that.
+// A message sent this soon after the node received one counts as a reaction to it.
 constexpr int64_t kAtOnceUs = 1'000;
 
-// The fields of answers that clients bring back, and those of requests in which they do.
+// kGiven lists the reply fields that clients copy, and kBrought the request fields that they copy
+// them into.
 constexpr std::array kGiven = {"session", "commit_index", "mod_index", "since",
                                "follower_applied_index"};
 constexpr std::array kBrought = {"session", "last_write_index", "if_index", "since"};
@@ -38,7 +39,8 @@ std::string StartLine(const Schedule& schedule, const std::set<std::string>& nod
   return line + "}";
 }
 
-// With a msg_id of our own where the recording has none.
+// Returns the event's parsed body, with Event::number as msg_id or in_reply_to if the recording has
+// none.
 Json BodyOf(const Event& event) {
   Json body = json::ParseJson(event.text, json::kNestedLimits).value_or(Json());
   if (event.number && body.is_object()) {
@@ -48,7 +50,7 @@ Json BodyOf(const Event& event) {
   return body;
 }
 
-// When each node was at work on something that it had heard.
+// The periods in which each node was handling a received message or request.
 class BusyPeriods {
  public:
   explicit BusyPeriods(const Timeline& timeline) {
@@ -93,8 +95,8 @@ class BusyPeriods {
   std::map<std::string, Spans> spans_;
 };
 
-// Only what nodes send of their own accord has a period. The gaps between forwarded requests and
-// between replies are those of the clients.
+// Estimates the gossip interval on the slowest link. Counts only links with unprompted messages,
+// since forwarded requests and replies follow the clients' timing.
 int64_t UsualSilenceUs(const Timeline& timeline) {
   struct Traffic {
     std::vector<int64_t> times;
@@ -112,12 +114,14 @@ int64_t UsualSilenceUs(const Timeline& timeline) {
   int64_t longest = 0;
   for (auto& [link, traffic] : links) {
     std::vector<int64_t>& list = traffic.times;
-    // A few are late reactions.
+    // Skip a link if under a quarter of its messages seem unprompted. Those few are probably slow
+    // reactions to other messages, not gossip.
     if (traffic.unprompted * 4 < list.size()) continue;
     for (size_t i = 0; i + 1 < list.size(); ++i) list[i] = list[i + 1] - list[i];
     list.pop_back();
     std::ranges::sort(list);
-    // Not the median: a message and its acknowledgement come close together.
+    // Use the 75th percentile instead of the median, because a message and its acknowledgement come
+    // close together.
     if (!list.empty()) longest = std::max(longest, list[list.size() * 3 / 4]);
   }
   return longest;
@@ -171,8 +175,8 @@ class Scheduler {
     }
   }
 
-  // The harness sends `init` itself, and runs Maelstrom's services. What a node has passed on, the
-  // nodes will pass on again.
+  // Adds a client's request to the schedule. Skips `init` and messages from services or nodes,
+  // which a replay produces by itself.
   void Hear(const Event& event) {
     const bool from_node = timeline_.founders.contains(event.src) ||
                            timeline_.recorded.contains(event.src) ||
@@ -204,7 +208,8 @@ class Scheduler {
     for (const char* const field : kGiven) {
       const Json* const value = body.Find(field);
       if (value == nullptr || value->Canonical() == "0") continue;
-      // An index that a write was given stands for this write, whoever has seen it since.
+      // Record this reply as the source of the value, unless an earlier write returned the value as
+      // its commit_index.
       auto& given = given_[value->Canonical()];
       if (given.second != "commit_index") given = {*index, field};
     }
@@ -222,7 +227,8 @@ class Scheduler {
   std::set<std::string> started_;
   Requesters requesters_;
   LeaderWatch leaders_;
-  std::map<std::string, std::pair<size_t, std::string>> given_;  // by value: request and field
+  // Maps each value that clients may copy to the request, and the reply field, that returned it.
+  std::map<std::string, std::pair<size_t, std::string>> given_;
 };
 
 }  // namespace
@@ -250,7 +256,7 @@ std::string RequestsOnly(const Schedule& schedule) {
   for (const Action& action : schedule.actions) {
     if (action.kind == Action::Kind::kAnswer) continue;
     const int64_t ms = action.us / 1000;
-    // Even 0 ms let messages without delay arrive.
+    // Before a fault, advance even by 0 ms, which delivers messages that have no delay.
     const bool fault = action.kind == Action::Kind::kFault;
     if (ms > stated_ms || fault) ConcatTo(&text, AdvanceLine(ms - stated_ms), "\n");
     stated_ms = ms;
@@ -259,7 +265,8 @@ std::string RequestsOnly(const Schedule& schedule) {
     const Asked& request = schedule.requests[action.request];
     ConcatTo(&text, transcript::KeepFromFilling(InputLine(request, request.body)), "\n");
   }
-  // Which requests a kill takes with it may differ from the recorded run.
+  // Allow any request to a killed node to go unanswered, since a replay may lose different requests
+  // than the recording did.
   if (text.find("\n{\"kill\"") != text.npos) text += "{\"unanswered\": \"killed\"}\n";
   return text;
 }

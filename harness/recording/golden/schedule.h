@@ -1,4 +1,4 @@
-// What was done to the nodes of a recorded test, and what they answered.
+// The requests, faults and replies of one recorded test, in a form that can be replayed.
 #ifndef TIDEMARK_HARNESS_RECORDING_GOLDEN_SCHEDULE_H_
 #define TIDEMARK_HARNESS_RECORDING_GOLDEN_SCHEDULE_H_
 
@@ -15,11 +15,11 @@
 
 namespace tidemark::recording {
 
-// A field of a request that a client has copied from an answer, such as its session token. Another
-// run has other values there.
+// A request field that the client copied from an earlier reply, such as a session token. Its value
+// differs between runs.
 struct Copied {
   std::string field;
-  size_t source = 0;  // the request that had this answer
+  size_t source = 0;  // the request whose reply had the value
   std::string source_field;
 };
 
@@ -27,18 +27,18 @@ struct Asked {
   std::string client;
   std::string node;
   json::Json body;
-  std::optional<int64_t> msg_id;          // without one, it needs no answer
-  std::optional<json::Json> answer = {};  // the body
+  std::optional<int64_t> msg_id;          // nullopt if the request expects no reply
+  std::optional<json::Json> answer = {};  // the recorded reply's body
   std::vector<Copied> copied = {};
 };
 
 struct Action {
   enum class Kind { kRequest, kAnswer, kFault };
   Kind kind = Kind::kRequest;
-  int64_t us = 0;                       // since the first action
-  size_t request = 0;                   // in Schedule::requests
-  std::vector<std::string> lines = {};  // of a fault: directives
-  std::string leader = {};  // before a fault, of Tidemark's nodes; empty if there was none
+  int64_t us = 0;                       // microseconds since the first action
+  size_t request = 0;                   // an index into Schedule::requests
+  std::vector<std::string> lines = {};  // for kFault: the transcript directives
+  std::string leader = {};              // for kFault: the leader at that time; empty if unknown
 };
 
 struct Schedule {
@@ -46,8 +46,8 @@ struct Schedule {
   std::set<std::string> founders;
   std::set<std::string> services;
   bool lone = false;                // there is one node and no service
-  std::optional<int64_t> delay_ms;  // of messages between nodes, if there were any
-  int64_t usual_silence_us = 0;     // of gossip, on the link where it is longest
+  std::optional<int64_t> delay_ms;  // the median delay between nodes, if they exchanged messages
+  int64_t usual_silence_us = 0;     // the typical gossip interval on the slowest link
   std::vector<Asked> requests;
   std::vector<Action> actions;  // in order
 };
@@ -60,28 +60,29 @@ std::vector<std::string> Opening(const Schedule& schedule, int64_t seed = 1);
 std::string InputLine(const Asked& request, const json::Json& body);
 // Returns a transcript with requests and faults at their times, and without answers.
 std::string RequestsOnly(const Schedule& schedule);
-// Returns one that starts only the recorded nodes, and plays their other peers like clients. It has
-// neither flags nor faults.
+// Returns a transcript without flags or faults that starts only the recorded nodes. Its inputs are
+// the messages that they received from clients and unrecorded nodes.
 std::string InputsOnly(const Timeline& timeline);
 
-// Finds the request to which an answer belongs. Another node than the asked one may give it.
+// Matches replies to pending requests. A reply may come from a node other than the one asked.
 class Requesters {
  public:
   void Add(const Asked& request, size_t index);
-  // Each request is found only once.
+  // Returns the index of the request that the reply `body` answers, and removes it from the pending
+  // ones.
   std::optional<size_t> Take(const std::string& node, const std::string& client,
                              const json::Json& body);
 
  private:
-  // By client, msg_id and node. Of equal ones, the oldest is first.
+  // The pending requests by client, msg_id and node, oldest first among duplicates.
   std::multimap<std::tuple<std::string, int64_t, std::string>, size_t> open_;
 };
 
-// Follows which of Tidemark's nodes leads, by the messages that arrive.
+// Tracks which Tidemark node is the leader, from the append_entries that arrive.
 class LeaderWatch {
  public:
   void Arrived(const std::string& from, std::string_view type, int64_t term, int64_t us);
-  // Empty if none has been heard lately.
+  // Returns the leader at time `us`; empty if none has been heard from recently.
   std::string LeaderAt(int64_t us) const;
 
  private:

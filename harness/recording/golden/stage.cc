@@ -98,7 +98,8 @@ bool Stage::Await(size_t index, Duration span) {
     status_ = world_->Poll(limit - Now());
     Listen();
   }
-  // A transcript cannot stop in the middle of an instant.
+  // Process all events due at the current time, because a transcript replay cannot stop between
+  // simultaneous events.
   Pass(Duration());
   return answer(index) != nullptr;
 }

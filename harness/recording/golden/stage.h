@@ -1,4 +1,5 @@
-// Nodes on which a schedule is played once more, to learn what a transcript of it can expect.
+// A cluster on which recorded requests and faults are replayed, to learn which replies a transcript
+// can expect.
 #ifndef TIDEMARK_HARNESS_RECORDING_GOLDEN_STAGE_H_
 #define TIDEMARK_HARNESS_RECORDING_GOLDEN_STAGE_H_
 
@@ -19,28 +20,29 @@
 
 namespace tidemark::recording {
 
-// Does to the nodes what the player of transcripts does. After an error, no call does anything.
+// Drives the nodes in the same way as a transcript replay does. After an error, calls that act on
+// the nodes do nothing.
 class Stage final : private cluster::Network::Observer {
  public:
-  // Carries out Opening(schedule, seed). Both references must outlive this object.
+  // Starts the nodes as Opening(schedule, seed) says. Both references must outlive this object.
   Stage(const Schedule& schedule, const transcript::PlayOptions& options, int64_t seed);
   ~Stage() override;
   Stage(const Stage&) = delete;
   Stage& operator=(const Stage&) = delete;
 
-  // Carries out a line of Opening or of a fault.
+  // Executes a `start` or fault directive.
   void Do(const std::string& directive);
-  // `index` is the request's place in the schedule, or one after them all. Forgets an earlier
-  // answer.
+  // Sends a request, and discards any earlier reply to it. `index` is the request's position in the
+  // schedule, or a higher number for an extra request.
   void Send(size_t index, const Asked& request, const json::Json& body);
   void Pass(Duration span);
-  // Lets time pass until the request is answered, but at most for `span`. Returns whether it is.
+  // Runs the cluster until the request is answered, for at most `span`. Returns whether it was.
   bool Await(size_t index, Duration span);
 
-  // Returns the body of a request, with what its client would have copied from the answers here.
+  // Returns the body of request `index`, with its copied fields filled in from this run's replies.
   json::Json BodyOf(size_t index) const;
 
-  // The whole message; null if there is none yet.
+  // Returns the whole reply message to request `index`; null if there is none yet.
   const json::Json* answer(size_t index) const;
   // Returns the messages to clients since the last call.
   std::vector<json::Json> TakeHeard() { return std::exchange(heard_, {}); }
@@ -67,17 +69,18 @@ class Stage final : private cluster::Network::Observer {
   std::vector<json::Json> heard_;
 };
 
-// Returns the answer from which a request copies this field: that to the same request as in the
-// recorded run, or else the client's latest one that has such a field. `answer` returns the whole
-// message that has answered a request, or null.
+// Returns the request whose reply supplies the field `copied` of request `index`: the same one as
+// in the recording, or else the client's latest reply with that field. `answer` returns a request's
+// reply message, or null.
 std::optional<size_t> SourceOf(const Schedule& schedule, size_t index, const Copied& copied,
                                const std::function<const json::Json*(size_t)>& answer);
-// Gives another value to a member that the object has.
+// Sets the field `name` of `object` to `value`, if the field exists.
 void Replace(json::Json* object, std::string_view name, json::Json value);
-// Returns the directive that says that this request has no answer at the end.
+// Returns the transcript directive that declares `request` unanswered at the end.
 std::string UnansweredLine(const Asked& request);
-// Returns whether `expected`, a body that may have patterns, says what the recorded answer said.
-// What names a place in a log, a node or a time is not compared, and of an error only its code.
+// Returns whether the body `expected`, which may contain patterns, matches the recorded reply.
+// Ignores run-specific fields such as indexes, node names and times, and compares only the code of
+// an error.
 bool Reproduces(const json::Json& expected, const json::Json& recorded);
 
 }  // namespace tidemark::recording

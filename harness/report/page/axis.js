@@ -1,8 +1,8 @@
-// Draws the times above the picture, and the folds.
+// Draws the time axis, and the strips that mark compressed idle time.
 import {RANK, SMALL} from './labels.js';
 import {durationText, firstFrom, timeText} from './run.js';
 
-export const AXIS = 36;  // its height
+export const AXIS = 36;  // the height of the time axis, in pixels
 const TICKS_APART = 130;
 
 /** @param {import('./picture.js').Picture} picture */
@@ -23,7 +23,7 @@ export function drawAxis(picture) {
 }
 
 /**
- * Round times. Where time is folded, they are moments at which something happens, unless there are many.
+ * Returns the tick times: round numbers, except that a non-linear scale uses event times where events are sparse.
  * @param {import('./picture.js').Picture} picture
  */
 function ticksOf({scale, left, right, room, run}) {
@@ -37,7 +37,7 @@ function ticksOf({scale, left, right, room, run}) {
     for (let time = Math.ceil(scale.time(left) / step) * step; time < scale.time(right); time += step) ticks.add(time);
     return ticks;
   }
-  // The same places at each position of the view, so that the ticks move with the picture.
+  // Use a grid that does not depend on the scroll position, so that the ticks move with the picture.
   const step = 2 ** (Math.ceil(Math.log2(raw) * 2) / 2);
   for (let place = Math.max(0, Math.floor(left / step) * step); place < right; place += step) {
     const [first, last] = [firstFrom(scale.places, place), firstFrom(scale.places, place + step * 0.35)];
@@ -60,7 +60,7 @@ function drawFolds(picture) {
     const middle = (picture.x(from) + picture.x(to)) / 2;
     const half = Math.min(9, (picture.x(to) - picture.x(from)) / 4);
     if (half < 1.5 || middle < picture.gutter + half) continue;
-    // Its edges are torn, as in a chart from which a piece is cut out.
+    // Give the strip zigzag edges, like an axis break in a chart.
     const edge = [];
     for (let y = AXIS; y < picture.height + 8; y += 8) edge.push([middle + (edge.length % 2 ? 2 : -2), y]);
     context.beginPath();

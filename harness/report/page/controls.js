@@ -1,4 +1,4 @@
-// What the person who looks at the page can do: move, zoom, select, step, filter and search.
+// Handles user input: pan, zoom, select, step, filter and search.
 import {describeDiff, element, paragraph, placeName} from './details.js';
 import {GROUPS, NONE, OTHER, answered, asked, eventText, firstFrom, kindOf} from './run.js';
 import {$, filter, look, neighbour, pan, picture, redraw, run, select, selectEvent, selectOperation} from './view.js';
@@ -15,7 +15,10 @@ function step(direction, sameLane = false) {
   selectEvent(neighbour(place, direction, sameLane && picture.event !== NONE ? to[picture.event] : NONE));
 }
 
-/** A history has no messages, so its operations are stepped through. @param {number} direction */
+/**
+ * Selects the next or previous operation, for runs that have no events.
+ * @param {number} direction
+ */
 function stepOperations(direction) {
   const next = picture.operation === NONE ? firstFrom(run.operations.at, picture.moment) - Number(direction < 0) : picture.operation + direction;
   const {operations} = picture.shown;
@@ -92,7 +95,7 @@ function fillHeader() {
   });
 }
 
-// Messages of another program are called by their types, if these are few.
+// Returns the legend's label for unclassified messages: their types if that list is short, else a generic name.
 function otherMessages() {
   const kinds = new Set();
   run.groups.forEach((group, i) => { if (group === OTHER) kinds.add(kindOf(run, i)); });

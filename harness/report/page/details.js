@@ -1,4 +1,4 @@
-// The words around the picture: what is selected, what happened around it, and how messages differ.
+// Builds the text panels around the diagram: details of the selection, and message diffs.
 import {NONE, OPEN, WORDS, answered, asked, durationText, endOf, eventText, isLost, kindOf, timeText, tooOld, tookOf} from './run.js';
 
 /** @typedef {import('./run.js').Run} Run */
@@ -53,7 +53,10 @@ export function describeEvent(run, i) {
   return parts;
 }
 
-/** Works on the text, because parsing would round long numbers or give them an exponent. @param {string} body */
+/**
+ * Puts each top-level JSON field on its own line. Avoids JSON.parse, which would round or reformat long numbers.
+ * @param {string} body
+ */
 function fieldsOnLines(body) {
   if (!body.startsWith('{') || !body.endsWith('}')) return body;
   let depth = 0;

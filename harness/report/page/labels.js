@@ -1,19 +1,19 @@
-// Collects the texts of a picture, and writes them after everything else. Each gets a place at which it
-// is whole and covers no other, or is left out. Its ground hides the lines that would strike it through.
+// Collects the diagram's labels and draws them last. A label is omitted if it would overlap another label. A label's
+// background hides any lines behind it.
 
 /** @typedef {{left: number, top: number, right: number, bottom: number}} Area */
 /**
  * @typedef {object} Label
- * @property {string[]} texts the first one for which there is room is written
- * @property {(width: number) => number[][]} places for a text of this width: its left end, at half its
- *     height, and perhaps an x to which a dash points from there
+ * @property {string[]} texts alternatives; the first that fits is drawn
+ * @property {(width: number) => number[][]} places candidate positions for a text of this width: the x and y
+ *     of the middle of its left edge, and optionally an x to draw a leader line to
  * @property {string} colour
- * @property {number} rank lower ones choose first
+ * @property {number} rank labels with a lower rank are placed first
  * @property {string} [font]
  * @property {string} [ground]
- * @property {boolean} [inBox] whether it may cover boxes
- * @property {Label} [continues] it is left out if that one is
- * @property {number} [hides] how many lines it may hide
+ * @property {boolean} [inBox] whether the label may cover operations' boxes
+ * @property {Label} [continues] the previous line; if that is omitted, so is this label
+ * @property {number} [hides] how many lines the label may hide
  */
 
 export const FONT = '12px system-ui, "DejaVu Sans", sans-serif';
@@ -39,7 +39,10 @@ function crosses(line, {left, top, right, bottom}) {
   return Math.max(above, below) >= left && Math.min(above, below) <= right;
 }
 
-/** Places in a row, for a text between these ends. @param {number} left @param {number} right @param {number} y */
+/**
+ * Returns a function that lists positions at height `y` for a label between `left` and `right`.
+ * @param {number} left @param {number} right @param {number} y
+ */
 export function along(left, right, y) {
   return (/** @type {number} */ width) => {
     const places = [];
@@ -52,12 +55,12 @@ export class Labels {
   /** @param {CanvasRenderingContext2D} context */
   constructor(context) {
     this.context = context;
-    /** @type {Map<string, number>} measuring a text takes longer than writing it */
+    /** @type {Map<string, number>} cached text widths, since measuring is slower than drawing */
     this.widths = new Map();
     /** @type {Label[]} */ this.wanted = [];
-    /** @type {Area[]} no text covers these */ this.reserved = [];
-    /** @type {Area[]} of operations */ this.boxes = [];
-    /** @type {number[][]} from x and y to x and y; texts avoid them if they can */ this.lines = [];
+    /** @type {Area[]} areas that labels must avoid */ this.reserved = [];
+    /** @type {Area[]} the operations' boxes */ this.boxes = [];
+    /** @type {number[][]} segments [x1, y1, x2, y2] that labels avoid if possible */ this.lines = [];
     /** @type {Area[]} */ this.written = [];
   }
 
@@ -129,7 +132,7 @@ export class Labels {
   }
 
   /**
-   * The first of the free places that hide the fewest lines.
+   * Returns the free label position that hides the fewest lines (the first on a tie), or null.
    * @param {Label} label @param {number} textWidth @param {number} width @param {number} height
    */
   findRoom(label, textWidth, width, height) {

@@ -13,7 +13,7 @@ export function drawLanes(picture) {
 }
 
 /**
- * Each name stands at the beginning of the line on which its messages end.
+ * Draws each lane's horizontal line, with its name at the left.
  * @param {Picture} picture
  */
 export function drawNames(picture) {
@@ -35,7 +35,7 @@ export function drawNames(picture) {
   }
 }
 
-/** Says what is out of view. @param {Picture} picture */
+/** Draws hints about how many events and sessions are out of view. @param {Picture} picture */
 export function drawHints(picture) {
   const {run, shown, labels, outOfView} = picture;
   const y = picture.height - 8;
@@ -52,14 +52,17 @@ export function drawHints(picture) {
   labels.add({...style, texts: [`${more}: drag up or down`, more], places: () => [[picture.gutter + 4, y]]});
 }
 
-/** Only for a name that would take a third of the picture. @param {string} name */
+/** Returns `name`, then ever shorter abbreviations to use if it does not fit. @param {string} name */
 function shortenings(name) {
   const letters = [...name];
   const ends = [16, 8, 4, 2].filter((end) => 2 * end < letters.length - 1);
   return [name, ...ends.map((end) => `${letters.slice(0, end).join('')}…${letters.slice(-end).join('')}`)];
 }
 
-/** The state of a node at the cursor, or else at the right edge. @param {Picture} picture @param {number} lane */
+/**
+ * Returns text lines for a node's state at the cursor, or at the right edge if there is no cursor.
+ * @param {Picture} picture @param {number} lane
+ */
 function stateWords({run, cursor, to}, lane) {
   const state = stateAt(run, lane, cursor === NONE ? to : cursor);
   if (state === undefined) return [];
@@ -134,7 +137,10 @@ function hatch(picture, dense) {
   return pattern;
 }
 
-/** The indexes of all nodes have one scale, so that a node that is behind is lower. @param {Picture} picture */
+/**
+ * Draws each node's commit and applied indexes on a shared scale, so that a lagging node's curve is lower.
+ * @param {Picture} picture
+ */
 function drawCurves(picture) {
   const {run, context, from, to} = picture;
   const {commit, applied} = run.states;
@@ -153,7 +159,7 @@ function drawCurves(picture) {
   for (let lane = 0; lane < run.nodes; ++lane) {
     const base = picture.wire(lane) + 13 + room;
     const height = (/** @type {number} */ index) => index ? base - 3 - (index - least) * room / Math.max(1, most - least) : base;
-    // An area, because a line could be taken for the node's own.
+    // Draw the commit index as a filled area, because a curve could be mistaken for the node's own horizontal line.
     const steps = trace(picture, run.commits[lane], commit, height);
     context.lineTo(picture.width, base);
     context.fillStyle = picture.colour('--committed');
@@ -172,8 +178,8 @@ function drawCurves(picture) {
 }
 
 /**
- * Makes a curve the current path, and returns its long steps. Those that are too short or too low to be seen
- * are left out, because they would take long to draw.
+ * Builds a step curve as the canvas path, skipping steps too small to see, which saves time. Returns the steps wide
+ * enough to label.
  * @param {Picture} picture @param {import('./run.js').Series} series @param {Float64Array} values
  * @param {(index: number) => number} height
  */

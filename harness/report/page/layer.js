@@ -1,19 +1,18 @@
-// A picture of what only moves when the run is moved. It is kept and shifted, so that only the edge
-// that comes into view has to be drawn.
+// An offscreen canvas that caches a drawing. Panning shifts it, so that only the newly exposed edge has to be drawn.
 export class Layer {
   constructor() {
     this.canvas = document.createElement('canvas');
     this.former = document.createElement('canvas');
     this.looks = '';
-    this.place = 0;  // at the left edge
-    this.pixel = 1;  // how many places of the scale a pixel has
+    this.place = 0;  // the time-axis position at the left edge
+    this.pixel = 1;  // time-axis units per device pixel
   }
 
   /** @param {number} pixel */
   fits(pixel) { return Math.abs(pixel - this.pixel) < pixel * 1e-9; }
 
   /**
-   * Returns how far behind `place` the left edge must be, so that this picture can be shifted by whole pixels.
+   * Returns the offset to add to the axis position `place` so that the cached image shifts by whole pixels.
    * @param {number} place @param {number} pixel
    */
   misfit(place, pixel) {
@@ -22,8 +21,8 @@ export class Layer {
   }
 
   /**
-   * Puts the picture on the canvas of `target`, from the column `edge` on. Calls `draw` for the columns that
-   * are new: all of them, unless the picture has the same looks as before.
+   * Copies the cached image to `target`, after calling `draw` for the pixel columns that panning has exposed. If the
+   * zoom or the cache key `looks` has changed, redraws all columns right of `edge`.
    * @param {CanvasRenderingContext2D} target @param {{looks: string, place: number, pixel: number, edge: number}} view
    * @param {(context: CanvasRenderingContext2D, from: number, to: number) => void} draw
    */

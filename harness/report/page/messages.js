@@ -1,15 +1,15 @@
-// Draws the messages as arrows, and the logs, faults and notes as marks.
+// Draws messages as arrows, and logs, faults and notes as diamonds.
 import {AXIS} from './axis.js';
 import {BOLD, RANK, SMALL} from './labels.js';
 import {CLIENTS, GROUPS, NONE, REPLICATION, WORDS, eventText, isLost, kindOf, operationOf, wrongMessageOf} from './run.js';
 
 /** @typedef {import('./picture.js').Picture} Picture */
 
-// With more messages than this in view, their types are not written.
+// With more messages than this in view, their types are not labelled.
 const NAMED_MESSAGES = 160;
-// With more than this, they are drawn without heads, and kept in a layer.
+// With at least this many messages in view, arrows are drawn without heads and cached offscreen.
 const MANY_MESSAGES = 600;
-// With more than this, some of those that would cover each other are not drawn.
+// With more messages than this in view, some overlapping arrows are skipped.
 const MOST_MESSAGES = 1200;
 
 /** @param {Picture} picture */
@@ -41,15 +41,15 @@ function showManyMessages(picture, count) {
   picture.layer.show(context, {looks, place: picture.left + picture.misfit, pixel, edge}, (layer, from, to) => {
     layer.setTransform(ratio, 0, 0, ratio, 0, 0);
     picture.context = layer;
-    const margin = 12;  // what is drawn around the place of an event
+    const margin = 12;  // pixels that an event's drawing may extend beyond its time
     drawMessagesBetween(picture, picture.time(from / ratio - margin), picture.time(to / ratio + margin), apart, 2);
     picture.context = context;
   });
 }
 
 /**
- * Draws what touches this time. Of the messages that arrive on a link within `apart` places, only the first
- * is drawn. `size` is that of the cross of a lost one; small ones have no heads.
+ * Draws the events between times `begin` and `end`. A nonzero `apart` thins them to one message per link in each
+ * stretch of that many axis units. `size` is the size of a lost message's cross; at 2, arrowheads are omitted.
  * @param {Picture} picture @param {number} begin @param {number} end @param {number} apart @param {number} size
  */
 function drawMessagesBetween(picture, begin, end, apart, size) {
@@ -79,7 +79,7 @@ function drawMessagesBetween(picture, begin, end, apart, size) {
   GROUPS.forEach((group, number) => {
     picture.pen(group.colour);
     context.globalAlpha = pale ? 0.3 : number === REPLICATION ? 0.65 : 1;
-    // One by one, because browsers draw a long path with many crossings slowly.
+    // Stroke each line separately, because browsers are slow to draw one long path with many crossings.
     for (const [x1, y1, x2, y2] of lines[number]) picture.line(x1, y1, x2, y2);
     context.globalAlpha = 1;
     context.fill(heads[number]);
@@ -155,7 +155,10 @@ function stress(picture, i, colour) {
   if (run.groups[i] !== WORDS) nameMessage(picture, i, {colour, font: `bold ${SMALL}`, rank: RANK.operation});
 }
 
-/** Keeps other texts away from the event, and writes what it is. @param {Picture} picture @param {number} i @param {boolean} few */
+/**
+ * Keeps other labels off event `i`, and labels it. Messages are labelled only if `few` is true.
+ * @param {Picture} picture @param {number} i @param {boolean} few
+ */
 function nameEvent(picture, i, few) {
   const {run, labels} = picture;
   const arrow = picture.arrow(i);
@@ -179,7 +182,7 @@ function nameWords(picture, i, font, rank) {
   if (x < picture.gutter || x > picture.width) return;
   const rows = picture.run.events.to[i] === NONE ? [y] : [y - 15, y + 15];
   const text = eventText(picture.run, i);
-  if (picture.bandTexts.has(text)) return;  // the band says it
+  if (picture.bandTexts.has(text)) return;  // a fault's band already shows this text
   picture.labels.add({
     texts: [text, text.split(/[:;] /)[0]], colour: '--log', font, rank,
     places: (width) => rows.flatMap((row) => [[x + 9, row], [x - 9 - width, row]]).filter(([left]) => left > picture.gutter),
@@ -187,16 +190,17 @@ function nameWords(picture, i, font, rank) {
 }
 
 /**
- * Writes the type beside the arrow.
- * @param {Picture} picture @param {number} i @param {{colour: string, font: string, rank: number, hides?: number}} style
+ * Labels a message's arrow with the message type.
+ * @param {Picture} picture @param {number} i
+ * @param {{colour: string, font: string, rank: number, hides?: number}} style
  */
 function nameMessage(picture, i, style) {
   const {run} = picture;
   const [x1, y1, x2, y2] = picture.arrow(i);
   const gap = (isLost(run, i) ? 12 : 9) + Math.abs((x2 - x1) / (y2 - y1)) * 7;
-  if (gap > 40) return;  // so flat that no text is clearly beside it
+  if (gap > 40) return;  // the arrow is too flat to label unambiguously
   let parts = isLost(run, i) ? [1, 0.7] : [0.5, 0.38, 0.62, 0.26, 0.74, 0.15, 0.85];
-  // Below the nodes there is more room.
+  // For client messages, prefer label positions below the nodes, where there is more space.
   if (run.groups[i] === CLIENTS && !isLost(run, i)) {
     const last = Math.min(Math.max(y1, y2) - 28, picture.sessionsTop - 10);
     parts = [...[0, 16, 32].map((up) => (last - up - y1) / (y2 - y1)).filter((part) => part > 0 && part < 1), ...parts];

@@ -1,4 +1,4 @@
-// Draws the requests of the sessions as boxes, their tokens, and what is wrong.
+// Draws client operations as boxes, along with session tokens and violations.
 import {AXIS} from './axis.js';
 import {BOLD, RANK, SMALL} from './labels.js';
 import {NONE, OK, endOf, tooOld, wordsOf, wrongMessageOf} from './run.js';
@@ -12,7 +12,7 @@ export function drawOperations(picture) {
   const last = new Map();
   /** @type {number[]} */
   const later = [];
-  // Small ones are drawn together with those that they touch.
+  // Merge narrow boxes that touch into one bar.
   const bar = {colour: '', left: 0, right: 0, top: 0, bottom: 0};
   const finish = () => {
     if (!bar.colour) return;
@@ -63,7 +63,8 @@ function drawOperation(picture, i, stressed) {
   const rank = wrong[i] ? RANK.problem : RANK.operation - Number(stressed) / 2;
   const texts = wordsOf(run, i);
   const style = {colour: '--ink', font: SMALL, rank};
-  // What does not fit into the box goes on below it. Words that matter go beside it, and are not shortened.
+  // The label may wrap onto rows below the box. A highlighted operation's label is not wrapped: if too long, it moves
+  // outside the box.
   const rows = stressed ? 1 : 1 + Math.max(0, Math.floor((picture.sessionHeight - 38) / 14));
   const lines = (stressed ? texts.slice(0, 1) : texts).map((text) => labels.wrap(text, SMALL, end - begin - 8, rows)).find((some) => some.length);
   if (!lines && stressed) labels.add({...style, texts, places: outside});
@@ -79,8 +80,8 @@ function drawOperation(picture, i, stressed) {
 }
 
 /**
- * A session's token is a thread: it begins where a write is answered, runs along the session's line, and
- * goes with each later request to the node that must have applied this index.
+ * Draws the token of each session in `picture.threads()` as a line. The line starts where the session first has a log
+ * index, runs along its lane, and branches to the node that receives each request which demands an index.
  * @param {Picture} picture
  */
 export function drawThreads(picture) {
@@ -98,7 +99,7 @@ export function drawThreads(picture) {
     picture.pen('--token', 3);
     picture.line(Math.max(picture.gutter, picture.x(need[first] ? at[first] : endOf(run, first))), y, picture.width, y);
     const own = picture.operationsInView(session);
-    // More would hide the messages.
+    // With too many operations in view, skip the token's lines to the nodes, which would hide the messages.
     if (own.length > picture.room / 16) continue;
     picture.pen('--token', 7);
     context.globalAlpha = 0.25;
@@ -115,7 +116,7 @@ export function drawThreads(picture) {
   }
 }
 
-/** Marks the time of the problems that have nothing else to point at. @param {Picture} picture */
+/** Marks the time of each problem that has no operation to highlight. @param {Picture} picture */
 export function drawProblems(picture) {
   for (const problem of picture.run.problems) {
     if (problem.operations.length || problem.at < picture.from || problem.at > picture.to) continue;

@@ -1,4 +1,4 @@
-// The part of the run that is in view, and where things are in it.
+// Holds the visible part of the run, and computes its layout on the canvas.
 import {AXIS, drawAxis} from './axis.js';
 import {BOLD, Labels} from './labels.js';
 import {drawHints, drawLanes, drawNames} from './lanes.js';
@@ -8,7 +8,7 @@ import {drawOperations, drawProblems, drawThreads} from './operations.js';
 import {NONE, endOf, firstFrom, isLost, kindOf, tookOf} from './run.js';
 import {Shown} from './shown.js';
 
-const LANES_TOP = AXIS + 22;  // between them is what concerns the whole cluster
+const LANES_TOP = AXIS + 22;  // leaves a row for cluster-wide events below the axis
 const LEAST_NODE_HEIGHT = 48;
 const LEAST_SESSION_HEIGHT = 42;
 const BOX_HEIGHT = 21;
@@ -20,18 +20,18 @@ export class Picture {
     this.context = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
     this.run = run;
     this.shown = new Shown(run);
-    this.left = 0;  // the places of the scale that are in view
+    this.left = 0;  // `left` and `right` bound the view, in time-axis units
     this.right = 1;
-    this.top = 0;  // how far the sessions are scrolled
-    /** @type {Uint8Array | null} a byte for each event, if something is searched for */
+    this.top = 0;  // the sessions' vertical scroll offset, in pixels
+    /** @type {Uint8Array | null} 1 for each event that matches the search; null without a search */
     this.matches = null;
-    this.event = NONE;  // what is selected
+    this.event = NONE;  // the selected event
     this.operation = NONE;
     this.cursor = NONE;  // the time that is selected
     this.labels = new Labels(this.context);
-    this.layer = new Layer();  // of messages
-    this.drawnCount = 0;  // how many the layer was made for
-    this.misfit = 0;  // see Layer
+    this.layer = new Layer();  // caches the drawn messages
+    this.drawnCount = 0;  // the message count that `layer` was drawn for
+    this.misfit = 0;  // shifts the view so that the cached layer moves by whole pixels
     /** @type {Map<string, string>} */
     this.colours = new Map();
     this.sessions = run.lanes.map((_, lane) => lane).slice(run.nodes);
@@ -41,19 +41,19 @@ export class Picture {
     this.widestName = run.lanes.reduce((widest, name) => Math.max(widest, this.labels.widthOf(name, BOLD)), 0);
     this.leastHeight = LANES_TOP + run.nodes * LEAST_NODE_HEIGHT + Math.min(3, this.sessions.length) * LEAST_SESSION_HEIGHT + 30;
 
-    // Set by measure and layOut.
+    // The fields below are set by measure() and layOut().
     this.width = this.height = this.gutter = this.room = this.ratio = this.pixel = 1;
     this.nodeHeight = this.sessionHeight = this.sessionsTop = this.outOfView = 0;
     this.showsStates = false;
     this.laneTop = new Float64Array(run.lanes.length);
   }
 
-  // --- Where things are ---
+  // --- Layout ---
 
   get scale() { return this.shown.scale; }
   get from() { return this.scale.time(this.left); }
   get to() { return this.scale.time(this.right); }
-  // From where the reader steps.
+  // The time from which the arrow keys step to the next or previous event: the cursor, or else the view's left edge.
   get moment() { return this.cursor === NONE ? Math.floor(this.from) : this.cursor; }
 
   /** @param {number} time */
@@ -63,7 +63,10 @@ export class Picture {
   /** @param {number} x */
   time(x) { return this.scale.time(this.left + this.misfit + (x - this.gutter) / this.room * (this.right - this.left)); }
 
-  /** The ends of a span of time, as far as it is in view. @param {number} from @param {number} to NONE: it lasts */
+  /**
+   * Returns the x range of a time span, clipped to the view.
+   * @param {number} from @param {number} to NONE: open-ended
+   */
   across(from, to) { return [Math.max(this.gutter, this.x(from)), to === NONE ? this.width : Math.min(this.width, this.x(to))]; }
 
   measure() {
@@ -84,7 +87,7 @@ export class Picture {
     this.context.textBaseline = 'middle';
     this.pixel = (this.right - this.left) / (this.room * ratio);
     this.misfit = this.layer.misfit(this.left, this.pixel);
-    // The nodes keep their height while sessions come and go.
+    // The nodes' height does not depend on which sessions are in view, so it is stable while panning.
     const room = this.height - LANES_TOP;
     const count = this.shown.onlyProblem ? this.shown.involved.length : this.sessions.length;
     const forNodes = room - Math.min(count * 72, room * 0.55);
@@ -100,7 +103,8 @@ export class Picture {
     this.outOfView = sessions.filter((lane) => this.hidden(lane)).length;
   }
 
-  // Those of a violation come first. Of many sessions, only those that have an operation in view get a lane.
+  // Returns the session lanes to draw, with those in the selected violation first. With more than 8 sessions, omits
+  // those idle in the view.
   chooseSessions() {
     const {run, shown, from} = this;
     const involved = new Set(shown.involved.map((i) => run.operations.lane[i]));
@@ -112,7 +116,7 @@ export class Picture {
     return [...involved, ...others.filter((lane) => followed.includes(lane) || busy(lane))];
   }
 
-  // The sessions whose tokens are drawn.
+  // Returns the sessions whose tokens are drawn.
   threads() {
     const {involved} = this.shown;
     const followed = involved.includes(this.operation) ? involved : [this.operation];
@@ -122,14 +126,20 @@ export class Picture {
 
   /** @param {number} lane */
   isNode(lane) { return lane < this.run.nodes; }
-  /** The line that carries the name of a lane, where its messages begin and end. @param {number} lane */
+  /**
+   * Returns the y of the lane's horizontal line, on which message arrows begin and end.
+   * @param {number} lane
+   */
   wire(lane) { return lane === NONE ? AXIS + 11 : Math.round(this.laneTop[lane]) + (this.isNode(lane) ? 24.5 : 18.5); }
   /** @param {number} lane */
   hidden(lane) {
     return !this.isNode(lane) && (this.laneTop[lane] < this.sessionsTop - 10 || this.wire(lane) + BOX_HEIGHT > this.height - 14);
   }
 
-  /** From x and y to x and y. A lost message ends before the next line. @param {number} i */
+  /**
+   * Returns [x1, y1, x2, y2] for message `i`. A lost message's arrow stops short of the next lane.
+   * @param {number} i
+   */
   arrow(i) {
     const {from, to, at} = this.run.events;
     const time = at[i] + (this.run.instantAnswers.has(i) ? 0.5 : 0);
@@ -138,7 +148,10 @@ export class Picture {
     return [x1, y1, x1 + 8, y1 + Math.sign(y2 - y1) * Math.max(24, this.nodeHeight * 0.45)];
   }
 
-  /** Where an operation is drawn. One without an answer reaches to the next of its session. @param {number} i */
+  /**
+   * Returns the rectangle of operation `i`. An unanswered one extends to the session's next operation.
+   * @param {number} i
+   */
   box(i) {
     const {at, took, lane} = this.run.operations;
     const left = this.column(this.shown.begins[i]);
@@ -154,7 +167,10 @@ export class Picture {
 
   // --- What is in view ---
 
-  /** Calls visit for each event that is shown and touches this time, oldest first. @param {(event: number) => void} visit */
+  /**
+   * Calls `visit` for each shown event that overlaps `begin` to `end`, oldest first.
+   * @param {(event: number) => void} visit
+   */
   visible(visit, begin = this.from, end = this.to) {
     const {run} = this;
     const {at, from, to} = run.events;
@@ -164,13 +180,17 @@ export class Picture {
     }
   }
 
-  // How many shown events are in view.
+  // Returns the number of events in view that are not filtered out.
   count() {
     const {at} = this.run.events;
     return this.shown.before[firstFrom(at, this.to)] - this.shown.before[firstFrom(at, this.from)];
   }
 
-  /** The operations of a lane that may be in view, and the one before them, which may be open. @param {number} lane */
+  /**
+   * Returns the session's operations that may be in view, plus the one before them, whose box reaches into the view if
+   * it is unanswered.
+   * @param {number} lane
+   */
   operationsUntilEnd(lane) {
     const {rows, at} = this.run.operationsOf[lane];
     const first = firstFrom(at, this.from - this.run.longestOperation);
@@ -192,7 +212,7 @@ export class Picture {
     for (const lane of this.sessions) if (!this.hidden(lane)) this.operationsInView(lane).forEach(visit);
   }
 
-  /** What is under the pointer. @param {number} x @param {number} y */
+  /** Returns the operation or event at the point (x, y). @param {number} x @param {number} y */
   at(x, y) {
     let operation = NONE;
     this.visibleOperations((i) => {

@@ -1,13 +1,13 @@
-// The run that the page was made for, in typed arrays. See page.cc for how it is stored.
+// The page's run data, decoded into typed arrays. page.cc defines the encoding.
 
 /** @typedef {Record<string, Float64Array>} Columns */
-/** @typedef {{rows: Int32Array, at: Float64Array}} Series rows of columns, and when each happened */
+/** @typedef {{rows: Int32Array, at: Float64Array}} Series selected row numbers, and each row's time */
 /** @typedef {{label: string, parts: string[]}} DiffLine */
 /** @typedef {{check: string, text: string, at: number, operations: number[], diff: DiffLine[]}} Problem */
 
 export const NONE = -1;
 
-// Which messages and events belong together, in the order of groups.h.
+// The legend's event groups, in the order of `Group` in groups.h.
 export const GROUPS = [
   {name: 'clients', colour: '--write'},
   {name: 'replication', colour: '--replication'},
@@ -35,7 +35,7 @@ export class Run {
     /** @type {string} */ this.leftOut = data.leftOut;
     /** @type {boolean} */ this.hasTimes = data.hasTimes;
     /** @type {number} */ this.nodes = data.nodes;
-    /** @type {number} */ this.services = data.services; // the last ones of the nodes
+    /** @type {number} */ this.services = data.services; // how many of the last nodes are services
     /** @type {string[]} */ this.lanes = data.lanes;
     /** @type {string[]} */ this.texts = data.texts;
     /** @type {[lane: number, from: number, to: number, text: string][]} */ this.bands = data.bands;
@@ -49,7 +49,7 @@ export class Run {
 
     this.begin = Math.min(events.at[0] ?? Infinity, operations.at[0] ?? Infinity, states.at[0] ?? Infinity);
     this.end = 1;
-    this.longest = 0;  // of the messages
+    this.longest = 0;  // the longest transit time of any message
     events.at.forEach((at, i) => {
       this.begin = Math.min(this.begin, at - tookOf(this, i));
       this.end = Math.max(this.end, at);
@@ -61,7 +61,7 @@ export class Run {
     this.longestOperation = operations.took.reduce((a, b) => Math.max(a, b), 0);
 
     this.operationsOf = ofEachLane(this.lanes, operations);
-    /** @type {Set<number>} the answers that were sent at once */
+    /** @type {Set<number>} the reply events of operations that took no time */
     this.instantAnswers = new Set();
     operations.took.forEach((took, i) => {
       for (const event of took === 0 ? messagesOf(this, i) : []) if (events.from[event] < this.nodes) this.instantAnswers.add(event);
@@ -81,7 +81,7 @@ function columnsOf(stored) {
   for (const [name, values] of Object.entries(stored)) {
     if (name.endsWith('Words')) continue;
     const column = columns[name] = Float64Array.from(values);
-    // These are stored as differences.
+    // These two columns are delta-encoded.
     if (name === 'at' || name === 'line') for (let i = 1; i < column.length; ++i) column[i] += column[i - 1];
   }
   return columns;
@@ -99,14 +99,14 @@ function ofEachLane(lanes, columns) {
 }
 
 /**
- * The first row, and those in which one of `watched` differs from the row before.
+ * Returns the first row, and each row in which a `watched` column differs from the previous row.
  * @param {Columns} columns @param {Series} all @param {Float64Array[]} watched
  */
 function changes(columns, {rows}, watched) {
   return series(columns, rows.filter((row, i) => i === 0 || watched.some((values) => values[rows[i - 1]] !== values[row])));
 }
 
-/** How long a message was on its way. @param {Run} run @param {number} i @returns {number} */
+/** Returns a message's transit time in microseconds. @param {Run} run @param {number} i @returns {number} */
 export function tookOf(run, i) {
   const took = run.events.took[i];
   return took < 0 ? -1 - took : took;
@@ -116,16 +116,20 @@ export function tookOf(run, i) {
 export const isLost = (run, i) => run.events.took[i] < 0;
 /** @type {(run: Run, event: number) => string} */
 export const kindOf = (run, i) => run.texts[run.events.kind[i]];
-/** When it was answered; without an answer, when it began. @type {(run: Run, operation: number) => number} */
+/**
+ * Returns an operation's reply time, or its start if it has no reply.
+ * @type {(run: Run, operation: number) => number}
+ */
 export const endOf = (run, i) => run.operations.at[i] + Math.max(0, run.operations.took[i]);
 /**
- * Where its box ends. One that is answered at once, as in a simulation, needs a moment of its own for that.
+ * Returns the time at which an operation's box ends. An operation that took no time, as in a simulation, gets half a
+ * microsecond to be visible.
  * @type {(run: Run, operation: number) => number}
  */
 export const drawnEndOf = (run, i) => endOf(run, i) + (run.operations.took[i] === 0 ? 0.5 : 0);
 
 /**
- * Puts a text together from its shape and its words.
+ * Rebuilds a compressed string by filling its stored words into its template.
  * @param {Run} run @param {Columns} columns @param {string} name @param {number} i
  */
 function textOf(run, columns, name, i) {
@@ -143,18 +147,18 @@ export const asked = (run, i) => textOf(run, run.operations, 'asked', i);
 /** @type {(run: Run, operation: number) => string} */
 export const answered = (run, i) => textOf(run, run.operations, 'answered', i);
 
-/** An operation in words, and in fewer and fewer. @param {Run} run @param {number} i */
+/** Returns alternative labels for an operation, from longest to shortest. @param {Run} run @param {number} i */
 export function wordsOf(run, i) {
   const question = asked(run, i);
   const answer = run.operations.outcome[i] === OPEN ? 'no answer' : answered(run, i);
-  // An error's text that was shortened is left to the details.
+  // If an error's text was truncated, show only its code; the details panel has the text.
   const brief = /^error \d+/.exec(answer)?.[0] ?? answer;
   const answers = answer ? [answer.includes('…') ? brief : answer, brief] : [];
   return [...new Set([...answers.map((one) => `${question} → ${one}`), question, question.split(' ')[0]])];
 }
 
 /**
- * The place of the first value in a sorted array that is not below `value`.
+ * Returns the index of the first element of `sorted` that is at least `value`.
  * @param {Float64Array} sorted @param {number} value
  */
 export function firstFrom(sorted, value) {
@@ -168,13 +172,13 @@ export function firstFrom(sorted, value) {
 }
 
 /**
- * The place of the last of these sorted whole numbers that is not above `value`; -1 if there is none.
+ * Returns the index of the last of the sorted integers that is at most `value`; -1 if there is none.
  * @type {(sorted: Float64Array, value: number) => number}
  */
 export const lastUntil = (sorted, value) => firstFrom(sorted, Math.floor(value) + 1) - 1;
 
 /**
- * The number of the state of a node at this time; undefined before its first.
+ * Returns the row in `run.states` of a node's state at `time`; undefined before its first state.
  * @param {Run} run @param {number} lane @param {number} time @returns {number | undefined}
  */
 export function stateAt(run, lane, time) {
@@ -182,7 +186,10 @@ export function stateAt(run, lane, time) {
   return rows[lastUntil(at, time)];
 }
 
-/** "needed ≥ 42, got 39", if the answer is older than its request asked for. @param {Run} run @param {number} i */
+/**
+ * Returns a text like "needed ≥ 42, got 39" if a read's reply has too low a log index; otherwise ''.
+ * @param {Run} run @param {number} i
+ */
 export function tooOld(run, i) {
   const {outcome, writes, need, index} = run.operations;
   if (outcome[i] !== OK || writes[i] || !index[i] || index[i] >= need[i]) return '';
@@ -209,7 +216,8 @@ export function operationOf(run, event) {
   const {took, node} = run.operations;
   const asks = from[event] >= run.nodes && to[event] < run.nodes;
   const own = run.operationsOf[asks ? from[event] : to[event]];
-  // A client may have noted its times a little before and after those of the messages.
+  // If no operation starts or ends exactly at the message's time, use one in progress: a client may record an operation
+  // as starting slightly before its request and ending slightly after its reply.
   let during = NONE;
   for (let n = lastUntil(own.at, at[event]); n >= 0 && own.at[n] >= at[event] - run.longestOperation; --n) {
     const i = own.rows[n];
@@ -238,7 +246,10 @@ export function wrongMessageOf(run, {at, diff}) {
   return NONE;
 }
 
-/** The operations that a problem names, and the writes that they had to see. @param {Run} run @param {Problem} problem */
+/**
+ * Returns a problem's operations, plus the writes that they were required to see.
+ * @param {Run} run @param {Problem} problem
+ */
 export function involvedIn(run, {operations}) {
   const {writes, index, need, at} = run.operations;
   const involved = new Set(operations);

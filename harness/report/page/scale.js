@@ -1,13 +1,13 @@
-// Gives each moment its place from left to right. A unit of places should have about one pixel.
+// Maps each time to a position ("place") on the horizontal axis. One unit is meant to be about one pixel.
 import {NONE, drawnEndOf, firstFrom, tookOf, wordsOf} from './run.js';
 
-// A step that takes this long is folded to a fixed width. timeline.cc does the same for an image.
+// An idle interval at least this long is compressed to a fixed width, as in timeline.cc for SVG.
 const IDLE_US = 20_000;
 const FOLD_WIDTH = 44;
 
 export class Scale {
   /**
-   * Between two moments, time runs evenly.
+   * Maps each of `moments` to the matching axis position in `places`, and interpolates linearly between them.
    * @param {Float64Array} moments at least two, sorted @param {Float64Array} places @param {boolean} even
    */
   constructor(moments, places, even) {
@@ -24,14 +24,17 @@ export class Scale {
   /** @param {number} place */
   time(place) { return translate(place, this.places, this.moments); }
 
-  /** The places of times that are drawn again and again. @param {Float64Array} times */
+  /** Returns the axis positions of `times`, cached per array. @param {Float64Array} times */
   placesOf(times) {
     const places = this.known.get(times) ?? times.map((time) => this.place(time));
     this.known.set(times, places);
     return places;
   }
 
-  /** The long steps that touch these places, as pairs of times. @param {number} left @param {number} right */
+  /**
+   * Returns the compressed idle intervals between two axis positions, as pairs of times.
+   * @param {number} left @param {number} right
+   */
   folds(left, right) {
     const {moments, places} = this;
     const folds = [];
@@ -45,7 +48,7 @@ export class Scale {
 /** @param {number} value @param {Float64Array} from @param {Float64Array} to */
 function translate(value, from, to) {
   const next = firstFrom(from, value);
-  // Outside the run, its mean pace goes on.
+  // Outside the run, extrapolate with the average slope.
   const [a, b] = next === 0 || next === from.length ? [0, from.length - 1] : [next - 1, next];
   return to[a] + (value - from[a]) * (to[b] - to[a]) / (from[b] - from[a]);
 }
@@ -56,12 +59,12 @@ export function evenScale(run) {
 }
 
 /**
- * Widens short steps and folds long ones, and gives each operation room for its words.
+ * Returns a scale that widens short intervals, compresses idle ones, and leaves space for each operation's label.
  * @param {import('./run.js').Run} run @param {Uint8Array} events which are shown @param {Uint8Array} operations
  */
 export function foldedScale(run, events, operations) {
   const moments = momentsOf(run, events, operations);
-  // At first, each place holds the width of the step that leads to it.
+  // Until the prefix sum below, places[i] holds the width of the interval that ends at moments[i].
   const places = moments.map((moment, i) => {
     const step = i && moment - moments[i - 1];
     return step >= IDLE_US ? FOLD_WIDTH : step && 3 + 13 * Math.log10(1 + step / 100);
@@ -70,7 +73,7 @@ export function foldedScale(run, events, operations) {
     if (!shown) return;
     const first = firstFrom(moments, run.operations.at[operation]) + 1;
     const last = firstFrom(moments, drawnEndOf(run, operation));
-    // It stands apart from the answer before it.
+    // Leave a gap before the operation, to separate it from the previous reply.
     if (first > 1) places[first - 1] = Math.max(places[first - 1], 12);
     const most = 240;
     let width = 0;

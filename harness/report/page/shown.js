@@ -1,4 +1,4 @@
-// Which events and operations the reader wants to see.
+// Holds the user's filters, and which events and operations pass them.
 import {GROUPS, HEARTBEATS, NONE, WORDS, drawnEndOf, involvedIn, kindOf, messagesOf, wrongMessageOf} from './run.js';
 import {evenScale, foldedScale} from './scale.js';
 
@@ -9,26 +9,26 @@ export class Shown {
     const onlyHeartbeats = run.groups.every((group) => group === HEARTBEATS || group === WORDS);
     this.groups = GROUPS.map((_, group) => group !== HEARTBEATS || onlyHeartbeats);
     this.folds = true;
-    /** @type {import('./run.js').Problem | null} the one that is looked at */
+    /** @type {import('./run.js').Problem | null} the selected problem */
     this.problem = null;
     this.onlyProblem = false;
 
-    // These follow from the above.
-    /** @type {number[]} operations of the problem */
+    // update() derives the fields below from the filters.
+    /** @type {number[]} the operations involved in the selected problem */
     this.involved = [];
     /** @type {number[]} */
     this.involvedEvents = [];
     this.events = new Uint8Array(run.groups.length);
     this.operations = new Uint8Array(run.operations.at.length);
-    this.before = new Uint32Array(run.groups.length + 1);  // how many are shown before an event
+    this.before = new Uint32Array(run.groups.length + 1);  // the number of shown events before each event
     this.scale = evenScale(run);
-    /** @type {Float64Array} the places of the operations */
+    /** @type {Float64Array} each operation's start position on the time axis */
     this.begins = new Float64Array(0);
     this.ends = new Float64Array(0);
     this.version = 0;
   }
 
-  // To be called after a change.
+  // Recomputes the derived fields. Call it after changing a filter.
   update() {
     const {run, problem, events, operations} = this;
     this.involved = problem ? involvedIn(run, problem) : [];

@@ -1,4 +1,4 @@
-// Latency and availability over the whole run. It also shows which part is in view.
+// Draws an overview strip of latency and availability over the whole run, with a frame around the visible part.
 import {SMALL} from './labels.js';
 import {NONE, OPEN, durationText} from './run.js';
 
@@ -9,7 +9,7 @@ export class Strip {
   constructor(canvas, picture) {
     this.canvas = canvas;
     this.picture = picture;
-    this.whole = document.createElement('canvas');  // everything but the window
+    this.whole = document.createElement('canvas');  // the cached strip, without the frame around the visible part
     this.looks = '';
     this.caption = '';
   }

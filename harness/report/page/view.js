@@ -10,7 +10,7 @@ export const run = new Run(JSON.parse($('run').textContent));
 export const picture = new Picture($('picture'), run);
 export const strip = new Strip($('strip'), picture);
 
-// With more places than this in a pixel, labels find no room.
+// With more time-axis units per pixel than this, labels do not fit.
 const LEGIBLE = 1.7;
 
 let planned = false;
@@ -23,7 +23,7 @@ export function redraw() {
     planned = false;
     picture.draw();
     strip.draw();
-    // While nothing is selected, the list follows the picture when that comes to rest.
+    // While nothing is selected, refresh the list of nearby events once the view has stopped moving.
     clearTimeout(listing);
     if (picture.cursor === NONE && listedAt !== picture.moment) listing = window.setTimeout(listAround, 150);
   });
@@ -31,7 +31,7 @@ export function redraw() {
 
 // --- Moving ---
 
-/** @param {number} left @param {number} right places of the scale */
+/** @param {number} left @param {number} right the time-axis positions to show */
 export function look(left, right) {
   const all = picture.scale.width;
   const span = Math.max(0.5, Math.min(right - left, Math.max(all * 2, picture.room)));
@@ -40,10 +40,10 @@ export function look(left, right) {
   redraw();
 }
 
-/** @param {number} from @param {number} to times */
+/** @param {number} from @param {number} to the time range to show */
 export function show(from, to) { look(picture.scale.place(from), picture.scale.place(to)); }
 
-/** Shows these places, with room for the labels at both ends. @param {number} left @param {number} right */
+/** Shows this range of axis positions, with margins for labels. @param {number} left @param {number} right */
 function frame(left, right) {
   const [before, after] = [16, Math.min(110, picture.room / 5)];
   const pixel = Math.max(picture.scale.even ? 0 : 0.4, (right - left) / Math.max(1, picture.room - before - after));
@@ -57,7 +57,7 @@ export function showWholeRun() {
   showAll();
 }
 
-/** @param {number} factor @param {number} share of the width, at which the picture stands still */
+/** @param {number} factor @param {number} share the zoom's fixed point, as a fraction of the width */
 export function zoom(factor, share = 0.5) {
   const span = picture.right - picture.left;
   const around = picture.left + span * share;
@@ -80,7 +80,7 @@ function reveal(time, lane) {
   picture.top += picture.laneTop[lane] - picture.sessionsTop;
 }
 
-/** Changes what is shown. The same time stays in view. @param {() => void} change */
+/** Applies a filter change, keeping the same time range in view. @param {() => void} change */
 export function filter(change) {
   const whole = picture.left <= 0 && picture.right >= picture.scale.width;
   const {from, to} = picture;
@@ -125,7 +125,10 @@ function describe() {
   listAround();
 }
 
-/** The first shown event from this place on; NONE if there is none. @param {number} place @param {number} direction */
+/**
+ * Returns the first shown event from index `place` in `direction`; NONE if there is none.
+ * @param {number} place @param {number} direction
+ */
 export function neighbour(place, direction, lane = NONE) {
   const {from, to} = run.events;
   for (let i = place; i >= 0 && i < run.groups.length; i += direction) {
@@ -150,9 +153,12 @@ function listAround() {
   }));
 }
 
-// --- Where the page opens ---
+// --- The initial view ---
 
-/** Shows these places, and as much of what led to them as is legible. @param {number} left @param {number} right */
+/**
+ * Shows this range of axis positions, plus as much earlier context as stays legible.
+ * @param {number} left @param {number} right
+ */
 function frameWithContext(left, right) {
   const {room, scale} = picture;
   if (!scale.even && scale.width <= room * LEGIBLE * 0.85) return showAll();
@@ -161,7 +167,10 @@ function frameWithContext(left, right) {
   frame(Math.max(0, Math.min(left, end - (right - left) - spare)), end);
 }
 
-/** The places between which the problem is. @param {number[]} operations those of it that count */
+/**
+ * Returns the range of axis positions that the selected problem spans.
+ * @param {number[]} operations the problem's operations to include
+ */
 function problemPlaces(operations) {
   const {problem, scale} = picture.shown;
   const times = operations.flatMap((i) => [run.operations.at[i], endOf(run, i)]);
@@ -171,13 +180,14 @@ function problemPlaces(operations) {
 
 /**
  * @param {import('./run.js').Problem} problem
- * @param {boolean} [alone] whether the rest is hidden; by default, if too much lies between its operations
+ * @param {boolean} [alone] whether to hide everything else; by default, only if the problem's operations are too far
+ * apart
  */
 export function showProblem(problem, alone) {
   const {shown} = picture;
   Object.assign(shown, {problem, onlyProblem: Boolean(alone)});
   shown.update();
-  // The controls and the diff take their room first.
+  // Update the controls and the diff before measuring, because they change the canvas size.
   $('only').parentElement.hidden = !shown.involved.length;
   run.problems.forEach((one, number) => $('problems').children[number].toggleAttribute('aria-current', one === problem));
   picture.measure();
@@ -197,7 +207,7 @@ export function showProblem(problem, alone) {
   else select(NONE, NONE, problem.at === NONE ? run.end : problem.at);
 }
 
-// Without a problem, the page opens at the first thing that a client asks.
+// Sets the initial view of a run without problems: from the first client request, or the whole run if it is short.
 export function showBeginning() {
   picture.shown.update();
   picture.measure();
