@@ -141,6 +141,17 @@ class UnusedCaptures(GoldenCase):
         for name in "$idx", "$index_2":
             self.assert_stays([*self.BEGIN, *self.case(1), reply(**{"value": name})], 'did you mean "[$]index"')
 
+    def test_a_capture_that_looks_like_a_mistyped_capture_of_its_own_line_stays(self):
+        self.assert_stays([ONE, ask("status"), reply(commit_index="$index", applied_index="$indx")], "did you mean")
+
+    def test_the_capture_of_another_write_is_not_taken_for_the_meant_name(self):
+        for unused, used in ("$index_x", "$index_y"), ("$x_index", "$y_index"), ("$indexA", "$indexB"):
+            self.replay(0, [*self.BEGIN, *self.case(1, unused)[:2], *self.case(3, used, used)], *STRICT_UPDATE)
+
+    def test_a_capture_stays_if_a_later_scan_sends_an_older_index(self):
+        self.assert_stays([*self.BEGIN, *self.case(1), *self.case(3, "$index_2")[:2],
+                           ask("scan", 4, last_write_index="$index")], '"[$]index_2" is used nowhere else')
+
     def test_a_capture_stays_if_a_later_read_sends_an_older_index(self):
         half_renamed = self.case(3, "$index_2")
         for between in [], self.case(5, "<any>")[:2]:

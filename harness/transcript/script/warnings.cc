@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <variant>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "common/base/concat.h"
 #include "common/text/spelling.h"
@@ -24,12 +26,20 @@ using Warnings = std::vector<Warning>;
 // For each capture's name, the line of each of its occurrences.
 using Occurrences = std::map<std::string, std::vector<const ScriptLine*>>;
 
+// Removes the number or single letter that tells names apart, as in index_1, index_x, indexX and
+// x_index.
+std::string_view StemOf(std::string_view name) {
+  if (name.size() > 2 && name[1] == '_') name.remove_prefix(2);
+  if (name.size() > 2 && (name.rbegin()[1] == '_' || absl::ascii_isupper(name.back())))
+    name.remove_suffix(1);
+  return name.substr(0, name.find_last_not_of("_0123456789") + 1);
+}
+
 // Returns what $index_1 and $index_2 have in common: their stem, and the key in front of them.
 std::string SeriesOf(const std::string& name, const std::string& line) {
   const size_t key_end = line.rfind('"', line.find(Concat("\"$", name, "\"")) - 1);
   const size_t key = line.rfind('"', key_end - 1) + 1;
-  return Concat(line.substr(key, key_end - key), " ",
-                name.substr(0, name.find_last_not_of("_0123456789") + 1));
+  return Concat(line.substr(key, key_end - key), " ", StemOf(name));
 }
 
 // Allows more errors than DidYouMean, because names get abbreviated, such as $index to $idx.
@@ -44,7 +54,9 @@ std::string SuggestCapture(const std::string& name, const Occurrences& captures)
     if (errors == 0 || errors >= fewest || 2 * errors > std::max(name.size(), other.size()))
       continue;
     const ScriptLine& own = *captures.at(name)[0];
-    if (lines[0] == &own || SeriesOf(other, lines[0]->text) == SeriesOf(name, own.text)) continue;
+    // One reply may define several related names, such as $client_1 and $client_key_1.
+    if (lines[0] == &own && errors > 2) continue;
+    if (SeriesOf(other, lines[0]->text) == SeriesOf(name, own.text)) continue;
     fewest = errors;
     suggestion = Concat(" (did you mean \"$", other, "\"?)");
   }

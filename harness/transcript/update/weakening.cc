@@ -180,9 +180,10 @@ struct AcknowledgedWrite {
 };
 
 // Calls `take(line, request, writes)` for each key of each read, with the writes of that key which
-// the read's client has sent before. `take` may remove writes.
+// the read's client has sent before. `take` may remove writes. With `include_scans`, a scan counts
+// as a read of every key that its client has written.
 template <typename Take>
-void ForEachRead(const Played& played, const Take& take) {
+void ForEachRead(const Played& played, bool include_scans, const Take& take) {
   std::map<std::pair<std::string, std::string>, std::vector<AcknowledgedWrite>> writes;
   for (const RoundTrip& trip : played.round_trips) {
     const std::vector<Json> messages = ParseLines({trip.request, trip.reply});
@@ -196,6 +197,10 @@ void ForEachRead(const Played& played, const Take& take) {
     }
     for (const Json& key : KeysReadBy(request))
       take(trip.line, request, writes[{client->Canonical(), key.Canonical()}]);
+    if (!include_scans || FieldOf(request, "type") != Json::String("scan")) continue;
+    for (auto& [client_and_key, of_key] : writes) {
+      if (client_and_key.first == client->Canonical()) take(trip.line, request, of_key);
+    }
   }
 }
 
@@ -206,33 +211,35 @@ std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script
   const std::vector<size_t> requests = RequestLines(settled.script);
   const Acknowledgements old_lines(before), new_lines(after);
   std::map<size_t, std::string> lost;
-  ForEachRead(settled.played, [&](size_t line, const Json& read, const auto& writes) {
-    const int64_t sent = NeededIndex(*read.Find("body")).value_or(0);
-    if (writes.empty() || sent >= writes.back().index) return;
-    const AcknowledgedWrite& write = writes.back();
-    const Json typed = ParseLines({settled.script.lines[line].text})[0];
-    const size_t from = std::ranges::lower_bound(requests, write.line) - requests.begin();
-    const size_t to = std::ranges::lower_bound(requests, line) - requests.begin();
-    const std::vector<const Json*> olds = old_lines.Between(from, to, *read.Find("src"));
-    const auto tied =
-        std::ranges::find_if(olds, [&](const Json* old) { return AreTied(*old, typed); });
-    const auto keeps_tie = [&](const Json* old, const Json* now) {
-      return KeepsTie(old, now, typed);
-    };
-    if (tied == olds.end() ||
-        std::ranges::equal(olds, new_lines.Between(from, to, *read.Find("src")), keeps_tie))
-      return;
-    const Json& answered = FieldOf(**tied, "in_reply_to");
-    lost[line] =
-        Concat("with the change, this read sends the index ", sent,
-               ", but its client's last write of ", "that key (msg_id ", write.msg_id.Canonical(),
-               ") has the index ", write.index, ", so the read no longer has to see that write. ",
-               answered.is_number() && answered != write.msg_id
-                   ? "If you have renumbered requests, correct the in_reply_to of their replies. "
-                     "Else capture"
-                   : "Capture",
-               " the write's commit_index under a new name, and send that name with this read");
-  });
+  ForEachRead(
+      settled.played, /*include_scans=*/false,
+      [&](size_t line, const Json& read, const auto& writes) {
+        const int64_t sent = NeededIndex(*read.Find("body")).value_or(0);
+        if (writes.empty() || sent >= writes.back().index) return;
+        const AcknowledgedWrite& write = writes.back();
+        const Json typed = ParseLines({settled.script.lines[line].text})[0];
+        const size_t from = std::ranges::lower_bound(requests, write.line) - requests.begin();
+        const size_t to = std::ranges::lower_bound(requests, line) - requests.begin();
+        const std::vector<const Json*> olds = old_lines.Between(from, to, *read.Find("src"));
+        const auto tied =
+            std::ranges::find_if(olds, [&](const Json* old) { return AreTied(*old, typed); });
+        const auto keeps_tie = [&](const Json* old, const Json* now) {
+          return KeepsTie(old, now, typed);
+        };
+        if (tied == olds.end() ||
+            std::ranges::equal(olds, new_lines.Between(from, to, *read.Find("src")), keeps_tie))
+          return;
+        const Json& answered = FieldOf(**tied, "in_reply_to");
+        lost[line] = Concat(
+            "with the change, this read sends the index ", sent,
+            ", but its client's last write of ", "that key (msg_id ", write.msg_id.Canonical(),
+            ") has the index ", write.index, ", so the read no longer has to see that write. ",
+            answered.is_number() && answered != write.msg_id
+                ? "If you have renumbered requests, correct the in_reply_to of their replies. "
+                  "Else capture"
+                : "Capture",
+            " the write's commit_index under a new name, and send that name with this read");
+      });
   return lost;
 }
 
@@ -240,7 +247,7 @@ std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script
 
 std::set<size_t> WritesAheadOfReads(const Played& played) {
   std::set<size_t> lines;
-  ForEachRead(played, [&](size_t, const Json& read, auto& writes) {
+  ForEachRead(played, /*include_scans=*/true, [&](size_t, const Json& read, auto& writes) {
     for (const char* const field : {"last_write_index", "session"}) {
       const std::optional<int64_t> sent =
           NeededIndex(Json::Object({{field, FieldOf(read, field)}}));
