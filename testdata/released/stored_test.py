@@ -198,7 +198,7 @@ class Configurations(InFolder):
 class Transcripts(InFolder):
     def test_the_templates_and_scenarios_still_pass(self):
         transcripts = sorted(HERE.glob("*/transcripts/*.jsonl"))
-        self.assertIn("30 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
+        self.assertIn("31 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
 
 
 class Recordings(InFolder):
