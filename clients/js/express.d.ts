@@ -12,34 +12,34 @@ declare global {
 export interface MiddlewareOptions extends CookieOptions {}
 
 export interface StoreOptions {
-  /** Of the keys: "sessions/" by default. */
+  /** The prefix of the sessions' keys: "sessions/" by default. */
   prefix?: string;
-  /** For sessions whose cookie has no `maxAge`: a day by default. */
+  /** The lifetime of a session whose cookie has no `maxAge`: a day by default. */
   ttlMs?: number;
   /** Stores a session in about half the space. Packages before release 0.5 cannot read such a session. */
   compact?: boolean;
 }
 
 export interface ExpressStoreOptions extends StoreOptions {
-  /** Only a save extends a session's lifetime, and a page view does not. */
+  /** If true, only a save extends a session's lifetime, and a page view does not. */
   disableTouch?: boolean;
-  /** Migrates sessions from another store, such as connect-redis. Deploy step 1, then step 2 (docs/redis.md). */
+  /** Migrates sessions from the store `from`. Deploy with `step: 1` first, then with `step: 2` (docs/redis.md). */
   move?: { from: object; step: 1 | 2 };
 }
 
-/** Three of the methods that express-session declares as optional. */
+/** The methods that count, list and delete all sessions. express-session declares them as optional. */
 export interface AllSessions {
   length(): Promise<number>;
   length(done: (error: any, length?: number) => void): void;
-  /** Each session has an `id`, which `destroy` accepts. */
+  /** Lists all sessions. Each has an `id`, which `destroy` accepts. */
   all(): Promise<any[]>;
   all(done: (error: any, sessions?: any[]) => void): void;
   clear(done?: (error?: any) => void): void;
 }
 
 /**
- * Any object but a function, because `util.promisify` would take such a parameter for the callback. Without the first
- * member, the compiler would prefer express-session's own overload, which returns nothing.
+ * A session's data: any object but a function, which `util.promisify` would mistake for the callback.
+ * `{ cookie: object }` makes the compiler prefer our overloads to express-session's, which return nothing.
  */
 type SessionObject = { cookie: object } | (object & { [Symbol.hasInstance]?: never }) | Record<string, unknown>;
 
@@ -64,12 +64,12 @@ export interface SessionIds {
 /** Carries each user's session token in a signed cookie, and makes that session current for the request. */
 export function middleware(options: MiddlewareOptions): (req: any, res: any, next: (error?: unknown) => void) => void;
 
-/** A store for express-session, which is the first argument. */
+/** Returns a store for express-session. Pass that module as the first argument. */
 export function sessionStore<Store>(
   expressSession: { Store: abstract new (...all: any[]) => Store },
   client: Client,
   options?: ExpressStoreOptions,
-  // `util.promisify` takes its result from the last overload, so those without a callback come before the store's own.
+  // `util.promisify` uses the last overload's type, so the overloads without a callback come before those of `Store`.
 ): SessionPromises & { length(): Promise<number> } & Store & AllSessions & SessionIds;
 
 export interface RateLimitInfo {

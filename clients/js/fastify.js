@@ -15,7 +15,11 @@ async function plugin(app, options) {
   app.decorateRequest("tidemark", null);
   /** The requests for which @fastify/websocket will write a handshake. @type {WeakMap<object, any>} */
   const upgrades = new WeakMap();
-  /** The cookie is added to the raw response, and so after every hook that saves a session. @type {Hook} */
+  /**
+   * Runs the rest of the request in the user's session. The cookie is added to the raw response, and therefore after
+   * every hook that saves a session.
+   * @type {Hook}
+   */
   const enter = (request, reply, done) => {
     if (!request.tidemark && request.sessionStore) watchRenewals(request);
     request.tidemark = attachSession(cookie, request.raw, reply.raw, request);
@@ -26,7 +30,7 @@ async function plugin(app, options) {
     }
     request.tidemark.run(done);
   };
-  // A parser of bodies, or a callback that sends the reply, may have left the session.
+  // Enter the session in several hooks, because a body parser or a callback may lose the async context.
   for (const hook of ["onRequest", "preValidation", "onSend"]) {
     app.addHook(hook, (/** @type {any[]} */ ...all) => enter(all[0], all[1], all.at(-1)));
   }
@@ -39,7 +43,7 @@ async function plugin(app, options) {
   });
 }
 
-// As fastify-plugin does, so that the hooks apply to the routes outside of this plugin.
+// Like fastify-plugin, disable encapsulation, so that the hooks apply to routes outside this plugin.
 Object.assign(plugin, { [Symbol.for("skip-override")]: true, [Symbol.for("fastify.display-name")]: "tidemark" });
 
 module.exports = { plugin, sessionStore };

@@ -4,7 +4,7 @@ declare global {
   }
 }
 
-/** The endpoint that a client uses, and why it went there. */
+/** The endpoint that a client uses, and why the client chose it. */
 export interface Route {
   endpoint: string;
   reason: "first" | "nearest" | "failed" | "returned" | "unready" | "faster" | "forwards" | "congested" | "spread";
@@ -13,52 +13,52 @@ export interface Route {
 export interface ClientOptions {
   /** "ordered", the default, uses the first endpoint that works. "nearest" uses one of the nearest that are healthy. */
   route?: "ordered" | "nearest";
-  /** Is called whenever the client moves to another endpoint, and when "nearest" has chosen the first. */
+  /** Called whenever the client switches endpoints, and when the route "nearest" makes its first choice. */
   onRoute?: (route: Route) => unknown;
   accessToken?: string;
   /** A file with the access token. It is read again whenever a node refuses the token. */
   tokenFile?: string;
-  /** The certificate, in PEM, of the CA of the nodes. */
+  /** The CA certificate, in PEM, with which the client verifies the nodes. */
   ca?: string | Uint8Array;
   /** A PEM file with CA certificates. It is read again whenever a node's certificate fails verification. */
   caFile?: string;
   /** Options of `tls.connect`, such as `cert` and `key`. */
   tls?: object;
-  /** For a call with all its tries: 10,000 by default. */
+  /** The timeout of a call, including its retries: 10,000 by default. */
   timeoutMs?: number;
   /**
    * The connection limit per address, 64 by default. Calls beyond the limit wait. Lock renewals and the long polls of
    * `changes`, mirrors and locks do not count toward the limit.
    */
   maxConnections?: number;
-  /** The staleness bound of reads in a session. By default the node's, which is 1,000. */
+  /** How far a read in a session may lag behind the latest writes. Defaults to the node's setting, normally 1,000. */
   maxStalenessMs?: number;
   /** Whether the reads of one turn of the event loop may share a request: true by default. */
   batchReads?: boolean;
 }
 
 export interface SessionOption {
-  /** In place of the current session. */
+  /** The session to use instead of the current session. */
   session?: Session;
 }
 
 export interface MirrorReadOptions extends SessionOption {
-  /** Is called for each answer that an outage has let exceed the staleness bound. The age may be unknown. */
+  /** Called for each answer that exceeds the staleness bound because of an outage. `ageMs` may be unknown. */
   onStale?: (ageMs: number | undefined) => unknown;
 }
 
 export interface ReadOptions extends MirrorReadOptions {
   /** 0 makes the read linearizable. */
   maxStalenessMs?: number;
-  /** In an outage, a node may answer up to this age. It relaxes neither the session nor a linearizable read. */
+  /** In an outage, accepts data up to this age. Read-your-writes and linearizable reads keep their guarantees. */
   staleIfErrorMs?: number | "any";
   signal?: AbortSignal;
 }
 
 export interface DeleteOptions extends SessionOption {
   /**
-   * The `version` of an entry, or "*" if the key only has to exist. If it is given as undefined, and without
-   * `ifAbsent`, the key must be missing. `compareAndSet` and `compareAndDelete` are the clearer form.
+   * Makes the call conditional: the key must have this `version`, or with "*", must exist. An explicit undefined
+   * without `ifAbsent` requires a missing key. `compareAndSet` and `compareAndDelete` are clearer.
    */
   ifVersion?: string | number;
 }
@@ -78,25 +78,25 @@ export interface PutOptions extends DeleteOptions, WriteOptions {
 export interface UpdateOptions extends SessionOption {
   /** A new lifetime, or null for none. By default the key keeps what remains of its lifetime. */
   ttlMs?: number | null;
-  /** Ends the retries. */
+  /** Aborting this signal stops the retries. */
   signal?: AbortSignal;
 }
 
 export interface DeletePrefixOptions extends SessionOption {
-  /** Ends the call between two pages. */
+  /** Aborting this signal stops the deletion between two pages of keys. */
   signal?: AbortSignal;
 }
 
-/** The entry that was read, or nothing if the key must be missing. */
+/** The entry from an earlier `read`, or undefined or null to require that the key is missing. */
 export type Expected = Pick<Entry, "key" | "version"> | undefined | null;
 
 export interface ScanOptions extends ReadOptions {
-  /** Inclusive. A range stands in place of the prefix. */
+  /** The start of a key range, inclusive. Give either a range or a prefix. */
   start?: string;
-  /** Exclusive. */
+  /** The end of the key range, exclusive. */
   end?: string;
   after?: string;
-  /** Of all pages together. */
+  /** The maximum number of entries over all pages. */
   limit?: number;
   reverse?: boolean;
   keysOnly?: boolean;
@@ -104,7 +104,7 @@ export interface ScanOptions extends ReadOptions {
 }
 
 export interface ChangesOptions extends Omit<ReadOptions, "staleIfErrorMs" | "onStale"> {
-  /** In place of the prefix. */
+  /** Watches this one key instead of a prefix. */
   key?: string;
   since?: string;
   keysOnly?: boolean;
@@ -113,14 +113,14 @@ export interface ChangesOptions extends Omit<ReadOptions, "staleIfErrorMs" | "on
 export interface Entry<T = any> {
   key: string;
   value: T;
-  /** What `compareAndSet` compares. It is missing only while a cluster is upgraded from a release without versions. */
+  /** The version that `compareAndSet` compares. Missing only during an upgrade from a release without versions. */
   version: string;
-  /** The index of the key's last change: a fencing number, and what "if_index" in a transaction takes. */
+  /** The log index of the key's last change. Use it as a fencing token, or for "if_index" in a transaction. */
   modIndex: number;
-  /** What remains. */
+  /** The key's remaining lifetime, if it has one. */
   ttlMs?: number;
   servedBy?: string;
-  /** Present if an outage has let the answer exceed the staleness bound. */
+  /** Present if the answer exceeds the staleness bound because of an outage. */
   stale?: true;
   /** The age of a stale answer, if the node knows it. */
   ageMs?: number;
@@ -128,24 +128,24 @@ export interface Entry<T = any> {
 
 export interface Change<T = any> {
   kind: "write" | "delete" | "expire";
-  /** A string, unless neither a prefix nor a key was asked for. */
+  /** The changed key. It is a string if you watch a prefix or one key. */
   key: any;
-  /** Is undefined for a write too, with `keysOnly` or if its entry was too large. */
+  /** The written value. Undefined after a delete or expiry, with `keysOnly`, or if too large for the node's reply. */
   value: T | undefined;
   index: number;
-  /** To go on from here. Inside a transaction, this repeats the transaction. */
+  /** The position to pass to `changes` to resume here. Resuming within a transaction repeats all its changes. */
   since: string;
 }
 
 export interface Scan<T = any> extends AsyncIterableIterator<Entry<T>> {
-  /** The position of the first page, for `changes`. It is known once the iteration has begun. */
+  /** The log position of the first page, to pass to `changes`. It is set once the iteration has begun. */
   readonly since?: string;
 }
 
 export interface Changes<T = any> extends AsyncIterableIterator<Change<T>> {
-  /** The position from which another iterator continues this one. */
+  /** Pass this position to `changes` to resume where this iterator stopped. */
   readonly since?: string;
-  /** Resolves when "from now on" is fixed. */
+  /** Resolves once the starting position is fixed, so that no later change is missed. */
   readonly ready: Promise<void>;
 }
 
@@ -155,25 +155,27 @@ export type Operation =
   | readonly ["if_index", any, number]
   | readonly ["add", any, number | bigint]
   | readonly ["delete", any, any?]
-  /** In a result, the number is missing if the key was. */
+  /** Sets a key's lifetime in milliseconds. In a result, the number is missing if the key did not exist. */
   | readonly ["set_ttl" | "set_ttl_if_none", any, number?];
 
-/** What one user has written and seen. Concurrent calls may share it. */
+/** Tracks what one user has written and read, so that later reads include it. Concurrent calls may share a session. */
 export class Session {
   /**
-   * Without a token the first read is linearizable. With "new" it is only within the staleness bound. With `onLost`, a
-   * request whose token the cluster refuses calls that function, and is then repeated in a session without a token.
+   * Continues the session of `token`. Without a token, the first read is linearizable. With "new", that read may be as
+   * stale as `maxStalenessMs` allows. If the cluster refuses the token and `onLost` is given, the client calls `onLost`
+   * and retries without a token.
    */
   constructor(token?: string | null, options?: { onLost?: (error: HistoryLost) => unknown });
-  /** The text with which another process continues this session. Without one, its first read is linearizable. */
+  /** The token with which another process can continue this session. If undefined, the next read is linearizable. */
   readonly token: string | undefined;
-  /** Whether it has written or begun anew, so that whoever keeps the token for the user has to replace it. */
+  /** Set after a possible write, a reset or `include`. If it is set, replace the token that you keep for the user. */
   wrote: boolean;
-  /** Makes all calls of `body`, and of what it starts, part of this session. */
+  /** Runs `body` with this as the current session, including the async work that `body` starts. */
   run<T>(body: () => T): T;
   /**
-   * Adds what a job or another service has written for this user, and counts as a write. If either side has no valid
-   * token, the next read is linearizable. Pass a token from outside through `verifyToken` first.
+   * Merges in another session's token, such as a background job's, so that later reads see its writes. Sets `wrote`. If
+   * either session has no valid token, the next read is linearizable. Check an untrusted token with `verifyToken`
+   * first.
    */
   include(token: Session | string | null | undefined): void;
 }
@@ -181,7 +183,7 @@ export class Session {
 /** Returns the session of the enclosing `run`, or that of the middleware. */
 export function currentSession(): Session | undefined;
 
-/** The same for all processes. Of several, the first signs and all are accepted. */
+/** The signing secret, which all processes must share. In a list, the first signs and all are accepted. */
 export type Secret = string | Uint8Array | readonly (string | Uint8Array)[];
 
 /** Returns the session's token with a signature, as in the middleware's cookie, or "" if there is no token. */
@@ -195,24 +197,30 @@ export function verifyToken(
 ): Session;
 
 export interface MirrorOptions {
-  /** By default the client's, or else 1,000. At least 100. */
+  /** How far the mirror may lag behind the cluster: at least 100. Defaults to the client's setting, or else 1,000. */
   maxStalenessMs?: number;
-  /** Treats a caller without a token as `new Session("new")`, so that the copy can answer. */
+  /** Assumes that a session without a token has never written, so that the mirror can answer it from memory. */
   assumeNew?: boolean;
-  /** In an outage, the copy may answer up to this age, though only sessions that it covers. */
+  /** In an outage, the mirror may return data up to this age, if the data includes all that the session has seen. */
   staleIfErrorMs?: number | "any";
 }
 
-/** A prefix in the memory of this process. */
+/** An in-memory copy of the keys with a prefix, which is kept up to date. */
 export interface Mirror<T = any> {
   readonly prefix: string;
-  /** Like `Client.get`, but from memory if the copy covers the session and is within its bound. */
+  /**
+   * Like `Client.get`, but reads from memory if the copy is fresh enough and has all that the session has seen. A
+   * session without a token reads from a node, unless `assumeNew` applies.
+   */
   get(key: string, options?: MirrorReadOptions): Promise<T | undefined>;
-  /** All keys of the prefix with their values, by the same rule. */
+  /** Returns all keys of the prefix with their values, from memory under the same conditions as `get`. */
   items(options?: MirrorReadOptions): Promise<Map<string, T>>;
-  /** Whether the copy was loaded, and had caught up with the session, in time. No read needs this. */
+  /**
+   * Waits until the copy is loaded and has caught up with the session. Returns false on timeout or after `close`.
+   * Waiting is optional.
+   */
   wait(options?: SessionOption & { timeoutMs?: number }): Promise<boolean>;
-  /** Gives up the copy. Further reads go to a node. */
+  /** Discards the in-memory copy. Later reads go to a node. */
   close(): void;
   /** How many reads were answered from memory. */
   readonly hits: number;
@@ -225,43 +233,45 @@ export interface LockOptions extends SessionOption {
   ttlMs?: number;
   /** How long to wait for another holder: by default for ever. With 0 there is one attempt. */
   timeoutMs?: number;
-  /** Ends the wait. It has no effect on a lock that is held. */
+  /** Aborting this signal ends the wait for the lock, but does not release a held lock. */
   signal?: AbortSignal;
 }
 
 /** A lock that is held, and is renewed in the background. */
 export interface Lock {
   readonly name: string;
-  /** It is higher than that of every earlier holder, and does not change on renewal. */
+  /** Higher than the fencing token of every earlier holder. A renewal does not change it. */
   readonly fencingToken: number;
-  /** The key's version, for "if_index" in a transaction. Each renewal changes it. */
+  /** The log index of the lock key's last change, for "if_index" in a transaction. Each renewal changes it. */
   readonly modIndex: number;
-  /** It is aborted with a `LockLost` as soon as the lock may have been lost. A release does not abort it. */
+  /** Aborted with `LockLost` as soon as the lock may have been lost. A normal release does not abort this signal. */
   readonly signal: AbortSignal;
-  /** Returns false if the lock may have been lost before. If no node answers, it warns, and the lock expires. */
+  /**
+   * Releases the lock. Returns false if it may already have been lost. If no node answers, warns and lets it expire.
+   */
   release(): Promise<boolean>;
   /** Like `Client.txn`, but only while the lock is held. Otherwise it writes nothing, and rejects with `LockLost`. */
   txn(operations: readonly Operation[], options?: SessionOption): Promise<Operation[]>;
-  /** Releases the lock, and rejects with `LockLost` if it may have been lost. */
+  /** Releases the lock. Rejects with `LockLost` if it may have been lost, unless `release` was called before. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** One client serves all users of a process. Values are JSON; an integer that a number cannot hold is a bigint. */
 export class Client {
   /**
-   * Connects only when it is used. Without endpoints it reads TIDEMARK_URL, TIDEMARK_ROUTE,
-   * TIDEMARK_TOKEN_FILE and TIDEMARK_CA, and the default is 127.0.0.1:7410.
+   * The client connects on first use. Without `endpoints`, it reads the environment variables TIDEMARK_URL (default
+   * 127.0.0.1:7410), TIDEMARK_ROUTE, TIDEMARK_TOKEN_FILE and TIDEMARK_CA.
    */
   constructor(endpoints?: string | readonly string[], options?: ClientOptions);
-  /** Is undefined if the key does not exist. */
+  /** Returns the key's value, or undefined if the key does not exist. */
   get<T = any>(key: string, options?: ReadOptions): Promise<T | undefined>;
-  /** The value with its version. */
+  /** Returns the key's value with its version, or undefined if the key does not exist. */
   read<T = any>(key: string, options?: ReadOptions): Promise<Entry<T> | undefined>;
-  /** The values of up to 1,000 keys in one state, in the order of the keys. A missing key is undefined. */
+  /** Reads up to 1,000 keys atomically. Returns their values in order, with undefined for a missing key. */
   getMany<T = any>(keys: readonly string[] | ReadonlySet<string>, options?: ReadOptions): Promise<(T | undefined)[]>;
-  /** Writes once, however often it is sent. */
+  /** Writes the value. The write is applied at most once, even if the client retries it. */
   put<T>(key: string, value: T, options?: PutOptions): Promise<Entry<T>>;
-  /** Whether the key existed. */
+  /** Deletes the key. Returns whether it existed. */
   delete(key: string, options?: DeleteOptions): Promise<boolean>;
   /** Writes only if the key is still as `expected`, and otherwise rejects with `ConditionFailed`. */
   compareAndSet<T>(key: string, expected: Expected, value: T, options?: WriteOptions): Promise<Entry<T>>;
@@ -278,18 +288,18 @@ export class Client {
   expire(key: string, ttlMs: number, options?: SessionOption): Promise<boolean>;
   /** Deletes the key and returns its value, or undefined if it was missing. Only one caller gets the value. */
   take<T = any>(key: string, options?: SessionOption): Promise<T | undefined>;
-  /** Writes and returns what `change` makes of the value. After a conflict, `change` is called again. */
+  /** Writes and returns `change(currentValue)`. After a conflicting write, calls `change` again. */
   update<T = any>(key: string, change: (value: T | undefined) => T | Promise<T>, options?: UpdateOptions): Promise<T>;
-  /** Returns the number of deleted keys. It works page by page, so it is not atomic. */
+  /** Deletes the keys with this prefix, page by page and so not atomically. Returns how many were deleted. */
   deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<number>;
   /** Carries out all operations or none, and returns them with the values that were read. */
   txn(operations: readonly Operation[], options?: SessionOption): Promise<Operation[]>;
   count(prefix?: string, options?: ReadOptions): Promise<number>;
-  /** No page is older than the one before. */
+  /** Iterates over the entries with this prefix, page by page. No page shows an older state than the previous one. */
   scan<T = any>(prefix?: string, options?: ScanOptions): Scan<T>;
-  /** The changes after `since`, or else from now on, with none missing and none twice. `close()` ends them. */
+  /** Yields each change after `since`, or else from now on, exactly once. `Client.close` ends the iteration. */
   changes<T = any>(prefix?: string, options?: ChangesOptions): Changes<T>;
-  /** Calls with the same arguments share one copy. */
+  /** Returns an in-memory copy of the keys with this prefix. Calls with the same arguments share one copy. */
   mirror<T = any>(prefix: string, options?: MirrorOptions): Mirror<T>;
   /** Waits for the lock. The caller has to release it. */
   lock(name: string, options?: LockOptions): Promise<Lock>;
@@ -301,8 +311,8 @@ export class Client {
   status(): Promise<Record<string, any>>;
   members(): Promise<Record<string, any>>;
   /**
-   * Ends the mirrors, the `changes` iterators and the locks' waits and renewals, and closes the idle connections. Call
-   * it before a memory snapshot, so that the resumed processes do not share the ids of their writes.
+   * Stops mirrors, `changes` iterators, lock waits and lock renewals, and closes idle connections. Call this before a
+   * memory snapshot of the process. Otherwise the resumed processes would share the ids that deduplicate writes.
    */
   close(): void;
 }
@@ -310,14 +320,14 @@ export class Client {
 export class TidemarkError extends Error {
   readonly code?: number;
   readonly reason?: string;
-  /** The node's description of the error. It is empty if no node has given one. */
+  /** The node's description of the error. If no node has given one, it has at most the HTTP `status`. */
   readonly problem: Record<string, any>;
 }
 /** The request had no effect, and never will. */
 export class NoEffect extends TidemarkError { #private; }
 /** The key does not have the version that the write demands. */
 export class ConditionFailed extends NoEffect { #private; }
-/** No endpoint has the changes since this position. Scan again. */
+/** The requested changes have been compacted away. Scan again to get a new position for `changes`. */
 export class Compacted extends NoEffect { #private; }
 /** No node could serve the request in time. */
 export class Unavailable extends NoEffect { #private; }
@@ -325,7 +335,7 @@ export class Unavailable extends NoEffect { #private; }
 export class LockTimeout extends NoEffect { #private; }
 /** The write may have taken effect, or may still do so. */
 export class MayHaveHappened extends TidemarkError { #private; }
-/** The cluster lacks what the session has seen: it was restored from a backup, or is another one. */
+/** The cluster lacks data that the session has seen: it was restored from a backup, or is a different cluster. */
 export class HistoryLost extends TidemarkError { #private; }
 /** Another client may hold the lock now. */
 export class LockLost extends TidemarkError { #private; }

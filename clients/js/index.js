@@ -1,5 +1,5 @@
 "use strict";
-// `import` gets this module too.
+// This CommonJS module is also the entry point for `import`.
 
 const { Client } = require("./lib/client.js");
 const {

@@ -12,7 +12,7 @@ function nextSessions(next, options) {
   /** @param {string} [method] */
   async function begin(method) {
     const [headers, jar] = [await next.headers(), await next.cookies()];
-    // The header has all cookies of one name, but only the jar has what an action of this request has set.
+    // Check `jar` too, because the Cookie header lacks a cookie that a server action set during this request.
     const latest = jar.get(cookie.name);
     const cookies = `${headers.get("cookie") ?? ""}${latest ? `; ${cookie.name}=${latest.value || "none"}` : ""}`;
     return { headers, jar, exchange: exchangeOf(cookie, headers, { cookies, method }) };
@@ -29,12 +29,12 @@ function nextSessions(next, options) {
     try {
       return await exchange.run(() => body(...all));
     } finally {
-      // Also after redirect(), which throws.
+      // Set the cookies even after redirect(), which throws.
       const cookies = exchange.send(() => isForwardedHttps(headers), true);
       try {
         for (const fields of cookies) jar.set(fields);
       } catch {
-        // A component has called the action. The session's writes may all be those of an earlier action.
+        // Cookies are read-only here, because a component called the action. Warn only if this action itself wrote.
         if (exchange.hasWritten && !exchange.outerSetsCookie) cookie.warnOfLateWrite();
       }
     }

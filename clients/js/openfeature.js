@@ -1,12 +1,12 @@
 "use strict";
-// A provider for OpenFeature's server SDK. A flag is the key with the mirror's prefix and the flag's name.
+// A provider for OpenFeature's server SDK. A flag's key is the mirror's prefix followed by the flag's name.
 
 const { EventEmitter } = require("node:events");
 const { Mirror } = require("./lib/mirror.js");
 
 const STATUS_POLL_MS = 100;
 
-/** Has the methods of the SDK's own emitter, on which this package does not depend. */
+/** Imitates the OpenFeature SDK's event emitter, so that this package need not depend on the SDK. */
 class Events {
   #emitter = new EventEmitter().setMaxListeners(0);
 
@@ -62,12 +62,12 @@ function openFeatureProvider(mirror) {
       if (typeOf(value) !== type) return failure("TYPE_MISMATCH", `the key ${key} has the type ${typeOf(value)}`);
       return { value, reason };
     } catch (error) {
-      return failure("GENERAL", String(error)); // the SDK would take a node's `code` for one of its own
+      return failure("GENERAL", String(error)); // do not throw: the SDK would misread a node's error `code`
     }
   };
 
   const events = new Events();
-  /** As the SDK knows it; nothing until the initialization has ended. @type {string | undefined} */
+  /** The status last reported to the SDK. Undefined until `initialize` ends. @type {string | undefined} */
   let status;
   /** @type {NodeJS.Timeout | undefined} */
   let timer;

@@ -1,23 +1,23 @@
 import type { HistoryLost } from "./index.js";
 
 export interface CookieOptions {
-  /** The same for all web servers. Of several, the first signs and all are accepted. */
+  /** Signs the cookie. All web servers must share it. In a list, the first secret signs and all are accepted. */
   secret: string | Uint8Array | readonly (string | Uint8Array)[];
   cookieName?: string;
   domain?: string;
-  /** By default, whether the request came by HTTPS. */
+  /** The cookie's Secure attribute. By default it is set for HTTPS requests, and with `sameSite: "None"`. */
   secure?: boolean;
   sameSite?: "Lax" | "Strict" | "None" | "lax" | "strict" | "none";
   maxAgeMs?: number;
-  /** Treats a visitor without the cookie as `new Session("new")`, whose reads need no trip to the leader. */
+  /** Assumes that a visitor without the token cookie has never written, so that reads need no trip to the leader. */
   assumeNew?: boolean;
-  /** A visitor with one of these cookies is not new. By default, the session cookies of the common frameworks. */
+  /** Cookie names that mark a visitor as not new, despite `assumeNew`. Defaults to common frameworks' login cookies. */
   loginCookies?: readonly string[];
-  /** Is called when the cluster refuses a user's token. The request goes on in a new session, unless this throws. */
+  /** Called when the cluster refuses a user's token. Unless this throws, the request continues in a new session. */
   onLost?: (req: any, error: HistoryLost) => unknown;
 }
 
-/** Runs a handler in its user's session, whose token it keeps in a signed cookie. */
+/** Wraps a handler so that it runs in the user's session. A signed cookie carries the session's token. */
 export function withSession<In extends Request, More extends unknown[]>(
   handler: (request: In, ...more: More) => Response | Promise<Response>,
   options: CookieOptions,

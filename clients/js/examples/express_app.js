@@ -1,5 +1,6 @@
 "use strict";
-// Logins with Express: node express_app.js PORT ENDPOINTS [MAX_STALENESS_MS], and SECRET in the environment.
+// An Express app with logins. Set SECRET in the environment, and run:
+// node express_app.js PORT ENDPOINTS [MAX_STALENESS_MS]
 
 // @ts-ignore: their types are packages of their own
 const [express, session] = [require("express"), require("express-session")];
@@ -17,7 +18,7 @@ const store = sessionStore(session, db, { compact: true });
 app.use(middleware({ secret }));
 app.use(session({ secret, store, resave: false, saveUninitialized: false }));
 
-/** It asks for no password. @type {Handler} */
+/** This example login checks no password. @type {Handler} */
 const login = (req, res, next) => req.session.regenerate((/** @type {unknown} */ error) => {
   if (error) return next(error);
   req.session.user = req.params.number;

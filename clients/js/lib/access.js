@@ -10,7 +10,7 @@ function headerOf(token) {
   return { Authorization: `Bearer ${token.trim()}` };
 }
 
-/** @param {string} text of a token file */
+/** @param {string} text the content of a token file */
 const tokenIn = (text) => text.split("\n").map((line) => line.trim()).find((line) => /^[^#]/.test(line)) ?? "";
 
 class Access {
@@ -18,7 +18,7 @@ class Access {
   header = {};
   #file;
 
-  /** @param {string} [token] by default that in the file @param {string} [file] */
+  /** @param {string} [token] defaults to the token in `file` @param {string} [file] */
   constructor(token, file) {
     this.#file = file === undefined ? undefined : resolve(file);
     if (this.#file) token ??= tokenIn(readFileSync(this.#file, "utf8"));
@@ -26,12 +26,12 @@ class Access {
   }
 
   /**
-   * Reads the file again. Returns whether there is another token than that in the refused headers.
+   * Reloads the token file. Returns whether the token differs from the one in the `refused` headers.
    * @param {Record<string, string>} refused
    */
   renew(refused) {
     try {
-      // Opening a pipe again may block.
+      // Reload only a regular file, because reopening a pipe may block.
       if (this.#file && statSync(this.#file).isFile()) this.header = new Access(undefined, this.#file).header;
     } catch {
       // The file may be half written. The call fails with the node's refusal, and the next one reads again.

@@ -36,13 +36,13 @@ const LONG_PATIENCE = 2.5;
 const AWAIT_WITNESS_MS = 5000;
 // Pause after this many "busy" errors. Otherwise a long endpoint list would multiply the load on a struggling cluster.
 const ERRORS_BEFORE_PAUSE = 5;
-// A call's last round begins this many times its patience before the deadline, which is 2.8 s with the default timeout.
+// A call's last round of tries begins `LAST_ROUND * patienceMs` before the deadline. That is 2.8 s by default.
 const LAST_ROUND = 1.4;
 
 class Attempts {
   /** The tries in flight, oldest first. @type {Attempt[]} */
   open = [];
-  /** When the next endpoint is asked. */
+  /** When to send the next try. */
   nextAt = -Infinity;
   /** @type {Attempt | undefined} */
   latest;
@@ -162,8 +162,9 @@ class Attempts {
   }
 
   /**
-   * Makes the latest try overdue early enough that two more tries fit before the deadline. The patience doubles with
-   * each slow try. Otherwise: an address recovers after the last try has begun.
+   * Makes the latest try count as slow early enough that two more tries can start before the deadline. The wait grows
+   * with each slow try, so the call could otherwise miss an address that recovers late. Does nothing for a long poll,
+   * or under overload unless `despiteOverload` is set.
    * @param {Attempt} one @param {boolean} despiteOverload @param {number} now
    */
   keepLastRound(one, despiteOverload, now) {
@@ -174,7 +175,7 @@ class Attempts {
   }
 
   /**
-   * Whether the deadline is near enough to justify another try. It never is for a long poll or under overload.
+   * Whether the call is in its last round of tries before the deadline. False for a long poll or under overload.
    * @param {number} now
    */
   isLastRound(now) {
@@ -206,8 +207,8 @@ class Attempts {
     if (this.#plan.hasFallback && (this.#isRefused || (hasFailed && !this.open.length))) {
       this.#isOver = true;
     } else if (this.#isRefused) {
-      // The request was refused, but a slow endpoint may be about to serve it. So wait for the tries that began before
-      // the refused try. A write waits for all of its tries.
+      // One try was refused, but a slow endpoint may still serve the call. So wait for the tries that began before the
+      // refused one. A write waits for all of its tries.
       this.#isOver = !this.open.some((other) => this.#plan.kind === "write" || other.began < one.began);
       this.nextAt = this.#witnessesUntil();
     } else if (outcome === "again") {
@@ -247,8 +248,8 @@ class Attempts {
 
   /**
    * After one endpoint refuses access, the call asks other endpoints to confirm the refusal. Returns the time at which
-   * the call stops waiting for that confirmation. Returns Infinity in three cases: the call is a write, no try is in
-   * flight, or a try in flight began before the refusal.
+   * the call stops waiting for that confirmation. Returns Infinity if there was no refusal, the call is a write, no try
+   * is in flight, or a try in flight began before the refusal.
    */
   #witnessesUntil() {
     const { kind } = this.#plan;
@@ -283,9 +284,9 @@ class Attempts {
     if (outcome === "refused") this.#isRefused = true;
     if (isDenial) {
       const isSecond = this.#denying !== undefined && !this.#denying.has(one.at);
-      // A refusal is normally final if the endpoint has accepted the client's access token before. The exception is
-      // "outside", which means that the keys are outside the allowed prefixes. The endpoint may be a replica whose own
-      // access token covers fewer keys than the client's token, so ask a second endpoint.
+      // A refusal is normally final if this endpoint has accepted the access token before. But after "outside" (the
+      // keys lack an allowed prefix), ask a second endpoint. This one may be a replica that can access fewer keys than
+      // the client can.
       const needsWitness = outcome === "outside" && !isSecond && this.#router.hasAccepted(one.at, this.#plan.kind);
       if (this.#router.denied(one.at, this.#plan.kind, isSecond, now) && !needsWitness) this.#isRefused = true;
       (this.#denying ??= new Set()).add(one.at);

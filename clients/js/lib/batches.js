@@ -23,14 +23,13 @@ const { Session } = require("./session.js");
  * @property {number} deadline
  * @property {(answer?: Answer) => void} resolve without an answer, the read is sent alone
  * @property {(error: Error) => void} reject
- * @property {(() => void) | undefined} abort the listener of the read's signal
+ * @property {(() => void) | undefined} abort the listener on the read's abort signal
  *
- * Reads that demand the same, but for their index. `kind` is what a batch of them sends as its session:
- * - "none": nothing, so it is linearizable.
- * - "new": none of their tokens, which are of the cluster's present line, or known to precede that line. The reply's
- *   token shows which are covered. So a token that is made up, or that a follower could only prove, does not hold up
- *   the other reads.
- * - "highest": the highest of their tokens, which are of one other line. Only a node can judge those.
+ * A Group holds reads that can share a batch. `kind` selects the batch's session token:
+ * - "none": no token, so the batch is linearizable.
+ * - "new": the token "new", for reads whose tokens are in the current log history. A read whose token is ahead of
+ *   the reply is resent alone. So a forged or very recent token does not delay the other reads.
+ * - "highest": the highest of the reads' tokens, which are all from one other term. Only a node can validate those.
  * @typedef {{kind: "none" | "new" | "highest", reads: Read[]}} Group
  */
 
@@ -38,15 +37,15 @@ const MAX_KEYS = 100;
 const MAX_KEY_LENGTH = 1000; // so that a batch fits into a request
 const MAX_PREFIXES = 16;
 const MAX_EARLIER_LINES = 10_000;
-const PAUSE_MS = 60_000; // the cluster may be upgraded meanwhile
+const PAUSE_MS = 60_000; // how long batching stays off if the cluster lacks it; it may be upgraded meanwhile
 
-/** Whether the cluster, or a proxy, takes no batch reads. @param {unknown} error */
+/** Whether the error means that the cluster or a proxy does not support batch reads. @param {unknown} error */
 function lacksBatches(error) {
   if (!(error instanceof NoEffect)) return false;
   return error.reason === "level_too_low" || (error.code === undefined && error.problem.status !== undefined);
 }
 
-/** @param {Read} read @param {Answer} [answer] @param {unknown} [error] of the batch */
+/** @param {Read} read @param {Answer} [answer] @param {unknown} [error] why the batch failed */
 function finish({ how, deadline, resolve, reject, abort }, answer, error) {
   if (abort) how.signal?.removeEventListener("abort", abort);
   const isOver = error instanceof Unavailable && performance.now() >= deadline;
@@ -65,16 +64,17 @@ class Batches {
   /** The reads that have started in this iteration of the event loop. @type {Read[]} */
   #reads = [];
   #pausedUntil = 0;
-  /** That of the last reply. @type {string | undefined} */
+  /** The cluster id and Raft term (`Token.line`) of the last reply's session token. @type {string | undefined} */
   #line;
   /**
-   * For each earlier line, the highest index that a node has found in the history of `#line`. A cookie keeps the term
-   * of its user's last write, so the users of an old site have tokens of many lines.
+   * For each earlier Raft term, the highest log index known to be in the history of the last reply. Many terms occur,
+   * because each user's cookie keeps the term of that user's last write.
    * @type {Map<string, number>}
    */
   #earlier = new Map();
   /**
-   * Those of the replicas that have answered. Such a replica forwards a whole batch if one key lacks its prefix.
+   * The key prefixes that replicas serve. Reads are grouped by them, because a replica forwards the whole batch if one
+   * key is outside its prefix.
    * @type {string[]}
    */
   #prefixes = [];
@@ -84,28 +84,28 @@ class Batches {
     this.#send = send;
   }
 
-  /** @param {Token | undefined} position the token of a reply @param {Token[]} judged the tokens that it proves */
+  /** @param {Token | undefined} position a reply's token @param {Token[]} judged the tokens that it covers */
   notePosition(position, judged) {
     if (!position) return;
-    // Another line may be that of a restored backup, which lacks what the last line had.
+    // Forget the earlier terms when the term changes, because the cluster may have been restored from a backup.
     if (position.line !== this.#line || this.#earlier.size >= MAX_EARLIER_LINES) this.#earlier.clear();
     this.#line = position.line;
     for (const token of judged) if (!this.#isOfHistory(token)) this.#earlier.set(token.line, token.index);
   }
 
-  /** Whether a token of `#line` with at least this index proves this token. @param {Token} token */
+  /** Whether the token is known to belong to the same log history as the last reply. @param {Token} token */
   #isOfHistory({ line, index }) {
     return line === this.#line || index <= (this.#earlier.get(line) ?? -1);
   }
 
-  /** @param {string} [header] Tidemark-Prefix of a reply */
+  /** @param {string} [header] a reply's Tidemark-Prefix header */
   notePrefix(header) {
     const prefix = header && unescape(header);
     if (prefix && !this.#prefixes.includes(prefix)) this.#prefixes = [prefix, ...this.#prefixes].slice(0, MAX_PREFIXES);
   }
 
   /**
-   * Returns nothing if the read has to be sent alone.
+   * Queues a read for the next batch. The result is undefined if the read must be sent alone.
    * @param {string} key @param {How} how @param {number} deadline
    * @returns {Promise<Answer | undefined> | undefined}
    */
@@ -159,7 +159,8 @@ class Batches {
       if (lacksBatches(error)) this.#pausedUntil = performance.now() + PAUSE_MS;
       return reads.forEach((read) => finish(read, undefined, error));
     }
-    // Only the first batch can meet a lazy replica. Its bound, or another read's token, would hide a mistake.
+    // Resend each read alone to a lazy (test) replica. It lags on purpose to expose missing session tokens, which a
+    // batch would hide.
     if ("tidemark-lazy" in reply.headers) return reads.forEach((read) => finish(read));
     const position = reply.token;
     this.notePosition(position, reply.judged);

@@ -1,5 +1,5 @@
 "use strict";
-// One call: its session token, its write id, and its tries at the endpoints.
+// Runs a client's calls: adds the session token and the write id, and retries across the endpoints.
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Access } = require("./access.js");
@@ -61,26 +61,28 @@ const { Trust } = require("./trust.js");
  */
 
 const LOCAL_ENDPOINT = "127.0.0.1:7410";
-// A linearizable read of the key "", which a node judges even if the access token is restricted to a prefix.
+// A linearizable read of the key "", which has a node validate a session token. It works even if access is restricted
+// to a prefix.
 const PROBE = { method: "GET", target: "/v1/key?key=&max_staleness_ms=0" };
-// These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
+// The error codes that result from applying a write, and so are final. Other codes describe only one try.
 const OUTCOMES = [14, 20, 22];
 const MISSING = 20;
 const BUSY = [11, 13];
-// The cluster has forgotten the id, or another process has it too, as after both were resumed from one memory snapshot.
+// These errors mean that the cluster has forgotten the client id, or that another process uses it too, as when both
+// were resumed from one memory snapshot.
 const UNUSABLE_ID = ["outcome_forgotten", "seq_reused"];
-const OLDER_NODE_MS = 60_000; // how long an endpoint is taken to lack something; it may be upgraded meanwhile
+const OLDER_NODE_MS = 60_000; // how long to remember that an endpoint lacks a feature; it may be upgraded meanwhile
 const EMPTY_WRITE = { method: "POST", target: "/v1/txn", body: '{"txn":[]}', writes: true, urgentMs: 2000 };
-const FORGET_AFTER_MS = 100; // in a busy client, another write comes first
+const FORGET_AFTER_MS = 100; // the delay before a cleanup write, which a busy client's next write makes unnecessary
 
-/** @param {unknown[]} result of an operation */
+/** @param {unknown[]} result the result of one operation in a transaction */
 const hasDeletedValue = (result) => result[0] === "delete" && result.length > 2;
 
-/** The write's id is of no use, and no try of it is open. */
+/** The cluster refused the write's client id, and no try of the write can still take effect. */
 class UnusableId extends NoEffect {}
 
 /**
- * Returns a success, a node's description of an error, or neither for what does not come from a node.
+ * Parses a response into a `reply` or a node's error (`problem`). Returns neither if it did not come from a node.
  * @param {import("./connection.js").Response} response @param {boolean} writes
  * @returns {{reply?: Reply, problem?: Record<string, any>}}
  */
@@ -99,7 +101,10 @@ function understand({ status, headers, body: text }, writes) {
   return body.code === MISSING || body.reason === "index_mismatch" ? { reply } : { problem: body };
 }
 
-/** A node of release 0.3 cannot name its HTTP port. @param {unknown} answer what came in place of HTTP */
+/**
+ * Returns a hint if the answer came from a node's non-HTTP port. Release 0.3 gives no such hint itself.
+ * @param {unknown} answer the bytes received
+ */
 function wrongPortIn(answer) {
   if (!/^\{"body": \{"type": "error"/.test(String(answer))) return undefined;
   return "this port of the node does not speak HTTP; its HTTP port (--http-listen) is 7410 by default";
@@ -114,7 +119,7 @@ function withKeyInPath(target) {
   return `/v1/keys/${key.replaceAll(".", "%2E")}${others.length ? "?" : ""}${others.join("&")}`;
 }
 
-/** Whether a healthy node serves it by itself and at once, if it has a session token. @param {Request} request */
+/** Whether a healthy node can serve this read locally and at once, given a session token. @param {Request} request */
 const isQuickRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && !target.includes("max_staleness_ms=0");
 
 /**
@@ -125,14 +130,14 @@ const isQuickRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && 
 const isDenial = ({ hasFallback }, status) => !hasFallback && [401, 403, 421].includes(status);
 
 class Caller {
-  /** Whether a lazy replica has answered. */
+  /** Whether a lazy replica, which lags on purpose for tests, has answered. */
   isLazy = false;
   #access;
   #timeoutMs;
   #routing;
   /** @type {Writer | undefined} */
   #writer;
-  /** The one before close(), whose writes may still have to be forgotten. @type {Writer | undefined} */
+  /** The client id in use before close(). The cluster may still hold its write results. @type {Writer | undefined} */
   #closedWriter;
   /** @type {Promise<void> | undefined} */
   #opening;
@@ -163,7 +168,7 @@ class Caller {
   }
 
   close() {
-    // Otherwise processes that are resumed from one memory snapshot get the outcomes of each other's writes.
+    // Drop the client id, or processes resumed from one memory snapshot would get each other's write results.
     this.#closedWriter = this.#writer ?? this.#closedWriter;
     this.#writer = undefined;
     this.#routing.close();
@@ -191,7 +196,8 @@ class Caller {
         if (!(error instanceof HistoryLost) || isProbed) throw error;
         if (request.hasPosition && session._onLost) {
           isProbed = true;
-          // It begins anew if the session is to blame.
+          // A node refused either the session token or the stream position. Test the token alone with a read, which
+          // resets the session if the token is at fault.
           await this.call({ ...PROBE, signal: request.signal }, session);
         } else if (!(await session._recover(held, error))) {
           throw error;
@@ -210,8 +216,8 @@ class Caller {
   }
 
   /**
-   * Tries to have the cluster forget the writes so far. Their results leave its state, and none can take effect later.
-   * Any write does that for those before the first that is still open.
+   * Tries to make the cluster discard the stored results of this client's writes, and refuse late duplicates. It sends
+   * an empty write if needed, because each write acknowledges those before the oldest one in flight.
    */
   async forgetWrites() {
     for (const writer of [this.#closedWriter, this.#writer]) if (writer) await this.#forget(writer, writer.last);
@@ -224,7 +230,8 @@ class Caller {
   }
 
   /**
-   * Otherwise the deleted values would be in each backup until this client writes again. The process stays alive.
+   * Makes the cluster discard the stored result of write `seq` soon, because it contains deleted values. Backups would
+   * otherwise include those values until this client's next write. Keeps the process alive meanwhile.
    * @param {Writer} writer @param {number} seq
    */
   async #forgetDeletionSoon(writer, seq) {
@@ -239,7 +246,7 @@ class Caller {
     writer.isCleaning = false;
   }
 
-  /** Of a call that begins now. @param {Partial<Request>} [request] */
+  /** Returns the deadline of a call that begins now. @param {Partial<Request>} [request] */
   deadlineOf(request = {}) {
     return performance.now() + this.#timeoutOf(request) + (request.waitsMs ?? 0);
   }
@@ -250,11 +257,11 @@ class Caller {
   }
 
   /**
-   * Returns one token that proves all. A linearizable read exchanges each for one of the present term.
+   * Merges the session tokens `held` into one. Linearizable reads exchange old tokens for one of the current term.
    * @param {Token[]} held @param {Request} request @param {number} deadline
    */
   async #judge(held, request, deadline) {
-    // The session itself takes none of these answers, which may come from a backup that is restored by mistake.
+    // Leave the user's session unchanged, because these replies may come from a backup that was restored by mistake.
     const scratch = new Session();
     for (const token of held) scratch._advance([], token);
     for (;;) {
@@ -265,7 +272,7 @@ class Caller {
   }
 
   /**
-   * Returns a token that proves this one, and all that is committed.
+   * Does a linearizable read, and returns a token that covers `known` and all committed writes.
    * @param {Token | undefined} known @param {Request} request @param {number} deadline
    */
   async #probe(known, { signal, inBackground, urgentMs }, deadline) {
@@ -290,8 +297,8 @@ class Caller {
     for (;;) {
       const writer = request.writer ?? this.#writer;
       if (!writer) {
-        // Each id is a log entry and takes a place in the cluster, so the first writes share one. Each of them has
-        // its own time, though.
+        // Each client id costs a log entry and space in the cluster, so concurrent first writes share one request for
+        // an id. Each write keeps its own deadline.
         if (this.#opening) await this.#opening.catch(() => {});
         else await (this.#opening = this.#open(deadline).finally(() => (this.#opening = undefined)));
         continue;
@@ -315,7 +322,7 @@ class Caller {
   }
 
   /**
-   * Sends the same request until a node decides it or the time is over.
+   * Sends the request, and retries until a node gives a final answer, `Attempts` gives up, or the deadline passes.
    * @param {Request} request @param {Headers} own @param {number} deadline @returns {Promise<Reply>}
    */
   async #try(request, own, deadline) {
@@ -342,8 +349,8 @@ class Caller {
         if (chosen) {
           const { at, isFallback } = chosen;
           const endpoint = routing.endpoint(at);
-          // A long poll takes no slot, because idle watchers would hold them all. Nor does a fallback, because all
-          // slots may belong to tries that cannot connect.
+          // Long polls bypass the connection limit, because idle watchers would use it up. So do urgent requests,
+          // and tries that switch between IPv4 and IPv6, because stuck connection attempts may hold all slots.
           const slots = waitsMs || isUrgent || isFallback ? undefined : endpoint.slots;
           const hasSlot = !slots || slots.tryTake() || (await tries.admit(at, this.#timeoutMs, deadline));
           if (hasSlot === false) {
@@ -395,7 +402,7 @@ class Caller {
   }
 
   /**
-   * Tells `Attempts` and the router how the try has ended. Returns the reply if the try has succeeded.
+   * Reports the try's result to `Attempts` and the router. Returns the reply if the try has succeeded.
    * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Tries} tries @param {Findings} found
    */
   #conclude(request, headers, ended, tries, found) {
@@ -420,7 +427,10 @@ class Caller {
     return reply;
   }
 
-  /** Returns the request as this try sends it. @param {Request} request @param {import("./tries.js").Try} one */
+  /**
+   * Returns the request, adapted to the features of this try's endpoint.
+   * @param {Request} request @param {import("./tries.js").Try} one
+   */
   #adapted(request, { byPath, withStale, wasLazy }) {
     let target = byPath ? withKeyInPath(request.target) : request.target;
     if (withStale) target += `${target.includes("?") ? "&" : "?"}stale_if_error_ms=${request.staleIfErrorMs}`;
@@ -444,7 +454,8 @@ class Caller {
         this.#routing.router.foundLazy(attempt.at);
       }
       if (request.hasSoftBound && this.isLazy && !wasLazy) return "again";
-      // Only now: a proxy that says 404 to everything for a moment must not turn keys into paths for a minute.
+      // Remember that /v1/key is unsupported only after a success, because a proxy may briefly answer 404 to
+      // everything.
       if (found.lackKeyRoute?.has(endpoint)) endpoint.usesPathsUntil = performance.now() + OLDER_NODE_MS;
       return reply;
     }
@@ -502,7 +513,8 @@ class Caller {
       found.compacted = refusal(problem);
       return "lacks";
     }
-    // Neither is a reason for other requests to leave this endpoint.
+    // A batch read with one of these errors falls back to single reads. Do not report "busy", which could move other
+    // requests to another endpoint.
     const needsFallback = request.hasFallback && ["level_too_low", "behind"].includes(problem.reason);
     if (!needsFallback && (BUSY.includes(problem.code) || status === 408)) return "busy";
     if (!OUTCOMES.includes(problem.code)) {

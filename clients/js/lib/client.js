@@ -1,5 +1,5 @@
 "use strict";
-// The operations. index.d.ts describes them.
+// The client's public operations, which index.d.ts documents.
 
 const { Caller } = require("./caller.js");
 const { deletePrefix } = require("./delete_prefix.js");
@@ -41,7 +41,7 @@ let hasWarned = false;
 /** @param {import("../index.js").PutOptions} options @returns {Record<string, string>} */
 function conditionOf(options) {
   let { ifVersion, ifAbsent } = options;
-  // `{ifVersion: entry?.version}` of a missing key. With `ifAbsent` beside it, the caller has provided for that case.
+  // An explicit undefined, as in `{ifVersion: entry?.version}`, requires a missing key, unless `ifAbsent` is given.
   if (ifVersion === undefined && "ifVersion" in options && !("ifAbsent" in options)) {
     ifAbsent = true;
     const text = "ifVersion: undefined demands that the key is missing; leave the option out, or use compareAndSet()";
@@ -60,7 +60,8 @@ function conditionOf(options) {
 /** @param {string} key @param {import("../index.js").Expected} expected */
 function versionOf(key, expected) {
   if (expected === undefined || expected === null) return 0;
-  // A value that get() has returned may have a `version` of its own, and one transaction gives its keys the same.
+  // Check that `expected` is this key's entry. A plain value may have a `version` field too, and keys written in one
+  // transaction share a version.
   if (expected.key !== key) throw new TypeError("expected must be what read() has returned for this key");
   if (!/^\d/.test(expected.version)) throw new TypeError("expected has no version");
   return expected.version;
@@ -69,7 +70,7 @@ function versionOf(key, expected) {
 /** @param {string} name @param {import("../index.js").LockOptions} options */
 function wantedOf(name, { ttlMs = 10_000, timeoutMs = Infinity, session, signal, ...rest }) {
   noOthers(rest);
-  // Timers take no more.
+  // The upper limit is the longest delay that setTimeout accepts.
   if (!Number.isInteger(ttlMs) || ttlMs < 100 || ttlMs >= 2 ** 31) {
     throw new RangeError("the ttlMs of a lock must be an integer from 100 to 2^31-1");
   }
@@ -160,7 +161,7 @@ class Client {
 
   /** @param {string} key @param {number | bigint} [by] @param {import("../index.js").WriteOptions} [options] */
   async increment(key, by = 1, { ttlMs, ...rest } = {}) {
-    // A larger number has been rounded already.
+    // A number beyond 2^53-1 may already have been rounded.
     if (typeof by !== "bigint" && !Number.isSafeInteger(by)) {
       throw new TypeError("the amount of increment() must be an integer, and a bigint if it is beyond 2^53-1");
     }
@@ -304,7 +305,8 @@ class Client {
   }
 
   /**
-   * The user has written no transaction, so a refusal of the TTL at `position` reads like that of `put`.
+   * Runs the transaction of `increment` or `expire`. If the operation at `position` has an invalid TTL, rewords the
+   * error to name `ttl_ms`, as `put` does.
    * @param {unknown[][]} operations @param {number} position @param {import("../index.js").SessionOption} [options]
    */
   async #txnWithTtl(operations, position, options) {

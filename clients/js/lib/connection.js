@@ -8,15 +8,16 @@ const { ResponseParser } = require("./response_parser.js");
  * @typedef {object} Broken
  * @property {Error} error
  * @property {boolean} sent the request may have arrived
- * @property {boolean} wasKept on a connection that the other side may have closed meanwhile
+ * @property {boolean} wasKept a new connection may succeed: this one was reused, and the peer may have closed it while
+ *   idle. `Endpoint` also sets this after the CA file has changed.
  * @property {boolean} timedOut
  * @property {boolean} untrusted the certificate was refused
  *
- * @typedef {object} Handle with which the owner of an exchange follows it
- * @property {() => unknown} [onSend] if it is given, the timeout begins anew once there is a connection
- * @property {() => unknown} [onTimeout] if it is given, the exchange stays open after its timeout
- * @property {import("./fallbacks.js").Dial} [dial] is kept up to date by the exchange
- * @property {() => boolean} [cancel] is set by the exchange, and returns whether the request may have arrived
+ * @typedef {object} Handle lets the caller observe and cancel a request
+ * @property {() => unknown} [onSend] if given, the timeout restarts when the request is sent
+ * @property {() => unknown} [onTimeout] if given, the request stays open after its timeout
+ * @property {import("./fallbacks.js").Dial} [dial] receives the address and state of the connection
+ * @property {() => boolean} [cancel] set by `exchange`; returns whether the request may have arrived
  *
  * @typedef {object} Pending the request that the connection carries
  * @property {string} text
@@ -28,16 +29,16 @@ const { ResponseParser } = require("./response_parser.js");
  */
 
 class Connection {
-  /** When its last response came, or 0. */
+  /** When the last response arrived, or 0 if none has. */
   idleSince = 0;
   isClosed = false;
-  /** The address of the host name that the socket has reached. @type {string | undefined} */
+  /** The connected IP address, if it came from a DNS lookup. @type {string | undefined} */
   address;
-  /** The value of `Fallbacks.turn` when the connection was opened. */
+  /** The count of address switches (`Fallbacks.turn`) when the connection was opened or last worked. */
   turn = 0;
   #socket;
   #onIdle;
-  // Until then the socket gets no byte. That is the proof that a request was not sent, whatever the runtime buffers.
+  // Whether the socket has connected. Until then nothing is written, so a failed request was certainly not sent.
   #isConnected = false;
   /** @type {Pending | undefined} */
   #request;
@@ -76,7 +77,7 @@ class Connection {
       signal?.addEventListener("abort", this.#abort);
       const request = (this.#request = { text, signal, handle, timer, parser: new ResponseParser(), resolve });
       handle.cancel = () => {
-        if (this.#request === request) this.#timeOut(); // otherwise the connection may serve another call by now
+        if (this.#request === request) this.#timeOut(); // cancel only this request, not a later call's
         return this.#isConnected;
       };
       if (inBackground) this.#socket.unref();
@@ -85,7 +86,7 @@ class Connection {
     });
   }
 
-  /** @param {Buffer} [bytes] none at the end of the input */
+  /** @param {Buffer} [bytes] undefined at the end of the input */
   receive(bytes) {
     if (!this.#request) return this.close();
     const { parser } = this.#request;
@@ -97,7 +98,7 @@ class Connection {
     }
     if (!response) return;
     this.#finish(response);
-    // A refusal may come before the whole request has left.
+    // Also close if the response came before the whole request was sent, as an error response can.
     if (!parser.keepsAlive || this.#socket.writableLength) return this.close();
     this.idleSince = Date.now();
     this.#socket.unref();
@@ -130,7 +131,7 @@ class Connection {
   /** @param {Error} error @param {Partial<Broken>} [details] */
   #fail(error, details) {
     const sent = this.#isConnected;
-    // Deno has only the code.
+    // Detect a failed certificate check. Deno lacks `authorizationError`, so also test the error code.
     const refusal = Reflect.get(this.#socket, "authorizationError") || /CERT|_VERIFY_/.test(Reflect.get(error, "code"));
     const untrusted = !sent && Boolean(refusal);
     this.#finish({ error, sent, wasKept: this.idleSince > 0, timedOut: false, untrusted, ...details });

@@ -6,20 +6,24 @@ const { noOthers } = require("./reads.js");
 const { Session } = require("./session.js");
 const { secretsOf, signToken, verifyToken } = require("./signing.js");
 
-// The cookie of a user who has written and has no token. Without one, that user might count as new.
+// The cookie value for a user who has written but has no session token. Deleting the cookie instead could make that
+// user look like a new visitor.
 const NO_TOKEN = "none";
-const NO_TOKEN_MS = 3_600_000; // how long it is kept only for the sake of mirrors
-// While the second cookie lasts, an earlier request may write what the token lacks. It needs no signature, because it
-// only makes reads linearizable.
+const NO_TOKEN_MS = 3_600_000; // a NO_TOKEN cookie's lifetime without `assumeNew`, when only mirrors need it
+// The lifetime of the "_pending" cookie, which says that an earlier request may still write. That cookie needs no
+// signature, because it only makes reads linearizable.
 const PENDING_MS = 30_000;
 const MAX_VERIFIED = 1024;
-// The defaults of common frameworks and libraries for logins.
+// The default names of the login cookies of common frameworks and libraries.
 const LOGIN_COOKIES = [
   "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
   "better-auth.session_token",
 ];
 
-/** Next.js percent-encodes the values that it sets. @param {string} header @param {string} name */
+/**
+ * Returns the values of the cookies called `name`, decoded because Next.js percent-encodes them.
+ * @param {string} header @param {string} name
+ */
 const valuesIn = (header, name) => header.split(";").map((pair) => pair.trim())
   .filter((pair) => pair.startsWith(`${name}=`)).map((pair) => unescape(pair.slice(name.length + 1)));
 
@@ -31,7 +35,7 @@ const lineOf = ({ name, value, maxAge, sameSite, domain, secure }) =>
 class Cookie {
   #secrets;
   #options;
-  /** The tokens of recent cookies, because a browser sends one value until it writes. @type {Map<string, string>} */
+  /** Caches verified tokens by cookie value, which repeats between a user's writes. @type {Map<string, string>} */
   #verified = new Map();
   #hasWarned = false;
   #hasWarnedOfLateWrite = false;
@@ -65,7 +69,8 @@ class Cookie {
     const values = valuesIn(header ?? "", this.name);
     const isNew = this.#options.assumeNew && !values.length && !this.#hasLogin(header ?? "");
     const session = new Session(isNew ? "new" : this.#tokenIn(values), { onLost: reportLoss });
-    // The token stays, so that a node can still tell whether its writes were lost. No mirror takes the user for new.
+    // These cookies mean that the session token may not cover the user's last write, so make the next read
+    // linearizable. The "_pending" cookie leaves the token in place, so that a node can still detect lost writes.
     if (values.includes(NO_TOKEN) || header?.includes(`${this.name}_pending=1`)) ++session._doubts;
     return session;
   }
@@ -124,7 +129,8 @@ class Cookie {
       const what = `the cookie ${this.name} has a wrong signature, so its user's reads go to the leader`;
       process.emitWarning(`${what}: check that all web servers have the same secret`, "TidemarkWarning");
     }
-    // Of one for the host and one for its domain, either may be the older.
+    // A browser may send two cookies, for the host and for its domain. If their tokens differ, use neither, because
+    // either may be outdated.
     return tokens.size === 1 && !values.includes(NO_TOKEN) ? [...tokens][0] : undefined;
   }
 }

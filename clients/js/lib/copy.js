@@ -1,39 +1,39 @@
 "use strict";
-// The data of a mirror, and the tokens that it covers.
+// The data of a mirror, and which session tokens that data is recent enough for.
 
 const { parseToken } = require("./session.js");
 
 /** @typedef {import("./session.js").Token} Token */
 
-/** Each caller gets its own objects. This is several times faster than parsing. @param {any} value @returns {any} */
+/** Deep-copies a JSON value, several times faster than parsing it. @param {any} value @returns {any} */
 function clone(value) {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(clone);
-  const result = { ...value }; // unlike an assignment, this creates a property that is called __proto__
+  const result = { ...value }; // unlike assignment, spread safely copies a property named __proto__
   for (const name of Object.keys(result)) {
     if (typeof result[name] === "object") result[name] = clone(result[name]);
   }
   return result;
 }
 
-/** One scan and the changes after it. All of it belongs to one history. */
+/** The result of one scan plus the later changes, all from the same log history. */
 class Copy {
-  /** It has all writes from before this time. @type {number[] | undefined} */
+  /** The copy has all writes from before this time, which is in the format of `now()`. @type {number[] | undefined} */
   freshAt;
   #values;
   #isSorted = true;
   /** The keys whose last change came without its value. @type {Set<string>} */
   #unknown = new Set();
 
-  /** @param {Map<string, unknown>} values in the order of a scan @param {Token} position */
+  /** @param {Map<string, unknown>} values sorted by key, as a scan returns them @param {Token} position */
   constructor(values, position) {
     this.#values = values;
     this.position = position;
-    // Tokens of these lines, up to these indexes, are part of the copy.
+    // For each term (`Token.line`), the highest token index that the copy is known to include.
     this.proven = new Map([[position.line, position.index]]);
   }
 
-  /** Whether it can answer for this key, or else for all keys. @param {string} [key] */
+  /** Returns false if the last change of `key` (by default, of any key) lacked its value. @param {string} [key] */
   knows(key) {
     return key === undefined ? !this.#unknown.size : !this.#unknown.has(key);
   }
@@ -59,10 +59,10 @@ class Copy {
     return token.index <= (this.proven.get(token.line) ?? 0);
   }
 
-  /** @param {any} page @param {Token} since where it begins @param {number[]} freshAt */
+  /** @param {any} page @param {Token} since the position at which the page begins @param {number[]} freshAt */
   apply(page, since, freshAt) {
     const position = parseToken(page.since);
-    // Two requests may overlap, and only answers of one line are certain to be of one history.
+    // If another request has advanced the copy meanwhile, ignore a page from a different term. Its history may differ.
     if (since.text !== this.position.text && position.line !== this.position.line) return;
     for (const { kind, key, value, index } of page.changes) {
       if (index <= this.position.index) continue;
@@ -77,7 +77,8 @@ class Copy {
   }
 
   /**
-   * A node has found the session's tokens in the history of its own token, which may be that of the copy.
+   * Records which session tokens the copy is recent enough for. A node has confirmed that the tokens `judged` are in
+   * the log history of its reply's `token`.
    * @param {{token?: Token, judged: Token[]}} reply
    */
   learn({ token, judged }) {

@@ -30,7 +30,7 @@ async function deleteKeys(db, keys, how) {
     return results.filter((/** @type {unknown[]} */ result) => result.length > 2).length;
   } catch (error) {
     if (keys.length > 1 || !isTooLarge(error)) throw error;
-    return Number(await db.delete(keys[0], how)); // this one does not return the value
+    return Number(await db.delete(keys[0], how)); // unlike a transaction, this does not return the large value
   }
 }
 
@@ -41,7 +41,7 @@ async function deleteKeys(db, keys, how) {
 async function deletePrefix(db, prefix, { session, signal, only = () => true }) {
   let deleted = 0;
   try {
-    // Linearizable, so that no key stays that was written before the call.
+    // The scan is linearizable, so that it finds every key written before the call.
     const scan = db.scan(prefix, { keysOnly: true, pageSize: PAGE_SIZE, maxStalenessMs: 0, session, signal });
     for await (const page of pagesOf(scan, ({ key }) => only(key))) {
       for (let size = page.length; page.length;) {
@@ -50,7 +50,7 @@ async function deletePrefix(db, prefix, { session, signal, only = () => true }) 
           deleted += await deleteKeys(db, page.slice(0, size).map(({ key }) => key), { session });
           page.splice(0, size);
         } catch (error) {
-          // A transaction returns the values that it deletes, and its answer has a size limit.
+          // Retry with half the keys, because a transaction returns the deleted values and its reply has a size limit.
           if (size === 1 || !isTooLarge(error)) throw error;
           size = Math.ceil(size / 2);
         }

@@ -8,11 +8,11 @@ const { Dial } = require("./fallbacks.js");
 const { Resolver } = require("./resolver.js");
 const { Slots } = require("./slots.js");
 
-const IDLE_MS = 60_000; // a node waits for 120 s
-// After this time, net.connect closes its attempt and goes on to the next address. A call does not wait for that: it
-// starts a second try, and keeps the first one open.
+const IDLE_MS = 60_000; // how long an idle connection is reused; a node closes it after 120 s
+// How long net.connect tries one address before the next, for calls and for health probes. A call does not wait that
+// long: it starts a second try in parallel.
 const [CALL_DIAL_MS, PROBE_DIAL_MS] = [5000, 250];
-// All sockets read into this buffer, which spares each response the way through a readable stream.
+// Except on Deno, all sockets read into this buffer, which avoids the overhead of a readable stream.
 const INPUT = Buffer.allocUnsafe(1 << 16);
 // Deno before 2.8 throws if a socket has the option `onread`, so on Deno responses arrive as "data" events.
 const USES_ONREAD = !process.versions.deno;
@@ -28,11 +28,14 @@ class Endpoint {
   #isRetired = false;
   /** @type {Connection[]} */
   #idle = [];
-  /** If unset, the host's first address is used. @type {import("./resolver.js").Address | undefined} */
+  /**
+   * The endpoint's IP address. If unset, the host's first address is used.
+   * @type {import("./resolver.js").Address | undefined}
+   */
   address;
   /** The counts of failed reads and of failed writes. */
   failures = [0, 0];
-  /** The value of `Fallbacks.turn` when a call last checked the endpoint's cluster. */
+  /** The count of address switches (`Fallbacks.turn`) when a call last checked the endpoint's cluster. */
   checkedTurn = 0;
   /** Until this time, the client assumes that the endpoint does not support the route /v1/key. */
   usesPathsUntil = 0;
@@ -112,8 +115,8 @@ class Endpoint {
     if (kept && handle.dial) handle.dial.address = () => kept.address;
     if (kept) return kept.exchange(text, request, timeoutMs, handle);
     const tls = this.#trust?.options;
-    // If the node's certificate fails verification, reload the CA file. If the file has changed, a new connection may
-    // work, so set `wasKept`. That flag normally marks a reused connection that broke, and makes the caller retry.
+    // If the node's certificate fails verification, reload the CA file. If the file has changed, set `wasKept`, which
+    // makes the caller retry on a new connection.
     const connection = this.#connect(!request.isProbe, timeoutMs, handle.dial ?? new Dial(), tls);
     return connection.exchange(text, request, timeoutMs, handle).then((result) =>
       ("error" in result && result.untrusted && this.#trust?.renew(tls) ? { ...result, wasKept: true } : result));
@@ -127,9 +130,9 @@ class Endpoint {
     return undefined;
   }
 
-  /** @param {Connection} connection @param {number} status of its response */
+  /** @param {Connection} connection @param {number} status the HTTP status of its last response */
   #keep = (connection, status) => {
-    // A far address works, although its slowness may have changed the IP family meanwhile.
+    // Mark a working connection as reusable, even if the client has meanwhile switched between IPv4 and IPv6.
     if (status < 500) connection.turn = this.resolver.fallbacks.turn;
     if (this.#idle.push(connection) > this.#maxConnections || this.#isRetired) this.#idle.shift()?.close();
   };

@@ -1,5 +1,5 @@
 "use strict";
-// What a client without endpoints takes from the environment. The files have the variables of the command line.
+// Configures a client from environment variables. The token and CA files use the same variables as the command line.
 
 const { readFileSync } = require("node:fs");
 const { tokenIn } = require("./access.js");
@@ -17,18 +17,19 @@ function fileOf(variable) {
   } catch (cause) {
     throw new Error(`${variable}: ${/** @type {Error} */ (cause).message}`, { cause });
   }
-  // An empty CA would turn TLS off.
+  // Reject an empty file, because an empty CA would turn TLS off.
   if (!content.trim()) throw new Error(`${variable}: the file ${path} is empty`);
   return content;
 }
 
-/** An option overrides its variable. @param {import("../index.js").ClientOptions} options */
+/** An explicit option overrides its environment variable. @param {import("../index.js").ClientOptions} options */
 function callerFromEnvironment(options) {
   const { TIDEMARK_URL: urls, TIDEMARK_CONNECT: linePorts } = process.env;
   if (!urls && linePorts) {
     const advice = "TIDEMARK_CONNECT names ports of the line protocol, but this package uses HTTP: " +
       "set TIDEMARK_URL to the nodes' HTTP ports, as in http://db1:7410,http://db2:7410";
-    // Otherwise the program would write to another cluster than the command line does.
+    // Fail unless TIDEMARK_CONNECT lists the default local node. Otherwise this program could use a different cluster
+    // than the command line does.
     if (!linePorts.split(",").some((one) => LOCAL_LINE_PORT.test(one.trim()))) throw new Error(advice);
     process.emitWarning(`${advice}; using ${LOCAL_ENDPOINT}`, "TidemarkWarning");
   }

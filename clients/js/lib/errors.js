@@ -1,5 +1,6 @@
 "use strict";
-// Each failed call rejects with exactly one of NoEffect, MayHaveHappened and HistoryLost. LockLost is for holders.
+// Unless it was aborted, a failed request rejects with exactly one of NoEffect, MayHaveHappened and HistoryLost.
+// LockLost is for lock holders.
 
 const { markClasses } = require("./shared.js");
 
@@ -10,7 +11,7 @@ class TidemarkError extends Error {
   constructor(message, problem = {}) {
     super(message);
     this.name = new.target.name;
-    // No property is called `status`, which Express would send to the browser.
+    // The HTTP status stays inside `problem`, because Express would send an error's `status` to the browser.
     this.problem = problem;
     /** @type {number | undefined} */
     this.code = problem.code;
@@ -22,7 +23,7 @@ class TidemarkError extends Error {
 class NoEffect extends TidemarkError {}
 class ConditionFailed extends NoEffect {}
 class Compacted extends NoEffect {
-  /** Whether some endpoints have not answered, and may have the changes. */
+  /** Whether an endpoint may still have the requested changes, because it has not reported them as compacted. */
   _isPartial = false;
 }
 class Unavailable extends NoEffect {}
@@ -35,11 +36,11 @@ markClasses({
   TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost, LockTimeout,
 });
 
-// What a node of release 0.3 answers to a batch read, and to the operations of level 3.
+// Matches the errors of a release 0.3 node for batch reads and for newer transaction operations.
 const OF_OLDER_NODE = /^unknown path "\/v1\/batch-read"|"if_index", got "(add|delete|set_ttl|set_ttl_if_none)"$/;
 
-// A node's error begins with its cause. The rest, such as "nothing was done: try again", is about one try, and would be
-// wrong advice after a write that may have taken effect.
+// Matches the advice after the cause in a node's error, such as "nothing was done: try again". That advice concerns one
+// try, and would be wrong after a write that may have taken effect.
 const ADVICE = /(?:; (?!last, |earlier, )|: nothing was done|: ask an| \(an earlier try).*?(?=; earlier, |$)/gs;
 
 /** Returns an error's text without the nodes' advice. @param {string} text */

@@ -37,7 +37,7 @@ class Evidence {
   isProbed = false;
   /** The shortest round trip of any probe so far. */
   unloaded = Infinity;
-  /** The last probe was answered, but not with "ready". */
+  /** Whether the last probe was answered with "unready", and no try has been reported as failed since. */
   lags = false;
   isStale = false;
   isReplica = false;
@@ -48,7 +48,8 @@ class Evidence {
   failing = new Backoff(2000);
   /**
    * A latency penalty for an endpoint that answers probes quickly but serves reads late or with stale data. The router
-   * adds the penalty to the endpoint's round trips. The first probe after `handicapped.until` clears the penalty.
+   * adds the penalty to the endpoint's round trips. The first probe after `handicapped.until` clears the penalty, and
+   * so does a sampled read that is served promptly.
    */
   handicapMs = 0;
   handicapped = new Backoff(16_000);
@@ -65,7 +66,10 @@ class Evidence {
     this.at = at;
     this.rank = rank;
     this.lot = lot;
-    /** The round trips of the last two probes. A probe with the result "unready" or "silent" counts as Infinity. */
+    /**
+     * The round trips of the last two probes, or Infinity for an "unready" or "silent" one. The router also sets both
+     * to Infinity after a failed try, and to 0 to assume readiness with the route "ordered".
+     */
     this.older = this.newer = time;
   }
 

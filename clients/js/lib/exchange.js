@@ -1,5 +1,5 @@
 "use strict";
-// One request and its response: which session it has, which cookies it sets, and what those cannot cover.
+// Tracks one web request: its session, the cookies of its response, and writes that come too late for those cookies.
 
 const { clearTimeout, setTimeout } = require("node:timers");
 const { setImmediate: nextTurn } = require("node:timers/promises");
@@ -11,35 +11,40 @@ const { currentSession } = require("./session.js");
  * @typedef {import("./session.js").Session} Session
  */
 
-const OPEN_BODY_MS = 1000; // after which the user may well have sent another request
-const MAX_HOLD_MS = 10_000; // deletePrefix can take minutes, and the function of update may wait for the response
-const COVERED_MS = PENDING_MS - 5000; // the rest is for the replicas to get the write
+const OPEN_BODY_MS = 1000; // if a body streams for longer, the user may have sent another request
+const MAX_HOLD_MS = 10_000; // limits a response's wait for writes: deletePrefix or update can take very long
+const COVERED_MS = PENDING_MS - 5000; // leaves 5 s for the write to reach the replicas
 const EVENT_STREAM = /^\s*text\/event-stream/i;
-const PAGE = /^\s*(text\/html|application\/xhtml\+xml|text\/x-component)/i; // the last is that of React's servers
+const PAGE = /^\s*(text\/html|application\/xhtml\+xml|text\/x-component)/i; // x-component: React Server Components
 
 /** @param {Session} session */
 const tokensOf = (session) => session._held().map(({ text }) => text).join("+");
 
-// All copies of this package use the public members, through `session._exchange`.
+// Other loaded copies of this package use this class's public members, through `session._exchange`.
 class Exchange {
-  /** The user's next request sees the writes that end before this time. Infinite while a cookie can be set. */
+  /**
+   * The deadline for this request's writes: the user's next request may miss those that end later. Infinity while a
+   * cookie can still be set.
+   */
   coveredUntil = Infinity;
-  /** The response's type, as far as it is known. @type {() => unknown} */
+  /** Returns the response's Content-Type, if it is known yet. @type {() => unknown} */
   contentType = () => undefined;
   isBodyOpen = () => true;
   /** Gives the status 500 to a response that has begun, but is still held back. @type {(() => void) | undefined} */
   failHeldResponse;
-  /** Holds a response back while its `end` is on the way through other middleware. @type {(() => void) | undefined} */
+  /** Makes the response wait while other middleware delays its `end` call. @type {(() => void) | undefined} */
   holdUntilEnd;
-  /** Whether a wrapper further out will set a cookie for the writes of this request. */
+  /** Whether an enclosing session wrapper will set the cookie for this request's writes. */
   outerSetsCookie = false;
   hasWritten = false;
-  /** The tokens that this user's cookie has had during the request. @type {Set<string>} */
+  /** The session tokens that this user's cookie has held during the request. @type {Set<string>} */
   tokens;
   #sentAt = Infinity;
-  /** That of the enclosing request, if it has another session and may be this user's. @type {Exchange | undefined} */
+  /** The enclosing request, if it has another session that may belong to the same user. @type {Exchange | undefined} */
   #outer;
-  /** Writes that enclose this request, perhaps, so that it must not wait for them. */
+  /**
+   * The writes in flight when this request began. The request does not wait for them, since they may be waiting for it.
+   */
   #earlierWrites;
 
   /**
@@ -54,7 +59,7 @@ class Exchange {
     this.header = cookies ?? "";
     this.isSafe = method === "GET" || method === "HEAD";
     this.isWebSocket = method === "CONNECT" || /websocket/i.test(upgrade ?? "");
-    /** Whether the application goes on using the session, which gets none of the user's later cookies. */
+    /** Whether the session stays in use after the response, as in a WebSocket. Its token can then become outdated. */
     this.outlivesResponse = this.isWebSocket;
     /** @type {Session} */
     this.session = given ?? cookie.sessionOf(cookies, request);
@@ -68,8 +73,8 @@ class Exchange {
   }
 
   /**
-   * Only our cookie tells whose request this is. A framework adds other cookies to an internal request, and a callback
-   * can run in the context of another user.
+   * Links this internal request to the enclosing one, if both may belong to the same user. The async context may be
+   * another user's, so compare the token cookies. Ignore other cookies, which frameworks may add.
    * @param {Exchange} outer @param {boolean} needsOwnSession
    */
   #nestIn(outer, needsOwnSession) {
@@ -83,7 +88,7 @@ class Exchange {
     if ((token ? theirs._isUnsure() : theirs.wrote) || outer.isOutdated()) ++own._doubts;
   }
 
-  /** Whether the user may have written, in a later request, what the session does not know. */
+  /** Whether the session may have missed a write that the user made in a later request. */
   isOutdated() {
     if (this.outlivesResponse) return true;
     const type = String(this.contentType());
@@ -91,7 +96,7 @@ class Exchange {
       (performance.now() - this.#sentAt >= OPEN_BODY_MS && !PAGE.test(type) && this.isBodyOpen());
   }
 
-  /** Is called after each write of the session that may have taken effect. */
+  /** Called after each write of the session that may have taken effect, and by `Session.include`. */
   noteWrite() {
     const outer = this.#outer;
     this.hasWritten = true;
@@ -111,17 +116,17 @@ class Exchange {
     return [...this.session._writes].filter((write) => !this.#earlierWrites.has(write));
   }
 
-  /** Waits for the writes in flight, but not for later ones, which a job in the background may add for ever. */
+  /** Waits for the writes in flight, but not for later ones, because a background job may keep writing forever. */
   async awaitWrites() {
     const writes = this.writesInFlight();
     if (!writes.length) return;
     let timer;
     await Promise.race([Promise.all(writes), new Promise((resolve) => (timer = setTimeout(resolve, MAX_HOLD_MS)))]);
     clearTimeout(timer);
-    await nextTurn(); // so that a write which follows one of these is in flight
+    await nextTurn(); // lets a follow-up write start, so that it counts as in flight
   }
 
-  /** Also waits for the writes that `body` has not awaited. @template T @param {() => T} body */
+  /** Runs `body` in the session, then waits for writes that it did not await. @template T @param {() => T} body */
   async run(body) {
     try {
       return await this.session.run(body);
@@ -131,7 +136,7 @@ class Exchange {
   }
 
   /**
-   * Notes that the headers leave, and returns their cookies.
+   * Records that the response headers are being sent, and returns the cookies to set.
    * @param {() => boolean} isHttps @param {boolean} isFinished whether the application has produced the whole body
    */
   send(isHttps, isFinished) {
@@ -140,9 +145,9 @@ class Exchange {
     this.#sentAt = performance.now();
     this.coveredUntil = mayWrite ? this.#sentAt + COVERED_MS : -Infinity;
     const cookies = mayWrite ? [cookie.pendingFields(isHttps())] : [];
-    // Only after writes. Otherwise the late response to a read would replace the token of a write.
+    // Set the token cookie only after a write. Otherwise a slow read's response could overwrite a newer token.
     if (!session.wrote) return cookies;
-    // SvelteKit sends the cookie of one internal response with the next internal request.
+    // Remember the new token, because SvelteKit sends an internal response's cookie with the next internal request.
     for (const one of [this, this.#outer]) one?.tokens.add(tokensOf(session));
     return [cookie.fieldsOf(session, isHttps()), ...cookies];
   }

@@ -8,18 +8,18 @@
 
 /** @typedef {import("node:dns").LookupAddress} Address */
 
-/** A name server may answer in another order each time. @param {Address[]} all */
+/** Sorts the addresses, because DNS may return them in a different order each time. @param {Address[]} all */
 const sorted = (all) => [...all].sort((a, b) => a.address.localeCompare(b.address));
 
 class Fallbacks {
-  /** How often the addresses have been rotated. */
+  /** How many times the endpoints have switched to their next address, usually of the other IP family. */
   turn = 0;
   #turnedAt = -Infinity;
-  /** By endpoint. Empty if the name has only one family. @type {Map<string, Address[]>} */
+  /** Each endpoint's own and fallback addresses. Empty if the name has one IP family. @type {Map<string, Address[]>} */
   #choices = new Map();
-  /** The endpoints that have failed in this turn, since a call was last served. @type {Set<string>} */
+  /** The endpoints that have failed since the last switch of addresses or successful call. @type {Set<string>} */
   #failed = new Set();
-  /** Whether an endpoint has connected to its first choice in this turn. */
+  /** Whether any endpoint has connected to its preferred address since the last switch of addresses. */
   #isReachable = false;
 
   /** @param {Address[]} endpoints @param {Address[]} others */
@@ -32,10 +32,12 @@ class Fallbacks {
   /** Returns the addresses that a new connection of the endpoint `own` tries, in order. @param {Address} own */
   candidates(own) {
     const choices = this.#choices.get(own.address) ?? [own];
-    // Rotate backwards. The first choice may have refused the connection, and then the second one has failed too.
+    // Rotate backwards, so that the last address comes next. If the first address refused the connection, then the
+    // second was tried and has failed too.
     const first = -this.turn % choices.length;
     const rotated = [...choices.slice(first), ...choices.slice(0, first)];
-    // If the family works, the router must learn that this node is down.
+    // If this IP family works and the name has several endpoints, return only the first address. A fallback address
+    // could hide that this node is down.
     return this.#isReachable && this.#choices.size > 1 ? rotated.slice(0, 1) : rotated;
   }
 
@@ -45,7 +47,8 @@ class Fallbacks {
   }
 
   /**
-   * Whether the endpoint `own` may reuse a connection that was opened to `address` in the given turn.
+   * Whether the endpoint `own` may reuse a connection to `address`. It may not if the endpoints have switched addresses
+   * since `turn`.
    * @param {Address | undefined} own @param {{address?: string, turn: number}} connection
    */
   isCurrent(own, { address, turn }) {
@@ -63,11 +66,13 @@ class Fallbacks {
   }
 
   /**
-   * Records the failure of a request that was sent at `began`. Rotates once every endpoint has failed.
+   * Records the failure of a request sent at `began`. Once all endpoints have failed, each switches to its next
+   * address.
    * @param {Address | undefined} own @param {number} began @param {number} now
    */
   failed(own, began, now) {
-    // Ignore the requests of earlier turns, or two concurrent failures would rotate back to the bad address.
+    // Ignore requests sent before the last switch of addresses. Two concurrent failures would otherwise switch back to
+    // the bad address.
     if (!own || !this.#choices.has(own.address) || began < this.#turnedAt) return;
     this.#failed.add(own.address);
     if (![...this.#choices.keys()].every((address) => this.#failed.has(address))) return;
@@ -77,15 +82,15 @@ class Fallbacks {
 
 const noAddress = () => undefined;
 
-/** Which of an endpoint's addresses one try uses, and how far the try has got. */
+/** The address that one try connects to, and the state of that connection attempt. */
 class Dial {
-  /** The machine has not accepted the connection yet. */
+  /** Whether the TCP connection is still being established. */
   isConnecting = false;
   /** When the connection was accepted. A try that reuses a connection does not set this time. */
   connectedAt = -Infinity;
-  /** Whether a failure says that the present choice of the IP family is bad. */
+  /** Whether a failure of this try counts toward switching between IPv4 and IPv6. */
   counts = true;
-  /** Returns nothing while the name is being looked up. @type {() => string | undefined} */
+  /** Returns the try's IP address, or undefined during the DNS lookup. @type {() => string | undefined} */
   address = noAddress;
   #taken;
 

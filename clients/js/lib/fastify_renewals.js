@@ -1,13 +1,14 @@
 "use strict";
-// Records how @fastify/session renews a cookie, at a load and in `touch`. In a WebSocket, the date of a renewal may
-// pass before the next save. The store alone could not tell that date from one with which the site ends the session.
+// Tracks whether a cookie's expiry date was set by @fastify/session or by the application. An application ends a
+// session by setting a past date. But in a long WebSocket, the plugin's own date may pass too, which must not end the
+// session.
 
 /** @typedef {import("./session_keys.js").Data} Data */
 
-/** Each session object's cookie, without the site's changes. @type {WeakMap<Data, string>} */
+/** Each session's cookie as JSON, without the application's changes. @type {WeakMap<Data, string>} */
 const cookies = new WeakMap();
 
-/** Whether the site is known to have left the cookie alone. @param {Data} object */
+/** Whether the application is known not to have changed the cookie. @param {Data} object */
 const hasSameCookie = (object) => cookies.has(object) && cookies.get(object) === JSON.stringify(object.cookie);
 
 /** @param {Data} object */
@@ -18,13 +19,16 @@ function watch(object) {
     original.call(object);
     if (wasSame) remember();
   }
-  /** The site may store a value under this name. @param {unknown} value */
+  /** Lets the application store its own session value under the name `touch`. @param {unknown} value */
   const set = (value) => Object.defineProperty(object, "touch", { value, enumerable: true, writable: true });
   Object.defineProperty(object, "touch", { get: () => touch, set, configurable: true });
   remember();
 }
 
-/** Only WebSockets and event streams last long enough, so page views are spared the cost. @param {any} request */
+/**
+ * Tracks cookie renewals, but only for WebSockets and event streams, which last long enough to need it.
+ * @param {any} request
+ */
 function watchRenewals(request) {
   if (!request.headers.upgrade && !request.headers.accept?.includes("text/event-stream")) return;
   let { session } = request;

@@ -1,5 +1,5 @@
 "use strict";
-// A store for @fastify/session. A login keeps the key, and gives the session a new generation.
+// A store for @fastify/session. At a login, a session keeps its key, and only its `generation` id changes.
 
 const { hasSameCookie } = require("./fastify_renewals.js");
 const { openRequests } = require("./middleware.js");
@@ -17,7 +17,7 @@ const { areEqual, copyOf } = require("./stored_session.js");
 const generationOf = (sid, data) => data.__fastifySessionMetadata?.generation ?? sid;
 
 /**
- * Whether the request's login cookie is certain to name the generation of this data.
+ * Whether the request's login cookie definitely refers to the same login (generation) as the stored `data`.
  * @param {Session} session @param {string} sid @param {Data} data
  */
 function isNamedByCookie(session, sid, data) {
@@ -30,7 +30,7 @@ function sessionStore(db, options) {
   if (!db?.put) throw new TypeError("call sessionStore(client)");
   const { keyOf, fetch, find, isFresh, put, update, extend } = sessionKeys(db, options);
   /**
-   * What each request has last loaded or saved, by session id. The request's changes count from there.
+   * The data that each request last loaded or saved, by session id. A save compares with it to find the changes.
    * @type {WeakMap<Session, Map<string, Data>>}
    */
   const bases = new WeakMap();
@@ -42,7 +42,7 @@ function sessionStore(db, options) {
   async function load(sid, session) {
     const { token } = session;
     let stored = await find(sid, session);
-    // The plugin would answer the generation from before a login with a logout.
+    // Reread linearizably, because @fastify/session would log the user out if it got data from before the login.
     if (stored && token && !isNamedByCookie(session, sid, stored.data)) {
       stored = await fetch(sid, { session, maxStalenessMs: 0 });
     }
@@ -54,7 +54,8 @@ function sessionStore(db, options) {
   async function create(sid, object, session) {
     const loaded = bases.get(session)?.get(sid);
     if (loaded && generationOf(sid, loaded) === generationOf(sid, object)) {
-      // Before 11.2, the plugin saves only through `set`, and would answer ENOENT with status 500.
+      // Ignore ENOENT (the session has ended). @fastify/session before 11.2 saves only through `set`, and would turn
+      // that error into status 500.
       await replace(sid, generationOf(sid, loaded), object, session).catch((error) => {
         if (error.code !== "ENOENT") throw error;
       });
@@ -69,7 +70,7 @@ function sessionStore(db, options) {
     const base = loaded && generationOf(sid, loaded) === generationOf(sid, data) ? loaded : undefined;
     const changes = Object.keys({ ...base, ...data })
       .filter((name) => name !== "cookie" && !areEqual(base?.[name], data[name])).map((name) => [name, data[name]]);
-    // By default the plugin saves at each page view.
+    // Detect a save that only renews the expiry date. By default, @fastify/session saves at each page view.
     const isRenewal = base && !changes.length &&
       areAlike({ ...data.cookie, originalExpires: base.cookie?.originalExpires }, base.cookie);
     for (let saved; !saved;) {
@@ -77,13 +78,13 @@ function sessionStore(db, options) {
       if (!stored || generationOf(sid, stored.data) !== generation) {
         throw Object.assign(new Error("the session does not exist, or a login has replaced it"), { code: "ENOENT" });
       }
-      // Keep a later renewal by another request. `originalExpires` is the date with which the session was loaded.
+      // If another request has extended the cookie further, keep its date. `originalExpires` is the date as loaded.
       const theirs = stored.data.cookie;
       const isOlder = theirs?.expires > data.cookie?.expires && theirs.expires !== data.cookie.originalExpires;
       const cookie = isSameCookie && isOlder ? theirs : data.cookie;
       if (isRenewal && isFresh(stored, cookie)) return;
       const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie }) : { ...data, cookie };
-      // A renewal has a session of its own, so that a page view sets no token.
+      // A renewal uses a separate Tidemark session, so that a page view does not set the token cookie.
       const write = isRenewal ? extend(sid, stored, cookie, new Session()) : update(sid, stored, merged, session);
       saved = await write.catch(unlessConditionFailed);
     }

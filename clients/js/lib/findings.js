@@ -12,7 +12,7 @@ class Findings {
   /** Whether the most recently finished try may have been applied. */
   mayHaveEffect = true;
   /**
-   * A definite error, such as a missing key or failed condition, that is the request's final result.
+   * An error that resulted from applying the write, and is therefore the request's final result.
    * @type {TidemarkError | undefined}
    */
   outcome;
@@ -28,7 +28,8 @@ class Findings {
   /** @type {Set<import("./endpoint.js").Endpoint> | undefined} */
   lackKeyRoute;
   /**
-   * The latest error of each endpoint and reason. The last try may be a mere timeout, which would hide the cause.
+   * The latest error response for each endpoint and reason. The final error lists them, because the last try may be a
+   * mere timeout.
    * @type {Map<string, [detail: string, endpoint: string]> | undefined}
    */
   #answers;

@@ -1,5 +1,5 @@
 "use strict";
-// A prefix in the memory of this process, which answers a session only if it provably covers it.
+// Keeps a mirror's keys in memory and up to date. Answers from memory only if the copy has all that a session has seen.
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { msSince, now } = require("./clock.js");
@@ -17,13 +17,13 @@ const { Session, chosen, currentSession, parseToken } = require("./session.js");
  * @typedef {import("../index.js").MirrorReadOptions} Options
  */
 
-// How long a read waits for the copy to catch up. A node proves a new token at once, while changes wait for the leader.
+// How long a read waits for the in-memory copy to reach the read's session token. After that, it asks a node.
 const MAX_CATCH_UP_MS = 25;
-const LATE_POLLS = 8; // in a row, after which the bound counts as too short
+const LATE_POLLS = 8; // after this many late polls in a row, warn that the staleness bound is too short
 
 /**
- * With `assumeNew`, mirrors read in these sessions, in place of those that have no token. The latter stay without one,
- * so that their other reads are still linearizable.
+ * Maps each session without a token to the substitute in which its mirror reads run, if `assumeNew` is set. The
+ * original stays without a token, so that its other reads are linearizable.
  * @type {WeakMap<Session, Session>}
  */
 const assumedSessions = new WeakMap();
@@ -42,12 +42,12 @@ class Follower {
   #stop = new AbortController();
   /** @type {Copy | undefined} */
   #copy;
-  /** For an outage: the last copy that was complete, also while the next one loads. @type {Copy | undefined} */
+  /** With `staleIfErrorMs`, the last complete copy, kept even while a new one loads. @type {Copy | undefined} */
   #fallback;
   #outage = new Outage();
-  /** The request that all reads share which are ahead of the copy. @type {Promise<void> | undefined} */
+  /** The request for changes that is shared by all reads waiting for the copy. @type {Promise<void> | undefined} */
   #catchUp;
-  /** The highest of their tokens, for the next such request. @type {Token | undefined} */
+  /** The highest token among the waiting reads, to send with the next catch-up request. @type {Token | undefined} */
   #wanted;
   #isCatchUpSlow = false;
 
@@ -62,7 +62,7 @@ class Follower {
     this.#assumeNew = assumeNew;
     this.#staleIfErrorMs = staleIfErrorMs;
     this.#pace = new Pace(boundMs);
-    new Session().run(() => this.#follow()); // not in the session of the user who happens to be the first
+    new Session().run(() => this.#follow()); // do not inherit the session of the user who creates the mirror
   }
 
   get prefix() {
@@ -108,7 +108,7 @@ class Follower {
     for (const deadline = performance.now() + timeoutMs; ; await sleep(5)) {
       if (this.#forwardsAll()) return true;
       const copy = this.#fresh();
-      // A token of another line is not waited for: only a read can have it judged.
+      // Do not wait for an older token from another term, because only a read at a node can validate it.
       if (copy && session._held().every((one) => copy.covers(one) || one.index < copy.position.index)) return true;
       if (this.#stop.signal.aborted || performance.now() >= deadline) return false;
     }
@@ -120,14 +120,14 @@ class Follower {
     this.#copy = this.#fallback = undefined;
   }
 
-  /** Returns nothing while the copy is old, but no outage is known. */
+  /** Returns the OpenFeature status, or undefined if the mirror is closed, or is outdated without a known outage. */
   status() {
     if (this.#fresh() || this.#forwardsAll()) return "READY";
     if (!this.#outage.hasBegun || this.#stop.signal.aborted) return undefined;
     return this.#stale() ? "STALE" : "ERROR";
   }
 
-  /** At a lazy replica, a copy would show the writes that a token lacks, and would advance that token past them. */
+  /** Whether all reads bypass the copy. They do at a lazy (test) replica, whose deliberate lag a copy would hide. */
   #forwardsAll() {
     return this.#reads.isLazy && !this.#stop.signal.aborted;
   }
@@ -135,7 +135,8 @@ class Follower {
   /** @param {unknown} given */
   #sessionOf(given) {
     const session = chosen(given);
-    // One that has written and has no token is in doubt, or has lost its history.
+    // Treat the session as new only if it has no token and has not written. A session that has written may lack a token
+    // because a write's outcome is unknown, or because its history was lost.
     if (!this.#assumeNew || session.token || session.wrote || session._isUnsure()) return session;
     const assumed = assumedSessions.get(session) ?? new Session("new", { onLost() {} });
     assumed._exchange = session._exchange;
@@ -143,18 +144,25 @@ class Follower {
     return assumed;
   }
 
-  /** Returns the session's token if only later changes keep the copy from covering it. @param {Session} session */
+  /**
+   * Returns the session's only token if the copy is fresh but has not reached that token's index.
+   * @param {Session} session
+   */
   #tokenAhead(session) {
     const [token, other] = session._held();
     const copy = this.#fresh();
     return copy && token && !other && token.index > copy.position.index && !session._isUnsure() ? token : undefined;
   }
 
-  /** Writes to other prefixes do not end the long poll, so the copy lags after them. @param {Session} session */
+  /**
+   * Waits briefly for the copy to reach the session's token. After a write outside the mirror's prefix, the token is
+   * ahead, because such a write does not wake the long poll.
+   * @param {Session} session
+   */
   async #waitForCatchUp(session) {
     let timer;
     const timeout = new Promise((resolve) => (timer = setTimeout(resolve, MAX_CATCH_UP_MS, true)));
-    // A request that is in flight already may be too early for this token.
+    // Allow a second request if one is already in flight, because that one may predate this token.
     for (let requests = this.#catchUp ? 2 : 1, token; requests-- && (token = this.#tokenAhead(session));) {
       if (token.index > (this.#wanted?.index ?? 0)) this.#wanted = token;
       this.#catchUp ??= this.#askAtOnce().finally(() => (this.#catchUp = undefined));
@@ -164,10 +172,10 @@ class Follower {
   }
 
   async #askAtOnce() {
-    await null; // the other reads that have waited name their tokens first
+    await null; // lets the other waiting reads add their tokens to #wanted first
     const [copy, session, began] = [this.#copy, new Session(this.#wanted?.text), performance.now()];
     this.#wanted = undefined;
-    // If the token is refused, each read goes to a node with its own. Other errors are those of #follow too.
+    // Ignore errors: the waiting reads then go to a node with their own tokens, and #follow reports lasting failures.
     if (copy) await this.#update(copy, session, 0).catch(() => {});
     this.#isCatchUpSlow = performance.now() - began > MAX_CATCH_UP_MS;
   }
@@ -182,7 +190,7 @@ class Follower {
     return this.#ageOf(this.#copy) < this.#boundMs ? this.#copy : undefined;
   }
 
-  /** Returns the copy that may answer in an outage. */
+  /** Returns the last complete copy if it is recent enough for `staleIfErrorMs`, for use in an outage. */
   #stale() {
     const [ageMs, maxMs = 0] = [this.#ageOf(this.#fallback), this.#staleIfErrorMs];
     return ageMs < (maxMs === "any" ? Infinity : maxMs) ? this.#fallback : undefined;
@@ -197,7 +205,7 @@ class Follower {
     checkOnStale(onStale);
     const session = this.#sessionOf(given);
     if (this.#tokenAhead(session)) await this.#waitForCatchUp(session);
-    // A session without a token may have lost it, so nothing is known to cover it.
+    // Never answer a session without a token from memory, because it may have lost the token of a write.
     const ifUsable = (/** @type {Copy | undefined} */ copy) =>
       (copy && session.token && session._held().every((one) => copy.covers(one)) && isIn(copy) ? copy : undefined);
     const fresh = ifUsable(this.#fresh());
@@ -254,7 +262,8 @@ class Follower {
 
   /** @param {Copy} copy @param {Session} session */
   async #updateInPace(copy, session) {
-    // The pages show several states. A complete reply covers the session of the scan, and so its last page.
+    // After a scan, fetch the changes at once instead of long polling. The scan's pages may show different states, so
+    // the copy is consistent only after it has caught up.
     const [waitsMs, began, ageMs] = [copy.freshAt ? this.#pace.waitMs : 0, performance.now(), this.#ageOf(copy)];
     this.#outage.noteRequest(waitsMs);
     const isComplete = await this.#update(copy, session, waitsMs);
@@ -274,7 +283,10 @@ class Follower {
     return { session, maxStalenessMs: this.#pace.nodeBoundMs, signal: this.#stop.signal, inBackground: true };
   }
 
-  /** Returns whether the reply was complete. @param {Copy} copy @param {Session} session @param {number} waitsMs */
+  /**
+   * Polls for changes and applies them to the copy. Returns whether the node reports that the copy has caught up.
+   * @param {Copy} copy @param {Session} session @param {number} waitsMs
+   */
   async #update(copy, session, waitsMs) {
     const how = this.#howOf(session);
     const [since, freshAt] = [copy.position, now().map((time) => time - how.maxStalenessMs)];
@@ -294,7 +306,7 @@ class Follower {
       this.#outage.noteRequest(0);
       since ??= body.since;
       for (const { key, value } of body.items) values.set(key, value);
-      if (this.#reads.isLazy) break; // the next page's token would make the replica catch up
+      if (this.#reads.isLazy) break; // the next page's token would end the replica's deliberate lag
     }
     return new Copy(values, parseToken(since));
   }

@@ -3,7 +3,7 @@
 
 const { setImmediate } = require("node:timers");
 
-const HIGH_WATER_BYTES = 16_384; // if the response has no mark of its own
+const HIGH_WATER_BYTES = 16_384; // the default if the response has no writableHighWaterMark
 
 /** @param {string} verb */
 function headersSentError(verb) {
@@ -24,7 +24,9 @@ class HeldResponse {
   #statusCode = 0;
   #owesDrain = false;
   /**
-   * The listeners for "drain" that compression() takes for its own stream, which will never have been full.
+   * Listeners that were passed to `res.on("drain")`, but that the compression middleware attached to its zlib stream
+   * instead of `res`. When `release` emits "drain" on `res`, these listeners miss the event, so it calls them directly.
+   * Undefined once the response can no longer be held back.
    * @type {Function[] | undefined}
    */
   #listeners = [];
@@ -40,7 +42,7 @@ class HeldResponse {
     };
   }
 
-  /** For a response that is not held. */
+  /** Stops collecting "drain" listeners, which only a held response needs. */
   forgetListeners() {
     this.#listeners = undefined;
   }
@@ -49,10 +51,13 @@ class HeldResponse {
     this.isHeld = true;
     this.#statusCode = this.#res.statusCode;
     this.#pretend(this.#res, "headersSent", true);
-    this.#pretend(this.#res, "_header", "held"); // older middleware asks for this one
+    this.#pretend(this.#res, "_header", "held"); // older middleware checks this instead of headersSent
   }
 
-  /** Returns what the method would. @param {string} name @param {any[]} all */
+  /**
+   * Queues a call of the response's method `name`. Returns the response, or for `write`, whether more data fits.
+   * @param {string} name @param {any[]} all
+   */
   add(name, all) {
     const res = this.#res;
     if (name === "writeHead") {
@@ -60,7 +65,7 @@ class HeldResponse {
       res.statusCode = this.#statusCode = all[0] | 0;
     }
     this.#calls.push([name, all]);
-    // Not `finished`, by which a server that shuts down decides whether it may close the connection.
+    // Fake `writableEnded` but not `finished`, which would let a server that shuts down close the connection.
     if (name === "end") this.#pretend(res, "writableEnded", true);
     if (name !== "write") return res;
     this.bytes += Buffer.byteLength(all[0], typeof all[1] === "string" ? /** @type {any} */ (all[1]) : undefined);
@@ -75,8 +80,8 @@ class HeldResponse {
   }
 
   /**
-   * After the response, a handler may close the connection, as Express does after an error. That has to wait.
-   * @param {() => unknown} [onClose] is called when a close begins to wait
+   * Defers closing the connection until the held response is sent. Express, for example, closes it after an error.
+   * @param {() => unknown} [onClose] called when a close is deferred
    */
   keepConnection(onClose) {
     const res = this.#res;
@@ -94,14 +99,14 @@ class HeldResponse {
   }
 
   /**
-   * Makes the calls.
+   * Sends the held response by replaying the queued calls.
    * @param {Record<string, Function>} methods @param {() => void} [prepare] may change the headers
    */
   release(methods, prepare) {
     const res = this.#res;
     this.isHeld = false;
     for (const undo of this.#undos.splice(0).reverse()) undo();
-    for (const close of this.#closes) setImmediate(close); // Node.js writes at the end of this turn
+    for (const close of this.#closes) setImmediate(close); // lets Node.js write the response first
     res.statusCode = this.#statusCode;
     prepare?.();
     let hasRoom = false;
@@ -112,7 +117,7 @@ class HeldResponse {
     const taken = this.#listeners?.filter((listener) => this.#isTaken(listener)) ?? [];
     this.forgetListeners();
     if (!this.#owesDrain || !hasRoom || res.writableEnded) return;
-    // Later, because the write that was told to wait may not have returned yet.
+    // Emit "drain" in the next tick, because the writer may still be inside `write`, and not listening yet.
     process.nextTick(() => {
       res.emit("drain");
       for (const listener of taken) listener.call(res);
@@ -124,7 +129,7 @@ class HeldResponse {
     return !this.#res.rawListeners("drain").includes(listener);
   }
 
-  /** Changes a property until the release. @param {object} target @param {string} name @param {unknown} value */
+  /** Overrides a property until `release`. @param {object} target @param {string} name @param {unknown} value */
   #pretend(target, name, value) {
     const own = Object.getOwnPropertyDescriptor(target, name);
     Object.defineProperty(target, name, { value, configurable: true, writable: true });

@@ -1,15 +1,15 @@
 "use strict";
-// JSON that keeps every digit of an integer: one that a number cannot hold is a bigint.
+// JSON without loss of precision: an integer that is too large for a number becomes a bigint.
 
 const { randomUUID } = require("node:crypto");
 
-// Stands before a number that travels as a string for a moment. Nobody outside can guess it.
+// An unguessable prefix for numbers that are temporarily encoded as strings.
 const MARK = randomUUID();
 const MARKED = new RegExp(`"${MARK}([^"]*)"`, "g");
-const LONG_INTEGER = /(?<![\w."])\d{16,}(?![\w."])/; // or such a word amid a string
+const LONG_INTEGER = /(?<![\w."])\d{16,}(?![\w."])/; // may also match digits inside a string
 const MAX_PLAIN_DEPTH = 20;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-// Unlike for a counted repetition, V8 skips ahead in its search for these.
+// V8 searches faster for 16 repeated `\d` than for `\d{16}`.
 const SIXTEEN_DIGITS = new RegExp("\\d".repeat(16));
 
 /** @param {string} text */
@@ -35,32 +35,32 @@ function parse(text) {
 
 /**
  * Whether JSON.stringify needs no replacer for the value, which makes that call several times faster.
- * @param {any} value @param {number} depth that is left, in case of a cycle @returns {boolean}
+ * @param {any} value @param {number} depth the remaining depth, which stops cycles @returns {boolean}
  */
 function isPlain(value, depth) {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
   if (typeof value !== "object" || value === null) return typeof value !== "bigint" && typeof value !== "function";
   if (!depth || value.toJSON || value instanceof Map || value instanceof Set) return false;
   if (Array.isArray(value)) return Array.prototype.every.call(value, (one) => isPlain(one, depth - 1));
-  // A getter may return another value each time, so only JSON.stringify calls it.
+  // Do not call getters here, because JSON.stringify might then get a different value.
   return Object.keys(value).every((name) => {
     const property = Object.getOwnPropertyDescriptor(value, name);
     return !property?.get && isPlain(value[name], depth - 1);
   });
 }
 
-/** Returns nothing if the value needs a replacer. @param {unknown} whole @param {boolean} isLenient */
+/** Returns the JSON, or undefined if it needs a replacer. @param {unknown} whole @param {boolean} isLenient */
 function plainText(whole, isLenient) {
   if (!isLenient) return isPlain(whole, MAX_PLAIN_DEPTH) ? JSON.stringify(whole) : undefined;
   try {
     const text = JSON.stringify(whole);
     return hasLongInteger(text) ? undefined : text;
   } catch {
-    return undefined; // a bigint
+    return undefined; // JSON.stringify throws on a bigint
   }
 }
 
-/** @param {unknown} whole @param {{isLenient?: boolean}} [options] to do as JSON.stringify with what JSON lacks */
+/** @param {unknown} whole @param {{isLenient?: boolean}} [options] treat NaN, Map and Set as JSON.stringify does */
 function stringify(whole, { isLenient = false } = {}) {
   const plain = plainText(whole, isLenient);
   if (plain !== undefined) return plain;
@@ -70,7 +70,7 @@ function stringify(whole, { isLenient = false } = {}) {
     if (value instanceof Map || value instanceof Set) throw new TypeError("JSON has no Map and no Set");
     if (typeof value !== "number") return value;
     if (!Number.isFinite(value)) throw new TypeError(`JSON has no ${value}`);
-    // Written with all its digits, it would come back as a bigint.
+    // Write a large number with an exponent, or it would be parsed back as a bigint.
     return Math.abs(value) > Number.MAX_SAFE_INTEGER ? MARK + value.toExponential() : value;
   });
   if (text === undefined) throw new TypeError(`JSON has no ${typeof whole}`);

@@ -1,5 +1,5 @@
 "use strict";
-// A lock that is held: its renewals, its deadline and its release. docs/locks.md has the recipe.
+// A held lock: its renewals, its deadline and its release. docs/locks.md describes the algorithm.
 
 const { randomUUID } = require("node:crypto");
 const { hostname } = require("node:os");
@@ -16,16 +16,17 @@ const { Session, chosen } = require("./session.js");
  * @typedef {{name: string, ttlMs: number, session: Session, isSessionGiven: boolean}} Terms
  */
 
-// The share of the lifetime on which a holder relies. Clocks may differ in speed by a tenth.
+// A holder trusts its lock for this fraction of the TTL, because clock speeds may differ by a tenth.
 const SAFE_SHARE = 0.9;
-// Up to this share, a renewal waits for a transaction that an earlier renewal has overtaken.
+// A renewal can force a `txn` under the lock to retry. The next renewal then waits for that `txn`, until this fraction
+// of the TTL has passed.
 const YIELDING_SHARE = 2 / 3;
-// Timers stand still while the machine is suspended, so a holder also looks at the clock this often.
+// Timers pause while the machine is suspended, so a holder also checks the lock's deadline at this interval.
 const CHECK_MS = 250;
-// Node.js 18.17 and older lack the symbol.
+// Node.js 18.17 and older lack Symbol.asyncDispose.
 const ASYNC_DISPOSE = Symbol.asyncDispose ?? Symbol.for("nodejs.asyncDispose");
 
-/** Makes a signal call `check` before it tells its state. @param {AbortSignal} signal @param {() => void} check */
+/** Makes `signal` call `check` whenever its state is read. @param {AbortSignal} signal @param {() => void} check */
 function checkOnAccess(signal, check) {
   /** @param {string} name */
   const checked = (name) => (check(), Reflect.get(AbortSignal.prototype, name, signal));
@@ -36,7 +37,7 @@ function checkOnAccess(signal, check) {
   });
 }
 
-/** One attempt to acquire a lock, and the lock if that succeeds. */
+/** Represents one attempt to acquire a lock and, if it succeeds, the held lock. */
 class Lock {
   fencingToken = 0;
   modIndex = 0;
@@ -44,7 +45,10 @@ class Lock {
   #ttlMs;
   #value = `${hostname()}:${process.pid}:${randomUUID()}`;
   #etag = "";
-  /** Of renewals and the release, which thus neither delay the holder's response nor begin anew after a verdict. */
+  /**
+   * The session for renewals and the release. In the holder's session, they would delay the holder's HTTP response, and
+   * be retried after HistoryLost.
+   */
   #session = new Session();
   #holder;
   #isSessionGiven;
@@ -53,7 +57,7 @@ class Lock {
   /** When the last successful write was first sent. */
   #sentAt = now();
   #lost = new AbortController();
-  /** It is aborted when the lock is lost or released. */
+  /** Aborted when the lock is lost or released. */
   #renewals = new AbortController();
   /** @type {NodeJS.Timeout | undefined} */
   #renewalTimer;
@@ -76,26 +80,26 @@ class Lock {
     this.#isSessionGiven = isSessionGiven;
     this.#owner = owner;
     this.signal = this.#lost.signal;
-    // After the event loop was blocked, the holder runs before the timer does.
+    // Check the deadline whenever `signal` is read. After a blocked event loop, the holder may run before the timer.
     checkOnAccess(this.signal, () => this.#checkDeadline());
   }
 
-  /** Rejects with ConditionFailed if the key exists, or has expired before the answer came. */
+  /** Creates the lock's key. Rejects with ConditionFailed if the key exists, or if it expired before the reply came. */
   async _acquire() {
     const sentAt = now();
     const request = { ...this.#put(), writes: true, condition: { "If-None-Match": "*" } };
-    // In the holder's session, which then includes all that the previous holder has written.
+    // Write in the holder's session, so that the holder's reads see all writes of the previous holder.
     const reply = await this.#holder._track(this.#caller.call(request, this.#holder));
     this.#session = new Session(reply.token?.text);
     this.fencingToken = reply.body.commit_index;
     this.#noteWrite(reply, sentAt);
-    // A retry can report a success that happened long ago.
+    // Renew at once if the reply is late. A retry returns the first try's result, so the key may have expired by now.
     if (this.#ageMs() > this.#ttlMs / 3) await this.#extend();
     this.#checkTimer = setInterval(() => this.#checkDeadline(), CHECK_MS).unref();
     this.#schedule();
   }
 
-  /** Its key may exist, but nobody works under it. */
+  /** Records that the lock's key may exist without a holder, so that a waiter may delete it. */
   _abandon() {
     this.#owner.onAbandon(this.#value);
   }
@@ -105,7 +109,7 @@ class Lock {
   }
 
   async [ASYNC_DISPOSE]() {
-    const wasReleased = this.#released; // which has reported a loss already
+    const wasReleased = this.#released; // an earlier release() has already reported any loss
     if (!(await this.release()) && !wasReleased) throw this.signal.reason;
   }
 
@@ -130,7 +134,7 @@ class Lock {
         } catch (error) {
           if (!(error instanceof ConditionFailed)) throw error;
           const present = await this.#ownModIndex(deadline);
-          if (present === index) throw error; // one of the holder's own conditions
+          if (present === index) throw error; // a condition in `operations` failed, not the lock's
           index = present;
         }
       }
@@ -139,7 +143,9 @@ class Lock {
     }
   }
 
-  /** Asks the cluster, because the answer to a renewal may be late or lost. @param {number} deadline */
+  /**
+   * Reads the lock key's index from the cluster, since a renewal's reply may be late or lost. @param {number} deadline
+   */
   async #ownModIndex(deadline) {
     const read = { method: "GET", target: keyTarget(this.name, { max_staleness_ms: 0 }), deadline };
     const reply = await this.#caller.call(read, this.#session);
@@ -216,7 +222,7 @@ class Lock {
   async #extend(how) {
     const sentAt = now();
     const reply = await this.#writeIfOwn(this.#put(), how);
-    if (how) this.#checkDeadline(); // a late success does not take a loss back
+    if (how) this.#checkDeadline(); // a renewal that succeeds too late still loses the lock
     this.#noteWrite(reply, sentAt);
   }
 
@@ -233,7 +239,7 @@ class Lock {
         const what = `the lock ${stringify(this.name)} was not released, and will expire`;
         process.emitWarning(`${what}: ${error.message}`, "TidemarkWarning");
       } else if (this.#remainingMs() > 0) {
-        this._lose("its key was deleted or changed", error); // it cannot have expired yet
+        this._lose("its key was deleted or changed", error); // the key cannot have expired yet
       }
     }
     return !this.signal.aborted;
@@ -251,7 +257,7 @@ class Lock {
   }
 
   /**
-   * Rejects with ConditionFailed if the key is no longer this holder's.
+   * Sends `write` on condition that this holder still owns the lock's key. Otherwise rejects with ConditionFailed.
    * @param {Request} write @param {Pick<Request, "signal" | "inBackground">} [how]
    */
   async #writeIfOwn(write, how) {
@@ -262,7 +268,7 @@ class Lock {
         return await call({ ...write, writes: true, condition: { "If-Match": etag } });
       } catch (error) {
         if (!(error instanceof ConditionFailed)) throw error;
-        // The version may be that of a renewal whose outcome is unknown.
+        // Reread the key. A renewal whose reply was lost may have changed its version, while the lock is still held.
         const { body, headers } = await call({ method: "GET", target: keyTarget(this.name, { max_staleness_ms: 0 }) });
         if (body !== this.#value || headers.etag === etag) throw error;
         etag = headers.etag;

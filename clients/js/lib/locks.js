@@ -1,5 +1,5 @@
 "use strict";
-// The locks of one client, and the wait for them. docs/locks.md has the recipe.
+// Acquires and tracks the locks of one client. docs/locks.md describes the algorithm.
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Compacted, ConditionFailed, HistoryLost, LockTimeout, MayHaveHappened, NoEffect, Unavailable } =
@@ -14,12 +14,12 @@ const { Session } = require("./session.js");
  * @typedef {Options & {attempt?: Lock, mayHaveKey?: boolean, ended: AbortSignal}} Wanted
  */
 
-// With a bound, a node that is cut off ends the wait, instead of hiding a release.
+// The staleness bound for watching a lock, so that a partitioned node fails the poll instead of hiding a release.
 const MAX_STALENESS_MS = 1000;
 const RETRY_MS = 100;
-// When the wait is over, so much more time may pass until the cluster has said whether the lock is held.
+// After the wait times out, the cluster gets this much extra time to report whether the lock is held.
 const GRACE_MS = 3000;
-const MAX_ATTEMPTS = 3; // at a lock that nobody else holds
+const MAX_ATTEMPTS = 3; // the limit on attempts to acquire a lock that nobody else holds
 const MAX_ABANDONED = 1000;
 
 /** @param {unknown} error */
@@ -35,11 +35,14 @@ class Locks {
   #waits = new Set();
   /** @type {Set<Lock>} */
   #held = new Set();
-  /** For each name, when its last waiter is done. @type {Map<string, Promise<unknown>>} */
+  /** For each lock name, resolves when its last queued waiter is done. @type {Map<string, Promise<unknown>>} */
   #queues = new Map();
-  /** Keys that may exist although nobody holds them. A waiter may delete those. @type {[string, string][]} */
+  /**
+   * The name and value of each lock key that may exist without a holder. A waiter may delete these keys.
+   * @type {[string, string][]}
+   */
   #abandoned = [];
-  /** Waiters whose time ends together share the last read. @type {Map<string, Promise<boolean>>} */
+  /** The final read of each lock, shared by waiters that time out together. @type {Map<string, Promise<boolean>>} */
   #lastLooks = new Map();
 
   /** @param {import("./caller.js").Caller} caller @param {import("./reads.js").Reads} reads */
@@ -48,7 +51,7 @@ class Locks {
     this.#reads = reads;
   }
 
-  /** The holders may still be working, so their locks are left to them, or to expire. */
+  /** Aborts all waits and marks held locks as lost. Their keys stay, because the holders may still be working. */
   close() {
     for (const wait of this.#waits) wait.abort(new NoEffect("the client was closed"));
     for (const lock of this.#held) lock._lose("the client was closed");
@@ -78,7 +81,7 @@ class Locks {
       throw new LockTimeout(`the lock ${stringify(name)} was not acquired within ${timeoutMs} ms: it is held`);
     } catch (error) {
       wait.abort();
-      // A write that is in flight may still succeed.
+      // Mark the current attempt's key for deletion, because a write in flight may still create that key.
       wanted.attempt?._abandon();
       work.then((lock) => lock?.release(), () => this.#cleanUp(wanted)).catch(() => {});
       throw error;
@@ -96,7 +99,7 @@ class Locks {
     } catch (error) {
       if (error !== signal.reason || wanted.ended.aborted) throw error;
     }
-    // Only a new answer from the cluster says that the lock is held.
+    // The wait has timed out. Read the lock once more, so that a timeout is reported only if the lock is held.
     const { name } = wanted;
     const look = this.#lastLooks.get(name) ?? this.#isFree(name, GRACE_MS).finally(() => this.#lastLooks.delete(name));
     this.#lastLooks.set(name, look);
@@ -104,12 +107,13 @@ class Locks {
   }
 
   /**
-   * Of this client's waiters, only the first asks the cluster. Otherwise each release would cost a write for each.
+   * Queues this client's waiters, so that only the first competes for the lock. Otherwise each release would cause one
+   * write per waiter.
    * @param {Wanted} wanted @param {AbortSignal} signal
    */
   async #waitInTurn(wanted, signal) {
     const { name } = wanted;
-    // If no node answers this first request, the call fails as any other does. Later outages only prolong the wait.
+    // If no node answers this first request, the call fails. Later outages only prolong the wait for the lock.
     const { since } = await this.#changes(name, undefined, signal);
     const previous = this.#queues.get(name);
     const work = previous?.then(() => this.#wait(wanted, undefined, signal)) ?? this.#wait(wanted, since, signal);
@@ -127,7 +131,7 @@ class Locks {
     for (; ; since = undefined) {
       signal.throwIfAborted();
       try {
-        // The position comes before the attempt, so that no release lies between them.
+        // Get the position in the change stream before trying to acquire, so that no release is missed.
         since ??= (await this.#changes(wanted.name, undefined, signal)).since;
         while (since) {
           const lock = await this.#try(wanted);
@@ -141,7 +145,7 @@ class Locks {
     }
   }
 
-  /** Returns nothing if another holds the lock. @param {Wanted} wanted */
+  /** Tries to acquire the lock. Returns undefined if someone else holds it. @param {Wanted} wanted */
   async #try(wanted) {
     const { name } = wanted;
     for (let attempts = 1; attempts <= MAX_ATTEMPTS; ++attempts) {
@@ -163,7 +167,7 @@ class Locks {
           }
           throw error;
         }
-        if (lock.fencingToken) continue; // it has expired before the answer came
+        if (lock.fencingToken) continue; // the lock was acquired, but expired before the reply arrived
         if (attempts === MAX_ATTEMPTS || !this.#hasAbandoned(name) || !(await this.#isFree(name))) return undefined;
       }
     }
@@ -186,7 +190,10 @@ class Locks {
     return this.#abandoned.some(([one]) => one === name);
   }
 
-  /** Deletes a key that this client has left behind. @param {string} name @param {number} [urgentMs] */
+  /**
+   * Whether the lock is free. First deletes its key if this client left that key behind without a holder.
+   * @param {string} name @param {number} [urgentMs]
+   */
   async #isFree(name, urgentMs) {
     const read = { method: "GET", target: keyTarget(name, { max_staleness_ms: 0 }), urgentMs };
     const { found, body, headers } = await this.#caller.call(read, new Session());
@@ -202,11 +209,12 @@ class Locks {
   async #cleanUp({ name, mayHaveKey }) {
     if (!mayHaveKey) return;
     await this.#caller.forgetWrites(); // the write that creates the key may still be on its way
-    await this.#isFree(name, GRACE_MS); // briefly, because it keeps the process alive
+    await this.#isFree(name, GRACE_MS); // a short timeout, because the request keeps the process alive
   }
 
   /**
-   * Returns a position at which the lock was free, or nothing if the changes after `since` are gone.
+   * Waits until the lock is free, and returns the change stream's position at that point. Returns undefined if the
+   * changes after `since` are no longer available.
    * @param {string} name @param {string} since @param {AbortSignal} signal
    */
   async #untilFree(name, since, signal) {
@@ -223,7 +231,7 @@ class Locks {
   }
 
   /**
-   * Without `since`, it returns the current position at once.
+   * Long-polls for changes of the key. Without `since`, returns the current position at once.
    * @param {string} key @param {string | undefined} since @param {AbortSignal} signal
    * @returns {Promise<{since: string, changes: any[]}>}
    */

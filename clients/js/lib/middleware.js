@@ -7,14 +7,18 @@ const { holdResponse } = require("./response.js");
 const { Session } = require("./session.js");
 const { shared } = require("./shared.js");
 
-/** The mark of our session store. */
+/** The property that identifies Tidemark's session store. */
 const IS_STORE = Symbol.for("tidemark.store");
 
-/** express-session gives a store only an id, for which the store finds the request here. @type {Map<Session, any>} */
+/**
+ * The requests in progress. The store searches them, because express-session passes only a session id.
+ * @type {Map<Session, any>}
+ */
 const openRequests = shared("openRequests", () => new Map());
 
 /**
- * The listeners of a request run in the context of its socket, or of whoever ends it. That may be another user.
+ * Runs the emitter's listeners in `session`. They would otherwise inherit the async context of the socket, or of the
+ * code that ends the request, which may be another user's.
  * @param {any} emitter @param {Session} session
  */
 function bindEvents(emitter, session) {
@@ -27,7 +31,7 @@ const isHttps = (req, request) => Boolean(req.secure || request.protocol === "ht
 
 /** @param {any} req @param {any} socket @param {any} emitter whose events end the request @param {string[]} events */
 function noteOpen(req, socket, emitter, events) {
-  if (!socket || socket.destroyed) return; // no event would remove it
+  if (!socket || socket.destroyed) return; // no event would remove the request from openRequests
   openRequests.set(req.tidemark, req);
   const forget = () => openRequests.delete(req.tidemark);
   for (const event of events) emitter.on(event, forget);
@@ -41,15 +45,15 @@ function noteOpen(req, socket, emitter, events) {
 function attachSession(cookie, req, res, request = req) {
   if (req.tidemark instanceof Session) return req.tidemark;
   const { method, headers: { cookie: cookies, upgrade } } = req;
-  // The session stores find a request by its session.
+  // Each request needs its own session, because the session stores look up requests by session.
   const exchange = new Exchange(cookie, request, { cookies, method, upgrade, needsOwnSession: true });
   const session = (req.tidemark = exchange.session);
-  // Socket.IO keeps a connection's first request, also with long polling. For a WebSocket it gives middleware a small
-  // part of a response, and its older idiom passes `{}`.
+  // Detect Socket.IO, which keeps using a connection's first request, even with long polling. For a WebSocket, it gives
+  // middleware only a partial response object, or `{}` in older usage.
   const isOfSocketIo = Boolean(req._query?.EIO);
   const hasResponse = Boolean(res.on) && !(isOfSocketIo && !res.flushHeaders);
   exchange.outlivesResponse ||= isOfSocketIo || !hasResponse;
-  if (exchange.isWebSocket || !hasResponse) exchange.coveredUntil = -Infinity; // the handshake bypasses the response
+  if (exchange.isWebSocket || !hasResponse) exchange.coveredUntil = -Infinity; // `res` cannot set a cookie here
   if (!hasResponse) {
     if (exchange.isWebSocket) noteOpen(req, req.socket, req.socket, ["close"]);
     return session;

@@ -1,5 +1,5 @@
 "use strict";
-// What the application has of a mirror. Its follower ends once the application has dropped both it and its client.
+// The public handle of a mirror. Its updates stop once both the handle and its client are garbage-collected.
 
 const { markClasses } = require("./shared.js");
 
@@ -43,7 +43,7 @@ class Mirror {
 
   /** @param {{timeoutMs?: number, session?: unknown}} [options] */
   async wait(options) {
-    return await this.#follower.wait(options); // which keeps this object alive meanwhile
+    return await this.#follower.wait(options); // `await` keeps this object from being garbage-collected
   }
 
   close() {

@@ -48,7 +48,7 @@ function movingKeys(db, keys, { from, step }) {
   const clearedKey = `${markers}cleared`; // `clear` writes this key to abort any concurrent copying of sessions
   let hasWarned = false;
 
-  /** @param {string} id real or opaque */
+  /** @param {string} id a session id, or its hashed form from `all` */
   const markerKeyOf = (id) => markers + hashOf(id);
 
   const linearizable = () => ({ session: new Session(), maxStalenessMs: /** @type {const} */ (0) });
@@ -66,10 +66,11 @@ function movingKeys(db, keys, { from, step }) {
   /** @param {Data} data */
   const withExpiry = (data) => (hasFixedExpiry(data) ? data : renewed(data));
 
-  /** The old store has no versions, so the session's JSON serves as one. @param {Data} data @returns {Stored} */
+  /** Wraps a session from the old store. Its JSON serves as its version. @param {Data} data @returns {Stored} */
   const inOldStore = (data) => ({
     version: stringify(data), expires: 0, isInOldStore: true,
-    // A renewal does not change this version, so a WebSocket's late save needs the date to be computed again.
+    // Compute the expiry date on each access. A WebSocket may save long after the load, while other requests have kept
+    // renewing the session.
     get data() {
       return withExpiry(data);
     },
@@ -148,7 +149,11 @@ function movingKeys(db, keys, { from, step }) {
   async function update(sid, stored, data, session) {
     if (!stored.isInOldStore) return keys.update(sid, stored, data, session);
     const loadUnchanged = () => loadOld(sid).then((one) => one && inOldStore(one).version === stored.version && one);
-    /** Passport's logout begins with a save, and so has to reach the old store. @param {unknown} error */
+    /**
+     * Saves to the old store even if Tidemark fails, then rethrows. Passport's logout begins with a save, which must
+     * reach the old store.
+     * @param {unknown} error
+     */
     const saveAnyway = async (error) => {
       if (await loadUnchanged()) await old("set", sid, copyOf(data));
       throw error;
@@ -168,30 +173,31 @@ function movingKeys(db, keys, { from, step }) {
   }
 
   /**
-   * Ends a session that has never been in the old store, and returns false for any other. Passport gives each visitor
-   * who logs out a new session, so a marker without a TTL would let anonymous visitors fill the store.
-   * @param {string} id real or opaque @param {Session} session
+   * Deletes a session that was created in Tidemark, and returns false for any other. The marker key that records the
+   * deletion is temporary. Passport creates a session at each logout, so anonymous visitors could fill the store with
+   * permanent markers.
+   * @param {string} id a session id, or its hashed form @param {Session} session
    */
   async function removeNative(id, session) {
     const [key, markerKey] = [keys.prefix + hashOf(id), markerKeyOf(id)];
-    // A copy writes the session and its marker together.
+    // Read the marker key too. Every session that was copied from the old store has one.
     const [entry, marker] = await Promise.all([db.read(key, linearizable()), markerOf(id)]);
     if (!entry || marker) return false;
-    // The marker spares a repeated logout its permanent one.
+    // Write a temporary marker key, so that a repeated logout does not write a permanent one.
     return Boolean(await db.txn([
       ["if_index", markerKey, 0], ["w", markerKey, true], ["set_ttl", markerKey, IN_FLIGHT_MS], ["delete", key],
     ], { session }).catch(unlessConditionFailed));
   }
 
   /**
-   * Ends a session in each store that can be reached. The old store comes last, because a call of it may never return.
-   * @param {string} id real or opaque @param {Session} session
+   * Deletes a session from each reachable store. The old store comes last, because a call to it may hang.
+   * @param {string} id a session id, or its hashed form @param {Session} session
    */
   async function remove(id, session) {
     try {
       if (await removeNative(id, session)) return;
-      // The marker has no TTL, because the session's expiry in the old store is unknown. In a full store, the deletion
-      // makes room for the marker.
+      // The marker key has no TTL, because the session's expiry in the old store is unknown. If Tidemark is full,
+      // deleting the session in the same transaction frees space for the marker.
       await db.txn([["w", markerKeyOf(id), true], ["delete", keys.prefix + hashOf(id)]], { session });
     } catch (error) {
       await keys.remove(id, session);
@@ -202,17 +208,18 @@ function movingKeys(db, keys, { from, step }) {
   }
 
   /**
-   * Ends a session whose id no browser has received. Nobody can copy such a session, and a marker would let anonymous
-   * requests fill the store.
-   * @param {string} sid @param {Session} session @param {string} [missed] the id in the request's cookie
+   * Deletes a session whose id no browser has received. No other server can be migrating it, so no marker key is
+   * written. Otherwise anonymous requests could fill the store with markers.
+   * @param {string} sid @param {Session} session @param {string} [missed] the cookie's session id, if no store had it
    */
   async function removeUnsent(sid, session, missed) {
-    // The old store may have reported its outage as a miss. The logout is then meant for the id in the cookie, which is
-    // signed, and so cannot be made up.
+    // Also log out the session that the request's cookie names (`missed`). The old store may have reported it as
+    // missing only because of an outage. The cookie is signed, so that id cannot be forged.
     if (missed && !(await markerOf(missed))?.value) {
       await remove(missed, session);
     } else if (missed && step === 1) {
-      // An earlier logout may have written the marker and then failed. Servers with the old code ignore markers.
+      // Delete from the old store again, because an earlier logout may have failed after marking the session as ended.
+      // Servers that use only the old store ignore that mark.
       await old("destroy", missed);
     }
     await keys.remove(sid, session);
@@ -220,8 +227,8 @@ function movingKeys(db, keys, { from, step }) {
   }
 
   /**
-   * Prepares the save of an id that express-session has not made, and that may therefore be in the old store. Otherwise
-   * that session would be counted twice, and would come back when the new one expires.
+   * At migration step 2, copies a session from the old store before it is saved under an id that express-session did
+   * not generate. Otherwise the old session would be counted twice, and would reappear when the new one expires.
    * @param {string} sid
    */
   async function adopt(sid) {
@@ -245,7 +252,11 @@ function movingKeys(db, keys, { from, step }) {
     return { ids: pairs.map(([sid]) => sid), sessions };
   }
 
-  /** A copied session keeps its real id, so that `destroy` deletes in the old store too. @type {typeof keys.all} */
+  /**
+   * Lists the sessions of both stores. A migrated session keeps its real id, so that `destroy` can delete it from the
+   * old store too.
+   * @type {typeof keys.all}
+   */
   async function all(sids) {
     const { ids, sessions } = await listOld();
     const both = sessions.concat(await keys.all(ids.concat(sids)));

@@ -1,5 +1,5 @@
 "use strict";
-// The store of express-session that a site moves away from: how to call that store, and what becomes of its options.
+// Calls the express-session store that a site is migrating from, and carries over that store's options.
 
 const { noOthers } = require("./reads.js");
 const { DEFAULT_TTL_MS } = require("./session_keys.js");
@@ -22,7 +22,7 @@ function checkMove(move) {
 const warn = (text) => process.emitWarning(`the store in move.from has ${text}`, "TidemarkWarning");
 
 /**
- * Fills in the options that the site has given only to connect-redis, and warns of those that have no counterpart.
+ * Copies options from the old connect-redis store unless they are already set, and warns of unsupported ones.
  * @param {Options} options @returns {Options}
  */
 function withOldOptions(options) {
@@ -49,7 +49,8 @@ function withOldOptions(options) {
 }
 
 /**
- * The methods of connect-redis take a callback and also return a promise, of which util.promisify warns at each call.
+ * Calls a store method and returns a promise. util.promisify would warn at each call, because connect-redis's methods
+ * accept a callback and also return a promise.
  * @param {any} store @param {string} method @param {unknown[]} all @returns {Promise<any>}
  */
 function callStore(store, method, ...all) {

@@ -1,21 +1,26 @@
 "use strict";
-// Tells an outage from a copy that is merely old, as after a suspended machine or a blocked event loop.
+// Detects a cluster outage for a mirror from unanswered requests. The age of the mirror's data is no evidence, because
+// the process may have been paused.
 
 const { Unavailable } = require("./errors.js");
 
-// Longer than two election timeouts of a node (600 ms by default), so that a change of leader is no outage.
+// A request unanswered for this long means an outage. This exceeds two election timeouts (together 600 ms by default),
+// so that a leader change does not count.
 const OUTAGE_AFTER_MS = 1000;
 
 class Outage {
   hasBegun = false;
-  /** They are called when it begins. @type {Set<() => void>} */
+  /** The callbacks to run when an outage begins. @type {Set<() => void>} */
   #listeners = new Set();
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
 
-  /** The first request without an answer counts. @param {number} waitsMs how long a node may hold the request */
+  /**
+   * Starts the outage timer, unless an earlier unanswered request has started it.
+   * @param {number} waitsMs how long a node may hold the request
+   */
   noteRequest(waitsMs) {
-    // In two steps. After a blocked event loop, a single timer would fire before the answer is read.
+    // Split the wait into two timers. After a blocked event loop, one timer would fire before a waiting reply is read.
     this.#timer ??= setTimeout(() => {
       this.#timer = setTimeout(() => this.#begin(), OUTAGE_AFTER_MS / 2).unref();
     }, waitsMs + OUTAGE_AFTER_MS / 2).unref();

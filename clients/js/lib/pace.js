@@ -1,5 +1,6 @@
 "use strict";
-// How a mirror divides its bound. Its copy gets as old as the node's own bound, two polls and two round trips.
+// Divides a mirror's staleness bound between the lag allowed to the node and the duration of the long polls. The
+// mirror's data can be as old as that lag plus two polls and two round trips.
 
 const MAX_QUARTERS = 3;
 const MAX_WAIT_MS = 5000;
@@ -7,7 +8,7 @@ const [MIN_HOLD_MS, MAX_HOLD_MS] = [10_000, 600_000];
 
 class Pace {
   #boundMs;
-  #quarters = 1; // of the bound, which the node gets
+  #quarters = 1; // the node's share of the staleness bound, in quarters
   #roundTripMs = 0;
   #changedAt = -Infinity;
   #holdMs = MIN_HOLD_MS;
@@ -27,14 +28,15 @@ class Pace {
   }
 
   /**
-   * A node that is far from the leader cannot prove a short bound, and calls its replies incomplete.
+   * Adapts the node's share of the staleness bound after a poll. A node far from the leader cannot meet a short bound,
+   * and marks its replies as incomplete.
    * @param {boolean} isComplete @param {number} roundTripMs
    */
   note(isComplete, roundTripMs) {
     const isRecent = performance.now() - this.#changedAt < this.#holdMs;
     if (isComplete) {
       this.#roundTripMs = Math.max(roundTripMs, this.#roundTripMs * 0.95);
-      // The cause may have passed, and a smaller share needs fewer polls.
+      // Try allowing the node less staleness again. That leaves time for longer, and so fewer, polls.
       if (this.#quarters > 1 && !isRecent) this.#change(-1);
     } else if (this.#quarters < MAX_QUARTERS) {
       this.#holdMs = isRecent ? Math.min(this.#holdMs * 4, MAX_HOLD_MS) : MIN_HOLD_MS;

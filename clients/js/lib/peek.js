@@ -1,13 +1,13 @@
 "use strict";
-// Tells whether the body of a Response is complete. A string and a stream that stays open look alike from outside.
+// Detects whether a Response's body is complete or still streaming, which the Response API does not reveal.
 
 const { clearTimeout, setTimeout } = require("node:timers");
 
 const MAX_CHUNKS = 16; // a stream may produce chunks for ever without waiting
-const COMPRESSION_MS = 25; // which runs in another thread
+const COMPRESSION_MS = 25; // how long to wait for a compressed body, which another thread produces
 
 /**
- * Reads the chunks that are there at once. Returns a body that has them again.
+ * Reads the chunks that are available at once. Returns an equivalent body, and whether the stream has ended.
  * @param {ReadableStream} stream @param {Headers} headers
  * @returns {Promise<{body: any, isFinished: boolean}>}
  */
@@ -33,7 +33,8 @@ async function readAhead(stream, headers) {
   } while (!next && chunks.length < MAX_CHUNKS);
   clearTimeout(timer);
   const isFinished = Boolean(result?.done);
-  // For bytes, a server sends Content-Length, which clients and proxies refuse beside Transfer-Encoding.
+  // Return a finished body as bytes, unless Transfer-Encoding is set. For bytes the server adds Content-Length, and
+  // clients and proxies reject a response with both headers.
   if (isFinished && !headers.has("transfer-encoding") && chunks.every((chunk) => chunk instanceof Uint8Array)) {
     return { body: chunks.length === 1 ? chunks[0] : Buffer.concat(chunks), isFinished };
   }
@@ -49,14 +50,21 @@ async function readAhead(stream, headers) {
   return { body, isFinished };
 }
 
-/** A response may be immutable, or serve many users. @param {Response} response @param {any} body */
+/**
+ * Copies a response, since the original may be immutable or shared between users.
+ * @param {Response} response @param {any} body
+ */
 function copyOf({ status, statusText, headers }, body) {
   return new Response(body, { status, statusText, headers: new Headers(headers) });
 }
 
-/** Uses the response up, and returns a copy. Returns nothing if there is no body to read. @param {Response} response */
+/**
+ * Consumes the response, and returns a copy and whether its body is complete. Returns undefined if there is no readable
+ * body.
+ * @param {Response} response
+ */
 async function peek(response) {
-  // Bun tells the type of a string only when it sends it, and forgets it when somebody asks for the stream.
+  // On Bun, keep a clone of the response. Accessing `body` loses the implicit Content-Type of a string body.
   const hidesType = process.versions.bun && !response.bodyUsed && !response.headers.has("content-type");
   const spare = hidesType ? response.clone() : undefined;
   if (!response.body || response.body.locked || response.bodyUsed) return undefined;

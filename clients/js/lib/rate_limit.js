@@ -5,7 +5,8 @@ const { RateWindows } = require("./rate_windows.js");
 const { noOthers, text } = require("./reads.js");
 const { Session } = require("./session.js");
 
-// Not the user's session. Otherwise every response would set the cookie, and every request be ahead of the mirrors.
+// Count hits outside the user's session. Otherwise every request would advance the user's token, which sets the cookie
+// and makes the token too new for the in-memory mirrors.
 const apart = () => ({ session: new Session() });
 
 class TidemarkRateLimitStore {
@@ -37,11 +38,15 @@ class TidemarkRateLimitStore {
     return { totalHits: Math.max(count.hits, 1), resetTime: this.#windows.noteHit(key, count) };
   }
 
-  /** A counter below 0 would allow more than the limit. @param {string} key */
+  /**
+   * Takes back one hit, unless the counter would go below 0, which would allow too many requests.
+   * @param {string} key
+   */
   async decrement(key) {
     const count = await this.#read(key);
     if (!count || !(count.hits > 0) || this.#windows.mayBeOfEarlierWindow(key, count)) return;
-    // The window may have ended since that read. A condition on the version would mostly fail for a busy client.
+    // Undo the decrement if the counter went negative, as when the window has just ended. A conditional write instead
+    // would mostly fail for a busy client.
     if ((await this.#add(key, -1)).hits < 0) await this.#add(key, 1);
   }
 

@@ -1,16 +1,17 @@
 "use strict";
-// When the windows of a rate limit end. A node reports a lifetime up to a second too high, so each end is fixed once.
+// Tracks when rate-limit windows end. A node may report a TTL up to a second too high, so each window's end is computed
+// once and then kept.
 
 /**
  * @typedef {{hits: number, ttlMs: number, sentAt: number}} Count
  * @typedef {{end: number, hits: number, seenAt: number, hasSeenStart: boolean, previousEnd: number}} Window
  */
 
-const TTL_ERROR_MS = 1500; // that second, and the way to the node
+const TTL_ERROR_MS = 1500; // a reported TTL may be a second too high, plus the network delay
 const LATE_EXPIRY_MS = 250;
 
 class RateWindows {
-  /** The oldest comes first. @type {Map<string, Window>} */
+  /** The current window of each key, oldest first. @type {Map<string, Window>} */
   #windows = new Map();
 
   /** Returns the end of the window to which a new hit belongs. @param {string} key @param {Count} count */
@@ -36,15 +37,15 @@ class RateWindows {
   }
 
   /**
-   * Whether a hit that is taken back now may belong to an earlier window than this count. express-rate-limit goes by
-   * the end that it was given, which is too late if another process has begun the window.
+   * Whether the hit to be undone may belong to an earlier window than `count` does. express-rate-limit checks that too,
+   * but it uses the reported end, which can be too late if another process began the window.
    * @param {string} key @param {Count} count
    */
   mayBeOfEarlierWindow(key, count) {
     return this.#hasEnded(key, count) || count.sentAt < (this.#windows.get(key)?.previousEnd ?? 0);
   }
 
-  /** Whether a count is of a later window than this process's last hit. @param {string} key @param {Count} count */
+  /** Whether `count` is from a later window than this process's last hit. @param {string} key @param {Count} count */
   #hasEnded(key, { hits, ttlMs, sentAt }) {
     const window = this.#windows.get(key);
     if (!window) return false;

@@ -1,5 +1,5 @@
 "use strict";
-// What the three kinds of read send, and the iterators over their pages.
+// Sends the read requests, and provides the iterators of `scan` and `changes`.
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Batches } = require("./batches.js");
@@ -18,7 +18,7 @@ const { StreamReads } = require("./stream_reads.js");
  * @typedef {Record<string, string | number | boolean | undefined>} Query
  */
 
-const POLL_MS = 5000; // a node that hangs is noticed only after this time
+const POLL_MS = 5000; // the length of a long poll; a node that hangs is noticed only after this time
 const RETRY_MS = 200;
 
 /** @param {unknown} value @param {string} name */
@@ -28,7 +28,10 @@ function text(value, name) {
   return value;
 }
 
-/** Refuses a misspelt option, which might have been a condition. @param {object} options @param {string[]} known */
+/**
+ * Throws on an unknown option, so that a misspelt write condition is not silently ignored.
+ * @param {object} options @param {string[]} known
+ */
 function noOthers(options, ...known) {
   for (const name of Object.keys(options)) if (!known.includes(name)) throw new TypeError(`there is no option ${name}`);
 }
@@ -39,7 +42,7 @@ function checkStaleIfError(ms) {
   throw new RangeError('staleIfErrorMs must be an integer that is not negative, or "any"');
 }
 
-/** Otherwise the mistake would show only in an outage. @param {unknown} onStale */
+/** Validates `onStale` early, because it is called only in an outage. @param {unknown} onStale */
 function checkOnStale(onStale) {
   if (onStale !== undefined && typeof onStale !== "function") throw new TypeError("onStale must be a function");
 }
@@ -55,7 +58,8 @@ function targetOf(target, query) {
 }
 
 /**
- * The key is a parameter, because proxies resolve "." and ".." in a path, and merge slashes.
+ * Returns the request target for a key. The key goes in the query, because proxies normalize dots and slashes in a
+ * path.
  * @param {string} key @param {Query} [query]
  */
 function keyTarget(key, query = {}) {
@@ -63,7 +67,7 @@ function keyTarget(key, query = {}) {
 }
 
 /**
- * Returns the mark of a reply that is older than its bound, or nothing.
+ * Returns `{stale, ageMs}` if the reply exceeds its staleness bound, or else undefined.
  * @param {import("./caller.js").Reply} reply @returns {import("./caller.js").Mark | undefined}
  */
 function markOf({ headers }) {
@@ -73,14 +77,14 @@ function markOf({ headers }) {
 
 /** @param {string} key @param {unknown} value @param {Record<string, any>} headers @param {number} [ttlMs] */
 function entryOf(key, value, headers, ttlMs) {
-  // A proxy that compresses makes the ETag weak.
+  // Strip the quotes, and the "W/" that a compressing proxy adds to the ETag.
   const version = headers.etag?.replace(/^W\/|"/g, "");
   const node = headers["tidemark-served-by"];
   const servedBy = node && decodeURIComponent(node);
   return { key, value, version, modIndex: version && parseInt(version), ttlMs, servedBy };
 }
 
-/** @param {any} item of a scan or a batch read @param {{body: any, mark?: object}} reply @returns {Entry} */
+/** @param {any} item from a scan or a batch read @param {{body: any, mark?: object}} reply @returns {Entry} */
 function entryOfItem({ key, value, mod_index: modIndex, mod_stamp: stamp, ttl_ms: ttlMs }, { body, mark }) {
   return { key, value, version: `${modIndex}-${stamp}`, modIndex, ttlMs, servedBy: body.served_by, ...mark };
 }
@@ -91,7 +95,7 @@ class Reads {
   #inStream;
   #maxStalenessMs;
   #closes = 0;
-  /** Of the requests for changes that are in flight. @type {Set<AbortController>} */
+  /** One abort controller for each poll for changes in flight. @type {Set<AbortController>} */
   #polls = new Set();
 
   /** @param {import("./caller.js").Caller} caller @param {{maxStalenessMs?: number, batchReads: boolean}} options */
@@ -106,14 +110,14 @@ class Reads {
     return this.#caller.isLazy;
   }
 
-  /** Ends the iterators of changes that exist now. */
+  /** Ends all existing `changes` iterators. */
   close() {
     ++this.#closes;
     for (const poll of this.#polls) poll.abort(new NoEffect("the client was closed"));
   }
 
   /**
-   * Without `withMeta`, only the entry's value is certain to be there.
+   * Reads one key. Without `how.withMeta`, the entry may contain only `value`.
    * @param {string} key @param {How} how @returns {Promise<{entry?: Entry, token?: Token, judged: Token[]}>}
    */
   get(key, how) {
@@ -123,7 +127,7 @@ class Reads {
   /** @param {string} key @param {How} how */
   async #get(key, how) {
     const deadline = this.#caller.deadlineOf();
-    // A lazy replica has to see each read's own token.
+    // Do not batch at a lazy replica, which lags on purpose and must see each read's own token.
     const batches = this.isLazy ? undefined : this.#batches;
     const answer = await batches?.read(text(key, "a key"), how, deadline);
     if (answer) {
@@ -159,7 +163,10 @@ class Reads {
     return reply;
   }
 
-  /** The pages of a scan. @param {Query} query @param {How} how @param {number} [limit] of all pages together */
+  /**
+   * Yields the pages of a scan, with at most `limit` entries in total.
+   * @param {Query} query @param {How} how @param {number} [limit]
+   */
   async *pages(query, how, limit = Infinity) {
     for (let more = true; more && limit > 0;) {
       if (query.limit) query = { ...query, limit: Math.min(Number(query.limit), limit) };
@@ -169,7 +176,7 @@ class Reads {
       more = reply.body.more;
       limit -= count;
       query = { ...query, cursor, after: undefined, after_json: undefined };
-      if (cursor || !more) continue; // a cursor stands for a key that is too long for a URL
+      if (cursor || !more) continue; // the node sends a cursor if the next key is too long for a URL
       if (typeof next === "string") query.after = next;
       else query.after_json = stringify(next);
     }
@@ -191,13 +198,13 @@ class Reads {
 
   /** @param {Query} query @param {How} how @param {string} [since] @returns {import("../index.js").Changes} */
   changes(query, how, since) {
-    let asked = since === undefined ? undefined : parseToken(since).text; // after what was received
+    let asked = since === undefined ? undefined : parseToken(since).text; // the position of the next poll
     const closes = this.#closes;
     const isClosed = () => this.#closes !== closes;
-    let hasAnswer = false; // before the first, the endpoints may be wrong, and waiting would hide that
+    let hasAnswer = false; // until a node has answered, outages are errors, since the endpoints may be wrong
     const poll = async () => {
       let hasWarned = false;
-      // After an outage, the endpoint that still has the changes may be the last to return.
+      // Retry for a while after Compacted, because an endpoint that still has the changes may not be back up yet.
       for (let givesUpAt = Infinity; ;) {
         const waitsMs = hasAnswer && givesUpAt === Infinity ? POLL_MS : 0;
         try {
@@ -218,14 +225,14 @@ class Reads {
         }
       }
     };
-    /** It may have changes already. @type {any} */
+    /** The reply that fixed the starting position. It may already contain changes. @type {any} */
     let firstPage;
-    // Without a position, the retry of a long poll would skip what has happened since its first try.
+    // First fetch a starting position. Without one, a retried long poll would miss the changes since its first try.
     const ready = asked ? Promise.resolve() : poll().then((page) => {
       firstPage = page;
       changes.since = page.since;
     });
-    ready.catch(() => {}); // the iteration reports it
+    ready.catch(() => {}); // the iterator reports the error
     async function* iterate() {
       /** @param {unknown} error */
       const unlessClosed = (error) => (isClosed() ? undefined : Promise.reject(error));
@@ -255,7 +262,7 @@ class Reads {
   /** @param {Request} request @param {How} how */
   #call({ method, target, body, deadline, waitsMs, hasPosition }, how) {
     const { session, signal, inBackground, hasFallback, hasSoftBound, staleIfErrorMs } = how;
-    // A spread that adds properties is many times slower.
+    // List the properties explicitly, because object spread is many times slower here.
     return this.#caller.call({
       method, target, body, deadline, waitsMs, hasPosition, signal, inBackground, hasFallback, hasSoftBound,
       staleIfErrorMs,
@@ -263,7 +270,7 @@ class Reads {
   }
 
   /**
-   * Notes what the reply's headers say about the replica and the age of its data. Returns the reply with its mark.
+   * Records the replica's key prefix from the reply. If the reply is stale, sets `reply.mark` and calls `onStale`.
    * @param {import("./caller.js").Reply} reply @param {How} how
    */
   #noted(reply, { onStale }) {
@@ -274,7 +281,7 @@ class Reads {
   }
 
   /**
-   * One page of changes. Both the caller's signal and close() abort it.
+   * Fetches one page of changes. The caller's signal or close() aborts the request.
    * @param {Query} query @param {How} how @param {number} waitsMs
    */
   async #poll(query, how, waitsMs) {

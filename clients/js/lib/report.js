@@ -1,12 +1,12 @@
 "use strict";
-// How the methods of a session store report their results: to a callback, or else by a promise.
+// Delivers the result of a session store's method to its callback, or as a promise if there is no callback.
 
 const { setImmediate } = require("node:timers");
 
 /** @typedef {(error?: unknown, result?: any) => unknown} Callback */
 
 /**
- * A promise that knows whether somebody waits for it. `await` calls `then` only if the promise is of a subclass.
+ * A promise that records whether it is awaited. This works because `await` calls `then` on a subclass of Promise.
  * @extends {Promise<any>}
  */
 class Outcome extends Promise {
@@ -24,7 +24,8 @@ class Outcome extends Promise {
 }
 
 /**
- * A failure that nobody awaits is a warning. Otherwise `req.session.destroy()` would end the process in an outage.
+ * Wraps `work` so that a rejection that is not awaited causes only a warning. Otherwise `req.session.destroy()` would
+ * crash the process in an outage.
  * @param {Promise<unknown>} work
  */
 function promiseOf(work) {
@@ -46,12 +47,12 @@ function callBack(work, done) {
 }
 
 /**
- * Reports as connect-redis does, whose callers may await a call even if they give it a callback.
+ * Passes the result of `work` to `done`, if given. As with connect-redis, the caller may also await the call.
  * @param {Promise<unknown>} work @param {Callback} [done] @returns {Promise<any>}
  */
 function report(work, done) {
   if (!done) return promiseOf(work);
-  // Not a real promise, of which util.promisify would warn at each call.
+  // Return a thenable, because util.promisify warns at each call of a function that returns a real promise.
   const called = callBack(work, done);
   return Object.create(Promise.prototype, { then: { value: called.then.bind(called) } });
 }

@@ -1,5 +1,5 @@
 "use strict";
-// Holds a response back until the token's cookie covers the request's writes, and then adds that cookie.
+// Delays a response until the request's writes have finished, and then adds the cookie with the session token.
 
 const { setImmediate: nextTurn } = require("node:timers/promises");
 const { lineOf } = require("./cookie.js");
@@ -9,7 +9,7 @@ const { shared } = require("./shared.js");
 /**
  * @typedef {import("./session.js").Session} Session
  *
- * Says whether a Set-Cookie line may still be sent. Returns nothing for a line that is not its business.
+ * Returns whether a Set-Cookie line may still be sent, or undefined if the check does not apply to that line.
  * @typedef {(line: string) => Promise<boolean> | undefined} CookieCheck
  */
 
@@ -25,7 +25,7 @@ function addCookieCheck(session, check) {
 const cookiesOf = (res) => [].concat(res.getHeader("Set-Cookie") ?? []);
 
 /**
- * Returns a header's value without what lets a shared cache store the response.
+ * Rewrites a caching header's value so that shared caches do not store the response. Other headers are unchanged.
  * @param {string} name @param {unknown} value
  */
 function forOneUser(name, value) {
@@ -45,7 +45,8 @@ function headersIn(all) {
 }
 
 /**
- * Sets the headers among the arguments of writeHead, which would replace ours. Returns the other arguments.
+ * Applies the headers in writeHead's arguments now, so that they cannot overwrite the token cookie later. Returns the
+ * remaining arguments.
  * @param {any} res @param {any[]} all
  */
 function withoutHeaders(res, all) {
@@ -58,7 +59,7 @@ function withoutHeaders(res, all) {
 }
 
 /**
- * Whether Node.js throws at this call. The caller must get that error.
+ * Whether Node.js would throw for this response call. Such a call is not deferred, so that the caller gets the error.
  * @param {any} res @param {string} name @param {any[]} all
  */
 function isRefused(res, name, [first, second]) {
@@ -71,8 +72,8 @@ function isRefused(res, name, [first, second]) {
 }
 
 /**
- * Reports the application's call of res.end. Middleware that stands after ours, such as compression() or
- * express-session, replaces that method, and passes the call on only after it has sent the headers.
+ * Calls `ended` as soon as the application calls res.end. Later middleware, such as compression() or express-session,
+ * replaces res.end, and forwards the call only after sending the headers.
  * @param {any} res @param {() => void} ended
  */
 function watchEnd(res, ended) {
@@ -90,11 +91,11 @@ function watchEnd(res, ended) {
 }
 
 /**
- * Holds the headers back while a write of the session is in flight. Otherwise: express-session sends them before its
- * save has ended, and the browser follows the redirect with a token from before the login.
+ * Delays the headers while a write of the session is in flight. Otherwise express-session would send them before its
+ * save ends, and the browser would follow a redirect with a token from before the login.
  *
- * After a request that is not GET or HEAD, it also holds them until the body begins, as Node.js does, and then for one
- * turn of the event loop. That shows whether the handler has finished.
+ * For methods other than GET and HEAD, the headers also wait until the body begins, and then for one turn of the event
+ * loop. That delay shows whether the handler has finished.
  * @param {any} res @param {import("./exchange.js").Exchange} exchange @param {() => boolean} isHttps
  */
 function holdResponse(res, exchange, isHttps) {
@@ -105,13 +106,13 @@ function holdResponse(res, exchange, isHttps) {
   let isFinished = false;
   let awaitsEnd = false;
   let hasCookie = false;
-  /** getHeader does not know those of writeHead. @type {unknown} */
+  /** The Content-Type passed to writeHead, which getHeader does not return. @type {unknown} */
   let givenType;
   exchange.contentType = () => givenType ?? res.getHeader("Content-Type");
   exchange.isBodyOpen = () => !res.writableEnded;
   exchange.failHeldResponse = () => held.fail();
   exchange.holdUntilEnd = () => watchEnd(res, () => {
-    if (held.isHeld && !awaitsEnd) held.keepConnection(() => isWaiting || beginBody()); // after the handler's writeHead
+    if (held.isHeld && !awaitsEnd) held.keepConnection(() => isWaiting || beginBody()); // writeHead was called earlier
     awaitsEnd = isFinished = true;
   });
   /** @type {CookieCheck[]} */
@@ -119,7 +120,7 @@ function holdResponse(res, exchange, isHttps) {
   cookieChecks.set(session, checks);
   const { writeHead, write, end, flushHeaders, flush } = res;
   /** @type {Record<string, (...all: any[]) => unknown>} */
-  const originals = { writeHead, write, end, flushHeaders, ...(flush && { flush }) }; // the last is of compression()
+  const originals = { writeHead, write, end, flushHeaders, ...(flush && { flush }) }; // compression() adds `flush`
   /** @type {typeof originals} */
   const inner = {
     ...originals,
@@ -130,7 +131,8 @@ function holdResponse(res, exchange, isHttps) {
       if (!lines.length) return writeHead.apply(res, all);
       const rest = withoutHeaders(res, all);
       res.setHeader("Set-Cookie", [...cookiesOf(res), ...lines]);
-      // Otherwise a cache gives this token to other users, in place of their newer ones.
+      // Mark a response that sets the token cookie as private. A shared cache could otherwise give it to other users,
+      // and overwrite their newer tokens.
       hasCookie = session.wrote;
       for (const name of hasCookie ? new Set(["Cache-Control", ...res.getHeaderNames()]) : []) {
         if (/-control$|^x-accel-expires$/i.test(name)) res.setHeader(name, res.getHeader(name) ?? "");
@@ -146,10 +148,10 @@ function holdResponse(res, exchange, isHttps) {
       checks.flatMap((check) => check(line)?.then((isValid) => (isValid ? undefined : line)) ?? []));
     if (!mustWait() && !verdicts.length) return void held.release(inner);
     held.keepConnection();
-    return releaseLater(verdicts).catch((error) => res.destroy(error)); // its caller has long returned
+    return releaseLater(verdicts).catch((error) => res.destroy(error)); // no caller is left to get the error
   }
 
-  /** @param {Promise<string | undefined>[]} verdicts the cookies that must not be sent */
+  /** @param {Promise<string | undefined>[]} verdicts each resolves to a Set-Cookie line to drop, or to undefined */
   async function releaseLater(verdicts) {
     const [obsolete] = await Promise.all([Promise.all(verdicts), exchange.awaitWrites(), nextTurn()]);
     await Promise.all(session._saves); // express-session saves only in res.end, which may follow the headers
@@ -163,7 +165,7 @@ function holdResponse(res, exchange, isHttps) {
     const change = res[method];
     res[method] = (/** @type {string} */ name, /** @type {unknown} */ value) => {
       if (held.isHeld) throw headersSentError(method.replace("Header", ""));
-      // Middleware that stands before ours sets its headers after ours.
+      // Earlier middleware may set caching headers after the token cookie is added, so make those private too.
       return change.call(res, name, hasCookie ? forOneUser(name, value) : value);
     };
   }
@@ -172,20 +174,21 @@ function holdResponse(res, exchange, isHttps) {
     res[name] = (/** @type {any[]} */ ...all) => {
       if (hasBegun ? !held.isHeld : name === "flush") return inner[name].apply(res, all);
       if (isRefused(res, name, all)) return originals[name].apply(res, all);
-      // As Node.js would do, so that other middleware adds its headers in time.
+      // Call writeHead implicitly, as Node.js does, so that other middleware adds its headers in time.
       if (!res.headersSent && ["write", "flushHeaders"].includes(name)) res.writeHead(res.statusCode);
       if (!hasBegun && !res.headersSent && (mustWait() || checks.length || awaitsEnd)) {
         if (name === "writeHead") all = withoutHeaders(res, all);
         held.begin();
-        // A close does not wait for the end, which never comes if the store's wrapper hangs.
+        // If the connection is closed, stop waiting for res.end, which never comes if a session store's wrapper hangs.
         if (awaitsEnd) held.keepConnection(() => isWaiting || beginBody());
       }
       hasBegun = true;
       if (!held.isHeld) return (held.forgetListeners(), inner[name].apply(res, all));
       const result = held.add(name, all);
-      // The whole body is in memory already. A writer that waits for "drain" or for its callback would never end it.
+      // Report no backpressure while waiting for res.end, because the body is already in memory. A writer that waits
+      // for "drain" or for its callback would never call res.end.
       if (awaitsEnd && name !== "end" && typeof all.at(-1) !== "function") return name === "write" || result;
-      // In HTTP/2, writeHead sends the headers by itself.
+      // Start sending once the body begins. In HTTP/2, start at writeHead, which itself sends the headers.
       if (!isWaiting && name !== "flush" && (name !== "writeHead" || res.stream)) beginBody();
       return result;
     };

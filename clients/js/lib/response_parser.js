@@ -1,5 +1,5 @@
 "use strict";
-// Parses one response of HTTP/1.1. node:http would take most of a read's CPU time.
+// Parses one HTTP/1.1 response. This replaces node:http, which would use most of a read's CPU time.
 
 /** @typedef {{status: number, headers: Record<string, string | undefined>, body: string}} Response */
 
@@ -13,8 +13,8 @@ const REMEMBERED_NAMES = 16;
 const lastNames = [];
 
 /**
- * Returns a header's name in lower case. Responses mostly repeat their names, and a string is much faster as the name
- * of a property if it has been one before.
+ * Returns a header's name in lower case. Names are cached by position, because a string that was already used as a
+ * property key is much faster to use again.
  * @param {string} spelled @param {number} position
  */
 function nameOf(spelled, position) {
@@ -37,7 +37,7 @@ class ResponseParser {
   /** @type {Buffer} */
   #input = NOTHING;
   #at = 0;
-  #remaining = 0; // of the body or the chunk. It is infinite if the body ends with the connection
+  #remaining = 0; // bytes left in the body or chunk; Infinity if the body ends when the connection closes
   /** @type {Buffer[]} */
   #parts = [];
   #status = 0;
@@ -53,7 +53,7 @@ class ResponseParser {
     return this.#response();
   }
 
-  /** The other side has closed the connection. */
+  /** Call this when the peer closes the connection. Returns the response, or throws if it is incomplete. */
   end() {
     if (this.#remaining !== Infinity) throw new Error("the connection was closed before the answer was complete");
     this.keepsAlive = false;
@@ -66,7 +66,7 @@ class ResponseParser {
     return { status: this.#status, headers: this.#headers, body: body.toString() };
   }
 
-  /** Returns false if it needs more input. */
+  /** Parses the next part of the response. Returns false if more input is needed. */
   #step() {
     const state = this.#state;
     if (state === "head") return this.#takeHead();

@@ -1,5 +1,6 @@
 "use strict";
-// Which endpoint a client uses. Time and randomness are inputs. docs/internals/clients.md gives the reasons.
+// Chooses the endpoint that a client uses. The caller passes in the time and the random generator.
+// docs/internals/clients.md explains the rules.
 
 const { ClusterChoice } = require("./cluster_choice.js");
 const { Backoff, Evidence, MARGIN_MS, STALE_HANDICAP_MS, sortedBy } = require("./evidence.js");
@@ -49,8 +50,8 @@ class Router {
   /** Whether the client left its previous endpoint because that endpoint was slow. */
   #hasFled = false;
   /**
-   * When the network path to its endpoint is congested, the client switches to a nearer endpoint that lags. Until this
-   * backoff ends, the client does not leave that nearer endpoint for lower latency or fresher data, or to spread load.
+   * If the network path to its endpoint is congested, the client may switch to a nearer endpoint that lags. This
+   * backoff keeps the client there for a while, even if another endpoint is faster or fresher.
    */
   #staying = new Backoff(2000);
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
@@ -182,7 +183,10 @@ class Router {
     this.#hear(at, answer, now);
   }
 
-  /** Returns the endpoints to probe now. May change `home`, so call this before reading `home`. @param {number} now */
+  /**
+   * Returns the endpoints to probe now. May switch the current endpoint (`home`), so call this before reading `home`.
+   * @param {number} now
+   */
   due(now) {
     if (now < this.probesAt) return [];
     const candidates = [...this.#all.values()].filter((one) => this.#probesAll || one.rank < this.#home.rank);
@@ -256,7 +260,10 @@ class Router {
     if (how === "slow" && at !== this.home) this.#leftSilence(now);
   }
 
-  /** This endpoint has served a call that another one had failed. @param {number} at @param {number} now */
+  /**
+   * Records that this endpoint served a call after another endpoint had failed it.
+   * @param {number} at @param {number} now
+   */
   rescued(at, now) {
     const one = this.#all.get(at);
     if (one && !this.#home.isReady && !this.foreign(at)) this.#move(one, "failed", now);
@@ -308,9 +315,8 @@ class Router {
   }
 
   /**
-   * Records that the endpoint is a lazy replica, which lags on purpose. If the client is using that replica, the client
-   * does not switch for lower latency or fresher data, or to spread load. The client still fails over, and with the
-   * route "ordered" it still fails back.
+   * Records that the endpoint is a lazy replica, which lags on purpose for tests. A client that uses this replica then
+   * stays there, except to fail over, or to fail back with the route "ordered".
    * @param {number} at
    */
   foundLazy(at) {

@@ -20,7 +20,7 @@ const MAX_FIRST_WAIT_MS = 1000;
 const MAX_LOOKUP_WAIT_MS = 250;
 const LOOKUP_TURNS_MS = 60;
 
-/** @param {string} body of a probe's answer */
+/** @param {string} body the body of a probe's response */
 function nodeIn(body) {
   try {
     return JSON.parse(body).node;
@@ -97,14 +97,14 @@ class Routing {
     return /** @type {Endpoint} */ (this.endpoints.get(at));
   }
 
-  /** Tells the user if the action changes the route. @template T @param {(now: number) => T} action */
+  /** Runs `action`, and calls `onRoute` if the route has changed. @template T @param {(now: number) => T} action */
   change(action) {
     const { home, reason } = this.router;
     const result = action(performance.now());
     this.lookAt = Math.min(this.lookAt, this.router.probesAt);
     if (home !== this.router.home) this.#closeSpare();
     if (this.#onRoute && (home !== this.router.home || reason !== this.router.reason)) {
-      // It belongs to no call, so its error must fail none.
+      // Call `onRoute` asynchronously, so that an error in it cannot fail a client call.
       Promise.resolve(this.route).then(this.#onRoute)
         .catch((error) => process.emitWarning(`onRoute has failed: ${error}`, "TidemarkWarning"));
     }
@@ -152,7 +152,7 @@ class Routing {
   }
 
   /**
-   * Counts a failed request against the IP family that the endpoint's name uses.
+   * Records a failed request, so that the host name can switch between IPv4 and IPv6 if all its endpoints fail.
    * @param {Endpoint} endpoint @param {number} began
    */
   fallBack({ resolver, address }, began) {
@@ -306,7 +306,7 @@ class Routing {
     try {
       result = await endpoint.exchange(PROBE, {}, this.router.silentAfterMs(performance.now()), probe);
     } catch (error) {
-      result = { error, wasKept: false, timedOut: false }; // such as a wrong option for TLS, which the call reports
+      result = { error, wasKept: false, timedOut: false }; // e.g. a bad TLS option, which the call reports
     }
     if (this.#probes.get(at) !== probe) return; // the client was closed
     this.#probes.delete(at);

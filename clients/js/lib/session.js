@@ -6,19 +6,21 @@ const { NoEffect } = require("./errors.js");
 const { markClasses, shared } = require("./shared.js");
 
 /**
- * A line is a cluster, a term and its stamp. Indexes can be compared only within one line.
+ * A parsed session token. `line` joins the cluster id, the Raft term and that term's random stamp. Indexes are
+ * comparable only between tokens with the same `line`.
  * @typedef {{index: number, line: string, text: string}} Token
  */
 
 const TOKEN = /^([0-9a-f]{8}):(\d{1,16})(?:-(\d{1,16}))?:(\d{1,16}):([0-9a-f]{8})$/;
-const MAX_INCLUDED_LINES = 4; // so that the cookie stays small
+const MAX_INCLUDED_LINES = 4; // limits the tokens of different terms after `include`, to keep the cookie small
 
 /** @param {string} text @returns {Token} */
 function parseToken(text) {
   const match = typeof text === "string" && TOKEN.exec(text);
   if (!match) throw new TypeError(`${JSON.stringify(String(text).slice(0, 100))} is no session token`);
   const { 1: cluster, 2: index, 3: needs, 4: term, 5: stamp } = match;
-  // One that demands a further index can be compared with no other.
+  // A token may name a second log index that reads must wait for (`needs`). Such a token gets a unique `line`, so that
+  // it is never compared with other tokens.
   const line = needs ? text : `${cluster}:${term}:${stamp}`;
   return { index: Math.max(Number(index), Number(needs ?? 0)), line, text };
 }
@@ -26,22 +28,26 @@ function parseToken(text) {
 /** @type {AsyncLocalStorage<Session>} */
 const current = shared("currentSession", () => new AsyncLocalStorage());
 
-// The members that begin with an underscore are for all copies of this package.
+// Other loaded copies of this package also use the members that begin with an underscore.
 class Session {
   /**
-   * Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
+   * The highest token for each cluster and term (`Token.line`). Concurrent requests can return tokens of different
+   * terms, which only a node can compare.
    * @type {Map<string, Token>}
    */
   #tokens = new Map();
-  // Writes with an open outcome, and how many of them came before a linearizable reply.
+  // `_doubts` counts the times that the session may have missed the token of a write. `_settled` counts those that a
+  // later linearizable reply has resolved.
   _doubts = 0;
   _settled = 0;
   /** @type {Set<Promise<unknown>>} */
   _writes = new Set();
-  /** Those of the writes that a session store makes. @type {Set<Promise<unknown>>} */
+  /** The saves and deletions of web sessions that are in flight. @type {Set<Promise<unknown>>} */
   _saves = new Set();
   _hasIncluded = false;
-  /** If a wrapper has made the session for a request. @type {import("./exchange.js").Exchange | undefined} */
+  /**
+   * The web request for which this session was created, if any. @type {import("./exchange.js").Exchange | undefined}
+   */
   _exchange;
   wrote = false;
 
@@ -76,9 +82,9 @@ class Session {
     try {
       theirs = new Session(text);
     } catch {
-      // A damaged token says as little as a missing one.
+      // Treat a malformed token as a missing one.
     }
-    // A session without a token may have lost a later one than it gets here.
+    // A session without a token may have lost one. If either session has none, make the next read linearizable.
     const areKnown = this.token && theirs.token;
     for (const token of theirs._held()) this._advance([], token);
     if (!areKnown || this.#tokens.size > MAX_INCLUDED_LINES) this._addDoubt();
@@ -86,12 +92,12 @@ class Session {
     this._exchange?.noteWrite();
   }
 
-  /** Whether it may have written more than its tokens say. */
+  /** Whether the session may have made a write that its tokens do not cover. */
   _isUnsure() {
     return this._doubts > this._settled;
   }
 
-  /** Notes a write for which it has no token. */
+  /** Records a possible write for which the session has no token, so that the next read is linearizable. */
   _addDoubt() {
     ++this._doubts;
     this.wrote = true;
@@ -103,7 +109,7 @@ class Session {
   }
 
   /**
-   * Takes a token that is known to prove all of `covered`.
+   * Adds `token` to the session, and drops the tokens in `covered`, which it is known to supersede.
    * @param {Token[]} covered @param {Token} token
    */
   _advance(covered, token) {
@@ -114,7 +120,7 @@ class Session {
   }
 
   /**
-   * Returns whether the request should be repeated.
+   * Handles tokens that the cluster refused. With `onLost`, resets the session and returns true to request a retry.
    * @param {Token[]} refused @param {Error} error
    */
   async _recover(refused, error) {
@@ -129,7 +135,7 @@ class Session {
   }
 
   /**
-   * Notes a call in flight that may write, for whose token a response has to wait.
+   * Registers a call in flight that may write, so that the HTTP response waits for that call's token.
    * @template T @param {Promise<T>} write @param {{isSave?: boolean}} [options]
    */
   _track(write, { isSave = false } = {}) {
@@ -153,7 +159,7 @@ function currentSession() {
 }
 
 /**
- * Outside of any session a call has one of its own, so it is linearizable.
+ * Returns the explicit session, or else the current one, or else a new one, whose first read is linearizable.
  * @param {unknown} [explicit]
  */
 function chosen(explicit) {

@@ -1,5 +1,5 @@
 "use strict";
-// The keys that hold web sessions, for the stores of Express and Fastify.
+// Reads and writes the keys that hold web sessions, for the Express and Fastify session stores.
 
 const crypto = require("node:crypto");
 const { deletePrefix } = require("./delete_prefix.js");
@@ -17,20 +17,20 @@ const { decode, encode, encodeCompact, encodeShort, encoderOf } = require("./sto
 const DEFAULT_TTL_MS = 86_400_000;
 const MAX_TTL_MS = 3650 * 86_400_000;
 const HASH = /^[0-9a-f]{64}$/;
-// A key has only the hash of a session's id. So `all` lists an opaque id, which is this prefix followed by the hash.
+// Keys contain only the hash of a session id. So `all` lists a substitute id: this prefix followed by the hash.
 const OPAQUE = "tidemark-hash-";
 
 /** @param {unknown} id */
 const isOpaque = (id) => typeof id === "string" && id.startsWith(OPAQUE) && HASH.test(id.slice(OPAQUE.length));
 
-/** Node.js has this faster function from version 20.12 on. @type {(algorithm: string, text: string) => string} */
+/** Uses the faster crypto.hash where it exists (Node.js 20.12). @type {(algorithm: string, text: string) => string} */
 const hashText = /** @type {any} */ (crypto).hash ??
   ((name, text) => crypto.createHash(name).update(text).digest("hex"));
 
-/** @param {string} id a session's real or opaque id */
+/** @param {string} id a session id, or its hashed form from `all` */
 const hashOf = (id) => (isOpaque(id) ? id.slice(OPAQUE.length) : hashText("sha256", id));
 
-/** Refuses an opaque id, because a stored hash must not become a login. @param {string} sid */
+/** Rejects a hashed id from `all`, so that a stored hash cannot be used to log in. @param {string} sid */
 function checkedId(sid) {
   if (isOpaque(sid)) throw new TypeError("an id from all() or ids() can only be given to destroy()");
   return sid;
@@ -40,7 +40,8 @@ function checkedId(sid) {
 const isDataFull = (error) => error?.reason === "data_full";
 
 /**
- * Whether two cookies differ only by the time at which they were renewed. express-session loses milliseconds.
+ * Whether two cookies differ only in when they were renewed. `originalMaxAge` may differ by under a second, because it
+ * drifts in express-session.
  * @param {Data} [one] @param {Data} [other]
  */
 function areAlike({ expires, originalMaxAge, ...rest } = {}, other = {}) {
@@ -61,7 +62,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
   if (typeof ttlMs === "function") throw new TypeError("ttlMs must be a number; a session can set its cookie.maxAge");
   const ownEncoder = compact ? encodeCompact : encode;
 
-  /** Who may list keys does not learn the ids. @param {string} sid */
+  /** Returns a session's key. The id is hashed, so that listing keys reveals no session ids. @param {string} sid */
   const keyOf = (sid) => prefix + hashOf(checkedId(sid));
 
   /**
@@ -72,7 +73,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
     // Overrides a node's --stale-if-error-ms, which would keep a session alive after its logout.
     const options = how.maxStalenessMs === 0 ? how : { session: how.session, staleIfErrorMs: 0 };
     const entry = await db.read(keyOf(sid), options);
-    // A key outlives its time while the cluster has no leader.
+    // Check the expiry here too, because keys do not expire while the cluster has no leader.
     if (!(entry?.value.expires > Date.now())) return undefined;
     const { value, version } = entry;
     return { version: version ?? "*", data: decode(value), expires: value.expires, encoder: encoderOf(value) };
@@ -80,16 +81,17 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
 
   /** @param {string} sid @param {Session} session */
   async function find(sid, session) {
-    // Whoever has a login cookie is not new.
+    // Ignore the token "new", because a user with a login cookie is not a new visitor.
     const token = session.token === "new" ? undefined : session.token;
     try {
-      // In a session of its own. Otherwise every request would be ahead of the mirrors.
+      // Read in a separate session, so that the user's token does not advance beyond what in-memory mirrors can serve.
       const stored = token ? await fetch(sid, { session: new Session(token) }) : undefined;
       if (stored) return stored;
     } catch (error) {
       if (!(error instanceof HistoryLost)) throw error;
     }
-    // A write that overlapped the login may have left an older token, and a new session would replace this one.
+    // Confirm with a linearizable read that the session is missing. A write concurrent with the login may have left the
+    // user an older token, and a false miss would log the user out.
     return fetch(sid, { session, maxStalenessMs: 0 });
   }
 
@@ -125,7 +127,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
   async function put(sid, data, how, encoder) {
     const [key, expires] = [keyOf(sid), expiryOf(data)];
     if (expires <= Date.now()) {
-      // Sites end a session by expiring its cookie. That has to work at once, and in a full store.
+      // Sites end a session by expiring its cookie. Delete the key, which works at once and even in a full store.
       await db.delete(key, { session: how.session, ...(how.ifVersion && { ifVersion: how.ifVersion }) });
       return { version: "*", data, expires };
     }
@@ -134,8 +136,8 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
   }
 
   /**
-   * Replaces a stored session. A full store refuses a value that grows, so there the session keeps its encoding.
-   * Otherwise: a server with `compact` has stored the session, and Passport's logout begins with a save at one without.
+   * Replaces a stored session. If the store is full, retries with the session's existing encoding, which may be
+   * smaller. A save must work then, because Passport's logout begins with one.
    * @param {string} sid @param {Stored} stored @param {Data} data @param {Session} session
    */
   function update(sid, { version, encoder = ownEncoder }, data, session) {
@@ -147,8 +149,8 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
   }
 
   /**
-   * Gives a stored session the cookie's expiry date. A full store refuses a value that grows by even a byte, so there
-   * the session keeps its encoding and the rest of its cookie.
+   * Extends a stored session to the cookie's expiry date. If the store is full, retries with only the date changed, so
+   * that the value does not grow.
    * @param {string} sid @param {Stored} stored @param {Data | undefined} cookie @param {Session} session
    */
   function extend(sid, { data, version, encoder }, cookie, session) {
@@ -159,7 +161,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
     });
   }
 
-  /** @param {string} id real or opaque @param {Session} session @returns {Promise<unknown>} */
+  /** @param {string} id a session id, or its hashed form @param {Session} session @returns {Promise<unknown>} */
   const remove = (id, session) => db.delete(prefix + hashOf(id), { session });
 
   /**
@@ -178,7 +180,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
     return total;
   }
 
-  /** @param {string[]} sids the real ids that the caller knows. All other sessions get opaque ids */
+  /** @param {string[]} sids the session ids that the caller knows. Other sessions are listed with hashed ids */
   async function all(sids) {
     const known = new Map(sids.map((sid) => [hashOf(sid), sid]));
     /** @type {Data[]} */

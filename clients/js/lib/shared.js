@@ -1,10 +1,14 @@
 "use strict";
-// What all copies of this package in a process share. Next.js loads one copy for pages and one for route handlers.
+// Shares state between all copies of this package in a process. Next.js loads one copy for pages and one for route
+// handlers.
 //
-// The copies may be of different releases. So a shared value keeps its form, and a marked class keeps the members that
-// begin with an underscore.
+// The copies may be of different releases. So do not change the shape of a shared value, or the underscore members of a
+// class passed to `markClasses`.
 
-/** Returns the first copy's value. @template T @param {string} name @param {() => T} make @returns {T} */
+/**
+ * Returns the process-wide value called `name`, creating it with `make` on first use.
+ * @template T @param {string} name @param {() => T} make @returns {T}
+ */
 function shared(name, make) {
   const key = Symbol.for(`tidemark.${name}`);
   if (!(key in globalThis)) Object.defineProperty(globalThis, key, { value: make() });
@@ -12,7 +16,7 @@ function shared(name, make) {
 }
 
 /**
- * Makes `instanceof` accept the instances of other copies, and restores the names that a minifier has changed.
+ * Makes `instanceof` accept instances from other copies of this package, and restores minified class names.
  * @param {Record<string, Function>} classes
  */
 function markClasses(classes) {
@@ -21,7 +25,7 @@ function markClasses(classes) {
     Object.defineProperty(marked.prototype, mark, { value: true });
     Object.defineProperty(marked, "name", { value: name });
     Object.defineProperty(marked, Symbol.hasInstance, {
-      /** Subclasses inherit this function. @param {any} value */
+      /** Subclasses inherit this function, and get the ordinary `instanceof` check. @param {any} value */
       value(value) {
         return this === marked ? value?.[mark] === true : Function.prototype[Symbol.hasInstance].call(this, value);
       },

@@ -1,5 +1,5 @@
 "use strict";
-// Signed session tokens, because a forged token can read uncommitted data. The Python package has the same format.
+// Signs session tokens, because a forged token could read uncommitted data. The Python package uses the same format.
 
 const { createHmac, timingSafeEqual } = require("node:crypto");
 const { noOthers } = require("./reads.js");

@@ -1,9 +1,13 @@
 "use strict";
-// Limits the requests in flight. The agent's maxSockets cannot: its wait would count as the node's time to answer.
+// Limits the requests in flight. An HTTP agent's maxSockets would not do, because its queueing time would be mistaken
+// for the node's latency.
 
 class Slots {
   #free;
-  /** Each returns whether it has taken the slot, which it does not after it has given up. @type {(() => boolean)[]} */
+  /**
+   * One callback per waiter. It offers a slot, and returns false if the waiter has given up.
+   * @type {(() => boolean)[]}
+   */
   #waiting = [];
 
   /** @param {number} count */
@@ -18,7 +22,7 @@ class Slots {
   }
 
   /**
-   * Returns false if no slot was free in time, or the request was aborted.
+   * Waits for a free slot. Returns false if none was free in time, or the request was aborted.
    * @param {{signal?: AbortSignal, inBackground?: boolean}} request @param {number} timeoutMs
    * @param {boolean} goesFirst @returns {boolean | Promise<boolean>}
    */

@@ -1,6 +1,6 @@
 "use strict";
-// A store for express-session. An existing session is only ever written on condition of its version, so nothing undoes
-// a logout.
+// A store for express-session. A loaded session is written back only if its version still matches, so a late save
+// cannot undo a logout.
 
 const { inspect, isDeepStrictEqual } = require("node:util");
 const { ConditionFailed, TidemarkError } = require("./errors.js");
@@ -18,22 +18,23 @@ const { areEqual, copyOf } = require("./stored_session.js");
  * @typedef {import("./report.js").Callback} Callback
  * @typedef {import("./session_keys.js").Stored} Stored
  *
- * @typedef {object} Known what one request knows of its session
+ * @typedef {object} Known one request's state of its web session
  * @property {string} sid
  * @property {Stored} [stored]
- * @property {Data} [base] the data from which its own changes count
+ * @property {Data} [base] the data last loaded or saved, against which changes are detected
  * @property {boolean} [wasLoaded]
  * @property {Promise<unknown>} [saving]
- * @property {boolean} [isDestroyed] by this request
+ * @property {boolean} [isDestroyed] this request has destroyed the session
  * @property {Set<string>} [reassigned] the properties that were assigned the value with which they were loaded
- * @property {Promise<Stored | undefined | null>} [latest] a linearizable read, from the first such assignment
+ * @property {Promise<Stored | undefined | null>} [latest] a linearizable read, started at the first such assignment
  */
 
 const MAX_SKEW_MS = 60_000;
 
 /**
- * Whether another request has renewed the session beyond this cookie's date, which in a WebSocket may have passed long
- * ago. A date well before the loaded one shortens the session on purpose. The margin is for the servers' clocks.
+ * Whether another request has extended the stored cookie beyond the expiry date of `cookie`, as can happen during a
+ * WebSocket. Returns false if the application has shortened the session, that is, if `cookie` expires before
+ * `loadedDate` by more than a margin for clock skew.
  * @param {Data | undefined} cookie @param {string | undefined} loadedDate @param {Data | undefined} storedCookie
  */
 function isOvertaken(cookie, loadedDate, storedCookie) {
@@ -42,7 +43,7 @@ function isOvertaken(cookie, loadedDate, storedCookie) {
 }
 
 /**
- * What another request has made of the cookie stays, unless this request has changed the cookie or renewed it later.
+ * Returns the cookie to save: the stored one, unless this request has changed the cookie or renewed it more recently.
  * @param {Known} known @param {Stored} stored @param {Data} data
  */
 function cookieOf({ base }, stored, { cookie }) {
@@ -53,14 +54,15 @@ function cookieOf({ base }, stored, { cookie }) {
 }
 
 /**
- * Reports each assignment to one of the object's present properties. A Proxy would break structuredClone.
+ * Calls `assigned` on assignments to the object's existing properties. Uses setters, because a Proxy would break
+ * structuredClone.
  * @param {Data} object @param {(name: string, value: unknown) => void} assigned
  */
 function watchAssignments(object, assigned) {
   for (let [name, value] of Object.entries(object)) {
     /** @param {unknown} next */
     const set = (next) => {
-      // `cart = cart || []` says nothing about the cart.
+      // Ignore the reassignment of the same object, as in `cart = cart || []`.
       if (next !== value || typeof next !== "object" || next === null) assigned(name, next);
       value = next;
     };
@@ -84,16 +86,17 @@ function sessionStore(expressSession, db, given = {}) {
   const { fetch, find, put, update, remove, count, all, clear } = { ...keys, ...moving };
   if (!expressSession?.Store || !db?.put) throw new TypeError("call sessionStore(require('express-session'), client)");
   /**
-   * By the object that a request has. A copy is known by the cookie that they share, by the request or by its session.
+   * Maps a session object to what its request has loaded and saved. The same record is stored under the cookie, the
+   * request and its Tidemark session, so that it is also found for a copy of the object.
    * @type {WeakMap<object, Known>}
    */
   const knowledge = new WeakMap();
   /**
-   * The requests that have begun to load their sessions, with the id in their cookie and whether no store has had it.
+   * For each request that has begun to load its session, the id from its cookie and whether the session was missing.
    * @type {WeakMap<object, {sid: string, isMissing?: boolean}>}
    */
   const loaders = new WeakMap();
-  let pausedUntil = 0; // of what a page view can do without, so that not every one waits for a failure
+  let pausedUntil = 0; // after a failure, page views skip optional renewals and checks until this time
 
   /** @param {Known} known @param {unknown[]} holders */
   function remember(known, ...holders) {
@@ -118,20 +121,24 @@ function sessionStore(expressSession, db, given = {}) {
     return null;
   }
 
-  /** A linearizable read that leaves the user's token alone. Returns null if it fails. @param {string} sid */
+  /**
+   * Reads the session linearizably, without advancing the user's token. Returns null if the read fails, or if such a
+   * read or a renewal failed recently.
+   * @param {string} sid
+   */
   async function fetchLatest(sid) {
     if (performance.now() < pausedUntil) return null;
     return fetch(sid, { session: new Session() }).catch((error) => pause("checked", error));
   }
 
   /**
-   * An assignment of the loaded value is a change too, if the load was stale. The read begins at once, so that it does
-   * not take the later save of another request for that.
+   * Detects when a property is assigned the value that it had when loaded. If the load was stale, that is a real
+   * change. So a linearizable read starts at once, before another request's save can confuse the comparison.
    * @param {Known} known @param {Data} object
    */
   function watch(known, object) {
     watchAssignments(object, (name, value) => {
-      // express-session replaces the cookie of a loaded object, and builds the request's session around the new cookie.
+      // Store `known` under the new cookie too, because express-session builds the request's session around it.
       if (name === "cookie") return remember(known, value);
       if (!isDeepStrictEqual(value, known.base?.[name])) return;
       (known.reassigned ??= new Set()).add(name);
@@ -139,7 +146,10 @@ function sessionStore(expressSession, db, given = {}) {
     });
   }
 
-  /** Returns the properties whose assignment was a change after all. @param {Known} known @param {Data} data */
+  /**
+   * Returns the properties that were assigned their loaded value, but have a different value in the store.
+   * @param {Known} known @param {Data} data
+   */
   async function hiddenChanges(known, data) {
     const { reassigned = [], latest } = known;
     known.reassigned = known.latest = undefined;
@@ -148,18 +158,21 @@ function sessionStore(expressSession, db, given = {}) {
   }
 
   /**
-   * Whether a response may set the cookie of the session that its request has loaded. Otherwise: a login replaces the
-   * session, and a slow page view then puts the old id back into the browser.
+   * Whether a response may still set the cookie of the session that its request loaded. Without this check, a slow page
+   * view could put the old id back into the browser after a login replaced the session.
    * @param {Known} known
    */
   async function isCurrent(known) {
     const { stored } = known;
-    await null; // express-session may be about to save
+    await null; // lets express-session start a save first, if it is about to
     await known.saving;
     return known.isDestroyed || known.stored !== stored || (await fetchLatest(known.sid)) !== undefined;
   }
 
-  /** Ties `req.session` to the load from which it was built. @param {Known | undefined} known @param {any} req */
+  /**
+   * Links `req.session` to `known`, the record of its load, and starts tracking changes.
+   * @param {Known | undefined} known @param {any} req
+   */
   function attach(known, req) {
     if (!known || knowledge.has(req.session)) return;
     remember(known, req.session, req.session.cookie, req, req.tidemark);
@@ -172,7 +185,10 @@ function sessionStore(expressSession, db, given = {}) {
   const isWrapped = (req) =>
     ["createSession", "set", "destroy"].some((name) => req.sessionStore?.[name] !== TidemarkStore.prototype[name]);
 
-  /** A wrapper need not call our `createSession`. @param {Known} loaded @param {any} req */
+  /**
+   * Calls `attach` when `req.session` is assigned, because a wrapper around the store may skip `createSession`.
+   * @param {Known} loaded @param {any} req
+   */
   function attachBehindWrapper(loaded, req) {
     let object = req.session;
     /** @type {Known | undefined} */
@@ -182,10 +198,12 @@ function sessionStore(expressSession, db, given = {}) {
       object = next;
       let known = next?.id === loaded.sid ? recall(loaded.sid, next.cookie, req.tidemark, req) : undefined;
       if (!known || knowledge.has(next)) return;
-      // Only a new session lacks a cookie. So the loaded session has ended, and `genid` has repeated its id.
+      // A session object without a cookie is new. So the loaded session has ended, and the site's `genid` has reused
+      // its id.
       if (!next.cookie) known.isDestroyed = true;
       if (known.isDestroyed) return;
-      // The wrapper has copied the result of a reload, so `known` is of an earlier load.
+      // If a wrapper around the store copied a reloaded session, `known` still describes the earlier load. Start a new
+      // record.
       if (known === attached && !knowledge.has(next.cookie)) {
         known = { sid: known.sid, stored: known.stored, saving: known.saving, base: copyOf(next), wasLoaded: true };
       }
@@ -203,13 +221,14 @@ function sessionStore(expressSession, db, given = {}) {
     const cookie = cookieOf(known, stored, data);
     if (keys.isFresh(stored, cookie)) return;
     try {
-      // In a session of its own, so that a page view sets no cookie.
+      // Renew in a separate Tidemark session, so that a page view does not set the token cookie.
       const renewed = await keys.extend(known.sid, stored, cookie, new Session(session.token));
       known.stored &&= renewed;
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
       if (!(error instanceof ConditionFailed)) return void pause("renewed", error);
-      // Another request has written the session. For a WebSocket, that may be too long ago to count as a renewal.
+      // Another request has written the session. Reread it and retry once. During a WebSocket, that write may have
+      // happened long ago, so the session may still need renewing.
       const latest = mayRetry && (await fetchLatest(known.sid));
       if (!latest) return;
       known.stored &&= latest;
@@ -243,7 +262,10 @@ function sessionStore(expressSession, db, given = {}) {
     else if (!disableTouch) await renew(known, data, session);
   }
 
-  /** Spares most page views a copy of their session. @param {string} sid @param {Data} object */
+  /**
+   * Whether `touch` can be skipped, which saves most page views from copying the session.
+   * @param {string} sid @param {Data} object
+   */
   function needsNoTouch(sid, object) {
     const known = recall(sid, object);
     if (!known?.stored || known.stored.isInOldStore || known.saving || known.latest) return false;
@@ -251,9 +273,9 @@ function sessionStore(expressSession, db, given = {}) {
   }
 
   /**
-   * Other requests may have saved meanwhile. Only this one's own changes go on top of that. If the session is gone, the
-   * save counts as made before the logout.
-   * @param {Known} known @param {Data} data @param {string[]} names of the changed properties @param {Session} session
+   * Applies only this request's changes on top of the stored session, which other requests may have changed. If the
+   * session is gone, the save is dropped, as if it had come before the logout.
+   * @param {Known} known @param {Data} data @param {string[]} names the changed properties @param {Session} session
    */
   async function merge(known, data, names, session) {
     const { sid } = known;
@@ -273,14 +295,14 @@ function sessionStore(expressSession, db, given = {}) {
    * @param {typeof touch} action @param {string} sid @param {Data} object
    */
   async function inTurn(action, sid, object) {
-    // The request is a surer guide than the context, which is that of whoever ends the response.
+    // Prefer the request's session to the async context, which belongs to whatever code ends the response.
     const session = chosen(object.req?.tidemark);
     const data = copyOf(object);
     let known = recall(sid, object, object.cookie, object.req, session, session._exchange?.request) ??
       { sid: checkedId(sid) };
     if (known.isDestroyed && recall(sid, object.req) && !recall(sid, object)) {
-      // It was made after the logout, and `genid` has repeated the id. If the content is the same too, express-session
-      // believes that it is saved, and only touches it.
+      // The site's `genid` has reused the id for a new session after a logout. Force a save, because express-session
+      // would only call `touch` if the content is the same too.
       [known, action] = [{ sid }, save];
     }
     remember(known, object, object.cookie, object.req, session);
@@ -311,7 +333,8 @@ function sessionStore(expressSession, db, given = {}) {
   function destroy(sid) {
     const context = chosen();
     const users = requestsOf(sid).filter((req) => recall(sid, req, req.tidemark));
-    // In the callback of a pool the context is lost, or another user's. But a logout removes `req.session` first.
+    // Find the request that is logging out. Prefer one without `req.session`, which a logout removes first. The async
+    // context is unreliable in a connection pool's callback.
     const isDestroyed = (/** @type {any} */ req) => recall(sid, req, req.tidemark)?.isDestroyed;
     const owner = users.find((req) => !req.session && !isDestroyed(req)) ??
       users.find((req) => req.tidemark === context && isDestroyed(req)) ??
@@ -319,27 +342,30 @@ function sessionStore(expressSession, db, given = {}) {
     const session = owner?.tidemark ?? context;
     const known = recall(sid, owner, session);
     if (known) known.isDestroyed = true;
-    // After a save in flight, which might create the session again.
+    // Delete only after any save in flight, which could otherwise recreate the session.
     let work = Promise.resolve(known?.saving).then(removalOf(sid, session));
-    // With `unset: "destroy"`, or if the handler does not wait, the response has begun and would report success.
+    // If the deletion fails, change the delayed response to 500. With `unset: "destroy"`, or a handler that does not
+    // wait, the response would otherwise report success.
     work.catch(() => (owner ?? requestsOf(sid).find((req) => !req.session))?.tidemark._exchange?.failHeldResponse?.());
-    // Any of these may have asked for it. Without a token, the next read of its browser is linearizable.
+    // If the requester is unknown, make the next read linearizable for every request that uses this session.
     const suspects = owner ? [] : users.map((req) => req.tidemark);
     work = work.finally(() => suspects.forEach((one) => one._addDoubt()));
     return Promise.all([session, ...suspects].map((one) => one._track(work, { isSave: true }))).then(() => {});
   }
 
-  /** The sessions of open requests have their real ids, so that `id !== req.sessionID` spares the present browser. */
+  /**
+   * Lists all sessions. Those of open requests get their real ids, so that callers can compare with `req.sessionID`.
+   */
   const list = () => all([...openRequests.values()].map((req) => req.sessionID).filter((id) => typeof id === "string"));
 
   /** @type {((req: any) => void) | undefined} */
   let generate;
 
-  // No method is declared `async`, because express-openid-connect would then call that method in another way.
+  // No method is declared `async`, because express-openid-connect checks for that to choose how to call it.
   class TidemarkStore extends expressSession.Store {
     [IS_STORE] = true;
 
-    /** express-session assigns this function, perhaps to a wrapper that inherits from the store. */
+    /** Creates a session. express-session sets this, perhaps on a wrapper, so an accessor shares it with the store. */
     get generate() {
       return generate;
     }
@@ -351,24 +377,25 @@ function sessionStore(expressSession, db, given = {}) {
     /** @param {string} sid @param {Callback} [done] */
     get(sid, done) {
       const context = chosen();
-      // After the callback of a pool the context may be another user's, whose token does not cover this one's logout.
+      // Detect an async context that may be another user's, as in a connection pool's callback.
       const isSuspect = openRequests.get(context)?.sessionID !== sid && context.token && requestsOf(sid).length;
       const req = loaderOf(sid, context);
-      // Nor does the token of a WebSocket's handshake, when a handler reloads the session.
+      // Read linearizably if the token may be another user's, or dates from a WebSocket's handshake. Such a token could
+      // miss a logout.
       const session = isSuspect || (!req && context._exchange?.outlivesResponse) ? new Session() : context;
-      // A wrapper may pass a save or a logout on only after express-session has begun the response.
+      // Delay the response, because a store wrapper may forward a save or logout only after the response has begun.
       if (req && isWrapped(req)) req.tidemark._exchange.holdUntilEnd?.();
       return report(find(sid, session).then((stored) => {
         if (req && !stored) loaders.set(req, { sid, isMissing: true });
         if (!stored) return null;
         const [known, object] = [{ sid, stored, base: stored.data, wasLoaded: true }, copyOf(stored.data)];
         remember(known, object, object.cookie, session);
-        if (req && !isWrapped(req)) return object; // `createSession` follows
+        if (req && !isWrapped(req)) return object; // express-session calls `createSession` next
         watch(known, object);
         if (req) attachBehindWrapper(known, req);
         return object;
       }, (error) => {
-        // With `unset: "destroy"`, express-session takes a request that has an id but no session for a logout.
+        // Clear the id, because with `unset: "destroy"`, express-session treats an id without a session as a logout.
         if (loaders.delete(req)) req.sessionID = undefined;
         throw error;
       }), done);

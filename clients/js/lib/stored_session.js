@@ -1,9 +1,9 @@
 "use strict";
-// The value of a web session's key: {data, expires, json}.
+// Encodes a web session as the value {data, expires, json}.
 //
-// A node sorts the members of objects, and refuses half of a surrogate pair and deep nesting. So `json` has the session
-// as text. Releases before 0.5 read and write only `data`, and may serve the same site, so `data` has what a node
-// accepts. The option `compact` leaves `data` out.
+// `json` holds the session as text, because a node sorts object members, and rejects lone surrogates and deep nesting.
+// `data` holds a sanitized copy for releases before 0.5, which use only that field and may serve the same site. The
+// option `compact` omits `data`.
 
 const { parse, stringify } = require("./json.js");
 
@@ -14,16 +14,16 @@ const { parse, stringify } = require("./json.js");
 
 const MAX_DEPTH = 100;
 
-/** As other stores do, it turns NaN into null and a Map into {}. @param {unknown} data */
+/** Serializes a session. As in other stores, NaN becomes null and a Map becomes {}. @param {unknown} data */
 const textOf = (data) => stringify(data, { isLenient: true });
 
 /** @param {unknown} data @returns {Data} */
 const copyOf = (data) => parse(textOf(data));
 
-/** Unlike a deep comparison, it sees the order of keys. @param {unknown} one @param {unknown} other */
+/** Compares two values as JSON, so the order of keys matters. @param {unknown} one @param {unknown} other */
 const areEqual = (one, other) => textOf({ value: one }) === textOf({ value: other });
 
-/** @param {any} value @param {number} depth that is left @returns {any} */
+/** @param {any} value @param {number} depth the remaining nesting depth @returns {any} */
 function acceptable(value, depth) {
   if (typeof value === "string") return value.replace(/\p{Surrogate}/gu, "\ufffd");
   if (typeof value !== "object" || value === null) return value;
@@ -35,13 +35,13 @@ function acceptable(value, depth) {
 /** @param {Data} data @param {number} expires */
 const encode = (data, expires) => ({ data: acceptable(data, MAX_DEPTH), expires, json: textOf(data) });
 
-/** For a session that is too large to be stored twice. @param {Data} data @param {number} expires */
+/** Omits `json`, for a session that is too large to store twice. @param {Data} data @param {number} expires */
 const encodeShort = (data, expires) => ({ data: acceptable(data, Infinity), expires });
 
 /** @param {Data} data @param {number} expires */
 const encodeCompact = (data, expires) => ({ expires, json: textOf(data) });
 
-/** Returns the function that has made a value. @param {any} value @returns {Encoder} */
+/** Returns the encoder that produced this stored value. @param {any} value @returns {Encoder} */
 const encoderOf = ({ data, json }) => (json === undefined ? encodeShort : data === undefined ? encodeCompact : encode);
 
 /** @param {any} value @returns {Data} */

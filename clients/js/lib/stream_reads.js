@@ -1,15 +1,16 @@
 "use strict";
-// The reads of a session that may be out of date, as in a WebSocket. They are linearizable while there is a leader.
+// Handles reads whose session token may be outdated, as in a WebSocket. Such reads are linearizable while there is a
+// leader, and otherwise fall back to the token.
 
 const { Unavailable } = require("./errors.js");
 
 /** @typedef {import("./reads.js").How} How */
 
-const LEADER_WAIT_MS = 2000; // longer than an election, and than the default staleness bound
+const LEADER_WAIT_MS = 2000; // longer than both an election and the default staleness bound
 
 class StreamReads {
   #caller;
-  /** Whether the last such read got an answer that was marked as stale. Then not each one waits for a leader. */
+  /** Whether the last read with the token got stale data. If so, reads try the token before waiting for a leader. */
   #isOutage = false;
 
   /** @param {import("./caller.js").Caller} caller */
@@ -20,7 +21,7 @@ class StreamReads {
   /** @template T @param {How} how @param {(how: How) => Promise<T>} read */
   run(how, read) {
     const { session, maxStalenessMs } = how;
-    // The others are linearizable anyway.
+    // A read without a token, or with a staleness bound of 0, is already linearizable.
     const isDue = session._exchange?.isOutdated() && session.token && maxStalenessMs !== 0;
     return isDue ? this.#latest(how, read) : read(how);
   }
@@ -48,14 +49,14 @@ class StreamReads {
   }
 
   /**
-   * A late read is aborted, because a timeout would count against the endpoint.
+   * Reads linearizably. Aborts a slow read instead of letting it time out, which would count as an endpoint failure.
    * @template T @param {How} how @param {(how: How) => Promise<T>} read
    */
   async #linearizable(how, read) {
     how.signal?.throwIfAborted();
     const stop = new AbortController();
     const abort = () => stop.abort(how.signal?.aborted ? how.signal.reason : new Unavailable("no leader has answered"));
-    // A lazy replica is for tests, which must not depend on the speed of the machine.
+    // At a lazy (test) replica, allow more time, so that tests do not depend on the machine's speed.
     const lazyMs = this.#caller.isLazy ? (this.#caller.deadlineOf() - performance.now()) / 5 : 0;
     const timer = setTimeout(abort, Math.max(LEADER_WAIT_MS, lazyMs));
     how.signal?.addEventListener("abort", abort);

@@ -14,18 +14,18 @@
  * @property {boolean} withStale
  * @property {boolean} wasLazy
  * @property {import("./fallbacks.js").Dial} dial
- * @property {boolean} isFallback the try runs beside one that is still connecting, and goes to the other IP family
+ * @property {boolean} isFallback the try runs in parallel with a slow one, and goes to the other IP family
  * @property {Result} [result]
  *
  * @typedef {Start & import("./connection.js").Handle} Try
  */
 
-// If an address has not accepted a connection after this time, a second try goes to the name's next address. The first
-// try stays open, because its address may only be far away, while the next one accepts connections and then fails.
+// If an address has not accepted a connection after this time, a second try goes to the host's next address. The first
+// try stays open, because its address may just be distant, and the next address may be broken.
 const DIAL_MS = 250;
 
 class Tries {
-  /** The oldest first. @type {Try[]} */
+  /** The tries in flight, oldest first. @type {Try[]} */
   open = [];
   #routing;
   #attempts;
@@ -38,7 +38,7 @@ class Tries {
    */
   #timed;
   #dialCheckAt = NaN;
-  /** The last try beside which a fallback has begun. @type {Try | undefined} */
+  /** The last slow try for which a parallel try to another address was started. @type {Try | undefined} */
   #backedUp;
 
   /**
@@ -60,7 +60,8 @@ class Tries {
     if (slow && this.#attempts.nextAt === this.#dialCheckAt && now < slow.attempt.overdueAt) {
       const { endpoint: { resolver }, attempt: { at, overdueAt }, dial } = slow;
       this.#attempts.nextAt = overdueAt;
-      // With several endpoints, the last round may not return to this one, so try its other IP family now.
+      // If the slow try has connected, keep waiting for it. The exception is near the deadline with several endpoints:
+      // this may be the last chance to try this endpoint's other IP family.
       if (!dial.isConnecting && (this.#hasOneEndpoint || !this.#attempts.isLastRound(now))) return undefined;
       if (!resolver.addresses.length) return void this.#checkDialSoon(slow, now);
       const hasOther = this.#hasOtherMachine(slow);
@@ -83,14 +84,14 @@ class Tries {
     return { at, isFallback: false };
   }
 
-  /** Returns the addresses whose answer is not overdue yet. @param {number} now */
+  /** Returns the addresses of the tries in flight that are not overdue yet. @param {number} now */
   takenAddresses(now) {
     return this.open.filter(({ attempt }) => now < attempt.overdueAt).map(({ dial }) => dial.address());
   }
 
   /**
-   * Waits for a free connection slot at the endpoint. Returns true if the call got a slot, and false if time ran out.
-   * Returns undefined if the caller should choose an endpoint again.
+   * Waits for a free connection slot at the endpoint. Returns true if the call got a slot, and false after a
+   * timeout or abort. Returns undefined if the caller should choose an endpoint again.
    * @param {number} at @param {number} timeoutMs @param {number} deadline
    */
   async admit(at, timeoutMs, deadline) {
@@ -100,7 +101,7 @@ class Tries {
     const oldest = own.slice(0, holders[1]); // a try and its fallbacks share one slot
     const until = oldest.length ? this.#replaceableAt(oldest, timeoutMs) : now;
     if (now < until) return void this.#attempts.skip(at, Math.min(now + timeoutMs / 5, until));
-    if (holders.length) { // reuse that slot, so that the call's other tries can still be served
+    if (holders.length) { // take over the oldest try's slot, and keep the call's other tries open
       for (const one of oldest) {
         this.open.splice(this.open.indexOf(one), 1);
         this.#attempts.replaced(one.attempt, one.cancel?.() ?? true);
@@ -123,7 +124,8 @@ class Tries {
   }
 
   /**
-   * The node may only be far or slow, so connecting and answering each get half of the timeout.
+   * Returns when these tries may be cancelled to free their connection slot. The node may just be distant or slow, so
+   * connecting and answering each get up to half of the timeout.
    * @param {Try[]} tries @param {number} timeoutMs
    */
   #replaceableAt(tries, timeoutMs) {
@@ -139,7 +141,7 @@ class Tries {
    * @param {Record<string, string>} headers @param {boolean} needsCheck
    */
   start(one, request, headers, needsCheck) {
-    // Both IP families share the endpoint's time, so that the next endpoint is asked no later.
+    // A try at the other IP family inherits the slow try's time limit, so that it does not delay the next endpoint.
     const slow = one.isFallback && this.open.at(-1);
     if (slow) one.attempt.overdueAt = this.#attempts.nextAt = slow.attempt.overdueAt;
     this.open.push(one);
@@ -185,7 +187,7 @@ class Tries {
     });
   }
 
-  /** Returns a try that has ended, if there is one. */
+  /** Removes and returns a finished try, if there is one. */
   take() {
     const index = this.open.findIndex((one) => one.result);
     if (index < 0) return undefined;
@@ -210,11 +212,12 @@ class Tries {
       }
     } else if (one.isFallback && slow && performance.now() < slow.attempt.overdueAt &&
         (outcome === "broken" || (outcome === "busy" && this.#hasOneEndpoint && !retryAfterMs))) {
-      // The endpoint has not failed while its other address may still answer.
+      // Only the fallback address has failed. Do not blame the endpoint while its first address may still answer.
       const now = performance.now();
       attempts.ended(attempt, "again", mayHaveEffect, 0, now);
       attempts.skip(attempt.at, now);
-      // But if an earlier endpoint is silent too, the network probably drops that family, so ask the next endpoint now.
+      // If an earlier endpoint has not answered either, the network probably drops the first IP family. Then ask the
+      // next endpoint at once.
       const isFirstHere = this.open.find((other) => other.endpoint === endpoint) === slow;
       if (!isFirstHere || this.open[0] === slow) this.#checkDialSoon(slow, now);
       return;
@@ -224,14 +227,14 @@ class Tries {
     this.#renew(this.#routing.change((now) => attempts.ended(attempt, outcome, mayHaveEffect, retryAfterMs, now)));
   }
 
-  /** Ends all tries. */
+  /** Cancels all tries, and reports the overdue ones as failed unless the request has a fallback. */
   giveUp() {
     this.#fallBackIfOverdue(performance.now());
     const wasSent = this.close();
     this.#renew(this.#routing.change((now) => this.#attempts.abandon(wasSent, now)));
   }
 
-  /** Returns whether a try that was open may have arrived. */
+  /** Cancels all tries in flight. Returns whether any of them may have reached a node. */
   close() {
     let wasSent = false;
     for (let one; (one = this.open.pop()); one.slots?.release()) wasSent = (one.cancel?.() ?? true) || wasSent;
@@ -251,7 +254,7 @@ class Tries {
 
   /** @param {Try} slow @param {number} now */
   #checkDialSoon({ attempt: { began, overdueAt } }, now) {
-    const pauseMs = Math.min(DIAL_MS, (overdueAt - began) / 2); // a short timeout leaves time for both families
+    const pauseMs = Math.min(DIAL_MS, (overdueAt - began) / 2); // leave time for the other IP family
     this.#attempts.nextAt = this.#dialCheckAt = Math.min(overdueAt, now + pauseMs);
   }
 
@@ -259,12 +262,18 @@ class Tries {
     return this.#routing.endpoints.size === 1;
   }
 
-  /** Whether the name has more endpoints than the call is waiting for. @param {Try} slow */
+  /**
+   * Whether the host name has more addresses than the call has tries in flight, not counting fallbacks.
+   * @param {Try} slow
+   */
   #hasOtherMachine({ endpoint }) {
     return this.open.filter((one) => !one.isFallback).length < endpoint.resolver.addresses.length;
   }
 
-  /** Whether the endpoint has an address at which the call is not waiting. @param {Try} slow @param {number} now */
+  /**
+   * Whether the endpoint has an address that is unused, or used only by overdue tries.
+   * @param {Try} slow @param {number} now
+   */
   #hasFreeAddress({ endpoint: { resolver, address }, attempt, dial }, now) {
     if (!dial.address() || !this.#routing.endpoints.has(attempt.at)) return false;
     const taken = this.takenAddresses(now);

@@ -1,5 +1,5 @@
 "use strict";
-// The compare-and-set loop.
+// Implements `Client.update`: reads, changes and conditionally writes a key, and retries after a conflict.
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { ConditionFailed } = require("./errors.js");
@@ -13,13 +13,13 @@ const MAX_TTL_MS = 3650 * 86_400_000;
  */
 async function update(db, key, change, { ttlMs, session, signal }) {
   for (let conflicts = 0; ; ++conflicts) {
-    // Linearizable, because `change` may decide something from the value, and a write on a stale one is wasted.
+    // Read linearizably, because `change` may act on the value, and a write based on a stale value would fail.
     const entry = await db.read(key, { session, signal, maxStalenessMs: 0 });
     const readAt = performance.now();
     const value = await change(entry?.value);
     if (value === undefined) throw new TypeError("the function of update() must return the new value");
     signal?.throwIfAborted();
-    // A write removes the lifetime, so what remains of it is set again.
+    // A write clears the key's TTL, so compute the remaining TTL to set it again.
     const remainingMs = entry?.ttlMs === undefined ? undefined :
       Math.min(Math.max(Math.ceil(entry.ttlMs - (performance.now() - readAt)), 1), MAX_TTL_MS);
     try {

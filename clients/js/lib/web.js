@@ -1,5 +1,5 @@
 "use strict";
-// Sessions for handlers from Request to Response.
+// Sessions for Fetch API handlers, which take a Request and return a Response.
 
 const { Cookie, lineOf } = require("./cookie.js");
 const { Exchange } = require("./exchange.js");
@@ -9,7 +9,10 @@ const { shared } = require("./shared.js");
 
 /** @typedef {import("./session.js").Session} Session */
 
-/** Wrappers share a request's session. Otherwise the last to end might set the older token. */
+/**
+ * Each request's sessions by cookie name. Nested wrappers share one session, so that the last to finish does not set an
+ * older token.
+ */
 const sessions = shared("requestSessions", () => /** @type {WeakMap<object, Map<string, Session>>} */ (new WeakMap()));
 
 /** @param {Cookie} cookie @param {object} request @param {ConstructorParameters<typeof Exchange>[2]} head */
@@ -35,18 +38,21 @@ function addCookies(exchange, headers, lines) {
   }
 }
 
-/** Returns the response with our cookies. @param {Exchange} exchange @param {Request} request @param {any} response */
+/**
+ * Returns the response with the session cookies added.
+ * @param {Exchange} exchange @param {Request} request @param {any} response
+ */
 async function finish(exchange, request, response) {
   const { cookie, session } = exchange;
   const headers = response?.headers;
   const [type, hasLength] = [headers?.get?.("content-type"), headers?.has?.("content-length")];
   exchange.contentType = () => type;
-  const isCopyable = response?.status >= 200; // an upgrade to WebSocket is not, and in Bun it has no response
-  // Not for each page view, because a server can send a string faster if nobody has asked for its stream.
+  const isCopyable = response?.status >= 200; // false for a WebSocket upgrade, which in Bun has no response
+  // Avoid inspecting the body of a plain page view, because a server sends a string faster if its stream is untouched.
   const needsPeek = isCopyable && (!exchange.isSafe || session.wrote);
   const peeked = needsPeek ? await session.run(() => peek(response)) : undefined;
   exchange.isBodyOpen = () => (peeked ? !peeked.isFinished : exchange.isSafe && !hasLength);
-  // Ours would replace the cookie of a service whose response the handler passes on.
+  // A forwarded response may carry another service's token cookie. Merge that token, since our cookie replaces it.
   for (const theirs of (session.wrote && headers?.getSetCookie?.()) || []) {
     if (theirs.startsWith(`${cookie.name}=`)) session.include(cookie.sessionOf(theirs, request));
   }
@@ -55,17 +61,17 @@ async function finish(exchange, request, response) {
   try {
     if (lines.length) addCookies(exchange, own.headers, lines);
   } catch {
-    cookie.warnOfLateWrite(); // the headers of this upgrade cannot be changed
+    cookie.warnOfLateWrite(); // the headers of a WebSocket upgrade may be immutable
   }
   return own;
 }
 
-/** What redirect() of SvelteKit throws. @param {any} thrown */
+/** Whether `thrown` comes from SvelteKit's redirect(). @param {any} thrown */
 const isRedirect = (thrown) => thrown?.status >= 300 && thrown.status < 400 && typeof thrown.location === "string";
 
 /**
- * Sets the cookies through the event of a framework, if that is among the handler's arguments. The framework can then
- * answer a thrown redirect in its own way, with the application's cookies. Returns whether that has worked.
+ * Sets the cookies through the framework's event object, if one is among the handler's arguments. The framework can
+ * then handle a thrown redirect itself, and keep the application's cookies. Returns whether the cookies were set.
  * @param {Exchange} exchange @param {Request} request @param {any[]} more
  */
 function setThroughEvent(exchange, request, more) {
@@ -80,15 +86,18 @@ function setThroughEvent(exchange, request, more) {
   }
 }
 
-/** The server's own response to what a handler throws would lack the cookie. @param {any} thrown */
+/**
+ * Converts a thrown value to a Response, because the server's own error response would lack the token cookie.
+ * @param {any} thrown
+ */
 function responseTo(thrown) {
-  // What redirect() and notFound() of Next.js throw.
+  // Recognize the errors that Next.js's redirect() and notFound() throw.
   const redirect = /^NEXT_REDIRECT;\w+;(.*);(3\d\d);$/s.exec(thrown?.digest);
   if (redirect) return new Response(null, { status: Number(redirect[2]), headers: { Location: redirect[1] } });
   const refusal = /^NEXT_HTTP_ERROR_FALLBACK;(4\d\d)$/.exec(thrown?.digest);
   if (refusal) return new Response(null, { status: Number(refusal[1]) });
   if (isRedirect(thrown)) return new Response(null, { status: thrown.status, headers: { Location: thrown.location } });
-  // An Error's status may be that of another service, and its text is not for users.
+  // Do not expose an Error: its status may come from another service, and its text is not meant for users.
   if (!(thrown instanceof Error) && thrown?.status >= 400 && thrown.status < 600) {
     return Response.json(thrown.body ?? {}, { status: thrown.status });
   }
