@@ -32,8 +32,8 @@ bool ExpectsExit(const ScriptLine& line) {
   return expected != nullptr && expected->json.Find("exit") != nullptr;
 }
 
-// Returns how a node has ended where the transcript expects no such exit, or an empty text. An
-// exit with the status 0 counts only if the transcript would fail even with it.
+// Describes a node's unexpected exit, or returns "". An exit with status 0 counts only if the
+// updated transcript still fails.
 std::string UnexpectedExit(const Settled& settled, const std::vector<Change>& changes) {
   for (const Change& change : settled.played.mismatch ? changes : NewCrashes(changes)) {
     if (std::string exit = ExitIn(change.after); !exit.empty()) return exit;
@@ -50,8 +50,8 @@ bool AnswersMore(const Settled& settled, const Mismatch& first) {
   return settled.finished && (!left || left->unanswered.size() < first.unanswered.size());
 }
 
-// Reports the line after which nothing could be compared, under its number in the file, unless
-// the first mismatch was already there.
+// Reports the line at which the replay had to stop, with its line number in `text`. Omits that
+// line's mismatch if it equals `first`.
 std::string WhereItEnded(const std::string& path, const ReplayOptions& options,
                          const std::string& text, const Mismatch& first, Settled* settled) {
   NumberAsIn(text, settled);
@@ -67,14 +67,16 @@ std::string WhereItEnded(const std::string& path, const ReplayOptions& options,
 std::string Rest(const std::string& path, const ReplayOptions& options, const Script& script,
                  const Mismatch& first, const std::vector<Change>& changes, Settled* settled) {
   std::string rest;
-  // Without an answer to a request, everything up to the end was as expected.
+  // Skip this after an unanswered request: that mismatch is found only at the end, when all
+  // expected lines have already matched.
   if (first.kind != Mismatch::Kind::kUnanswered)
     rest += DescribeChanges(path, script, *settled, OtherThan(first, changes), options.colour);
   if (!settled->finished) rest += WhereItEnded(path, options, script.bytes, first, settled);
   return rest;
 }
 
-// Returns what to do instead of accepting the changes, or an empty text if they may be right.
+// Returns advice on what to fix if the user should not accept `changes`. Returns "" if the changes
+// may be right.
 std::string WhyNotAcceptable(const Script& script, const Mismatch& first, const Settled& settled,
                              const std::vector<Change>& changes, bool real_clock) {
   const std::string_view elsewhere = real_clock ? " in another run" : "";
@@ -82,7 +84,7 @@ std::string WhyNotAcceptable(const Script& script, const Mismatch& first, const 
     return Concat("The checker has found a wrong reply", elsewhere, ". Fix the node.\n");
   if (const std::string exit = UnexpectedExit(settled, changes); !exit.empty())
     return ExitAdvice(Concat(exit, exit == ExitIn(first.actual) ? "" : elsewhere));
-  // In real time, the further runs may have gone without the crash.
+  // With the real clock, later replays may not repeat a crash, so check the first mismatch too.
   const std::string crash = HowItCrashed(ParseLines({first.actual})[0]);
   if (!crash.empty() && std::ranges::none_of(script.lines, ExpectsExit)) return ExitAdvice(crash);
   if (settled.needed_line != 0) return AdviceOnNeededLine(script.bytes, settled);
@@ -98,7 +100,8 @@ std::string HowToAccept(const std::string& path, const ReplayOptions& options, c
                         const Mismatch& first, const Settled& settled,
                         const std::vector<Change>& changes) {
   const bool lacks_time = first.kind == Mismatch::Kind::kUnanswered;
-  // A node whose peers do not run can only give up in the end.
+  // True if waiting longer only made the request fail with an error, because the node's peers are
+  // not running.
   const bool gives_up = AddsError(changes) && !PlayedPeers(script).empty();
   if (lacks_time && (gives_up || !AnswersMore(settled, first))) return "";
   if (!settled.finished || settled.played.mismatch) {  // an update would write nothing
@@ -126,20 +129,24 @@ Outlook PlayOn(const std::string& path, const ReplayOptions& options, const Scri
   const std::vector<Change> changes = FindChanges(script.bytes, settled->text);
   const bool is_early =
       real_clock && !WritesBeforeElection(settled->script, settled->played, changes).empty();
-  const bool failed_early = is_early && IsError(first.actual);  // a warning has the remedy
+  // True if the first mismatch is probably a write that failed because no leader was elected yet. A
+  // separate warning explains the fix.
+  const bool failed_early = is_early && IsError(first.actual);
   outlook.advice = WhyNotAcceptable(script, first, *settled, changes, real_clock);
   const bool is_offered = !failed_early && outlook.advice.empty() && !changes.empty();
   const std::vector<Warning> warnings =
       Renumbered(WarningsOfUpdate(script, changes, *settled, real_clock, is_offered),
                  settled->script.bytes, script.bytes);
-  // A late election in a further run says nothing about this failure.
+  // Use the second replay's warnings, unless only that replay sent a write before a leader was
+  // elected.
   if (!is_early || failed_early) outlook.warnings = warnings;
   if (is_offered) outlook.advice = HowToAccept(path, options, script, first, *settled, changes);
   if (is_offered && !is_early && options.keep_pending) {
     const absl::Status kept = KeepPending(path, script.bytes, settled->text, warnings).status();
     if (!kept.ok()) outlook.report = Concat("\n", OneLine(MessageOf(kept)), "\n");
   }
-  // In real time, each run may go differently, so the report shows no reply of a further run.
+  // With the real clock, omit the replies of the additional replays, because they may differ from
+  // those of the first replay.
   outlook.report.insert(0, real_clock ? Paragraph(NotCompared(script, played.stopped_at))
                                       : Rest(path, options, script, first, changes, &*settled));
   return outlook;

@@ -15,23 +15,23 @@
 
 namespace tidemark::transcript {
 
-// What further runs show about a transcript that has failed.
+// The findings from replaying a failed transcript past its first mismatch.
 struct Outlook {
   std::string report;
   std::string advice;
-  std::optional<std::vector<Warning>> warnings;  // replace those of the first run
+  std::optional<std::vector<Warning>> warnings;  // if set, replaces the first replay's warnings
 };
 
-// Plays beyond the first mismatch, and keeps the changes for a review if they may be right. This
-// overwrites the nodes' stderr.
+// Replays the script past its first mismatch, and may save plausible changes for a later review.
+// Overwrites the nodes' stderr files.
 Outlook PlayOn(const std::string& path, const ReplayOptions& options, const Script& script,
                const Played& played);
 
-// Explains Settled::needed_line, if there is one, with the line numbers of `before`.
+// Returns advice about `settled.needed_line`, a line that an update cannot replace because other
+// lines depend on it. Returns "" if there is no such line. Uses the line numbers of `before`.
 std::string AdviceOnNeededLine(const std::string& before, const Settled& settled);
 
-// Returns what to do about a node that has ended where the transcript expects no such exit, or an
-// empty text.
+// Returns advice for the user if a node exited unexpectedly, and otherwise "".
 std::string AdviceOnExit(const Settled& settled, const std::vector<Change>& changes);
 
 }  // namespace tidemark::transcript

@@ -75,10 +75,10 @@ std::optional<Arrival> Conversation::Take() {
 
 void Conversation::Follow(const cluster::Line& line, const cluster::World& world) {
   if (line.to.empty()) return;
-  // The network records the messages between the nodes of the run.
+  // Messages between running nodes are recorded by the network, so skip them here.
   const bool leaves = !world.Owns(line.to);
   if (recording_ != nullptr && leaves) recording_->Message(line.at, line.text);
-  // A name that has asked nothing is a peer.
+  // A receiver that has sent no request counts as a peer, not as a client.
   peer_spoken_to_ |= leaves && !clients_.contains(line.to);
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line.text);
   const std::optional<int64_t> id = envelope ? envelope->Integer("in_reply_to") : std::nullopt;

@@ -24,10 +24,11 @@ class Exchanges {
   // If `keep_all` is true, nothing is forgotten, and TakeAll returns everything.
   explicit Exchanges(bool keep_all) : keep_all_(keep_all) {}
 
-  // Stores an exchange and returns its position. `oldest` is the position of the oldest exchange
-  // that a report may still be about: those long before it are forgotten.
+  // Stores an exchange and returns its position. `oldest` is the earliest position at which a
+  // mismatch may still be reported. Unless `keep_all` is set, keeps only five exchanges before that
+  // position.
   size_t Add(Exchange exchange, size_t oldest);
-  // Returns the last five before this position.
+  // Returns up to five messages that precede `position`, oldest first.
   std::vector<Exchange> Before(size_t position) const;
   size_t count() const { return forgotten_ + kept_.size(); }
   std::vector<Exchange> TakeAll();
@@ -35,7 +36,7 @@ class Exchanges {
  private:
   const bool keep_all_;
   std::deque<Exchange> kept_;
-  size_t forgotten_ = 0;  // how many were dropped from the front
+  size_t forgotten_ = 0;  // number of exchanges dropped from the front
 };
 
 }  // namespace tidemark::transcript

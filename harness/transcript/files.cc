@@ -20,7 +20,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Returns why the user may miss this file among the transcripts; empty if there is no such reason.
+// If this skipped file looks like a transcript, returns why it was skipped. Otherwise returns "".
 std::string WhyMissed(const fs::path& path, const fs::file_status& status) {
   const std::string name = absl::AsciiStrToLower(path.filename().string());
   const auto has_ending = [&](std::string_view ending) { return name.ends_with(ending); };
@@ -42,7 +42,7 @@ absl::Status AddFolder(const std::string& folder, std::vector<std::string>* file
     if (name.starts_with("._") || name.starts_with(".#")) continue;
     std::error_code ignored;
     const fs::file_status status = it->status(ignored);
-    // A file of an unknown type is tried, so that the error is shown.
+    // Also include a file whose type cannot be determined, so that reading it reports the error.
     if (it->path().extension() == ".jsonl" &&
         (fs::is_regular_file(status) || !fs::status_known(status))) {
       found.push_back(it->path().lexically_normal());
@@ -75,7 +75,8 @@ bool BeginsLikeTranscript(const std::string& path) {
 
 std::string PathNamed(const std::string& name) {
   std::error_code error;
-  // The current folder comes before the top of the workspace, which has names such as "client".
+  // If NAME.jsonl is in the current folder, choose it, even if the workspace root has a folder
+  // called NAME.
   const bool is_here = !fs::exists(name, error) && fs::exists(name + ".jsonl", error);
   const std::string typed = TranscriptPath(name), completed = TranscriptPath(name + ".jsonl");
   return is_here || (!fs::exists(typed, error) && fs::exists(completed, error)) ? completed : typed;

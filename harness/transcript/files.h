@@ -15,22 +15,22 @@ namespace tidemark::transcript {
 // Returns the path of the file or folder that the user has named. The name may lack ".jsonl".
 std::string PathNamed(const std::string& name);
 
-// Returns whether the first line of the file is a message or a directive.
+// Returns whether the file's first non-empty line is a message or a directive.
 bool BeginsLikeTranscript(const std::string& path);
 
 struct LeftOut {
   std::string path;
-  std::string why;  // with a remedy
+  std::string why;  // why the file was skipped, and how to fix that
 };
 
-// Returns the given files, and all *.jsonl at any depth of the given directories, sorted by name.
-// Leaves out what macOS and Emacs keep beside a file. Adds each other file that seems to be a
-// transcript to `left_out`, which may be null. Errors: NotFound.
+// Returns the given files, and all *.jsonl below the given directories, sorted by name within each
+// directory. Ignores macOS and Emacs helper files. Adds skipped files that look like transcripts to
+// `left_out`, which may be null. Errors: NotFound.
 absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::string>& paths,
                                                          std::vector<LeftOut>* left_out = nullptr);
 
-// To be called before `output`, a file or a folder, is written or removed. It may be empty. Errors:
-// InvalidArgument if it is one of the files `inputs` under any name, or contains one.
+// Returns InvalidArgument if `output` is one of the files `inputs` under any name, or is a folder
+// that contains one. Call before writing or removing `output`, which may be "".
 absl::Status CheckSparesInputs(const std::string& output, const std::vector<std::string>& inputs);
 
 // Returns at most the last `lines` lines of a file; empty if there is no such file.

@@ -22,7 +22,8 @@ namespace {
 
 using json::Json;
 
-// Shows the lines that declare these requests unanswered, one for each client and node.
+// Returns a hint with the `unanswered` directives to add for these requests, one per client and
+// node.
 std::string UnansweredHint(const std::vector<Request>& requests) {
   std::map<std::pair<std::string, std::string>, std::vector<Json>> numbers;
   for (const Request& request : requests) {
@@ -38,8 +39,8 @@ std::string UnansweredHint(const std::vector<Request>& requests) {
   return hint;
 }
 
-// Looks below an unanswered request for the end of its node, or for a question that the node has
-// sent to somebody who does not run.
+// Guesses why a request got no reply. Looks for a later line that expects the node to exit, or to
+// message a service or peer that is not running. Returns "" if there is none.
 std::string SilenceHint(const Script& script, const Mismatch& mismatch) {
   const std::set<std::string> peers = PlayedPeers(script);
   for (size_t i = script.lines.size(); i-- > mismatch.line;) {
@@ -73,7 +74,7 @@ std::string SilenceHint(const Script& script, const Mismatch& mismatch) {
 std::string BestHint(const Script& script, const Played& played, const PlayOptions& options,
                      const std::string& otherwise) {
   if (played.run.ok() && !played.mismatch) return otherwise;
-  // A node that does not know the virtual clock may fail in any way because of that.
+  // A node that does not support the virtual clock can fail in any way, so give this hint first.
   if (!options.real_clock && !played.follows_clock && !absl::IsNotFound(played.run)) {
     return "No node has followed the virtual clock (--clock=virtual, --seed=S, and messages of "
            "type advance). For a node\n"
@@ -101,7 +102,8 @@ std::string BestHint(const Script& script, const Played& played, const PlayOptio
 std::string HoldHint(const Script& script, size_t line) {
   for (size_t i = std::min(line, script.lines.size()); i-- > 0;) {
     const auto* const fault = std::get_if<cluster::Fault>(&script.lines[i].step);
-    if (std::get_if<cluster::Release>(fault) != nullptr) break;  // the author knows this `hold`
+    // Give no hint if a `release` follows: it shows that the author chose `hold` on purpose.
+    if (std::get_if<cluster::Release>(fault) != nullptr) break;
     const auto* const hold = std::get_if<cluster::Hold>(fault);
     if (hold == nullptr || hold->link.size() != 1) continue;
     return Concat("The \"hold\" in line ", script.lines[i].number, " cuts ", OneLine(hold->link[0]),

@@ -1,5 +1,5 @@
-// Guesses which mistake in a transcript has made its replay fail. Each function returns whole lines
-// for the user, or an empty text if it has no hint.
+// Guesses which mistake in a transcript has made its replay fail. Each hint consists of whole lines
+// for the user; "" means no hint.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_HINTS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_HINTS_H_
 
@@ -11,19 +11,22 @@
 
 namespace tidemark::transcript {
 
-// Returns the most likely hint. `otherwise` is the advice if nothing points to a mistake. If that
-// is empty too, an unanswered request is taken to be intended.
+// Returns the most likely hint for a failed replay, or `otherwise` if no mistake is apparent. If
+// requests got no reply and `otherwise` is empty, the fallback hint suggests an `unanswered`
+// directive.
 std::string BestHint(const Script& script, const Played& played, const PlayOptions& options,
                      const std::string& otherwise = "");
 
-// For an error or a silence at the line with this index. The prompt's `hold` is a transcript's
-// `hold_entries`, so the two are easily mixed up.
+// Returns a hint if a `hold` directive above `line` cuts off a node, which may explain an error or
+// a missing reply. Users often mean `hold_entries`, because the interactive prompt calls that fault
+// `hold`.
 std::string HoldHint(const Script& script, size_t line);
 
-// For an update that has written down the replies to racing requests.
+// Returns a hint if a client sent a request while still awaiting a reply that may affect it.
 std::string RaceHint(const Played& played);
 
-// Returns whether an error or nothing came in the place of an expected line that is no error.
+// Returns whether the transcript expected a message that is not an error, but got an error or
+// nothing.
 bool WasNotServed(const Script& script, const Mismatch& mismatch);
 
 }  // namespace tidemark::transcript

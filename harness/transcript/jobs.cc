@@ -50,8 +50,7 @@ class StopSignals {
     Unblock();
   }
   int fd() const { return fd_; }
-  // Takes the signal that has come. If it were still pending when it is unblocked, it would end
-  // this process.
+  // Consumes the pending signal, which would otherwise kill this process once unblocked.
   void Take() const {
     signalfd_siginfo info;
     if (read(fd_, &info, sizeof info) != sizeof info) return;
@@ -64,12 +63,12 @@ class StopSignals {
   int fd_;
 };
 
-// A process that replays one file after the other. It is told their numbers and answers with a
-// JobEnd, which the text follows.
+// A child process that replays transcripts. It receives file indexes, and answers each with a
+// JobEnd followed by the report text.
 struct Worker {
-  pid_t pid = -1;  // -1: it has not been started, or has died
+  pid_t pid = -1;  // -1 if the worker has not started or has died
   int fd = -1;
-  std::optional<size_t> file;  // nullopt: it waits for the next one
+  std::optional<size_t> file;  // nullopt while the worker is idle
   Clock::time_point started;
   std::string said;
 };
@@ -108,10 +107,10 @@ Replayed Failure(int status) {
                  "). This is a bug in the harness\n")};
 }
 
-// A worker that is killed cannot end its nodes. The kernel ends them, but not what they have
-// started themselves. Each node leads a process group of its own.
+// Kills the process group of each of the worker's nodes. When the worker dies, the kernel kills the
+// nodes, but not their child processes.
 void KillNodesOf(pid_t worker) {
-  kill(worker, SIGSTOP);  // so that it starts no others
+  kill(worker, SIGSTOP);  // keep the worker from starting more nodes
   std::ifstream nodes(Concat("/proc/", worker, "/task/", worker, "/children"));
   for (pid_t node = 0; nodes >> node;) kill(-node, SIGKILL);
 }
@@ -150,7 +149,7 @@ class Pool {
     }
     worker.file = next_++;
     worker.started = Clock::now();
-    // If the worker has died, Wait notices that.
+    // Ignore a send error, because Wait detects a dead worker.
     (void)send(worker.fd, &*worker.file, sizeof *worker.file, MSG_NOSIGNAL);
     return absl::OkStatus();
   }
@@ -185,7 +184,8 @@ class Pool {
     _exit(1);
   }
 
-  // Waits until some worker writes something or ends. Returns false on a signal to stop.
+  // Waits until some worker writes something or ends. Returns false on a signal to stop, or if poll
+  // fails.
   bool Wait() {
     std::vector<pollfd> fds = {{signals_.fd(), POLLIN, 0}};
     for (const Worker& worker : workers_) fds.push_back({worker.fd, POLLIN, 0});
@@ -218,7 +218,7 @@ class Pool {
     if (worker->file) Finish(worker, Failure(status));
   }
 
-  // Returns the wait status.
+  // Waits for the worker to exit, and returns its waitpid status.
   static int Reap(Worker* worker) {
     close(worker->fd);
     int status = 0;
@@ -246,8 +246,8 @@ class Pool {
   const ReplayOptions& options_;
   const std::string dir_;
   StopSignals signals_;
-  // Begins with the processor on which the kernel runs us, so that several harnesses do not all use
-  // the first one.
+  // With the virtual clock, workers are pinned to CPUs starting at the current CPU, so that
+  // concurrent harnesses do not all use CPU 0.
   const size_t first_processor_ = static_cast<size_t>(std::max(0, sched_getcpu()));
   size_t next_ = 0;
   size_t reported_ = 0;

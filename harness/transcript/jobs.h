@@ -12,16 +12,16 @@
 namespace tidemark::transcript {
 
 struct Finished {
-  size_t file = 0;  // index in `files`
+  size_t file = 0;  // index into ReplayAll's `files`
   Replayed replayed;
   double ms = 0;
 };
 
-// Replays all `files`, at most `jobs` at a time, in forked workers. If a worker dies, only the file
-// that it was replaying fails, its nodes end, and another worker goes on. `options.play.dir` is
-// ignored: each file has its own. `report` is called in the order of the files. Errors: Cancelled
-// on SIGINT, SIGTERM or SIGHUP (everything that was started has ended by then), Internal if the
-// system refuses something.
+// Replays all `files`, at most `jobs` at a time, in forked workers. If a worker dies, only its
+// current file fails, its nodes are terminated, and a new worker takes over. `options.play.dir` is
+// ignored: each file gets its own directory. `report` is called in the order of the files. Errors:
+// Cancelled on SIGINT, SIGTERM or SIGHUP (after all started processes have ended), or the error of
+// a failed system call.
 absl::Status ReplayAll(const std::vector<std::string>& files, const ReplayOptions& options,
                        int jobs, const std::function<void(const Finished&)>& report);
 

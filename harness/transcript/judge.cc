@@ -58,7 +58,7 @@ Replayed Judge::Passed(const Played& played) const {
     ConcatTo(&replayed.text, OneLine(Concat(path_, ":", step.line, ": ", step.text)),
              ", so this step was not carried out\n");
   }
-  // Such a transcript is mostly meant for another node, and this one passes it anyway.
+  // Tell users who forgot --node that this run tested Tidemark's node instead of their own.
   if (options_.play.node_is_default) {
     replayed.text +=
         "This tested Tidemark's own node. To test yours, add: --clock real --node PROGRAM\n";

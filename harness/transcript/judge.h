@@ -12,7 +12,7 @@
 
 namespace tidemark::transcript {
 
-// Returns the lines with a blank line above them, or an empty text if there are none.
+// Returns `lines` preceded by a blank line, or "" if `lines` is empty.
 inline std::string Paragraph(const std::string& lines) { return lines.empty() ? "" : "\n" + lines; }
 
 class Judge {
@@ -21,9 +21,9 @@ class Judge {
   Judge(const std::string& path, const ReplayOptions& options) : path_(path), options_(options) {}
 
   Replayed Run(const Script& script, const Played& played) const;
-  // `status` is an error of ParseScript.
+  // Returns the result for a transcript that ParseScript rejected with `status`.
   Replayed Unreadable(const absl::Status& status) const;
-  // Returns BestHint as a paragraph.
+  // Returns the most likely hint for a failed replay (BestHint), after a blank line.
   std::string Hint(const Script& script, const Played& played,
                    const std::string& otherwise = "") const;
   void AddWarnings(std::vector<Warning> warnings, Replayed* replayed) const;

@@ -13,12 +13,12 @@
 namespace tidemark::transcript {
 
 struct Result {
-  std::string path;  // of the transcript
+  std::string path;  // the transcript's path
   Verdict verdict = Verdict::kPassed;
   std::string text;  // the report, which may have colours
   double ms = 0;
-  bool skipped = false;  // of one that has not failed; `text` says why
-  size_t warnings = 0;   // how many `text` reports
+  bool skipped = false;  // if true, `text` says why the test was skipped
+  size_t warnings = 0;   // number of warnings, including any that `text` omits
 };
 
 // Returns a JUnit report with one test case per result. A case's class is the transcript's folder,

@@ -1,5 +1,4 @@
-// Splits texts into lines, writes and shows them, and finds the lines that two texts have in
-// common.
+// Helpers for splitting, rewriting, shortening and comparing lines of text.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_LINES_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_LINES_H_
 
@@ -14,14 +13,14 @@ namespace tidemark::transcript {
 
 using Lines = std::vector<std::string_view>;
 
-// Returns the lines of `text` as text_file.h reads them, also the empty ones.
+// Splits `text` into lines, keeping empty lines. text_file.h defines the line endings.
 Lines SplitLines(std::string_view text);
 
 // Returns each line as JSON, or null if the line is not JSON.
 std::vector<json::Json> ParseLines(const Lines& lines);
 
-// Writes a new version of a text. The lines that stay keep their bytes, new ones end as those of
-// the old version do, and its byte-order mark stays at the beginning.
+// Builds a new version of a text. Kept lines are copied byte for byte, and new lines get the old
+// version's line ending. A byte-order mark is preserved.
 class LineWriter {
  public:
   // `old` must outlive this object.
@@ -33,19 +32,19 @@ class LineWriter {
   std::string Finish(bool ends_with_newline);
 
  private:
-  Lines old_;  // each with its end
+  Lines old_;  // the old lines, with their line endings
   std::string_view end_ = "\n";
   std::string out_;
 };
 
 bool EndsWithNewline(std::string_view text);
 
-// Returns a line of at most `max_bytes` for the user: safe to print (OneLine), and with its length
-// if it was cut.
+// Returns `line` made safe to print. If it exceeds `max_bytes`, truncates it and appends its
+// original length.
 std::string Shortened(std::string_view line, size_t max_bytes);
 
-// Returns the positions of equal lines, in order: as many as possible, or nearly so if the texts
-// are long.
+// Returns the index pairs of a longest common subsequence of the lines. For long texts the result
+// is approximate.
 Pairs CommonLines(const Lines& before, const Lines& after);
 
 }  // namespace tidemark::transcript

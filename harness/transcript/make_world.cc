@@ -1,4 +1,4 @@
-// Makes the world in which a transcript is played.
+// Creates the test cluster (cluster::World) on which a transcript is replayed.
 #include <algorithm>
 #include <filesystem>
 #include <system_error>
@@ -18,8 +18,9 @@ std::unique_ptr<cluster::World> MakeWorld(const PlayOptions& play, const Start& 
   options.command = play.command;
   options.seed = static_cast<uint64_t>(start.seed);
   options.stderr_dir = play.dir;
-  // With --maelstrom alone, all replays of this process would have the same directory. A node in
-  // real time may be anybody's, and not know the flag.
+  // Give the nodes a --data-dir if they restart with their data. Also do so with --maelstrom alone,
+  // where all replays of this process would share a directory. With the real clock the flag is
+  // omitted, since a third-party node may not support it.
   const auto has = [&](std::string_view flag) {
     const auto is_flag = [&](const std::string& arg) { return arg.starts_with(flag); };
     return std::ranges::any_of(start.args, is_flag) || std::ranges::any_of(play.command, is_flag);
@@ -27,7 +28,7 @@ std::unique_ptr<cluster::World> MakeWorld(const PlayOptions& play, const Start& 
   if (!play.real_clock && (keeps_data || (has("--maelstrom") && !has("--data-dir")))) {
     options.data_dir = play.dir + "/data";
     std::error_code error;
-    std::filesystem::remove_all(options.data_dir, error);  // from an earlier round of an update
+    std::filesystem::remove_all(options.data_dir, error);  // remove an earlier replay's data
     std::filesystem::create_directory(options.data_dir, error);
   }
   if (!play.real_clock) return std::make_unique<cluster::VirtualWorld>(std::move(options));
@@ -36,7 +37,7 @@ std::unique_ptr<cluster::World> MakeWorld(const PlayOptions& play, const Start& 
   options.numbers_messages = options.ignores_blank_lines = checked;
   if (checked && play.own_folder.value_or(true))
     options.scratch = std::filesystem::absolute(play.dir);
-  // The program must be found from that folder too.
+  // Make the program's path absolute, because the nodes run in the scratch folder.
   if (!options.scratch.empty() && options.command[0].find('/') != std::string::npos)
     options.command[0] = std::filesystem::absolute(options.command[0]);
   return std::make_unique<cluster::RealWorld>(std::move(options));

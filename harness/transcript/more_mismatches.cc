@@ -19,7 +19,7 @@ namespace {
 
 using json::Json;
 
-// Only what a node has really sent is called actual.
+// Returns the label "actual" for a literal message, and "new" for a line with patterns.
 std::string_view LabelOf(const std::string& new_line) {
   return HasPattern(ParseLines({new_line})[0]) ? "  new       " : "  actual    ";
 }
@@ -44,7 +44,7 @@ std::string HeadlineOf(std::string_view path, const Change& change, size_t count
   return Concat(place, count, " messages differ only in their msg_id. The first is:\n");
 }
 
-// Returns the message that came for each expected line of the new text, by the line's number.
+// Maps the number of each expected line in `settled.text` to the message received for it.
 std::map<size_t, std::string> MessagesByLine(const Settled& settled) {
   std::map<size_t, std::string> messages;
   const Script script = *ParseScript(settled.text);
@@ -56,8 +56,8 @@ std::map<size_t, std::string> MessagesByLine(const Settled& settled) {
   return messages;
 }
 
-// Returns the lines that compare `message` with what `script` expects in its place; empty if they
-// would show no difference.
+// Formats the difference between `message` and the expected line that it replaces. Returns "" if
+// there is none.
 std::string WhatCame(const Script& script, const Played& played, const Change& change,
                      const std::string& message, bool colour) {
   if (!change.before)
@@ -69,14 +69,15 @@ std::string WhatCame(const Script& script, const Played& played, const Change& c
   return difference.fields.empty() ? "" : DifferenceText(difference, colour);
 }
 
-// Returns true if the line expects this message, or one that came in its place in another run.
+// Returns true if `line` and `message` belong to the same exchange, such as two replies to one
+// request.
 bool Expects(const std::string& line, const std::string& message) {
   const absl::StatusOr<Json> expected = json::ParseJson(line, json::kNestedLimits),
                              actual = json::ParseJson(message, json::kNestedLimits);
   return expected.ok() && actual.ok() && SameExchange(*expected, *actual);
 }
 
-// Returns true if the line expects exactly this message. It may have patterns for what varies.
+// Returns true if `message` matches the expected `line`, which may contain patterns.
 bool ExpectsExactly(const std::string& line, const std::string& message) {
   const absl::StatusOr<Json> expected = json::ParseJson(line, json::kNestedLimits);
   return line == message ||
@@ -109,7 +110,7 @@ std::string DescribeChange(std::string_view path, const std::vector<Change>& cha
 
 std::string DescribeChanges(std::string_view path, const Script& script, const Settled& settled,
                             const std::vector<Change>& changes, bool colour) {
-  constexpr size_t kMaxShown = 20;  // a node that floods its clients could fill every log
+  constexpr size_t kMaxShown = 20;  // caps the report if a node floods its clients
   const std::vector<std::vector<size_t>> groups = GroupChanges(changes);
   const std::map<size_t, std::string> messages = MessagesByLine(settled);
   const size_t shown = std::min(groups.size(), kMaxShown);

@@ -14,20 +14,21 @@
 
 namespace tidemark::transcript {
 
-// Describes one of GroupChanges(changes) as a mismatch: a headline and the lines, each with its
-// newline. `path` is the transcript's. A new line with patterns is not labelled "actual".
+// Formats one `group` of `changes` (see GroupChanges) like a mismatch report: a headline, then the
+// old and new lines. `path` is the transcript's path.
 std::string DescribeChange(std::string_view path, const std::vector<Change>& changes,
                            const std::vector<size_t>& group, bool colour);
 
-// Describes the first of these changes from `script` to `settled`, with the messages as they came.
+// Formats the `changes` that turn `script` into `settled.text` as mismatch reports, with the
+// messages actually received. Shows at most 20 reports.
 std::string DescribeChanges(std::string_view path, const Script& script, const Settled& settled,
                             const std::vector<Change>& changes, bool colour);
 
-// Returns those changes that the report of this mismatch does not show.
+// Returns `changes` without the changes that the report of `mismatch` already shows.
 std::vector<Change> OtherThan(const Mismatch& mismatch, std::vector<Change> changes);
 
-// Names the expected lines that were not compared because the replay ended at the line with this
-// index; empty if there are none.
+// Returns a sentence that lists the expected lines after index `stopped_at`, which the replay did
+// not reach. Returns "" if there are none.
 std::string NotCompared(const Script& script, size_t stopped_at);
 
 }  // namespace tidemark::transcript

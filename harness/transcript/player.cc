@@ -19,7 +19,8 @@
 namespace tidemark::transcript {
 namespace {
 
-// Returns whether the step may send something to a node, or let time pass.
+// Returns whether the step may send something to a node, or let time pass. Returns false for all
+// faults.
 bool Acts(const Step& step) {
   return std::visit(
       []<typename One>(const One&) {
@@ -70,7 +71,7 @@ class Player {
   void Do(const Silent&) {}
   void Do(const AnyOrder&) {}      // ParseScript has joined the lines of the group
   void Do(const Redact&) {}        // ParseScript has applied the redaction
-  void Do(const CheckReplies&) {}  // holds for the whole file
+  void Do(const CheckReplies&) {}  // applies to the whole file
   void Do(const Unanswered&) {}    // checked at the end
   void Do(const Never&) { play_.Forbid(); }
 
@@ -123,7 +124,8 @@ class Player {
     play_.played().ended_at_init = ended_at_init_;
   }
 
-  // A node that the cluster did not have at first is to be made a member by a request.
+  // Tells the test cluster about nodes that were not in the first `start`. They become Raft members
+  // only through a later request.
   void LetJoin(const std::vector<std::string>& nodes) {
     for (const std::string& name : nodes) {
       if (std::ranges::count(names_, name) == 0) play_.world().AddName(name);
@@ -155,7 +157,8 @@ class Player {
       play_.played().ended_at_init = !play_.world().Running(node);
   }
 
-  // A request that has had a second is waiting for something, and may be meant to meet the fault.
+  // Records the open requests that this fault interrupts. Skips requests that are at least a second
+  // old, since the author may intend the fault to hit them.
   void NoteOvertaken(const cluster::Fault& fault) {
     if (!cluster::KindOf(fault) || std::holds_alternative<cluster::Delay>(fault)) return;
     const OpenRequests& requests = play_.conversation().requests();
@@ -183,8 +186,8 @@ class Player {
     if (!play_.stopped()) golden_.End();
   }
 
-  // After skipped lines, a fault or a `never` may have had nothing to do through no mistake of its
-  // own.
+  // Collects warnings about lines that had no effect. Faults and `never` directives get none if
+  // lines were skipped, because the skipping may be the cause.
   void Warn() {
     Played& played = play_.played();
     if (played.mismatch && played.mismatch->kind != Mismatch::Kind::kUnanswered) {
@@ -202,9 +205,9 @@ class Player {
                       std::back_inserter(played.warnings));
   }
 
-  // Prepares for a directive, and returns whether to carry it out. This function does not record
-  // the directive; BeginRecordedDirective does. A directive that only waits need not be recorded,
-  // because the recording's timestamps already show the wait.
+  // Prepares for a directive, and returns whether to carry it out. Unlike BeginRecordedDirective,
+  // does not add the directive to the recording. That suits directives that wait, because the
+  // recording's timestamps already show the wait.
   bool BeginDirective() {
     play_.Anchor();
     golden_.set_after_request(false);
@@ -232,10 +235,10 @@ class Player {
   Playback play_;
   GoldenSteps golden_{&play_};
   CheckedSteps checked_{&play_};
-  std::vector<std::string> names_;  // of the cluster's first nodes
-  bool init_ = false;               // nodes are initialised when they are restarted, too
+  std::vector<std::string> names_;  // the cluster's initial nodes
+  bool init_ = false;               // whether started and restarted nodes are sent init
   bool ended_at_init_ = false;
-  size_t requests_before_fault_ = 0;  // how many had been sent at the last fault
+  size_t requests_before_fault_ = 0;  // requests sent before NoteOvertaken last recorded a fault
 };
 
 }  // namespace
@@ -248,7 +251,8 @@ Played Play(const Script& script, const PlayOptions& options) {
         !player.ended_at_init())
       return played;
   }
-  PlayOptions here = options;  // the node may need files of the current folder
+  // Retry in the current folder, because the node may need files from there.
+  PlayOptions here = options;
   here.own_folder = false;
   return Player(script, here).Play();
 }

@@ -23,116 +23,124 @@ namespace tidemark::transcript {
 
 struct PlayOptions {
   std::vector<std::string> command;  // the node's program
-  bool node_is_default = false;      // the user has named none
+  bool node_is_default = false;      // true if the user gave no --node
   std::string dir;                   // for the nodes' data and stderr; must exist
   MatchMode match = MatchMode::kJson;
   bool real_clock = false;
   // How long to wait for an expected line, in virtual or real time.
   Duration wait = Duration::Millis(60'000);
-  // How long to wait for an election, which a design need not have. That covers three rounds of
-  // four seconds.
+  // How long to wait for an election. The default covers three rounds of four seconds. Some designs
+  // have no elections, so the wait may time out.
   Duration election_wait = Duration::Millis(15'000);
-  // How long to wait for nodes that must serve: at the start, and after all faults have ended.
+  // How long the nodes may take to begin serving requests, at startup and after all faults have
+  // ended.
   Duration start_wait = Duration::Millis(30'000);
-  bool strict = false;  // a step that cannot be carried out is a mismatch
-  // If true, the roles that the first `roles` directive assigns must hold until the first fault. An
-  // election in between is reported as a step that was not carried out. Off by default, because a
-  // user's transcript may cause such an election on purpose.
+  bool strict = false;  // fail even on a step that a correct design may make impossible
+  // If true, checks that no election begins between the first `roles` directive and the first
+  // fault. Such an election is reported as a step that was not carried out. Off by default, because
+  // a user's transcript may cause an election on purpose.
   bool checks_first_roles = false;
-  // Whether the nodes of a checked transcript in real time run in an empty folder. By default they
-  // do, unless one ends there before it has answered init.
+  // Whether the nodes run in an empty folder. Applies only to transcripts with a `check` directive,
+  // under the real clock. If unset, an empty folder is tried first, and then the current folder if
+  // a node exits before answering init.
   std::optional<bool> own_folder;
-  // Is asked while the harness waits for the nodes. If it returns true, the run ends as Cancelled.
+  // Returning true cancels the replay. Polled only during waits that use Playback::TakeStep.
   std::function<bool()> cancelled = [] { return false; };
-  // For updates, which must learn what all the lines should be: continue after a mismatch, and
-  // after the last line let time run on. That ends when each request is answered that the script
-  // does not call unanswered, when nothing more can happen, or when a node sends a message to a
-  // peer that the transcript plays, since only the transcript's author knows how that peer would
-  // answer.
+  // If true, the replay continues after a wrong or unexpected message, so that an update can record
+  // all replies. After the last line, it waits for replies to the open requests, except those
+  // declared `unanswered`. It stops waiting on a timeout, or if a node messages a simulated peer,
+  // because the harness cannot answer for that peer.
   bool tolerant = false;
-  // With `tolerant` in virtual time: also continue after a line that has waited in vain, although
-  // everything then happens later than it will without that line.
+  // With `tolerant` and the virtual clock, also continue after an expected line times out, although
+  // the timeout delays all later events.
   bool skips_missing_lines = false;
-  // With `tolerant`: a line whose request has been deleted (Pairing::orphans) lets no time pass.
+  // With `tolerant`, do not wait for an expected reply whose request was deleted from the
+  // transcript.
   bool skips_orphans = false;
-  bool trace = false;  // return the whole conversation
-  // If it is not null, everything that happens is recorded there.
+  bool trace = false;  // fill Played::trace with all exchanged messages
+  // If not null, receives the replay's messages and directives.
   Recording* recording = nullptr;
 };
 
 struct Mismatch {
   enum class Kind {
-    kDiffers,     // `actual` came instead of the line
-    kNothing,     // nothing came, or only `actual`, without a newline
-    kUnexpected,  // `actual` came before the line (or before the end), and no line expects it
+    kDiffers,     // `actual` arrived instead of the expected line
+    kNothing,     // no complete line arrived; `actual` holds any partial line
+    kUnexpected,  // `actual` arrived, but no transcript line expects it
     kCannot,      // the line cannot be carried out, or its claim is false; `actual` says why
-    // The requests in `unanswered` have no answer, or only `actual`, without a newline. The first
-    // of them is at the line.
+    // The requests in `unanswered` got no reply. `line` is the first such request, and `actual`
+    // holds any partial output line.
     kUnanswered,
-    kForbidden,  // `actual` came, and the line says that it never does
+    kForbidden,  // `actual` matches a `never` directive
     kViolation,  // the checker has found a wrong reply; `actual` names the guarantee
   };
   Kind kind = Kind::kDiffers;
-  size_t line = 0;  // index in the script; at the end of the file: the number of lines
+  size_t line = 0;  // index of the script line, or the number of lines at the end of the file
   std::string actual;
-  std::string node;              // the node that it concerns; may be empty
-  Time at;                       // when `actual` came, or else when the mismatch was found
-  std::vector<Exchange> before;  // the last five
+  std::string node;              // the node involved; may be empty
+  Time at;                       // when `actual` arrived, or else when the mismatch was found
+  std::vector<Exchange> before;  // up to five messages before the mismatch
   std::vector<Request> unanswered = {};
-  Captures captures = {};  // those with which the line was compared
+  Captures captures = {};  // the $variables' values at the mismatch
 };
 
 // A message (or a node's exit), written as a line of a transcript.
 struct Actual {
   std::string text;
-  size_t arrived = 0;  // index of the script's line at which it arrived
-  std::optional<size_t> expected =
-      {};  // the line for the same request, which may be in a later block
+  size_t arrived = 0;  // index of the script line being played on arrival
+  // Index of the expected line that answers the same request. That line may be in a later Block.
+  std::optional<size_t> expected = {};
 };
 
-// Consecutive expected lines, and the actual ones in their place. At the end, both should be equal.
-// Notes and blank lines may stand between the lines.
+// A run of consecutive expected lines (ignoring notes and blank lines), and the output actually
+// received in their place.
 struct Block {
-  size_t anchor = 0;  // the last line before the block that does something
+  size_t anchor = 0;  // index of the input or directive that precedes the block
   std::vector<size_t> expected;
   std::vector<Actual> actual;
 };
 
-// A request that was still under way when a fault began.
+// A request that was still awaiting its reply when a fault was injected.
 struct Overtaken {
   Request request;
   size_t fault_line = 0;  // index in the script
 };
 
 struct Played {
-  absl::Status run;                  // an error if a node could not be run
-  std::optional<Mismatch> mismatch;  // the first one
+  absl::Status run;                  // an error if a node could not be run, or on cancellation
+  std::optional<Mismatch> mismatch;  // the first mismatch, if any
   std::vector<Block> blocks;
   KnownCaptures captures;
-  size_t stopped_at = 0;             // the line at which it ended; the number of lines at the end
+  // Index of the line at which the replay stopped, or the number of lines if it reached the end.
+  size_t stopped_at = 0;
   std::vector<Exchange> trace = {};  // see PlayOptions::trace
-  bool follows_clock = false;        // in virtual time: some node has answered an `advance`
+  // True if some node has answered an `advance` message of the virtual clock.
+  bool follows_clock = false;
   bool ended_at_init = false;  // `run` is an error because a node ended instead of answering init
   std::string run_error = {};  // the message of `run` without its line number
-  std::optional<workload::Result> checked = {};  // of a script with a check
-  std::vector<Warning> not_carried_out = {};     // each such step, and why
-  int raced_line =
-      0;  // the first request that was sent before its client's previous one was answered
-  // The lines that turned out to check nothing. If the replay ended early, only those that no later
-  // line could have made useful.
+  std::optional<workload::Result> checked = {};  // the history checker's result, if enabled
+  std::vector<Warning> not_carried_out = {};     // steps that could not be carried out, and why
+  // Line number of the first request that a client sent while still awaiting a reply that may
+  // affect it, or 0.
+  int raced_line = 0;
+  // Warnings about lines that turned out to check nothing. If the replay stopped early, omits the
+  // warnings that later lines could have resolved.
   std::vector<Warning> warnings = {};
-  Captures last_captures = {};              // their values at the end
-  std::vector<Overtaken> overtaken = {};    // only with PlayOptions::tolerant
-  std::vector<RoundTrip> round_trips = {};  // of the requests that are not checked, in their order
-  std::string spelling_advice = {};         // see Conversation
+  Captures last_captures = {};            // the $variables' final values
+  std::vector<Overtaken> overtaken = {};  // only with PlayOptions::tolerant
+  // The requests that have a msg_id and are not judged by the history checker, with their replies,
+  // in sending order.
+  std::vector<RoundTrip> round_trips = {};
+  std::string spelling_advice = {};  // advice on a malformed in_reply_to
 };
 
-// Plays the script. Reads and prints nothing. The nodes that it has started have ended when it
+// Replays the script without printing anything. All nodes that it started have exited when it
 // returns.
 Played Play(const Script& script, const PlayOptions& options);
 
-// Returns the world in which a script with this first `start` is played; no node runs yet.
-// `keeps_data`: the script restarts a node with its data. `checked`: it has a check.
+// Creates the cluster for a script whose first `start` directive is `start`, without starting any
+// node. Set `keeps_data` if the script restarts a node with its data, and `checked` if it has a
+// `check` directive.
 std::unique_ptr<cluster::World> MakeWorld(const PlayOptions& play, const Start& start,
                                           bool keeps_data, bool checked = false);
 

@@ -11,7 +11,7 @@
 namespace tidemark::transcript {
 namespace {
 
-// Counts a column for each byte, so the result is never too small.
+// Returns how many screen rows `line` needs. Counts one column per byte, so it may overestimate.
 size_t RowsOf(std::string_view line, Screen screen) {
   return std::max<size_t>(1, (WithoutColours(line).size() + screen.columns - 1) / screen.columns);
 }
@@ -19,7 +19,7 @@ size_t RowsOf(std::string_view line, Screen screen) {
 }  // namespace
 
 std::string Recap(std::string_view path, std::string_view printed, Screen screen) {
-  constexpr size_t kRowsBelow = 3;  // the count of the results, and the shell's prompt
+  constexpr size_t kRowsBelow = 3;  // rows for the summary and the shell's prompt
   const Lines lines = SplitLines(printed);
   const std::string place = OneLine(path) + ":";
   const auto headline = std::ranges::find_if(
@@ -28,7 +28,8 @@ std::string Recap(std::string_view path, std::string_view printed, Screen screen
   for (auto line = headline; line != lines.end(); ++line) rows += RowsOf(*line, screen);
   if (headline == lines.end() || rows <= screen.rows) return "";
 
-  // The fields that differ say the same as the two messages, in less room.
+  // Collect the indented lines below the headline. If there are "differs" lines, keep only those,
+  // because they are shorter than the full messages.
   Lines details(headline + 1, std::find_if(headline + 1, lines.end(), [](std::string_view line) {
                   return !line.starts_with("  ");
                 }));

@@ -1,4 +1,4 @@
-// Repeats the difference of a failed replay if the rest of the output has pushed it off the screen.
+// Prints a failed replay's first mismatch again if later output has scrolled it off the screen.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_RECAP_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_RECAP_H_
 
@@ -13,8 +13,8 @@ struct Screen {
   size_t rows = 24;
 };
 
-// `printed` is all output from the result of the failed transcript at `path` on. Returns the lines
-// to print after that, each with its newline; empty if the difference is still in sight.
+// Returns a short repeat of the failure of the transcript at `path`, or "" if the failure is still
+// on the screen. `printed` is all output since that transcript's result began.
 std::string Recap(std::string_view path, std::string_view printed, Screen screen);
 
 }  // namespace tidemark::transcript

@@ -39,7 +39,7 @@ int64_t Recording::Moment(Time now) {
 
 void Recording::Print(std::string_view line, std::string_view us) {
   const size_t brace = line.rfind('}');
-  if (brace == line.npos) return;  // no message
+  if (brace == line.npos) return;  // not a JSON message
   ConcatTo(&text_, line.substr(0, brace), R"(, "us": )", us, "}\n");
 }
 

@@ -15,9 +15,9 @@ namespace tidemark::transcript {
 
 class Recording final : public cluster::Network::Observer {
  public:
-  // A directive, or a note.
+  // Records a directive or a note.
   void Directive(Time now, std::string_view line);
-  // A message to or from a node, except those between the nodes of the run.
+  // Records a message to or from a node. Messages between nodes use Sent, Arrived and Lost instead.
   void Message(Time now, std::string_view line);
 
   void Sent(uint64_t number, Time now) override;
@@ -27,15 +27,15 @@ class Recording final : public cluster::Network::Observer {
   const std::string& text() const { return text_; }
 
  private:
-  // Returns when this happened. In virtual time much happens in the same millisecond, so it is
-  // drawn apart to show the order.
+  // Returns an event's timestamp in microseconds. Timestamps are kept at least 20 us apart, so that
+  // simultaneous events show their order.
   int64_t Moment(Time now);
   void Print(std::string_view line, std::string_view us);
 
   std::string text_;
   int64_t last_us_ = 0;
   int64_t stated_ms_ = 0;
-  std::map<uint64_t, int64_t> sent_us_;  // of the messages on their way
+  std::map<uint64_t, int64_t> sent_us_;  // send times of the messages in flight
 };
 
 }  // namespace tidemark::transcript

@@ -17,25 +17,25 @@ enum class Verdict : int { kPassed = 0, kMismatch = 1, kUnreadable = 2, kCannotR
 struct ReplayOptions {
   PlayOptions play;
   bool update = false;
-  int confirmations = 1;  // of an update: how many runs in a row must pass
+  int confirmations = 1;  // how many replays in a row must pass to confirm an update
   // Returns the command that updates the transcript at `path`.
   std::function<std::string(const std::string& path)> update_command = [](const std::string& path) {
     return "harness replay --update " + path;
   };
   std::string review_command;  // the command that shows pending changes, without the path
-  // If there is a mismatch, keep what came as pending changes (pending.h).
+  // On a mismatch, save the actual output as pending changes for later review (pending.h).
   bool keep_pending = false;
   bool colour = false;
-  // A transcript with a warning does not pass, and is not updated.
+  // If true, a transcript with a warning fails, and is not updated.
   bool fail_on_warning = false;
 };
 
 struct Replayed {
   Verdict verdict = Verdict::kPassed;
-  // For the user: what is wrong, what was updated, or the conversation (PlayOptions::trace). May be
-  // empty.
+  // Text for the user, such as the failure report, the updated lines or the trace of all messages.
+  // May be empty.
   std::string text;
-  size_t warnings = 0;  // how many `text` reports
+  size_t warnings = 0;  // number of warnings, including any that `text` omits
 };
 
 // Replays the transcript at `path`, and rewrites it if options.update is set.

@@ -60,7 +60,7 @@ class Reporter {
   bool AtEnd() const { return mismatch_.line >= script_.lines.size(); }
   const ScriptLine& TheLine() const { return script_.lines[mismatch_.line]; }
 
-  // Returns whether the mismatch is about a message, and not about a silence or a crash.
+  // Returns whether a node sent a wrong message, as opposed to sending nothing or exiting.
   bool HasAnswered() const {
     return mismatch_.kind != Mismatch::Kind::kNothing &&
            mismatch_.kind != Mismatch::Kind::kUnanswered &&
@@ -114,7 +114,7 @@ class Reporter {
         Line("  never     " + Shortened(TheLine().text));
         return Actual();
       case Mismatch::Kind::kViolation:
-        return;  // the explanation follows the report
+        return;  // Judge::Run appends the checker's explanation
       case Mismatch::Kind::kCannot:
         return Line("  line      " + Shortened(TheLine().text));
       case Mismatch::Kind::kUnanswered:
@@ -138,7 +138,7 @@ class Reporter {
     Line("  differs   this has no newline yet: every message must end with one");
   }
 
-  // Messages that race are easily written down in the order in which they came once.
+  // Suggests `any_order` if a later line of the same block expects the received message.
   void AnotherOrder() {
     const absl::StatusOr<Json> actual = json::ParseJson(mismatch_.actual, json::kNestedLimits);
     if (!actual.ok()) return;
@@ -168,7 +168,8 @@ class Reporter {
     return difference;
   }
 
-  // Returns whether the message belongs to one of the writes with which `roles` finds the leader.
+  // Returns whether the message belongs to the harness's search for the leader (the `roles`
+  // directive): a test write or its reply.
   bool IsProbe(const Exchange& exchange) const {
     const auto is_roles = [](const ScriptLine& line) {
       return std::holds_alternative<Roles>(line.step);
@@ -182,7 +183,8 @@ class Reporter {
 
   void Before() {
     std::vector<Exchange> before = mismatch_.before;
-    // Probes may explain a crash or a missing leader, but not the reply to another client.
+    // If a node sent a wrong message, hide the harness's search for the leader. That search is
+    // useful only to explain a crash or a missing leader.
     if (HasAnswered()) std::erase_if(before, [this](const Exchange& one) { return IsProbe(one); });
     if (before.empty()) return;
     Line("");
@@ -191,7 +193,8 @@ class Reporter {
   }
 
   void Stderr(Lines lines) {
-    // After a crash or a silence, the log is the only evidence.
+    // Hide info-level log lines if a node sent a wrong message. After a crash or a missing reply,
+    // the log is the only evidence.
     if (HasAnswered()) std::erase_if(lines, IsRoutine);
     if (lines.empty()) return;
     if (std::ssize(lines) > kStderrLines) lines.erase(lines.begin(), lines.end() - kStderrLines);

@@ -11,22 +11,21 @@
 
 namespace tidemark::transcript {
 
-inline constexpr int kStderrLines = 10;  // how many a report shows
+inline constexpr int kStderrLines = 10;  // lines of a node's stderr in a report
 
 struct ReportOptions {
   std::string path;  // the transcript's path as the user gave it
   bool colour = false;
 };
 
-// Returns several lines, each with its newline. `log` is the stderr of the node that the mismatch
-// concerns.
+// Returns a multi-line description of the mismatch. `log` is the stderr of the node involved.
 std::string Report(const Script& script, const Mismatch& mismatch, std::string_view log,
                    const ReportOptions& options);
 
 // Returns, for example, "n1 exited with status 3" if `actual` is an `exit` line, and otherwise "".
 std::string HowItEnded(const json::Json& actual);
 
-// The same, but "" also for an exit with the status 0.
+// Like HowItEnded, but also returns "" for an exit with status 0.
 std::string HowItCrashed(const json::Json& actual);
 
 // Returns the conversation, one line for each message and directive.

@@ -20,10 +20,11 @@ struct Request {
   size_t line = 0;  // index in the script
   RequestName name;
   Time sent = {};
-  bool lost = false;  // its node has ended since, so no answer can come
+  bool lost = false;  // true if the node has exited or been killed since the request was sent
 };
 
-// A request as it was sent, and its reply. Positions count the exchanged messages.
+// A request and its reply. `sent` and `answered` are positions in the sequence of exchanged
+// messages.
 struct RoundTrip {
   static constexpr size_t kNever = SIZE_MAX;
 
@@ -34,24 +35,24 @@ struct RoundTrip {
   size_t answered = kNever;
 };
 
-// Requests are numbered from 0, in the order in which they were sent.
+// Tracks unanswered requests. Requests are numbered from 0 in sending order.
 class OpenRequests {
  public:
   // Returns the number of the request.
   size_t Add(Request request);
   // Removes the first request with that name, and returns it if there is one.
   std::optional<Request> Remove(const RequestName& name);
-  // To be called with the node that answers. If it was not asked itself, another node has passed
-  // the request on to it, as a follower of Maelstrom's tutorial does. Returns the request's number,
-  // if the request was open and not lost.
+  // Closes the request that a reply answers. `name.dest` is the replying node. It may differ from
+  // the node that was asked, if the request was forwarded. Returns the request's number, or nullopt
+  // if the request was not open or its node has exited.
   std::optional<size_t> Answer(const RequestName& name);
-  // To be called when a node ends: what it was asked will not be answered.
+  // Marks the open requests to `node` as lost. Call when the node exits.
   void Lose(const std::string& node);
-  // Returns whether the request is open, and not lost.
+  // Returns whether the request is unanswered and its node has not exited since.
   bool MayBeAnswered(size_t number) const;
 
-  const std::map<size_t, Request>& all() const { return open_; }  // by number
-  size_t count() const { return count_; }                         // also of the answered ones
+  const std::map<size_t, Request>& all() const { return open_; }  // the open requests, by number
+  size_t count() const { return count_; }  // all requests so far, answered or not
 
  private:
   std::optional<size_t> NumberOf(const RequestName& name) const;
@@ -61,9 +62,10 @@ class OpenRequests {
   using Key = std::tuple<std::string, int64_t, std::string, size_t>;  // src, msg_id, dest, number
 
   std::map<size_t, Request> open_;
-  std::set<Key> keys_;                                  // of the open requests
-  std::map<std::string, std::vector<size_t>> by_node_;  // since the node's last end
-  std::set<RequestName> asked_;                         // all requests so far
+  std::set<Key> keys_;  // one key per open request
+  // For each node, the numbers of the requests sent to it since it last exited.
+  std::map<std::string, std::vector<size_t>> by_node_;
+  std::set<RequestName> asked_;  // all requests so far
   size_t count_ = 0;
 };
 

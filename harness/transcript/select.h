@@ -18,18 +18,19 @@ struct Shard {
 };
 
 struct Selection {
-  // If there are names, the path must contain one of them; if there are notes, a note of the
-  // transcript must contain one of them. Notes are compared without regard to case.
+  // Filters; an empty list allows all transcripts. The path must contain one of `names`. A note in
+  // the transcript must contain one of `notes`. Only the search in notes ignores case.
   std::vector<std::string> names;
   std::vector<std::string> notes;
   Shard shard;
 };
 
-// Parses "2/5". Errors: InvalidArgument.
+// Parses a shard such as "2/5" (the second of five). Errors: InvalidArgument.
 absl::StatusOr<Shard> ParseShard(std::string_view text);
 
-// Returns the chosen files in their order. Errors: NotFound if a name or a note concerns no file,
-// because then it is misspelled. A shard may be empty.
+// Returns the selected files in their original order. The result may be empty if there are more
+// shards than files. Returns NotFound if a name or note filter matches no file, which suggests a
+// typo.
 absl::StatusOr<std::vector<std::string>> Select(const std::vector<std::string>& files,
                                                 const Selection& selection);
 

@@ -36,7 +36,7 @@ char ReadKey() {
   termios before = {};
   tcgetattr(STDIN_FILENO, &before);
   termios single = before;
-  // Signals from keys are off, too: one that ended us here would leave the terminal like this.
+  // Also disable ISIG, because being killed by Ctrl-C here would leave the terminal without echo.
   single.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO | ISIG);
   tcsetattr(STDIN_FILENO, TCSADRAIN, &single);
   char key = 'q';

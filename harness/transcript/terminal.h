@@ -1,4 +1,4 @@
-// The terminal of the user.
+// Helpers for terminal input and output.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_TERMINAL_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_TERMINAL_H_
 
@@ -13,15 +13,15 @@ bool HasTerminal();
 bool ShowsColours();
 // Returns the width of the terminal; 80 if it is unknown.
 size_t TerminalColumns();
-// Returns the height of the terminal; 0 if stdout is none, or if the height is unknown.
+// Returns the terminal's height, or 0 if it is unknown or stdout is not a terminal.
 size_t TerminalRows();
-// Waits for a key and returns it, without a need to press Enter. 'q' after Ctrl-C or Ctrl-D, or if
-// the terminal is gone.
+// Reads one key press without waiting for Enter. Returns 'q' on Ctrl-C, Ctrl-D or a closed
+// terminal.
 char ReadKey();
 
 // Prints "harness COMMAND: what" on stderr. `what` may be any text.
 void ReportError(std::string_view command, std::string_view what);
-// Prints lines of JSON on stdout: byte for byte, unless that is a terminal.
+// Prints JSON lines to stdout: sanitized for a terminal, and otherwise byte for byte.
 void PrintJsonLines(std::string_view text);
 
 }  // namespace tidemark::transcript

@@ -1,4 +1,4 @@
-// Keeps a trace of what becomes of the messages between the nodes of a transcript.
+// Records when each message between nodes was sent, and whether and when it arrived.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_TRACER_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_TRACER_H_
 
@@ -13,7 +13,7 @@ namespace tidemark::transcript {
 
 class Tracer final : public cluster::Network::Observer {
  public:
-  // Passes everything on to `recording`, which may be null.
+  // Forwards all network events to `recording`, which may be null.
   Tracer(const cluster::World& world, cluster::Network::Observer* recording)
       : world_(world), recording_(recording) {}
 
@@ -21,7 +21,8 @@ class Tracer final : public cluster::Network::Observer {
 
   workload::Trace& trace() { return trace_; }
 
-  // May be null. A fault that it injects spares this message, and applies to the next one.
+  // Called after each message arrives; may be null. A fault injected by this callback affects only
+  // later messages.
   std::function<void(const Delivery&)> on_arrival;
 
  private:
@@ -33,7 +34,7 @@ class Tracer final : public cluster::Network::Observer {
   const cluster::World& world_;
   cluster::Network::Observer* const recording_;
   workload::Trace trace_;
-  std::map<uint64_t, Time> sent_;  // of the messages in the network
+  std::map<uint64_t, Time> sent_;  // send times of the messages in flight
 };
 
 }  // namespace tidemark::transcript

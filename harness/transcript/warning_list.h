@@ -1,4 +1,4 @@
-// Renumbers and prints warnings.
+// Renumbers and formats warnings.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_WARNING_LIST_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_WARNING_LIST_H_
 
@@ -12,16 +12,16 @@ namespace tidemark::transcript {
 
 std::vector<Warning> Appended(std::vector<Warning> all, const std::vector<Warning>& more);
 
-// Gives warnings about one version of a transcript the line numbers of another version.
+// Translates the warnings' line numbers from transcript version `from` to version `to`.
 std::vector<Warning> Renumbered(std::vector<Warning> warnings, std::string_view from,
                                 std::string_view to);
 
-// Returns the text with the number of its cited line.
+// Returns the warning's text with "$0" replaced by `cited_line`.
 std::string FullText(const Warning& warning);
 // Returns "LINE: warning: TEXT".
 std::string Formatted(const Warning& warning);
 
-// Returns the first warnings in the order of their lines, and how many more there are.
+// Formats the first 20 warnings in line order, followed by a count of the rest.
 std::string WarningsText(std::string_view path, std::vector<Warning> warnings);
 
 }  // namespace tidemark::transcript

@@ -7,7 +7,7 @@
 namespace tidemark::transcript {
 namespace {
 
-// Returns the length of the character or of the colour at the beginning of `text`.
+// Returns the byte length of the UTF-8 character or colour escape sequence that starts `text`.
 size_t PieceLength(std::string_view text) {
   if (text.substr(0, 2) == "\033[") return std::min(text.find('m'), text.size() - 1) + 1;
   size_t length = 1;

@@ -8,9 +8,9 @@
 
 namespace tidemark::transcript {
 
-// Breaks each line of UTF-8 text that is longer than `columns`, and indents what follows by
-// `indent` columns. Sequences that set colours take no room. Long lines that only mark something in
-// the line above ("   ^^^") are left out, because they would mark something else.
+// Wraps UTF-8 text at `columns`, and indents continuation lines by `indent`. Colour escape
+// sequences have zero width. Overlong marker lines ("   ^^^") are dropped, because wrapping would
+// misalign them.
 std::string Wrapped(std::string_view text, size_t columns, size_t indent);
 
 }  // namespace tidemark::transcript

@@ -99,9 +99,9 @@ bool Checker::Hear(const cluster::Line& line) {
   if (id == nullptr || !id->is_number() || world_.Owns(line.to)) return false;
   trace_.Add(line.at, line.at, line.text);
   on_reply({line.to, line.node, *body, line.at});
-  // Replies to the harness's own requests need no expected line. With a `check` directive, neither
-  // do replies to clients that the transcript never mentions. A restarted node may resend such
-  // replies while replaying its log, even to the clients of an earlier cluster.
+  // A transcript need not list replies to the requests that this class sent. With a `check`
+  // directive, it also need not list replies to unknown clients. A restarted node may send those
+  // while it replays its log, which may even stem from an earlier cluster.
   return needs_no_line_.contains({line.to, id->AsInt64().value_or(-1)}) ||
          (script_.check && !script_clients_.contains(line.to));
 }
@@ -169,12 +169,12 @@ absl::Status Checker::CheckServed() {
 
 // --- Reading back ---
 
-// Returns whether the nodes must serve requests again after the faults have ended. Without this
-// rule, the nodes could hide a lost write by never answering again.
+// Returns whether the nodes are required to serve requests after the faults have ended. Otherwise
+// they could hide a lost write by never answering again.
 //
-// The rule does not apply while a node is dead. It also does not apply after a partition, because a
-// simple design without elections need not survive lost messages. But after a restart or a change
-// of leader, the nodes must recover from a partition too.
+// Recovery is not required while a node is dead. Nor is it required after a partition, because a
+// simple design without elections need not survive lost messages. A partition is no excuse,
+// however, if there was also a restart or a change of leader.
 bool Checker::MustRecover() const {
   return std::ranges::all_of(names_,
                              [this](const std::string& node) { return world_.Running(node); }) &&
@@ -198,7 +198,7 @@ absl::Status Checker::ReadBack(const std::vector<std::string>& group) {
       return absl::OkStatus();
     case Kind::kNoLeader:
       return must_recover ? unavailable : absl::DeadlineExceededError(result.why);
-    case Kind::kUnknownRead:  // as in `harness run`, only lin-kv is optional
+    case Kind::kUnknownRead:  // the nodes lack the workload's read, which only `ryw` requires
       return script_.check == workload::Workload::kRyw ? unavailable
                                                        : absl::DeadlineExceededError(result.why);
     case Kind::kUnread:

@@ -29,7 +29,8 @@ class Checker final : private workload::Transport {
 
   absl::Status Ask(const CheckedRequest& step, const std::string& node);
   void Burst(int64_t count, const std::string& node);
-  // Waits until each of the script's requests has been answered or has timed out.
+  // Waits until each client's last request for the history checker has been answered or has timed
+  // out.
   void AwaitReplies();
   bool LastWasServed(const std::string& client) const;
   absl::Status ReadBack(const std::vector<std::string>& group);
@@ -72,9 +73,10 @@ class Checker final : private workload::Transport {
   Elections elections_;
   std::set<std::string> script_clients_;
   int64_t last_client_ = 100;
-  std::set<std::pair<std::string, int64_t>> needs_no_line_;  // by client and msg_id
-  std::map<std::string, LastRequest> last_;                  // by client
-  std::set<std::string> awaited_;  // the clients that have asked since the last AwaitReplies
+  // The (client, msg_id) of each request whose reply needs no expected line.
+  std::set<std::pair<std::string, int64_t>> needs_no_line_;
+  std::map<std::string, LastRequest> last_;  // by client
+  std::set<std::string> awaited_;  // clients that have sent a request since the last AwaitReplies
 };
 
 }  // namespace tidemark::transcript

@@ -81,8 +81,8 @@ absl::StatusOr<std::vector<std::string>> Elections::FindRoles(std::vector<std::s
     for (const std::string& from : names_) {
       for (const std::string& to : names_) {
         if (from == leader || to == leader || from == to) continue;
-        // Skip links that were used in the last phase of the search, when a leader already existed:
-        // in some designs followers talk to each other even without an election.
+        // Collect only the links that were idle during the last search for the leader. In some
+        // designs, followers talk to each other even without an election.
         const auto last = last_arrival_.find({from, to});
         if (last == last_arrival_.end() || last->second < probes_.last_search())
           unused_links_.emplace_back(from, to);
@@ -234,9 +234,9 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
   // higher term, and would get the other node's vote.
   trial_.Until([&] { return watch.Count(there) == watch.Count(back); }, election_timeout * 2);
   const auto replied = both_sent(watch.Count(there), watch.Count(back));
-  // Returns whether the two candidates are still in the same state. Each candidate should send the
-  // other only its vote requests so far, and replies to the other's requests. If just one candidate
-  // sends more, that candidate has either won or started another election.
+  // Returns true if neither candidate has moved ahead of the other. So far, each should have sent
+  // its rival only vote requests and replies. If just one has sent more, it has either won or
+  // started another election.
   const auto in_step = [&, requests = watch.Count(there) + watch.Count(back)] {
     return (watch.Count(there) > requests) == (watch.Count(back) > requests);
   };
@@ -264,8 +264,8 @@ absl::Status Elections::CheckSplitVote() const {
 }
 
 // Makes `node` the leader. Cuts off the current leader, and leaves a connected majority in which
-// only `node` has an up-to-date log. No other node can win the election that follows, regardless of
-// election timeouts and pre-vote. An even cluster size is the exception; see Favour.
+// only `node` has an up-to-date log. Then only `node` can win, regardless of election timeouts and
+// pre-vote. In a cluster of even size, another node may still win; see Favour.
 absl::Status Elections::Elect(const std::string& node) {
   constexpr int kAttempts = 3;
   std::string leader;
@@ -336,7 +336,8 @@ void Elections::CutAfter(const Link& link, std::vector<std::string> marks, bool 
 
 void Elections::DropAfterWrites(const Link& link, int64_t count) {
   Watch watch(this);
-  // True if the link has recently carried one of the client writes that NoteBurst recorded.
+  // True if the link has carried a write of the last `burst` since the previous check. The loop
+  // below waits while that holds.
   bool shown = true;
   watch.on_send = [&](const Link& sent, std::string_view line) {
     shown = shown || (sent == link && IsOpen(link) && marks_.ShowsBurst(line, link.first));

@@ -31,10 +31,11 @@ class Elections {
   Elections(Playback* playback, workload::Trial* trial, workload::Probes* probes);
   ~Elections();
 
-  // Returns the group with its leader first. An empty group stands for all nodes.
+  // Waits for a leader among the nodes in `group`, and returns these nodes with the leader first.
+  // An empty `group` means all nodes.
   absl::StatusOr<std::vector<std::string>> FindRoles(std::vector<std::string> group);
-  // Returns an error if one of the initial followers seems to have started an election since the
-  // first call of FindRoles.
+  // Returns an error if an initial follower seems to have started an election since FindRoles first
+  // identified the leader.
   absl::Status CheckFirstRoles() const;
   void NoteLeader(const std::string& node) { leaders_.insert(node); }
   bool LeaderHasChanged() const { return leaders_.size() > 1; }
@@ -44,6 +45,7 @@ class Elections {
   // Waits until `node` sends heartbeats as the leader. The first call must name the current leader,
   // and measures the heartbeat interval.
   absl::Status AwaitLeader(const std::string& node);
+  // Waits until `node` has stopped sending heartbeats.
   // REQUIRES: an earlier call of AwaitLeader has succeeded.
   absl::Status AwaitStepDown(const std::string& node);
   absl::Status SplitVote(const std::string& one, const std::string& other);
@@ -52,9 +54,9 @@ class Elections {
   absl::Status CheckSplitVote() const;
   absl::Status Elect(const std::string& node);
 
-  // Cuts the link once it has delivered the first `count` of the client writes that NoteBurst last
-  // recorded for the sending node. If the node stops sending those writes too early, the link is
-  // cut after its next message.
+  // Cuts the link after it has delivered the first `count` writes of the last `burst` directive to
+  // the link's sender. If the sender stops replicating those writes before that, cuts the link
+  // after its next message.
   void DropAfterWrites(const cluster::Link& link, int64_t count);
   // Like DropAfterWrites, but starts counting writes only after the link's sender has won a new
   // election. If `count` is 0, the link is cut before it delivers any write that is new to the
@@ -89,16 +91,15 @@ class Elections {
   workload::Trial& trial_;
   workload::Probes& probes_;
   const std::vector<std::string> names_;
-  const Duration limit_;           // the longest wait for an election
+  const Duration limit_;           // the longest wait for an election, except the first
   std::set<std::string> leaders_;  // the nodes that have been seen to lead
   Duration interval_;              // the heartbeat interval; 0 until measured
   WriteMarks marks_;
   std::map<cluster::Link, Time> last_arrival_;
   std::optional<Split> split_;  // the result of the last SplitVote
   Time first_roles_at_;
-  // The links between two followers that carried no messages while the harness identified the
-  // first leader, after that leader's election. A later message on such a link suggests that
-  // another election has begun.
+  // The links between followers that were idle just after the first leader was elected. A later
+  // message on such a link suggests that another election has begun.
   std::vector<cluster::Link> unused_links_;
   // Set by CutAfter. Called with each message that arrives, and returns true if the message's link
   // is to be cut now. Reset to null after the cut.

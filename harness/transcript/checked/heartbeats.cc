@@ -15,8 +15,8 @@ Duration Heartbeats::Silence(const std::string& node, Time now) const {
 
 // Estimates the heartbeat interval as the second longest gap between the node's messages to a peer.
 // Short gaps are useless, because one write causes several messages in quick succession. The
-// longest gap may be a stall of a busy machine. The estimate is accepted only if the longest gap is
-// at most twice the estimate, or at most a quarter of the observed time.
+// longest gap may be a stall of a busy machine. The estimate is accepted only if the longest
+// silence is at most twice the estimate, or at most a quarter of the observed time.
 std::optional<Duration> Heartbeats::Interval(const std::string& node, Time now) const {
   constexpr Duration kMinWatch = Duration::Millis(100);
   if (now - begin_ < kMinWatch) return std::nullopt;

@@ -35,9 +35,9 @@ class WriteMarks {
   // refuses entries that would leave a gap in its log. So if the receiving node missed writes
   // before the burst, the list starts with the oldest missed write.
   std::vector<std::string> Needed(const cluster::Link& link, int64_t count) const;
-  // Returns whether the link has delivered a message without any written value since NoteBurst was
-  // last called for the sending node. Such a message is taken as the vote request of a new term,
-  // because the sender's remaining messages of the old term all carry writes.
+  // Returns whether the link has delivered a message without writes since its sender's last burst
+  // of client writes. Such a message probably is a vote request of a new term, because all
+  // remaining messages of the old term carry writes.
   bool HadMessageWithoutWrites(const cluster::Link& link) const {
     return without_writes_.contains(link);
   }
@@ -45,7 +45,8 @@ class WriteMarks {
  private:
   bool HasSeen(const std::string& node, const std::string& mark) const;
 
-  std::map<std::string, std::set<cluster::Link>> links_;  // the links that delivered each mark
+  // The links that delivered each written value.
+  std::map<std::string, std::set<cluster::Link>> links_;
   // For each node, the values of the last burst of client writes that the node was sent.
   std::map<std::string, std::vector<std::string>> bursts_;
   // For each link, the value of the oldest acknowledged write that the receiving node had not seen.

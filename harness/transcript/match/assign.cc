@@ -24,10 +24,12 @@ class Assignment {
     }
   }
 
-  // If `all_or_none` is true, gives up at the first line that can have no partner.
+  // Returns each line's message. If `all_or_none` is true, stops at the first line that cannot be
+  // paired.
   std::vector<size_t> Find(bool all_or_none) {
-    // A long list is assigned greedily where possible, the choosiest lines first. A short one is
-    // not, because that changes which of several fitting values a capture gets in a transcript.
+    // With more lines than this, try greedy pairing first, starting with the lines that have the
+    // fewest candidates. Shorter inputs skip that, because it would change which values the
+    // transcript's $variables capture.
     constexpr size_t kShortList = 100;
     const bool is_long = partners_.size() > kShortList;
     std::vector<size_t> lines(partners_.size());
@@ -35,7 +37,8 @@ class Assignment {
     if (is_long)
       std::ranges::stable_sort(lines, {}, [this](size_t line) { return ListOf(line).size(); });
     for (const size_t line : lines) {
-      // The messages that a failed search has tried are of no use to the next search either.
+      // Reset the set of tried messages (`++search_`) only after a success. A message that did not
+      // help a failed search cannot help the next line either.
       if ((is_long && TakeUnused(line)) || Place(line)) {
         ++search_;
       } else if (all_or_none) {
@@ -53,12 +56,14 @@ class Assignment {
   }
 
  private:
-  // A line on the path, and the position in its list of the message that the line would take.
+  // One step of an augmenting path: `line` would get the message at index `at` of its candidate
+  // list.
   struct Move {
     size_t line = 0;
     size_t at = 0;
   };
-  // All messages of a list before this position have been tried in this search.
+  // A cursor into one candidate list: search number `search` has already tried all messages before
+  // index `from`.
   struct Untried {
     size_t search = 0;
     size_t from = 0;
@@ -68,7 +73,7 @@ class Assignment {
     return candidates_.lists[candidates_.list_of[line]];
   }
 
-  // Gives `line` the first unused message that it may have.
+  // Pairs `line` with its first unused matching message. Returns false if there is none.
   bool TakeUnused(size_t line) {
     const std::vector<size_t>& list = ListOf(line);
     size_t& first = first_unused_[candidates_.list_of[line]];
@@ -82,7 +87,8 @@ class Assignment {
     return false;
   }
 
-  // Gives `line` a message. May move other lines to other messages for that.
+  // Pairs `line` with a message, reassigning other lines if necessary. Returns false if that is
+  // impossible.
   bool Place(size_t line) {
     for (std::vector<Move> path = {Move{line, 0}}; !path.empty();) {
       const size_t message = TryNext(&path.back());
@@ -101,7 +107,7 @@ class Assignment {
     return false;
   }
 
-  // Returns the next untried message that the line may have, or kNoPartner.
+  // Returns the next untried message that can pair with `move->line`, or kNoPartner.
   size_t TryNext(Move* move) {
     const std::vector<size_t>& list = ListOf(move->line);
     Untried& untried = untried_[candidates_.list_of[move->line]];
@@ -121,8 +127,8 @@ class Assignment {
   std::vector<size_t> partners_;
   std::vector<size_t> line_of_;
   std::vector<size_t> tried_in_;      // by message: the last search that tried it
-  std::vector<Untried> untried_;      // by list
-  std::vector<size_t> first_unused_;  // by list
+  std::vector<Untried> untried_;      // one per candidate list
+  std::vector<size_t> first_unused_;  // one per candidate list
   size_t search_ = 1;
 };
 

@@ -1,4 +1,4 @@
-// Pairs expected lines with messages that came in another order.
+// Bipartite matching of expected lines with messages that may have arrived in any order.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_MATCH_ASSIGN_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_MATCH_ASSIGN_H_
 
@@ -15,14 +15,13 @@ inline constexpr size_t kNoPartner = static_cast<size_t>(-1);
 
 using MayPair = std::function<bool(size_t line, size_t message)>;
 
-// Returns the message of each line, or kNoPartner. No message is used twice, and as many lines as
-// possible have one.
+// Returns a maximum matching: for each expected line, the index of its message, or kNoPartner.
 std::vector<size_t> Assign(const Candidates& candidates, const MayPair& may_pair);
 
-// The same if every line has a message, and otherwise nullopt.
+// Like Assign, but returns nullopt unless every line gets a message.
 std::optional<std::vector<size_t>> AssignAll(const Candidates& candidates, const MayPair& may_pair);
 
-// Gives each line that has no partner the first unused message that it may have.
+// Greedily pairs each unpaired line with the first unused message that `may_pair` allows.
 void AssignRest(const Candidates& candidates, const MayPair& may_pair,
                 std::vector<size_t>* partners);
 

@@ -18,8 +18,8 @@ size_t HashBelow(size_t place, std::string_view text) {
   return std::hash<std::string>()(Concat(place, " ", text));
 }
 
-// Calls `take` with each scalar, and a hash of the scalar and its keys. Positions in lists are left
-// out of the hash, because a list may be in any order. So are versions, which may differ (match.h).
+// Calls `take` with each scalar and a hash of its value and key path. The hash omits list indexes,
+// because lists may be unordered. Skips "version" members, which may differ between releases.
 void ForEachScalar(const Json& value, size_t place,
                    const std::function<void(const Json&, size_t hash)>& take) {
   if (value.is_object()) {
@@ -32,7 +32,7 @@ void ForEachScalar(const Json& value, size_t place,
   }
 }
 
-// Returns the members that say which exchange the message belongs to.
+// Returns an object with only the message's src, dest and in_reply_to.
 Json ExchangeOf(const Json& message) {
   std::vector<Json::Member> members;
   const auto copy = [&](const Json* object, const char* key) {

@@ -11,18 +11,20 @@
 
 namespace tidemark::transcript {
 
-// For each line, a list that has at least the messages that match it. Lines may share a list.
+// For each expected line, a superset of the messages that match it. Lines may share a list.
 struct Candidates {
-  size_t messages = 0;                     // how many there are
-  std::vector<std::vector<size_t>> lists;  // each in ascending order
-  std::vector<size_t> list_of;             // by line
+  size_t messages = 0;                     // total number of messages
+  std::vector<std::vector<size_t>> lists;  // message indexes, ascending
+  std::vector<size_t> list_of;             // each line's index into `lists`
 };
 
-// The list of an expected value has the actual values that contain its rarest number, string or
-// other scalar under the same keys. Patterns narrow nothing down.
+// Lists the `actual` values that may match each `expected` value. It picks the expected value's
+// scalar that occurs in the fewest actual values, and lists those values. Scalars are compared with
+// their key paths. Patterns such as "<any>" are ignored.
 Candidates FindCandidates(std::span<const json::Json> expected, std::span<const json::Json> actual);
 
-// The same for pairs of which SameExchange (match.h) may be true.
+// Like FindCandidates, but compares only src, dest and in_reply_to, as a prefilter for
+// SameExchange.
 Candidates FindExchangeCandidates(std::span<const json::Json> expected,
                                   std::span<const json::Json> actual);
 

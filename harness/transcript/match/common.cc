@@ -7,9 +7,11 @@ namespace {
 
 bool IsQuickToCompare(size_t rows, size_t columns) { return rows * columns <= 2500; }
 
-// Returns as many of the pairs (row, partners[row]) as possible whose columns ascend.
+// Returns the longest increasing subsequence of `partners`, as pairs (row, partners[row]).
 Pairs LongestAscending(const std::vector<size_t>& partners) {
-  std::vector<size_t> ends;  // for each length, the row that ends such a run in the lowest column
+  // ends[n] is the last row of an increasing subsequence of length n + 1. Among all such rows, it
+  // has the smallest value in `partners`.
+  std::vector<size_t> ends;
   std::vector<size_t> previous(partners.size(), kNoPartner);
   for (size_t row = 0; row < partners.size(); ++row) {
     if (partners[row] == kNoPartner) continue;

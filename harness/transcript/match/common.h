@@ -18,8 +18,8 @@ using Pairs = std::vector<std::pair<size_t, size_t>>;
 // of the second; it is called once for each pair.
 Pairs LongestCommon(size_t rows, size_t columns, const MayPair& same_at);
 
-// The same for sequences of any length. If they are long, only the candidates are compared, and the
-// result may be shorter than the longest if many elements are equal.
+// Like LongestCommon, but fast for long sequences, where it mainly compares the pairs from
+// `find_candidates`. The result may then not be the longest.
 Pairs LongCommon(size_t rows, size_t columns, const MayPair& same_at,
                  const std::function<Candidates()>& find_candidates);
 

@@ -1,4 +1,5 @@
-// Compares expected lines with what came while a transcript is played, and remembers its captures.
+// Compares expected lines with received messages, and stores the values of captures (variables such
+// as $term).
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_MATCH_COMPARER_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_MATCH_COMPARER_H_
 
@@ -14,28 +15,29 @@
 
 namespace tidemark::transcript {
 
-// For each expected line (index in the script) those of its captures that had values before it.
-// For each `roles`, the captures that it has set.
+// Maps a script line's index to $variable values: for an expected line, the values known before it
+// was compared; for a `roles` directive, the values that it set.
 using KnownCaptures = std::map<size_t, Captures>;
 
 class Comparer {
  public:
   Comparer(const Script& script, MatchMode mode) : script_(script), mode_(mode) {}
 
-  // Compares a message with the expected line. If they match, captures take their values.
+  // Returns whether `actual` matches the expected line. On a match, binds the line's unset
+  // $variables.
   bool Same(size_t line, const std::string& actual);
-  // Returns the message for each of these lines (assign.h): one that matches, or else, if possible,
-  // another answer to the same request.
+  // Returns an index into `actual`, or kNoPartner, for each line. Prefers a matching message, then
+  // another reply to the same request, then any unused message.
   std::vector<size_t> PairUp(const std::vector<size_t>& lines,
                              const std::vector<std::string>& actual) const;
 
-  // Takes the values of these lines' captures from messages that may replace the lines
-  // (SameExchange).
+  // Binds the unset $variables of `lines` from messages of the same exchange (SameExchange), even
+  // if they do not match fully.
   void Learn(const std::vector<size_t>& lines, const std::vector<std::string>& actual);
-  // The same for a message that is known to answer the line's request.
+  // Binds the line's unset $variables from `reply`, which is known to answer the line's request.
   void LearnFromReply(size_t line, const std::string& reply);
-  // Returns the node that `name` names, directly or as a capture. Errors: NotFound if that has no
-  // value or no string.
+  // Resolves `name`, which is a node name or a variable such as $L. Returns NotFound if the
+  // variable is unset or is not a string.
   absl::StatusOr<std::string> NodeNamed(const std::string& name) const;
 
   void Bind(size_t line, const std::string& capture, const std::string& node) {
@@ -47,7 +49,7 @@ class Comparer {
 
  private:
   const json::Json& JsonOf(size_t line) const;
-  // Returns the lines with the values of their captures.
+  // Returns the lines as JSON, with known $variables replaced by their values.
   std::vector<json::Json> JsonsOf(const std::vector<size_t>& lines) const;
   bool Compare(size_t line, const std::string& actual, Captures* captures) const;
 

@@ -19,7 +19,7 @@ std::string Described(const Json* value) {
   return value == nullptr ? "nothing" : json::Shortened(value->Spaced(), kMaxValue);
 }
 
-// How two values are compared.
+// Compares JSON values, with or without interpreting patterns.
 class Comparison {
  public:
   explicit Comparison(bool with_patterns) : with_patterns_(with_patterns) {}
@@ -27,11 +27,11 @@ class Comparison {
   bool Same(const Json& expected, const Json& actual) const {
     return with_patterns_ ? SameJson(expected, actual, nullptr) : expected == actual;
   }
-  // Returns whether the member of `expected` says only that there may be further ones.
+  // Returns whether `key` is the "..." wildcard, which allows extra members.
   bool IsFurther(const Json& expected, std::string_view key) const {
     return key == "..." && with_patterns_ && IsOpen(expected);
   }
-  // Returns whether both are lists whose items belong together one by one.
+  // Returns whether both values are arrays to be compared index by index.
   bool ByItem(const Json& expected, const Json& actual) const {
     return expected.is_array() && actual.is_array() && !(with_patterns_ && IsInAnyOrder(expected));
   }
@@ -42,7 +42,8 @@ class Comparison {
   const bool with_patterns_;
 };
 
-// Writes one of two texts, spelled as by Spaced(), and marks the parts in which the other differs.
+// Serializes one of two JSON values like Spaced(), and marks the parts that differ from the other
+// value.
 class Marker {
  public:
   Marker(const Comparison& comparison, bool mine_is_expected)

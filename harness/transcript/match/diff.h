@@ -11,7 +11,7 @@
 
 namespace tidemark::transcript {
 
-// A text and the parts of it (begin, end) that differ, in order.
+// A text, and the byte ranges [begin, end) in which it differs from another text.
 struct Marked {
   std::string text;
   std::vector<std::pair<size_t, size_t>> marks;
@@ -24,12 +24,13 @@ struct Difference {
   std::vector<std::string> fields;
 };
 
-// Compares member by member. Patterns in `expected` equal what they fit.
+// Compares two JSON values member by member. A pattern in `expected` equals any value that it
+// matches.
 Difference DiffJson(const json::Json& expected, const json::Json& actual);
-// Compares two lines of transcripts, in which patterns are texts like any other.
+// Like DiffJson, but treats patterns such as "<any>" as ordinary strings.
 Difference DiffPlain(const json::Json& before, const json::Json& after);
-// Marks everything from the first byte that differs. For texts that are equal as JSON, or are not
-// JSON.
+// Marks both texts from their first differing byte to the end. Use this if the texts are not JSON,
+// or differ only in formatting.
 Difference DiffBytes(std::string_view expected, std::string_view actual);
 
 }  // namespace tidemark::transcript

@@ -13,8 +13,7 @@ namespace {
 constexpr size_t kMaxLine = 2000;
 constexpr size_t kMaxFields = 12;
 
-// Returns how many columns UTF-8 text takes in a terminal: one for each character, ignoring wide
-// ones.
+// Returns the terminal width of UTF-8 text, counting every character as one column.
 size_t Columns(std::string_view text) {
   return static_cast<size_t>(std::count_if(text.begin(), text.end(), [](char c) {
     return (static_cast<unsigned char>(c) & 0xc0) != 0x80;

@@ -11,7 +11,7 @@ namespace tidemark::transcript {
 
 // Returns `text` in a colour of the terminal ("31" is red, "32" green) if `on` is true.
 std::string Coloured(bool on, std::string_view colour, std::string_view text);
-// Returns a report as it is without colours.
+// Returns `report` without its colour escape sequences.
 std::string WithoutColours(std::string_view report);
 
 // Returns `text` for one line of a report: safe to print, and cut if it is very long.

@@ -23,7 +23,7 @@ namespace {
 
 constexpr std::string_view kFurther = "...";
 
-// Compares the items after "<any_order>" with a list.
+// Returns whether `actual` has, in any order, the items that follow "<any_order>" in `expected`.
 bool SameItemsInAnyOrder(const Json& expected, const Json& actual, Captures* captures) {
   const std::span items = std::span(expected.items()).subspan(1);
   if (items.size() != actual.items().size()) return false;
@@ -43,7 +43,7 @@ bool SameItemsInAnyOrder(const Json& expected, const Json& actual, Captures* cap
   return true;
 }
 
-// Returns `actual` as a list that may be in any order.
+// Returns the list `actual`, escaped, with the "<any_order>" marker `mark` prepended.
 Json InAnyOrder(const Json& mark, Json actual) {
   actual = EscapeLiteral(std::move(actual));
   actual.mutable_items().insert(actual.mutable_items().begin(), mark);
@@ -63,7 +63,8 @@ bool SameMembers(const Json& expected, const Json& actual, Captures* captures) {
   return true;
 }
 
-// Returns true if both have the same value for the member, or neither has it.
+// Returns true if the two values of `member` match, or neither object has it. With the "..."
+// wildcard, `expected` may omit the member.
 bool SameMember(const Json* expected, const Json* actual, std::string_view member) {
   const Json* one = expected == nullptr ? nullptr : expected->Find(member);
   const Json* other = actual == nullptr ? nullptr : actual->Find(member);
@@ -83,7 +84,8 @@ bool MatchesBytes(std::string_view expected, const Json& json, std::string_view 
   return WithPatterns(json, *std::move(parsed), captures).Spaced() == expected;
 }
 
-// Returns the members of `actual` that an open object names, followed by the rest of that object.
+// Implements WithPatterns for an `expected` object with the "..." wildcard. Keeps the wildcard, and
+// only those members of `actual` that `expected` names.
 Json OpenWithPatterns(const Json& expected, Json actual, Captures* captures) {
   const MemberIndex named(expected);
   std::vector<Json::Member> members;
@@ -141,7 +143,7 @@ bool SameJson(const Json& expected, const Json& actual, Captures* captures) {
 
 bool Matches(std::string_view expected, const Json& json, std::string_view actual, MatchMode mode,
              Captures* captures) {
-  actual = WithoutLastBlanks(actual);  // no line of a transcript has them
+  actual = WithoutLastBlanks(actual);  // transcript lines have no trailing blanks
   const std::string came = WithReleaseOf(json, std::string(actual));
   if (mode != MatchMode::kJson) return MatchesBytes(expected, json, came, mode, captures);
   absl::StatusOr<Json> parsed = json::ParseJson(came, json::kNestedLimits);

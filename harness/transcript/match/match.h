@@ -10,43 +10,46 @@
 
 namespace tidemark::transcript {
 
-// kJson compares as JSON: the order of keys and white space do not matter, the spelling of numbers
+// kJson compares as JSON: key order and white space do not matter, but the spelling of numbers
 // does. kBytes compares bytes.
 //
-// In both modes an expected string may be a pattern (pattern.h), and an expected object with the
-// member "...": "<any>" may have further members. (In kBytes, what is compared with such a line
-// must be spelled as nodes spell, with ": " and ", ". kBytesIfPossible compares any other spelling
-// with such a line as JSON.)
+// In all modes, an expected string may be a pattern (pattern.h). The member "...": "<any>" allows
+// extra members. Under kBytes, a line with patterns matches only messages that use the separators
+// ": " and ", ". kBytesIfPossible is like kBytes, but compares such a line as JSON if the message
+// has other spacing.
 enum class MatchMode { kJson, kBytes, kBytesIfPossible };
 
-// If both messages are a status_ok with a version such as "1.2.3", returns `line` with the version
-// of `other`. So Matches accepts a status of any release.
+// If `line` and `other` are both status_ok messages with a version such as "1.2.3", returns `line`
+// with the version of `other`. Otherwise returns `line`. This lets Matches accept any release.
 std::string WithReleaseOf(const json::Json& other, std::string line);
 
 // Returns whether the expected object has the member "...": "<any>", which stands for any further
 // members.
 bool IsOpen(const json::Json& expected);
 
-// Compares two values as JSON. Captures get their values as in Fits, also if the values differ.
+// Returns whether `actual` matches `expected` as JSON. May bind $variables in `captures` even if
+// the match fails.
 bool SameJson(const json::Json& expected, const json::Json& actual, Captures* captures);
 
-// `json` is `expected`, parsed. A line that came and is no JSON never matches.
+// Returns whether `actual` matches the line `expected`, whose parsed form is `json`. Invalid JSON
+// never matches.
 bool Matches(std::string_view expected, const json::Json& json, std::string_view actual,
              MatchMode mode, Captures* captures);
 
-// Returns true if `actual` may replace `expected` in a transcript. It must be the answer of the
-// same node to the same request of the same client, or, if it is no answer, a message of the same
-// type between the same two, or the end of the same node.
+// Returns true if `actual` may replace `expected` in a transcript. Two messages need the same
+// sender, receiver and in_reply_to, and the same type if they are not replies. Two exits need the
+// same node.
 bool SameExchange(const json::Json& expected, const json::Json& actual);
 
-// Returns whether the body that came is of the expected type. If the expected body names no type,
-// its other fields have to tell.
+// Returns whether the message body `actual` has the `type` that `expected` names. If `expected`
+// names no type but has the "..." wildcard, returns whether `actual` has all other members of
+// `expected`.
 bool IsOfExpectedType(const json::Json& expected, const json::Json& actual);
 
-// Returns `actual` as a transcript expects it, with the patterns of `expected` wherever they fit.
+// Converts `actual` into an expected line, keeping each pattern of `expected` that still matches.
 json::Json WithPatterns(const json::Json& expected, json::Json actual, Captures* captures);
 
-// Returns `expected` with the values of the captures that have one, for a report.
+// Returns `expected` with each known $variable replaced by its value.
 json::Json WithValues(json::Json expected, const Captures& captures);
 
 }  // namespace tidemark::transcript

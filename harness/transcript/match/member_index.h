@@ -1,4 +1,4 @@
-// Finds many members of one object. Json::Find would search the whole object for each.
+// Indexes a JSON object's members for repeated lookups, because Json::Find is a linear search.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_MATCH_MEMBER_INDEX_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_MATCH_MEMBER_INDEX_H_
 

@@ -19,11 +19,11 @@ bool SendsRequest(const ScriptLine& line) {
   return (input != nullptr && input->request) || std::holds_alternative<CheckedRequest>(line.step);
 }
 
-// What a request and its reply have in common.
+// The fields by which a reply is matched to its request.
 struct ReplyKey {
   std::string client;
   std::optional<int64_t> id;
-  std::string type;  // of the reply; empty for any
+  std::string type;  // the reply's type; empty matches any type
   auto operator<=>(const ReplyKey&) const = default;
 };
 
@@ -43,8 +43,8 @@ class ReplyPairer {
   }
 
  private:
-  // A line takes the latest request that fits. Consecutive lines choose from the bottom up, which
-  // keeps them in the order of their requests.
+  // Calls `pair` for each expected reply that has no request yet. `pair` picks the latest matching
+  // request, so consecutive replies are visited last to first, which preserves their order.
   void Pass(void (ReplyPairer::*pair)(size_t, const ReplyKey&)) {
     sent_.clear();
     directly_above_.clear();
@@ -98,7 +98,7 @@ class ReplyPairer {
     } else if (!key.id) {
       const json::Json& body = *std::get<Expected>(script_.lines[line].step).json.Find("body");
       if (IsOpen(body) || body.Find("in_reply_to") != nullptr) TakeFitting(line, key);
-    } else if (!TakeLatest(line, &directly_above_) &&  // the user may have edited a msg_id
+    } else if (!TakeLatest(line, &directly_above_) &&  // by position, if a msg_id was edited
                !unknown_ids_.contains("") && !unknown_ids_.contains(key.client) &&
                !sent_.contains({key.client, key.id, ""})) {
       pairing_.orphans.insert(line);
@@ -121,16 +121,17 @@ class ReplyPairer {
   }
 
   const Script& script_;
-  std::vector<bool> paired_;  // by line
+  std::vector<bool> paired_;  // one per script line
   std::map<ReplyKey, std::vector<size_t>> sent_;
   std::vector<size_t> directly_above_;  // the requests since the last expected line
-  // The clients that may have sent any msg_id. After a `raw`, an empty name stands for all.
+  // Clients that send a message without a readable msg_id. The entry "" means all clients, and is
+  // added by a `raw` directive.
   std::set<std::string> unknown_ids_;
   std::set<RequestName> unanswered_;
   Pairing pairing_;
 };
 
-// Returns the expected line, or null, for each of RequestLines.
+// Returns the expected reply line of each request in the script, or null where there is none.
 std::vector<const ScriptLine*> ReplyLines(const Script& script) {
   std::vector<const ScriptLine*> by_line(script.lines.size()), replies;
   const Pairing pairing = PairReplies(script);

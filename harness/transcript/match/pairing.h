@@ -1,4 +1,4 @@
-// Finds the request that each expected line of a transcript answers, as far as the text shows that.
+// Works out, from a transcript's text alone, which request each expected line answers.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_MATCH_PAIRING_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_MATCH_PAIRING_H_
 
@@ -11,28 +11,29 @@
 
 namespace tidemark::transcript {
 
-// Lines are indexes in the script.
+// Links expected replies to their requests. All numbers are indexes into the script's lines.
 struct Pairing {
-  std::map<size_t, size_t> requests;  // by expected line
+  std::map<size_t, size_t> requests;  // maps each expected reply's line to its request's line
   // The expected lines whose in_reply_to names a request that the script does not send.
   std::set<size_t> orphans;
 };
 
-// A request gets at most one line. Lines with an in_reply_to choose first.
+// Pairs each request with at most one expected line. Lines with an in_reply_to are paired first.
 Pairing PairReplies(const Script& script);
 
 // A request, and its expected line in two versions of a transcript. Either line may be null.
 struct ChangedReply {
-  const ScriptLine* request = nullptr;  // in the old version
+  const ScriptLine* request = nullptr;  // points into the old transcript version
   const ScriptLine* before = nullptr;
   const ScriptLine* after = nullptr;
-  size_t position = 0;  // in RequestLines, of any version
+  size_t position = 0;  // the request's index in RequestLines, equal in both versions
 };
 
 // Returns the lines that send a request.
 std::vector<size_t> RequestLines(const Script& script);
 
-// The versions may differ only in their expected lines, and must outlive the result.
+// Returns the requests whose expected reply differs between two transcript versions. The versions
+// may differ only in expected lines, and must outlive the result.
 std::vector<ChangedReply> ChangedReplies(const Script& before, const Script& after);
 
 }  // namespace tidemark::transcript

@@ -14,8 +14,8 @@
 namespace tidemark::transcript {
 namespace {
 
-// Returns why the checker could not have found a stale read among these calls, and a remedy; empty
-// if it could.
+// If the history checker could not have detected a stale read in `result`, returns why, and how to
+// fix that. Otherwise returns "".
 std::string WhyNothingWasJudged(const workload::Result& result, bool has_expected_lines) {
   std::set<std::string> written;
   bool served = false;
@@ -182,7 +182,8 @@ void CheckedSteps::Warn() {
   const auto reads_back = [](const ScriptLine& line) {
     return std::holds_alternative<ReadBack>(line.step);
   };
-  // A design without elections may serve nothing after a fault, and that has been reported.
+  // True if the script has a `read_back`, and some step could not be carried out. Then do not warn
+  // about the reads: a design without elections may serve nothing after a fault.
   const bool excused =
       !played.not_carried_out.empty() && std::ranges::any_of(script.lines, reads_back);
   if (excused || !HasCheckedRead(script)) return;

@@ -31,27 +31,28 @@ class CheckedSteps {
   void Do(const ReadBack& read_back);
   void Pass(Duration span) { checker().trial().Pass(span); }
 
-  // Returns whether the line is left out, because an earlier step could not be carried out or the
-  // condition of an earlier `if_served` step was false.
+  // Returns whether to skip the line, because an earlier step could not be carried out or an
+  // `if_served` condition was false. {"read_back": true} is never skipped.
   bool Skips(const ScriptLine& line) const;
-  // To be called before each fault of the script.
+  // Call before each fault. Before the first one, may check that the leader has not changed.
   void BeforeFault();
   void AwaitReplies();
   // Stops the playback if a reply is wrong. The mismatch is recorded later, by Finish.
   void Judge();
-  // Call this last, even if the playback has stopped early.
+  // Runs the history checker and records its result. Call last, even if the replay stopped early.
   void Finish();
-  // Adds the warnings about the `check`. Call this after Finish, if the script has passed.
+  // Adds warnings if the history checker could not have found a stale read. Call after Finish, if
+  // the script has passed.
   void Warn();
-  // Whether any lines have been left out.
+  // Whether later lines are being skipped (see Skips).
   bool skips() const { return skips_; }
 
  private:
   Checker& checker();
   void EndFaults();
   void WarnOfSkippedChecks(const IfServed& condition);
-  // Reports `status` through CarriedOut. If the transcript step could not be carried out, all later
-  // steps are skipped, except a `read_back` step that reads from all nodes.
+  // Reports a failed step (see CarriedOut), and then skips all later steps except {"read_back":
+  // true}. Does nothing if the step succeeded.
   void Require(const absl::Status& status) { skips_ |= !CarriedOut(status); }
   bool CarriedOut(const absl::Status& status);
 

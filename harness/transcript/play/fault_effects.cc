@@ -13,8 +13,8 @@
 namespace tidemark::transcript {
 namespace {
 
-// Returns whether the transcript waits for elections or causes them. Its faults must then stop
-// whatever any design might send, so some of them meet no message of a correct node.
+// Returns whether the transcript waits for or causes elections. Such a transcript blocks links as a
+// precaution, so some of its faults may affect no message.
 bool SteersElections(const Script& script) {
   return std::ranges::any_of(script.lines, [](const ScriptLine& line) {
     const Step& step = line.step;
@@ -27,7 +27,8 @@ bool SteersElections(const Script& script) {
 
 }  // namespace
 
-// Returns nullopt for a fault that only ends others, or that cannot go unnoticed.
+// Returns the kind of fault to track. Returns nullopt for `heal`, `release`, `resume` and
+// `restart`, and for a delay no longer than the default.
 std::optional<FaultEffects::Kind> FaultEffects::KindToFollow(const cluster::Fault& fault) {
   using Followed = std::optional<Kind>;
   return std::visit(Overloaded{
@@ -52,9 +53,10 @@ std::optional<FaultEffects::Kind> FaultEffects::KindToFollow(const cluster::Faul
 
 absl::Status FaultEffects::Inject(const cluster::Fault& fault, const ScriptLine* line) {
   const auto has_ended = [this](const Target& target) { return !InForce(target); };
-  EndWatches(has_ended);  // a read may have ended a `hold_entries`
+  // First stop tracking expired faults: a `hold_entries` fault can end by itself after a read.
+  EndWatches(has_ended);
   const auto* const delay = std::get_if<cluster::Delay>(&fault);
-  EndWatches([&](const Target& target) {  // those that the new fault replaces
+  EndWatches([&](const Target& target) {  // Stop tracking the faults that the new fault replaces.
     const auto& [kind, link] = target;
     if (kind == Kind::kPartition) return std::holds_alternative<cluster::Partition>(fault);
     return kind == Kind::kDelay && delay != nullptr &&
@@ -77,7 +79,7 @@ std::vector<FaultEffects::Target> FaultEffects::TargetsOf(Kind kind,
                                                           const cluster::Fault& fault) const {
   if (const std::string* const node = cluster::NodeOf(fault))
     return {Target(kind, cluster::Link(*node, ""))};
-  // This state has no other fault, so it shows which links this one means.
+  // Apply the fault to an empty state, to find out which links it affects.
   cluster::FaultState alone(Duration{0});
   std::set<std::string> names = script_.run;
   for (const std::string& service : world_.faults().state().services()) {
@@ -106,7 +108,7 @@ bool FaultEffects::InForce(const Target& target) const {
     case Kind::kPartition:
     case Kind::kDrop:
       return state.IsCut(link);
-    case Kind::kHold:  // after an `overtake`, the earlier messages stay held
+    case Kind::kHold:  // a hold lasts through an `overtake`, which frees only newer messages
       return state.HoldingOf(link) != Holding::kNone;
     case Kind::kOvertake:
       return state.HoldingOf(link) == Holding::kOvertaken;
@@ -146,7 +148,7 @@ void FaultEffects::EndWatches(const std::function<bool(const Target&)>& has_ende
   });
 }
 
-// Returns why the fault had no effect, and a remedy; empty if it had one.
+// Returns why the fault had no effect, and how to fix that. Returns "" if no warning is needed.
 std::string FaultEffects::WhyIdle(const Effect& effect, bool needs_message) const {
   if (effect.touched) return "";
   if (effect.bypassed) return std::string(cluster::kBypassAdvice);
@@ -177,7 +179,8 @@ std::vector<Warning> FaultEffects::Finish(bool is_cut_short) {
     for (const Watch& watch : watches) lasting.insert(&effects_[watch.effect]);
   }
   EndWatches([](const Target&) { return true; });
-  // Cuts that begin together count as one, because it takes several to cut a node off.
+  // Cuts that begin together count as one fault, because isolating a node takes several. If one of
+  // them affected a message, the others need not.
   const auto is_cut = [](const Effect& effect) {
     return effect.kind == Kind::kPartition || effect.kind == Kind::kDrop ||
            effect.kind == Kind::kHold;
@@ -193,7 +196,8 @@ std::vector<Warning> FaultEffects::Finish(bool is_cut_short) {
   });
   std::vector<Warning> warnings;
   for (const Effect& effect : effects_) {
-    if (effect.kind == Kind::kKill && expects_silence) continue;  // it may have ended a request
+    // The kill may be what left a request unanswered, so do not warn.
+    if (effect.kind == Kind::kKill && expects_silence) continue;
     if (lasting.contains(&effect) && !effect.bypassed) continue;
     const std::string why =
         WhyIdle(effect, !steers && !(is_cut(effect) && effective_cuts.contains(effect.began)));

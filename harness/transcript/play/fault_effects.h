@@ -1,4 +1,4 @@
-// Follows what the faults of a transcript do, to warn of those that touch nothing.
+// Tracks a transcript's injected faults, to warn about those that had no effect.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_FAULT_EFFECTS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_FAULT_EFFECTS_H_
 
@@ -23,12 +23,13 @@ class FaultEffects {
   // Both arguments must outlive this object.
   FaultEffects(const Script& script, cluster::World* world) : script_(script), world_(*world) {}
 
-  // Carries out the fault. `line` is null for a fault that the transcript does not name.
+  // Injects the fault. `line` is null if the fault has no transcript line of its own.
   absl::Status Inject(const cluster::Fault& fault, const ScriptLine* line);
   // To be called after each line that sends something or lets time pass.
   void NoteAction() { ++actions_; }
-  // To be called once, at the end. If the replay `is_cut_short`, a fault that still lasts might
-  // have touched something later, and gets a warning only if a write has passed it.
+  // Returns warnings about faults that had no effect. Call once, at the end. If the replay stopped
+  // early (`is_cut_short`), omits faults that are still active, except a `hold_entries` that failed
+  // to hold back a write.
   std::vector<Warning> Finish(bool is_cut_short);
 
  private:
@@ -42,19 +43,20 @@ class FaultEffects {
     kPause,
     kKill
   };
-  // What a fault applies to. For a fault of one node, the link has only its first name.
+  // A fault kind and the link that it affects. For a fault of one node, the link is (node, "").
   using Target = std::pair<Kind, cluster::Link>;
 
   struct Effect {
     const ScriptLine* line = nullptr;
     Kind kind = Kind::kPartition;
-    size_t began = 0;  // `actions_` at that time
+    size_t began = 0;  // the value of `actions_` when the fault began
     bool has_targets = false;
     bool saw_action = false;
-    bool touched = false;   // a message
-    bool bypassed = false;  // a write was replicated past this `hold_entries`
+    bool touched = false;   // whether the fault affected a message
+    bool bypassed = false;  // a write reached the node in spite of this `hold_entries`
   };
-  // An effect that applies to a target, and the target's counts when it began.
+  // Tracks one fault (an index into `effects_`) on one link or node. Holds that link's or node's
+  // counters from when the fault began.
   struct Watch {
     size_t effect = 0;
     uint64_t count = 0;

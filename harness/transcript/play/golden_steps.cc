@@ -20,7 +20,7 @@ bool MayConflict(const std::string& first, const std::string& second) {
          (one->type() != other->type() || other->body.find("\"key\"") != std::string::npos);
 }
 
-// Returns the node that got the last request, or an empty text if that is long ago.
+// Returns the last node that was sent one of the five most recent messages, or "" if there is none.
 std::string LastAsked(const Exchanges& exchanges) {
   std::string node;
   for (const Exchange& exchange : exchanges.Before(exchanges.count())) {
@@ -124,7 +124,8 @@ void GoldenSteps::CompareGroup(const std::vector<size_t>& group) {
   std::vector<Arrival> taken, others;
   while (taken.size() < lines.size()) {
     std::optional<Arrival> next = Next(&others);
-    // Other replies stay above the group if they came before all of the group's replies.
+    // If unrelated replies arrived before the first awaited reply, record them before this group of
+    // expected lines.
     if (taken.empty()) {
       for (const Arrival& other : std::exchange(others, {})) Unexpected(other);
     }
@@ -151,12 +152,14 @@ void GoldenSteps::CompareGroup(const std::vector<size_t>& group) {
   for (const Arrival& other : others) Unexpected(other);
 }
 
-// In an update, a line does not wait if its reply has come already, or if its request is gone.
+// Returns whether the expected line must wait for a message. During an update, returns false if the
+// reply has already arrived. With `skips_orphans`, also returns false if the line's request was
+// deleted.
 bool GoldenSteps::NeedsMessage(size_t line) {
   if (!own_replies_) return true;
   const std::string* const reply = own_replies_->EarlyReply(line);
   if (reply == nullptr) return !(options_.skips_orphans && own_replies_->IsOrphan(line));
-  play_.comparer().Same(line, *reply);  // for its captures
+  play_.comparer().Same(line, *reply);  // called only to bind the line's $variables
   return false;
 }
 
@@ -169,8 +172,9 @@ std::vector<size_t> GoldenSteps::PairUp(const std::vector<size_t>& group,
   return play_.comparer().PairUp(group, texts);
 }
 
-// Waits for the oldest output that has not been compared yet. In an update, the replies to other
-// requests do not count, and those that came before the result are moved to `others`.
+// Waits for and returns the oldest output not yet compared, or nullopt if none comes. During an
+// update, replies to unrelated requests do not count, and any that arrived earlier are moved to
+// `others`.
 std::optional<Arrival> GoldenSteps::Next(std::vector<Arrival>* others) {
   cluster::World& world = play_.world();
   play_.Listen();
@@ -234,7 +238,7 @@ void GoldenSteps::Differ(Mismatch::Kind kind, size_t line, const Arrival& arriva
 // --- The end ---
 
 void GoldenSteps::End() {
-  // In real time, how long to wait for unexpected messages.
+  // With the real clock, how long to wait for unexpected messages after the last line.
   constexpr Duration kGrace = Duration::Millis(100);
   if (options_.real_clock && !play_.Check(play_.world().Pass(kGrace))) return;
   TakeUnexpected();
@@ -275,8 +279,8 @@ void GoldenSteps::CheckAnswers() {
              conversation_.exchanges().count());
 }
 
-// A node without running peers has nobody to wait for, so even its immediate silence says
-// something.
+// Warns if no time has passed since an `unanswered` request was sent, because then its reply had no
+// chance to arrive. Does not warn in a one-node cluster, which could reply at once.
 void GoldenSteps::WarnIfSilenceIsCertain(size_t line, const Request& request) {
   if (request.lost || script_.run.size() == 1 || request.sent < play_.world().Now()) return;
   play_.played().warnings.push_back(

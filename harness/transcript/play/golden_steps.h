@@ -30,7 +30,7 @@ class GoldenSteps {
   // Consumes the output that no transcript line expects. Such output is a mismatch, unless the
   // transcript is being updated.
   void TakeUnexpected();
-  // To be called after the last line.
+  // Checks for unexpected output and unanswered requests. Call after the last line.
   void End();
 
  private:
@@ -46,7 +46,7 @@ class GoldenSteps {
 
   struct LastRequest {
     size_t line = 0;
-    size_t number = 0;  // see OpenRequests
+    size_t number = 0;  // the request's number in OpenRequests
   };
 
   void AwaitTurn(const std::string& client, const std::string& bytes);
@@ -67,13 +67,13 @@ class GoldenSteps {
   const Script& script_;
   const PlayOptions& options_;
   Conversation& conversation_;
-  std::optional<OwnReplies> own_replies_;  // only during an update
+  std::optional<OwnReplies> own_replies_;  // set only with PlayOptions::tolerant, as in an update
   Duration retry_for_;                     // how long to retry the next input; set by `retry_ms`
   Sent sent_;
   bool after_request_ = false;
   bool in_turn_;
   Duration wait_;              // how long to wait for an expected line
-  std::vector<size_t> group_;  // expected lines that are compared together with the next one
+  std::vector<size_t> group_;  // the expected lines of the current `any_order` group so far
   // For each client, its last request. Requests that the history checker judges are not recorded
   // here.
   std::map<std::string, LastRequest> last_request_;

@@ -23,7 +23,8 @@ std::vector<size_t> AwaitedRequests(Playback* playback) {
     if (!request.lost) ++left[request.name];
     if (request.lost && excuses > 0) --excuses;
   }
-  // Answers close the requests of one name in their order, so the last ones stay open.
+  // If several open requests share a client, node and msg_id, replies go to the oldest first. So
+  // treat the newest ones as the `unanswered` ones.
   std::vector<size_t> awaited;
   for (const auto& [number, request] : open) {
     if (!request.lost && left[request.name]-- > excused[request.name]) awaited.push_back(number);

@@ -52,7 +52,8 @@ void OwnReplies::Await(const std::vector<size_t>& lines) {
 
 bool OwnReplies::EndsWait(const Arrival& arrival) const {
   if (awaits_any_ || !arrival.request || awaited_.contains(*arrival.request)) return true;
-  // The pairing is only a guess if a msg_id is reused, or if a line has no in_reply_to.
+  // Also accept a message that resembles a waiting line, because the pairing of lines and requests
+  // is a guess if a msg_id is reused or in_reply_to is missing.
   const Json message = ParseLines({arrival.text})[0];
   const auto resembles_line_with = [&](std::optional<int64_t> id) {
     const auto [begin, end] = waiting_.equal_range(id);

@@ -1,5 +1,6 @@
-// Decides which messages end the wait of an expected line during an update. If any message did, the
-// reply to an inserted request would end a wait early, and the faults below would move.
+// While a transcript is updated, decides which messages an expected line accepts as its reply.
+// Otherwise the reply to a newly inserted request could end the line's wait early, and shift later
+// faults in time.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_OWN_REPLIES_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_OWN_REPLIES_H_
 
@@ -23,15 +24,17 @@ class OwnReplies {
   explicit OwnReplies(const Script& script);
 
   bool IsOrphan(size_t line) const { return pairing_.orphans.contains(line); }
-  // Returns the reply to the line's request if that reply has been passed over, and else null.
+  // Returns the reply to the expected line's request if that reply arrived before the line was
+  // reached. Otherwise returns null.
   const std::string* EarlyReply(size_t line) const;
 
-  // To be called when these lines begin to wait.
+  // Sets the expected lines that are now waiting for their messages.
   void Await(const std::vector<size_t>& lines);
-  // Returns false if the message is the reply to another request than those of the waiting lines.
+  // Returns whether a waiting expected line should consume this message. Returns false for a reply
+  // to an unrelated request.
   bool EndsWait(const Arrival& arrival) const;
 
-  // One of these is to be called for each message, depending on whether a line has taken it.
+  // Call Take for a message that an expected line consumed, and PassOver for any other message.
   Actual Take(const Arrival& arrival);
   Actual PassOver(const Arrival& arrival);
 
@@ -40,13 +43,14 @@ class OwnReplies {
 
   const Script& script_;
   const Pairing pairing_;
-  // Requests are known by their lines.
-  std::map<size_t, size_t> expected_;  // by request
+  // The containers below identify a request by its script line index.
+  std::map<size_t, size_t> expected_;  // request line -> expected line
   std::map<size_t, std::string> passed_over_;
   std::set<size_t> taken_;
   std::set<size_t> awaited_;
-  std::multimap<std::optional<int64_t>, size_t> waiting_;  // the lines, by their in_reply_to
-  bool awaits_any_ = false;  // another line has taken the reply of a waiting line
+  std::multimap<std::optional<int64_t>, size_t> waiting_;  // the waiting lines, by in_reply_to
+  // True if another line has consumed a waiting line's reply, so any message ends the wait.
+  bool awaits_any_ = false;
 };
 
 }  // namespace tidemark::transcript

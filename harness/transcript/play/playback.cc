@@ -66,10 +66,9 @@ void Playback::Listen() {
   for (size_t i = first_new; i < conversation_.waiting().size(); ++i) {
     CheckNever(conversation_.waiting()[i]);
   }
-  // Report unexpected output at once if no later transcript line could match it. That is the case
-  // if the transcript has no expected lines and the history checker judges all requests. The output
-  // may be the report that a node has exited. Waiting for that node's replies would only waste
-  // time.
+  // If the transcript expects no output and the history checker judges all requests, any other
+  // output is a mismatch. Report it at once: it may be a node's exit, and waiting for that node's
+  // replies would waste time.
   if (script_.check && !script_.expects && !has_unchecked_request_ &&
       !conversation_.waiting().empty()) {
     Note(Mismatch::Kind::kUnexpected, line_, conversation_.waiting().front());

@@ -64,15 +64,14 @@ class Playback {
   Prohibitions& prohibitions() { return prohibitions_; }
   // Records a mismatch if the message matches an active `never` directive.
   void CheckNever(const Arrival& arrival);
-  // Call after sending a request whose reply the history checker does not judge. After this call,
-  // Listen no longer reports unrecognized output at once, because that output may be the reply to
-  // the request.
+  // Call when sending a request whose reply the history checker does not judge. From then on,
+  // Listen does not treat unknown output as an immediate mismatch, because it may be that reply.
   void NoteUncheckedRequest() { has_unchecked_request_ = true; }
 
   // --- Captures ---
 
-  // If `name` is a capture (a variable such as $L), returns the capture's value. Otherwise returns
-  // `name`.
+  // If `name` is a variable such as $L, returns the node name that it holds, or stops the replay if
+  // it holds none. Otherwise returns `name`.
   std::string ValueOf(const std::string& name);
   std::vector<std::string> ValuesOf(std::vector<std::string> names);
   std::string Filled(const std::string& bytes);
@@ -89,7 +88,7 @@ class Playback {
 
   bool stopped() const { return stopped_; }
   void Stop() { stopped_ = true; }
-  // Returns status.ok(). An error means that the nodes cannot be run, and stops the replay.
+  // Returns status.ok(). An error stops the replay, and is stored in Played::run.
   bool Check(const absl::Status& status);
   // Stops the replay and records the mismatch. Only the first mismatch is kept. `number` is a
   // position in the sequence of exchanged messages; the report shows the messages before it.

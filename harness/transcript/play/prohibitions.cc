@@ -26,14 +26,14 @@ const Json* BodyField(const Json& message, std::string_view key) {
   return body == nullptr ? nullptr : body->Find(key);
 }
 
-// Returns the value if it is a string that stands for itself, and otherwise "".
+// Returns the value if it is a string and not a pattern, and otherwise "".
 std::string LiteralIn(const Json* value) {
   const bool is_literal = value != nullptr && value->is_string() && !HasPattern(*value);
   return is_literal ? value->string_value() : "";
 }
 
-// Returns a text for the receiver, and for each number or string in the body, unless it is a
-// pattern. With `only_exchange`, the body's only such field is in_reply_to.
+// Returns lookup keys for the message's dest and for each literal number or string in its body.
+// With `only_exchange`, uses only dest and in_reply_to.
 std::vector<std::string> IndexKeysOf(const Json& message, bool only_exchange) {
   std::vector<std::string> keys;
   const auto add = [&](const std::string& name, const Json& value) {
@@ -49,7 +49,8 @@ std::vector<std::string> IndexKeysOf(const Json& message, bool only_exchange) {
   return keys;
 }
 
-// Returns whether one typing error, or capitals, would turn `meant` into `typed`.
+// Returns whether `typed` differs from `meant` only by letter case and at most one typo. Returns
+// false for very short or very long names.
 bool IsTypoOf(const std::string& typed, const std::string& meant) {
   constexpr size_t kMinName = 5, kMaxName = 40;
   return typed != meant && meant.size() >= kMinName &&
@@ -61,14 +62,17 @@ std::string LacksField(std::string_view key, std::string_view place) {
   return Concat("real messages also have the field \"", key, R"(". Add "...": "<any>" to )", place);
 }
 
-// Returns why `forbidden` cannot match a body with the fields of `real`; empty if it may.
+// Returns why the `never` pattern `forbidden` cannot match any body that has the same fields as
+// `real`. Returns "" if a match is possible.
 std::string BodyMisfit(const Json& forbidden, const Json& real) {
   constexpr size_t kLargestBody = 50;
   if (std::max(forbidden.members().size(), real.members().size()) > kLargestBody) return "";
   const Json *const type = forbidden.Find("type"), *const real_type = real.Find("type");
   const bool same_type =
       type == nullptr || (real_type != nullptr && SameJson(*type, *real_type, nullptr));
-  std::vector<std::string> absent;  // which is no mistake in itself: a field may be optional
+  // Fields of `forbidden` that `real` lacks. That alone is no mistake, since a field may be
+  // optional.
+  std::vector<std::string> absent;
   for (const auto& [key, value] : forbidden.members()) {
     if (key != "..." && real.Find(key) == nullptr) absent.push_back(key);
   }
@@ -101,14 +105,14 @@ std::string MessageMisfit(const Json& forbidden, const Json& real) {
                            : R"(the body of a message is an object. Write one, or "<any>")";
 }
 
-// What the transcript's text says about the messages that may come.
+// Infers from the transcript's text which messages the nodes could send.
 class Possibilities {
  public:
   explicit Possibilities(const Script& script) : script_(script) {
     for (size_t i = 0; i < script.lines.size(); ++i) Add(i);
   }
 
-  // Returns why the text of the directive fits no reply; empty if it may fit one.
+  // Returns why the `never` pattern `forbidden` cannot match any reply, or "" if it can.
   std::string Mistake(const Json& forbidden) const {
     std::string mistake;
     ForEachString(forbidden, [&](const std::string& text) {
@@ -127,7 +131,8 @@ class Possibilities {
                   "\". Send one, or correct the type");
   }
 
-  // Returns whether a node had the chance to send such a message without answering a request.
+  // Returns whether a node could send the message forbidden at `line` other than as a reply to a
+  // request.
   bool MayComeUnasked(size_t line) const {
     const Json& forbidden = ForbiddenAt(script_, line);
     const std::string dest = LiteralIn(forbidden.Find("dest"));
@@ -163,10 +168,11 @@ class Possibilities {
   }
 
   const Script& script_;
-  std::set<std::string> types_ = {"", "error"};  // of replies
+  std::set<std::string> types_ = {"", "error"};  // possible reply types
   std::set<std::string> clients_;
   std::set<std::string> peers_;
-  // By node: the line of its last input that is no request, and may have any effect.
+  // For each node, the line of its last input that is not a request. Such input may trigger any
+  // message.
   std::map<std::string, size_t> unnamed_inputs_;
   size_t last_action_ = 0;
   bool shows_peers_ = false;
@@ -190,7 +196,8 @@ std::optional<size_t> Prohibitions::Check(const std::string& message) {
   const std::vector<Json> parsed = ParseLines({message});
   std::vector<std::string> keys = IndexKeysOf(parsed[0], /*only_exchange=*/false);
   keys.emplace_back();
-  size_t first = in_force_.size();  // the keys are not in the order of the lines
+  // Find the earliest matching directive; `keys` is not in line order.
+  size_t first = in_force_.size();
   for (const std::string& key : keys) {
     if (!all_.contains(key)) continue;
     for (const size_t place : all_[key]) {

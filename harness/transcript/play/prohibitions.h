@@ -1,5 +1,5 @@
-// The `never` directives of a transcript. Finds the messages that they forbid, and the directives
-// that no message of the run could have matched.
+// Enforces a transcript's `never` directives, which forbid matching messages. Also finds directives
+// that no message could have matched.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_PROHIBITIONS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_PROHIBITIONS_H_
 
@@ -22,26 +22,27 @@ class Prohibitions {
   Prohibitions(const Script& script, const Captures& captures)
       : script_(script), captures_(captures) {}
 
-  // Puts the `never` at this line of the script in force.
+  // Activates the `never` directive at this script line.
   void Add(size_t line);
   // Returns the line of the first directive that forbids the message, if there is one.
   std::optional<size_t> Check(const std::string& message);
 
-  // To be called at the end, for each request that has no answer. The node could have sent a
-  // forbidden answer, so its silence has been checked.
+  // Call at the end for each unanswered request. A `never` directive that forbids the request's
+  // reply then counts as tested, since the node could have sent that reply.
   void NoteSilence(const RequestName& request, std::string_view type);
   std::vector<Warning> Warnings() const;
 
  private:
   struct Prohibition {
     size_t line = 0;
-    // Whether a message was about the same exchange, with the same sender and receiver.
+    // Whether some message had the sender, receiver and in_reply_to that the directive names.
     bool reached = false;
-    // Why no such message could match, whatever its values were; empty if one could.
+    // Why the `never` directive cannot match any real message, such as a misspelled field name.
+    // Empty if no such mistake was found.
     std::string misfit = {};
   };
 
-  // Places in `in_force_`, each under one of the values that a message must have to concern it.
+  // Maps a field value to the indexes in `in_force_` of directives that require that value.
   using Index = std::map<std::string, std::vector<size_t>>;
 
   void Note(const json::Json& message, Prohibition* prohibition) const;
@@ -50,7 +51,7 @@ class Prohibitions {
   const Captures& captures_;
   std::vector<Prohibition> in_force_;
   Index all_;
-  Index doubtful_;  // those that no message so far could have matched
+  Index doubtful_;  // directives that no message so far could have matched
   std::vector<json::Json> missing_answers_;
 };
 

@@ -29,7 +29,8 @@ absl::Status ParseOperation(Fields& body, workload::Workload workload, workload:
   if (type == (ryw ? "ryw_read" : "read")) {
     request->function = ReadOf(workload);
     if (ryw && body.Has("prefer_follower")) request->prefer_follower = body.Bool("prefer_follower");
-    if (ryw && body.Has("last_write_index")) body.Anything("last_write_index");  // is replaced
+    // Accept last_write_index, but ignore it: the harness sends its own value.
+    if (ryw && body.Has("last_write_index")) body.Anything("last_write_index");
     return absl::OkStatus();
   }
   if (type != "write" && (ryw || type != "cas")) {
@@ -83,7 +84,7 @@ absl::StatusOr<Step> ParseCheckedRequest(const Json& message, workload::Workload
 
 // An expected line belongs to the nearest request above it that it can answer.
 void FindExpectedLines(std::vector<ScriptLine>* lines) {
-  // A client's last requests: the last of all, and the last with each msg_id or without one.
+  // A client's most recent request, both overall and for each msg_id (nullopt: no msg_id).
   struct Last {
     ScriptLine* of_all = nullptr;
     std::map<std::optional<int64_t>, ScriptLine*> by_id;

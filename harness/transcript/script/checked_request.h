@@ -13,10 +13,11 @@ namespace tidemark::transcript {
 // Returns whether the message reads or changes keys, so that the checker must know of it.
 bool IsAboutKeys(const json::Json& message);
 
-// Refuses what the checker would not understand, because it would call correct replies wrong.
+// Parses a request for the history checker. Rejects requests that the checker does not understand,
+// because it would misjudge correct replies.
 absl::StatusOr<Step> ParseCheckedRequest(const json::Json& message, workload::Workload workload);
 
-// Sets CheckedRequest::has_expected_line.
+// Sets `has_expected_line` on each CheckedRequest whose reply the transcript lists.
 void FindExpectedLines(std::vector<ScriptLine>* lines);
 
 }  // namespace tidemark::transcript

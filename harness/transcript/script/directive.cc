@@ -163,13 +163,13 @@ absl::StatusOr<Step> ParseRaw(Fields& fields) {
   return Input{fields.String("to"), fields.String("raw")};
 }
 
-// Returns the value of a hexadecimal digit, or -1.
+// Returns the value of a lowercase hexadecimal digit, or -1.
 int HexDigit(char c) {
   const size_t at = std::string_view("0123456789abcdef").find(c);
   return at == std::string_view::npos ? -1 : static_cast<int>(at);
 }
 
-// For bytes that a JSON string cannot contain.
+// Parses `raw_hex`, which sends bytes that a JSON string cannot contain.
 absl::StatusOr<Step> ParseRawHex(Fields& fields) {
   Input input{fields.String("to"), ""};
   const std::string digits = fields.String("raw_hex");

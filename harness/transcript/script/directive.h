@@ -14,8 +14,7 @@ namespace tidemark::transcript {
 // if it is none.
 std::string_view DirectiveIn(const json::Json& object);
 
-// Returns the step that the directive stands for. Errors: InvalidArgument, which says what is
-// wrong.
+// Parses a directive into a Step. Returns InvalidArgument, with the reason, if it is malformed.
 absl::StatusOr<Step> ParseDirective(const json::Json& object);
 
 }  // namespace tidemark::transcript

@@ -20,8 +20,8 @@ bool IsKey(std::string_view text, size_t end_of_string) {
   return next != std::string_view::npos && text[next] == ':';
 }
 
-// Copies `text`. Instead of each value that is a string and begins with "$", it calls write(string,
-// &copy), without the quotation marks.
+// Copies the JSON `text`, but replaces each string value that begins with "$" by the output of
+// write(string, &copy). `string` excludes the quotation marks.
 template <typename Write>
 std::string CopyWith(std::string_view text, const Write& write) {
   std::string copy;

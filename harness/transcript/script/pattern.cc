@@ -20,7 +20,7 @@ bool IsNameCharacter(char c) {
   return IsDigit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
 }
 
-// Returns true for -5, 5 and 5.25.
+// Returns whether `text` is a decimal number such as -5, 5 or 5.25.
 bool IsLimit(std::string_view text) {
   if (!text.empty() && text.front() == '-') text.remove_prefix(1);
   const size_t point = std::min(text.find('.'), text.size());
@@ -45,19 +45,20 @@ Range SidesOf(std::string_view text) {
   return {text.substr(0, dots), text.substr(dots + 2)};
 }
 
-// A range with one wrong limit is a mistake, not an ordinary string.
+// Returns whether either limit is a number. The text is then meant as a range, even if the other
+// limit is malformed.
 bool MeansRange(const Range& range) { return IsLimit(range.from) || IsLimit(range.to); }
 bool IsRange(const Range& range) {
   return MeansRange(range) && (IsLimit(range.from) || range.from.empty()) &&
          (IsLimit(range.to) || range.to.empty());
 }
 
-// The 64 bits of its mantissa hold every 64-bit integer.
+// Parses a number as long double, whose 64-bit mantissa holds every 64-bit integer exactly.
 long double NumberOf(std::string_view text) {
   return std::strtold(std::string(text).c_str(), nullptr);
 }
 
-// "$term+1" without its "$".
+// The parts of a variable reference such as "$term+1": the name "term" and the offset "+1".
 struct Sum {
   std::string_view name;
   std::string_view added;  // "+1", "-1" or empty
@@ -71,7 +72,7 @@ Sum SumIn(std::string_view text) {
 bool IsCapture(std::string_view text) {
   if (text.size() < 2 || text[0] != '$' || IsDigit(text[1])) return false;
   const auto [name, added] = SumIn(text);
-  constexpr size_t kMax = 10;  // so that it fits into 64 bits
+  constexpr size_t kMax = 10;  // limits the offset's length, so that it fits into 64 bits
   return !name.empty() && std::all_of(name.begin(), name.end(), IsNameCharacter) &&
          added.size() != 1 && added.size() <= kMax &&
          (added.empty() || std::all_of(added.begin() + 1, added.end(), IsDigit));

@@ -23,11 +23,11 @@
 
 namespace tidemark::transcript {
 
-// The values of captures, by their names without the "$".
+// Maps the names of transcript variables (captures), without the "$", to their values.
 using Captures = std::map<std::string, json::Json, std::less<>>;
 
-// Returns whether `text` is written in one of these forms, including those with a doubled first
-// character.
+// Returns whether `text` is a pattern such as "<any>" or "$term", or an escaped one such as
+// "$$term".
 bool IsPattern(std::string_view text);
 // Returns whether the value is the string "<any>".
 bool IsAny(const json::Json& expected);
@@ -36,32 +36,31 @@ bool IsAny(const json::Json& expected);
 absl::Status CheckPattern(std::string_view text);
 // Returns whether `expected` is a list that begins with "<any_order>".
 bool IsInAnyOrder(const json::Json& expected);
-// Returns the name of a capture without its "$" and without what is added; empty if `text` is not a
-// capture.
+// Returns "term" for a variable such as "$term" or "$term+1", and "" for any other text.
 std::string_view CaptureName(std::string_view text);
-// Returns the value that a capture stands for. It has none if nothing was captured under this name,
-// or no integer to which something can be added.
+// Evaluates a variable such as "$term" or "$term+1". Returns nullopt if the variable is unset, or
+// if the addition overflows or meets a non-integer.
 std::optional<json::Json> ValueOf(std::string_view capture, const Captures& captures);
 
 // Calls `take` with each string in `value`, at any depth. Keys do not count.
 void ForEachString(const json::Json& value, const std::function<void(const std::string&)>& take);
-// Returns whether any of these strings is a pattern.
+// Returns whether any string in `value`, at any depth, is a pattern.
 bool HasPattern(const json::Json& value);
-// Returns those of `captures` that `expected` names. A comparison that may fail works on this copy,
-// which is small even if the transcript has thousands of captures.
+// Returns a copy of only the variables that `expected` uses. Tentative comparisons work on this
+// copy, which stays small even with thousands of variables.
 Captures CapturesIn(const json::Json& expected, const Captures& captures);
 // Returns whether `text` is a regular expression that seems to match every text.
 bool MatchesEveryText(std::string_view text);
 
-// Returns whether `actual` is what the pattern stands for. A capture without a value takes `actual`
-// as its value. If `captures` is null, captures match any value.
+// Returns whether `actual` matches the pattern. An unset $variable without an offset is bound to
+// `actual`. If `captures` is null, variables match any value.
 bool Fits(std::string_view pattern, const json::Json& actual, Captures* captures);
 
-// Returns how the string `text` is written if it stands for itself.
+// Doubles the first character of `text` if it would otherwise be read as a pattern.
 std::string EscapeLiteral(std::string text);
-// The same for each string in `value`.
+// Escapes each string in `value` that would otherwise be read as a pattern.
 json::Json EscapeLiteral(json::Json value);
-// Returns the text that a string stands for if it stands for itself: the inverse of EscapeLiteral.
+// Removes the escaping that EscapeLiteral added.
 std::string_view TextOf(std::string_view literal);
 
 }  // namespace tidemark::transcript

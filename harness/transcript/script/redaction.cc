@@ -45,7 +45,7 @@ Json Redactor::Apply(Json message, Paths* used) const {
   return message;
 }
 
-// `branches` are those that fit the path to `value`.
+// Redacts `value` recursively. `branches` are the trie nodes that match the path to `value`.
 void Redactor::Descend(Json* value, const std::vector<size_t>& branches, Paths* used) const {
   const auto enter = [&](const std::string& key, Json* inner) {
     std::vector<size_t> further;

@@ -21,11 +21,12 @@ struct Redaction {
   std::string pattern;  // "<any>", for example
 };
 
-// Parses a path such as "body.nodes.*.age_ms". Errors: InvalidArgument if a part of the path is
-// empty, or if `pattern` is none.
+// Parses a path such as "body.nodes.*.age_ms". Returns InvalidArgument if a path component is
+// empty, or if `pattern` is a $variable or not a valid pattern.
 absl::StatusOr<Redaction> ParseRedaction(std::string_view path, std::string_view pattern);
 
-// Applies redactions to many messages. If several concern one field, the last one counts.
+// Replaces fields of messages by patterns. If several redactions match one field, the last one
+// wins.
 class Redactor {
  public:
   using Paths = std::set<std::vector<std::string>>;
@@ -33,15 +34,15 @@ class Redactor {
   // `redactions` must outlive this object.
   explicit Redactor(const std::vector<Redaction>& redactions);
 
-  // Puts the patterns into the fields that the message has. Adds the paths of these redactions to
-  // `used`, which may be null.
+  // Returns `message` with each redacted field replaced by its pattern. Adds the paths that matched
+  // to `used`, which may be null.
   json::Json Apply(json::Json message, Paths* used = nullptr) const;
 
  private:
-  // The paths form a tree, whose root is the first of `branches_`.
+  // A node in the trie of redaction paths. The root is `branches_[0]`.
   struct Branch {
     std::map<std::string, size_t> next;
-    const Redaction* redaction = nullptr;  // the last one whose path ends here
+    const Redaction* redaction = nullptr;  // the last redaction whose path ends here
   };
 
   void Descend(json::Json* value, const std::vector<size_t>& branches, Paths* used) const;
@@ -49,7 +50,7 @@ class Redactor {
   std::vector<Branch> branches_;
 };
 
-// The same for a single message.
+// Applies the redactions to a single message.
 json::Json Redacted(json::Json message, const std::vector<Redaction>& redactions);
 
 }  // namespace tidemark::transcript

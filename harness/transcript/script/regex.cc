@@ -16,8 +16,8 @@ bool HasBackReference(std::string_view pattern) {
 
 }  // namespace
 
-// With anchors, a long text that does not match is not searched from each of its characters. But
-// they need a group around alternatives, and that would change the numbers of the others.
+// Wraps the pattern in "^(...)$", so that a failed match is not retried at every offset. A pattern
+// with back-references is not wrapped, because the extra group would renumber its groups.
 Regex::Regex(std::string_view pattern) : in_group_(!HasBackReference(pattern)) {
   const std::string whole = in_group_ ? Concat("^(", pattern, ")$") : std::string(pattern);
   const int code = regcomp(&compiled_, whole.c_str(), REG_EXTENDED);
@@ -36,7 +36,7 @@ bool Regex::Matches(std::string_view text) const {
   regmatch_t range = {};
   range.rm_eo = static_cast<regoff_t>(text.size());
   if (regexec(&compiled_, text.data(), 1, &range, REG_STARTEND) != 0) return false;
-  // The match that was found begins first, and is the longest of those.
+  // regexec returns the leftmost longest match, so check that this match spans the whole text.
   return range.rm_so == 0 && range.rm_eo == static_cast<regoff_t>(text.size());
 }
 

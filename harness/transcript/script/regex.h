@@ -1,5 +1,5 @@
-// Extended regular expressions, as `grep -E` has them. (std::regex needs stack for each character
-// of a text, and a value may have a megabyte.)
+// POSIX extended regular expressions, as in `grep -E`. std::regex is unsuitable: its stack use
+// grows with the text, which may be a megabyte long.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_REGEX_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_REGEX_H_
 
@@ -24,7 +24,7 @@ class Regex {
 
  private:
   regex_t compiled_ = {};
-  bool in_group_ = false;  // the whole pattern, in addition to its own groups
+  bool in_group_ = false;  // whether the pattern is wrapped in "^(...)$"
   std::string error_;
 };
 

@@ -35,7 +35,7 @@ std::string Joined(const std::set<std::string>& names) {
   return joined;
 }
 
-// Returns the name of the message if it is a request: it has a msg_id and is not an answer itself.
+// Returns the message's (src, dest, msg_id) if it is a request: it has a msg_id and no in_reply_to.
 std::optional<RequestName> RequestOf(const std::string& src, const std::string& dest,
                                      const Json& message) {
   const Json* body = message.Find("body");
@@ -62,7 +62,8 @@ absl::StatusOr<Step> ParseMessage(std::string_view text, Json json,
       Concat("neither \"", *src, "\" nor \"", *dest, "\" is a node of this run: ", Joined(run)));
 }
 
-// `hint` is added to the error for a line that does not even begin like JSON.
+// Parses a line as a JSON object. Appends `hint` to the error if the line does not even begin like
+// JSON.
 absl::StatusOr<Json> ParseObject(std::string_view text, std::string_view hint = "") {
   if (Trimmed(text).starts_with('#') || Trimmed(text).starts_with("//")) {
     return absl::InvalidArgumentError(R"(a comment is written {"note": "…"})");
@@ -95,7 +96,7 @@ class Parser {
   absl::Status Parse(ScriptLine* line) {
     line_ = line;
     if (line->text.empty()) return absl::OkStatus();
-    // Whoever has got past the first line needs no template.
+    // Suggest a template only for an error in the first non-empty line.
     const std::string hint = std::exchange(has_lines_, true) ? "" : Concat(". ", TemplateHint());
     absl::StatusOr<Json> json = ParseObject(line->text, hint);
     if (!json.ok()) return At(*line, MessageOf(json.status()));
@@ -119,7 +120,8 @@ class Parser {
     return absl::OkStatus();
   }
 
-  // To be called after the last line. A fault may concern nodes that a later line starts.
+  // Checks that all mentioned nodes exist. Call after the last line, because a fault may name a
+  // node that a later line starts.
   absl::Status CheckMentioned() const {
     for (const auto& [line, name] : mentioned_) {
       if (services_.contains(name)) continue;
@@ -137,8 +139,8 @@ class Parser {
     if (dest != nullptr) script_.run.insert(*dest);
   }
 
-  // Checks whether the nodes that a step is about are nodes of this run. With another name, a fault
-  // would never happen, and a claim would always hold.
+  // Each Check overload validates one kind of step, including its node names. A misspelled name
+  // would otherwise silently disable a fault or an assertion.
   absl::Status Check(const Input& input) {
     has_requests_ = true;
     if (script_.check && input.request) {
@@ -268,13 +270,14 @@ class Parser {
         R"(this needs an "await_leader" above it, which measures the leader's heartbeats)");
   }
 
-  // The checker would take a late reply for that to the later request.
+  // Rejects a reused msg_id, because the history checker could attribute a late reply to the wrong
+  // request.
   absl::Status CheckId(const std::string& client, int64_t msg_id) {
     if (ids_.emplace(client, msg_id).second) return absl::OkStatus();
     return absl::InvalidArgumentError(Concat(client, " has used the msg_id ", msg_id, " already"));
   }
 
-  // Checks the patterns in an expected value and notes its captures.
+  // Validates the patterns in `expected`, and adds its $variables to `captures`.
   static absl::Status CheckPatterns(const Json& expected, Captures* captures) {
     absl::Status status;
     if (expected.is_string()) {
@@ -317,7 +320,8 @@ class Parser {
         Concat("\"", name, "\" is not a node of this run: ", Joined(script_.run)));
   }
 
-  // Notes names for CheckMentioned. Captures must have a value by now.
+  // Saves node names for CheckMentioned to validate later. A $variable is checked at once, and must
+  // already be defined.
   absl::Status Mention(const std::vector<std::string>& names) {
     absl::Status status;
     for (const std::string& name : names) {
@@ -330,26 +334,27 @@ class Parser {
     return status;
   }
 
-  // Checks the node that an expected line comes from, if it is named and not left open.
+  // Checks that the field `member` names a known node, unless it is a pattern.
   absl::Status CheckSpeaker(const Json& line, std::string_view member) const {
     const std::string* name = StringMember(line, member);
     return name == nullptr || IsPattern(*name) ? absl::OkStatus() : CheckNode(*name);
   }
 
   Script& script_;
-  const ScriptLine* line_ = nullptr;  // the one that is being parsed
+  const ScriptLine* line_ = nullptr;  // the line being parsed
   std::set<std::string> services_;
   bool has_lines_ = false;
   bool has_requests_ = false;
   bool knows_heartbeats_ = false;
   std::set<std::string> checked_clients_;
-  std::map<std::string, int64_t> last_bursts_;  // their sizes, by node
+  std::map<std::string, int64_t> last_bursts_;  // size of each node's last `burst`
   std::set<std::pair<std::string, int64_t>> ids_;
-  std::vector<std::pair<const ScriptLine*, std::string>> mentioned_;  // nodes and services
-  Captures captures_;  // those of the lines so far; the values do not matter
+  // The node and service names that CheckMentioned will validate, with their lines.
+  std::vector<std::pair<const ScriptLine*, std::string>> mentioned_;
+  Captures captures_;  // the $variables defined so far; their values are dummies
 };
 
-// Joins the expected lines that may come in any order.
+// Links the expected lines of each `any_order` group by setting Expected::continues.
 absl::Status FindGroups(std::vector<ScriptLine>* lines) {
   const ScriptLine* begin = nullptr;  // the line that began the group
   Expected* last = nullptr;           // the last line of the group so far
@@ -372,7 +377,7 @@ absl::Status FindGroups(std::vector<ScriptLine>* lines) {
             "order");
 }
 
-// Checks that each `retry_ms` is above a request with one expected answer.
+// Checks that each `retry_ms` directive is followed by a request and its expected reply.
 absl::Status CheckRetries(const std::vector<ScriptLine>& lines) {
   std::vector<const ScriptLine*> steps;
   for (const ScriptLine& line : lines) {
@@ -402,7 +407,8 @@ void ApplyRedactions(Script* script) {
     if (expected == nullptr) continue;
     Json redacted = redactor.Apply(expected->json);
     if (redacted == expected->json) continue;
-    // A line that is not spelled as nodes spell still must not match byte for byte.
+    // If the line has non-standard spacing, keep its original text. Serializing it again would fix
+    // the spacing, and hide a byte-for-byte mismatch.
     expected->redacted = expected->json.Spaced() == line.text ? redacted.Spaced() : line.text;
     expected->json = std::move(redacted);
   }
@@ -457,7 +463,7 @@ absl::StatusOr<Script> ParseScript(std::string_view text) {
   Parser parser(&script);
   for (ScriptLine& line : script.lines) {
     if (absl::Status status = parser.Parse(&line); !status.ok()) return status;
-    // A message reaches its node byte for byte, also with the blanks after it.
+    // Restore a message's trailing blanks, so that the node receives the line byte for byte.
     auto* const input = std::get_if<Input>(&line.step);
     if (input == nullptr || input->bytes != line.text) continue;
     const std::string_view behind =

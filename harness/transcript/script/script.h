@@ -19,14 +19,14 @@
 
 namespace tidemark::transcript {
 
-// A blank line or a note. Nothing happens.
+// A blank line or a `note` directive. Replaying it does nothing.
 struct Silent {};
 // A line that must come from a node: a message, or an `exit`.
 struct Expected {
-  json::Json json;  // with the file's redactions
-  // The line with the file's redactions; empty if they do not concern it.
+  json::Json json;  // with the `redact` directives applied
+  // The line's text with the `redact` directives applied; empty if none affects it.
   std::string redacted = {};
-  // The next expected line belongs to the same group, whose lines may come in any order.
+  // True if the next expected line belongs to the same `any_order` group.
   bool continues = false;
 };
 // Begins or ends a group of expected lines that may come in any order.
@@ -34,11 +34,11 @@ struct AnyOrder {
   bool on = false;
 };
 inline constexpr std::string_view kAnyOrder = R"({"any_order": true})";
-// Claims that no message that matches comes from here on.
+// A directive that forbids any message matching `json` from this line on.
 struct Never {
   json::Json json;
 };
-// Holds for the whole file; see Script::redactions.
+// A directive that replaces fields by patterns in all expected lines of the file.
 struct Redact {
   std::vector<Redaction> redactions;
 };
@@ -49,15 +49,16 @@ struct RequestName {
   int64_t msg_id = 0;
   auto operator<=>(const RequestName&) const = default;
 };
-// Passes `bytes` to `node` as they are: a message to it, or the text of a `raw`.
+// Sends `bytes` to `node`: either a message, or the text of a `raw` directive.
 struct Input {
   std::string node;
   std::string bytes;
-  std::optional<RequestName> request = std::nullopt;  // if it has a msg_id; not for `raw`
-  bool has_captures = false;                          // "$name" in `bytes` stands for a value
+  // Set if the input is a request with a msg_id; never set for a `raw` directive.
+  std::optional<RequestName> request = std::nullopt;
+  bool has_captures = false;  // whether `bytes` may contain $variables
 };
-// Claims that these requests have no answer at the end of the transcript. If it names none, it
-// allows that for all whose node has ended since.
+// A directive that asserts that these requests are still unanswered at the end. If the list is
+// empty, it instead allows any request to stay unanswered if its node has exited.
 struct Unanswered {
   std::vector<RequestName> requests;
 };
@@ -65,15 +66,15 @@ struct Start {
   std::vector<std::string> start;
   std::vector<std::string> nodes;
   std::vector<std::string> args;
-  std::vector<std::string> services;  // of Maelstrom, such as lin-kv
+  std::vector<std::string> services;  // Maelstrom services, such as lin-kv
   int64_t seed = 1;
   bool init = true;
 };
 struct AdvanceMs {
   int64_t ms = 0;
 };
-// The request below is sent again after each answer that is not the expected one, for at most this
-// long.
+// Resends the next request until its reply matches the expected line, for at most `ms`
+// milliseconds.
 struct RetryMs {
   int64_t ms = 0;
 };
@@ -83,14 +84,15 @@ struct Show {
 struct CloseStdin {
   std::string node;
 };
-// From here on, a client's request waits for the reply to its previous one.
+// While `on`, each client waits for the reply to its previous request before sending the next.
 struct InTurn {
   bool on = false;
 };
-// Waits for a leader. The first capture gets its name, and the others those of its followers.
+// Waits for a leader. Binds the first variable in `captures` to the leader's name, and the rest to
+// other nodes.
 struct Roles {
   std::vector<std::string> captures;
-  std::vector<std::string> among;  // empty: all nodes
+  std::vector<std::string> among;  // the nodes to choose from; empty means all
 };
 // Waits until one node sends a message to another.
 struct Await {
@@ -100,7 +102,8 @@ struct Await {
   // message on this link.
   bool only_new = false;
 };
-// The history checker judges the replies. The steps below are only for such a transcript.
+// The `check` directive, which lets the history checker judge the replies. The step types below
+// require it.
 struct CheckReplies {
   workload::Workload workload = workload::Workload::kRyw;
 };
@@ -111,14 +114,15 @@ struct CheckedRequest {
   bool has_session = false;
   std::optional<int64_t> wait_ms;  // how long later lines wait for the reply
   bool has_expected_line = false;
-  bool has_index = false;  // the line has a last_write_index, which is replaced
+  bool has_index = false;  // true if the line has a last_write_index, which the harness ignores
 };
-// Writes this many new keys at once, and does not wait for the replies.
+// Sends `count` writes of new keys to `node`, without waiting for the replies.
 struct Burst {
   int64_t count = 0;
   std::string node;
 };
-// A drop that begins when the link has delivered this many writes of its sender's last burst.
+// Cuts a link partway through the last `burst` of client writes to the link's sender, once `writes`
+// of them have been delivered.
 struct DropAfterWrites {
   cluster::Drop drop;
   int64_t writes = 0;
@@ -143,13 +147,15 @@ struct SplitVote {
 struct Elect {
   std::string node;
 };
-// The lines below are carried out only if the client's last request has succeeded.
+// Skips the later lines, except {"read_back": true}, unless the client's last request was served.
 struct IfServed {
   std::string client;
-  std::string otherwise;  // for the output; may be empty
+  std::string otherwise;  // the reason to report if lines are skipped; may be empty
 };
 struct ReadBack {
-  std::vector<std::string> nodes;  // empty: all nodes, after the faults have ended
+  // The nodes at which to read all written keys. If empty, the step first ends partitions, drops,
+  // holds and pauses, and then reads at all running nodes.
+  std::vector<std::string> nodes;
 };
 
 using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, cluster::Fault, Show,
@@ -159,43 +165,46 @@ using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, cluster::Fa
 
 struct ScriptLine {
   int number = 0;    // counted from 1
-  std::string text;  // as text_file.h reads it
+  std::string text;  // without trailing blanks or line ending
   Step step;
 };
 
 struct Warning {
   int line = 0;      // a ScriptLine::number
-  std::string text;  // ends with a remedy
-  // A second line, if the text names one. The text has "$0" in place of its number, so that both
-  // lines can be renumbered.
+  std::string text;  // usually ends with advice on a fix
+  // The number of another line that the warning mentions, or 0. `text` has the placeholder "$0"
+  // instead of this number, so that lines can be renumbered.
   int cited_line = 0;
-  std::string spare_capture = {};  // if it is about an unused capture that does not look mistyped
+  // If the warning is about an unused $variable that does not look mistyped, the variable's name.
+  std::string spare_capture = {};
 };
 
 struct Script {
-  std::string bytes;  // of the file
+  std::string bytes;  // the file's contents
   std::vector<ScriptLine> lines;
   bool ends_with_newline = true;
-  std::set<std::string> run;   // the nodes that are really started
-  bool starts_itself = false;  // has a `start`
+  std::set<std::string> run;   // the nodes that run as real processes
+  bool starts_itself = false;  // whether the script has a `start` directive
   bool restarts_with_data = false;
-  bool expects = false;  // has a line that can fail to match
+  bool expects = false;  // whether any line asserts something about the nodes' output
   std::optional<workload::Workload> check;
   std::vector<Redaction> redactions;
-  std::vector<Warning> warnings;  // see warnings.h
+  std::vector<Warning> warnings;  // lines that check less than they seem to
 };
 
-// Returns what an expected line is compared as: its own text, or that with the file's redactions.
+// Returns the text that messages are compared with: the expected line, with any redactions applied.
 const std::string& ExpectedText(const ScriptLine& line);
 
-// Returns the nodes that a `start` or an `init` counts to the cluster, but that never run.
+// Returns the peers that the transcript simulates: nodes listed in a `start` or `init`, but never
+// started.
 std::set<std::string> PlayedPeers(const Script& script);
 
-// Errors: InvalidArgument with the text "LINE: what is wrong".
+// Parses a transcript. Errors: InvalidArgument with the text "LINE: what is wrong".
 absl::StatusOr<Script> ParseScript(std::string_view text);
 
-// Returns such an error for what `harness merge` prints: none of its messages can match, and
-// waiting for each would take hours. An update need not ask, because it replaces them.
+// Returns InvalidArgument if the script is timestamped output of `harness merge`. None of its
+// messages could match, and waiting for each would take hours. Updates skip this check, because
+// they replace those messages.
 absl::Status RefuseMergedRun(const Script& script);
 
 // Parses a single line as ParseScript would, for a run with the nodes `run`.

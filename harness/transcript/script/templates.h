@@ -1,4 +1,4 @@
-// First transcripts, to be changed into one's own.
+// Starter transcripts that users copy and adapt.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_TEMPLATES_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_TEMPLATES_H_
 
@@ -10,9 +10,9 @@ namespace tidemark::transcript {
 
 struct Template {
   enum class Replies {
-    kOfAnyNode,   // every node that answers an echo passes
-    kOfTidemark,  // with Tidemark's own fields and timing
-    kChecked,     // the checker judges them
+    kOfAnyNode,   // any node that supports echo passes
+    kOfTidemark,  // replies have Tidemark's own fields and timing
+    kChecked,     // the history checker judges the replies
   };
 
   std::string_view name;
@@ -21,10 +21,11 @@ struct Template {
   Replies replies = Replies::kOfAnyNode;
 };
 
-// The first one is the default.
+// Returns all templates. The first is the default.
 std::span<const Template> Templates();
 
-// Returns a sentence for somebody who has pasted the protocol's examples into a transcript.
+// Returns a sentence that suggests a template, for users who pasted protocol examples into a
+// transcript.
 std::string TemplateHint();
 
 }  // namespace tidemark::transcript

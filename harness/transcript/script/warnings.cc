@@ -23,7 +23,7 @@ using Warnings = std::vector<Warning>;
 
 // --- Patterns ---
 
-// For each capture's name, the line of each of its occurrences.
+// Maps each $variable's name to the lines where it occurs.
 using Occurrences = std::map<std::string, std::vector<const ScriptLine*>>;
 
 // Removes the number or single letter that tells names apart, as in index_1, index_x, indexX and
@@ -35,14 +35,16 @@ std::string_view StemOf(std::string_view name) {
   return name.substr(0, name.find_last_not_of("_0123456789") + 1);
 }
 
-// Returns what $index_1 and $index_2 have in common: their stem, and the key in front of them.
+// Returns the JSON key under which the capture `name` occurs in `line`, followed by the name's
+// stem. So $index_1 and $index_2 under the same key get the same result.
 std::string SeriesOf(const std::string& name, const std::string& line) {
   const size_t key_end = line.rfind('"', line.find(Concat("\"$", name, "\"")) - 1);
   const size_t key = line.rfind('"', key_end - 1) + 1;
   return Concat(line.substr(key, key_end - key), " ", StemOf(name));
 }
 
-// Allows more errors than DidYouMean, because names get abbreviated, such as $index to $idx.
+// Suggests a variable with a similar name, or returns "". Tolerates more typos than DidYouMean, to
+// catch abbreviations such as $idx for $index.
 std::string SuggestCapture(const std::string& name, const Occurrences& captures) {
   constexpr size_t kMaxName = 32;
   if (name.size() > kMaxName) return "";
@@ -63,7 +65,8 @@ std::string SuggestCapture(const std::string& name, const Occurrences& captures)
   return suggestion;
 }
 
-// A mistyped capture is a new capture, which matches any value.
+// Warns about $variables that occur only once. Such a variable matches any value, and may be a
+// typo.
 void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
   Occurrences captures;
   for (const ScriptLine& line : script.lines) {
@@ -75,7 +78,7 @@ void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
                     if (!name.empty()) captures[name].push_back(&line);
                   });
   }
-  size_t comparisons = 0;  // each suggestion looks at all names, so only the first ones get one
+  size_t comparisons = 0;  // Caps the work, because each suggestion scans all variable names.
   for (const auto& [name, lines] : captures) {
     if (lines.size() > 1 || !std::holds_alternative<Expected>(lines[0]->step)) continue;
     comparisons += captures.size();

@@ -1,5 +1,5 @@
-// Finds the lines of a transcript that check less than they seem to, as far as the text shows that.
-// The others are found while the transcript is played (Played::warnings).
+// Statically finds transcript lines that check less than they seem to. Played::warnings has the
+// cases found during a replay.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNINGS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNINGS_H_
 
@@ -9,7 +9,8 @@
 
 namespace tidemark::transcript {
 
-// The script's redactions must have been applied.
+// Returns warnings about lines that check less than they seem to.
+// REQUIRES: the script's redactions have been applied.
 std::vector<Warning> FindWarnings(const Script& script);
 
 // Returns whether the script gives the history checker a read or a cas.

@@ -18,7 +18,8 @@ std::vector<Json> Parsed(const Lines& lines, size_t begin, size_t end) {
   return ParseLines(Lines(lines.data() + begin, lines.data() + end));
 }
 
-// Removes the msg_id from the message's body and returns it; null if there is none.
+// Returns the msg_id in the message's body, and sets that field to null. Returns null if there is
+// none.
 Json TakeMsgId(Json* message) {
   if (!message->is_object()) return Json();
   for (auto& [name, body] : message->mutable_members()) {
@@ -54,7 +55,7 @@ class Finder {
   }
 
  private:
-  // Finds the changes between two lines that stay.
+  // Records the changes that turn the old lines [i, i_end) into the new lines [j, j_end).
   void Gap(size_t i, size_t i_end, size_t j, size_t j_end) {
     if (i == i_end && j == j_end) return;
     const std::vector<Json> olds = Parsed(before_, i, i_end), news = Parsed(after_, j, j_end);

@@ -1,5 +1,5 @@
-// The single changes between two versions of a transcript, each of which can be accepted or
-// refused.
+// Splits the difference between two versions of a transcript into line changes, which the user can
+// accept or refuse one by one.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_CHANGES_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_CHANGES_H_
 
@@ -13,20 +13,20 @@
 namespace tidemark::transcript {
 
 struct Change {
-  // The line of the old version, counted from 1, that is replaced or removed. If there is none, the
-  // line after which the new one is inserted; 0: at the beginning.
+  // The 1-based old line that is replaced or removed. For an insertion, the old line that precedes
+  // it, or 0 at the start of the file.
   size_t line = 0;
   std::optional<std::string> before;  // nullopt if a line is inserted
   std::optional<std::string> after;   // nullopt if a line is removed
-  size_t new_line = 0;                // of `after` in the new version, counted from 1
+  size_t new_line = 0;                // 1-based line of `after` in the new version
 };
 
-// Returns the changes in the order of the lines. A line counts as replaced by the answer to the
-// same request or by another exit of the same node (SameExchange), and otherwise as removed.
+// Returns the changes in line order. An old and a new line form one replacement if they belong to
+// the same exchange (SameExchange), such as two replies to one request.
 std::vector<Change> FindChanges(std::string_view before, std::string_view after);
 
-// Translates line numbers from one version of a transcript to another. A line that has no
-// counterpart counts as the line above it.
+// Translates line numbers from one version of a transcript to another. A deleted line gets the
+// number of the nearest surviving line above it.
 class LineMap {
  public:
   LineMap(std::string_view from, std::string_view to);
@@ -36,12 +36,12 @@ class LineMap {
   std::map<size_t, size_t> numbers_ = {{0, 1}};
 };
 
-// Returns the positions of the changes that replace nothing but a msg_id, if there are several. A
-// node numbers its messages, so one more request changes the msg_id of all later replies.
+// Returns the indexes of the changes that alter only a msg_id, if there are at least two. Nodes
+// number their messages, so one added request renumbers all later replies.
 std::vector<size_t> Renumberings(const std::vector<Change>& changes);
 
-// Returns the positions of the changes in groups, each of which is shown and decided as one change.
-// The Renumberings are the last group, and every other change is a group of its own.
+// Groups the indexes of `changes` for review. If several changes alter only a msg_id, they form the
+// last group. Every other change is its own group.
 std::vector<std::vector<size_t>> GroupChanges(const std::vector<Change>& changes);
 
 // Returns whether this message or expected line is an error.

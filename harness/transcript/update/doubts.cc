@@ -28,7 +28,8 @@ std::optional<ClientAndId> AnsweredBy(const std::string& line) {
   return ClientAndId(message->dest, *id);
 }
 
-// A typed language may print a code in every reply, or print it as 11.0.
+// Returns an error reply's code, or nullopt. Tolerates two quirks of nodes in typed languages: a
+// `code` field in an "_ok" reply, and 11.0 for 11.
 std::optional<int64_t> CodeOfError(const cluster::Envelope& message) {
   if (message.type().ends_with("_ok")) return std::nullopt;
   const Json body = cluster::NormalizeReply(ParseLines({message.body})[0]);
@@ -57,7 +58,7 @@ std::optional<ClientAndId> UnavailableFor(const std::optional<std::string>& line
   return message && CodeOfError(*message) == kUnavailable ? AnsweredBy(*line) : std::nullopt;
 }
 
-// Numbers the messages that have the same client and msg_id.
+// Tells apart messages with the same client and msg_id by counting their occurrences.
 class Repeats {
  public:
   std::tuple<std::string, int64_t, size_t> Next(const ClientAndId& name) {
@@ -99,7 +100,7 @@ void VaryingReads::Add(const Script& script, const Played& played, bool changed)
   }
 }
 
-// Returns whether the user has allowed this value with a pattern.
+// Returns whether the user's original expected line allows this value.
 bool VaryingReads::IsLeftOpen(const Id& id, const Value& value) const {
   const auto body = written_.find(id);
   if (body == written_.end()) return false;
@@ -188,7 +189,8 @@ std::vector<Warning> WritesBeforeElection(const Script& script, const Played& pl
     if (const auto request = UnavailableFor(change.before)) --new_errors[*request];
   }
   for (const ScriptLine& line : script.lines) {
-    if (std::holds_alternative<Roles>(line.step)) break;  // its own writes have been served
+    // The `roles` step waits for a leader, so later writes cannot be too early.
+    if (std::holds_alternative<Roles>(line.step)) break;
     const auto* const input = std::get_if<Input>(&line.step);
     if (input == nullptr || !input->request || TypeOfMessage(line.text) != "write") continue;
     if (new_errors[{input->request->src, input->request->msg_id}] <= 0) continue;

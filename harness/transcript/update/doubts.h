@@ -1,5 +1,5 @@
-// Finds what an update would write down although it is probably a bug, or a mistake in the
-// transcript.
+// Finds replies that an update would record as expected, although they probably show a bug in the
+// node or the transcript.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_DOUBTS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_DOUBTS_H_
 
@@ -17,41 +17,42 @@
 
 namespace tidemark::transcript {
 
-// Compares what each ryw_read returns in several runs. An update leaves a value open that varies,
-// and the transcript then passes with a stale one.
+// Detects ryw_read requests that return different values in different runs. An update would replace
+// such a value by "<any>", which hides stale reads.
 class VaryingReads {
  public:
-  // To be called for each run. The first script must be the one that the user wrote. `changed`: the
-  // run differed from what its script expected.
+  // Adds the reads of one run. The first call must pass the user's original script. `changed` is
+  // true if the run differed from its script.
   void Add(const Script& script, const Played& played, bool changed);
-  // `script` is any version of the transcript, and gives the line numbers.
+  // Returns a warning for each read whose value varied, with the line numbers of `script`.
   std::vector<Warning> Warnings(const Script& script) const;
 
  private:
   // The client, the msg_id, and how often the client has used that msg_id before.
   using Id = std::tuple<std::string, int64_t, size_t>;
-  // nullopt: the reply says that the key is missing, or has no value.
+  // The value that a read returned, or nullopt if the key was missing or had no value.
   using Value = std::optional<json::Json>;
 
   bool IsLeftOpen(const Id& id, const Value& value) const;
 
   bool has_runs_ = false;
-  std::map<Id, json::Json> written_;  // the bodies that the user's version expects
+  std::map<Id, json::Json> written_;  // the reply bodies that the original script expects
   std::map<Id, Value> first_;
   std::map<Id, Value> other_;
 };
 
-// Warns of each fault that came before the answer to a request, if that request has no answer, or
-// one of the changes expects an error for it. The line numbers are those of `script`.
+// Warns about each fault that was injected while a request was in flight, if that request stayed
+// unanswered or now fails. Uses the line numbers of `script`.
 std::vector<Warning> OvertakenRequests(const Script& script, const Played& played,
                                        const std::vector<Change>& changes);
 
-// Returns the changes that add an `exit` line whose status is not 0. A line that only moves is not
-// new.
+// Returns the changes that add an expected crash: an `exit` line with a signal or a nonzero status.
+// Moved lines do not count.
 std::vector<Change> NewCrashes(const std::vector<Change>& changes);
 
-// Warns if the changes expect "try again" for a write, and no write is served although nothing in
-// the script hinders the nodes. They have then probably not elected their first leader yet.
+// Warns about a write that was probably sent before a leader was elected. That is assumed if
+// `changes` expect error 11 (temporarily unavailable) for it, no write succeeded, and the script
+// has no faults.
 std::vector<Warning> WritesBeforeElection(const Script& script, const Played& played,
                                           const std::vector<Change>& changes);
 

@@ -20,7 +20,7 @@ using json::Json;
 
 constexpr std::string_view kOwnNumber = "body.msg_id";
 
-// Returns a message without the number that its node gave it.
+// Returns the message with its msg_id masked.
 std::string WithoutNumber(const std::string& message) {
   const absl::StatusOr<Json> json = json::ParseJson(message, json::kNestedLimits);
   if (!json.ok()) return message;

@@ -9,9 +9,9 @@
 
 namespace tidemark::transcript {
 
-// Returns a text that is equal for two replays that fail in the same way: the same fields differ
-// and have the same values, the same line waits in vain, or the same message is unexpected. Line
-// numbers, times and the nodes' own msg_ids do not matter. Empty if the replay did not fail.
+// Returns a signature of the failure, or "" if the replay passed. Signatures are equal if the same
+// fields differ with the same values, the same line times out, or the same message is unexpected.
+// Line numbers, times and the nodes' msg_ids are ignored.
 std::string FailureOf(const Script& script, const Played& played);
 
 }  // namespace tidemark::transcript

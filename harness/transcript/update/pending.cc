@@ -31,7 +31,7 @@ using json::Json;
 
 constexpr std::string_view kExtension = ".pending";
 
-// Returns the path of the file itself, where `path` may be a symbolic link.
+// Resolves `path` if it is a symbolic link.
 std::string Target(const std::string& path) {
   std::error_code error;
   if (!fs::is_symlink(path, error)) return path;
@@ -39,7 +39,7 @@ std::string Target(const std::string& path) {
   return error ? path : target.string();
 }
 
-// The file need not exist any more.
+// Returns the canonical absolute path. The file need not exist.
 fs::path WholePath(const std::string& path) {
   std::error_code error;
   return fs::weakly_canonical(fs::absolute(path, error), error);
@@ -47,14 +47,16 @@ fs::path WholePath(const std::string& path) {
 
 std::string Beside(const std::string& transcript) { return Concat(Target(transcript), kExtension); }
 
-// The whole path is part of the name, because transcripts of several folders meet here.
+// Returns the transcript's file in PendingFolder(). The name encodes the full path, because
+// transcripts of all folders share that folder.
 std::string Outside(const std::string& transcript) {
   std::string name = WholePath(transcript);
   std::replace(name.begin(), name.end(), '/', '%');
   return Concat(PendingFolder(), "/", name, kExtension);
 }
 
-// Others must not be able to put their changes in our way.
+// Creates PendingFolder(). Fails unless this user owns it, so that other users cannot plant changes
+// there.
 absl::Status MakePendingFolder() {
   const std::string folder = PendingFolder();
   mkdir(folder.c_str(), 0700);
@@ -67,13 +69,13 @@ absl::Status MakePendingFolder() {
              ": it is not a folder of yours; name another in HARNESS_PENDING_DIR"));
 }
 
-// The folder may have several names, for example with a slash at the end.
+// Returns whether `file` is directly in PendingFolder(), however either path is spelled.
 bool IsInPendingFolder(const fs::path& file) {
   std::error_code error;
   return fs::equivalent(file.parent_path(), PendingFolder(), error);
 }
 
-// The inverse of Formatted.
+// Parses "LINE: warning: TEXT", as written by Formatted.
 Warning ParseWarning(const std::string& stored) {
   constexpr std::string_view kLabel = ": warning: ";
   const size_t label = stored.find(kLabel);
@@ -98,14 +100,16 @@ std::optional<Pending> ReadPending(const std::string& file) {
     ForEachString(*warnings,
                   [&](const std::string& one) { pending.warnings.push_back(ParseWarning(one)); });
   }
-  // What lies beside its transcript may have been moved together with it.
+  // If the file is stored next to its transcript, derive the transcript's path from it, since both
+  // may have been moved.
   if (!IsInPendingFolder(file)) {
     pending.transcript = file.substr(0, file.size() - kExtension.size());
   }
   return pending;
 }
 
-// Does not enter linked folders, such as those of Bazel.
+// Lists the files with this extension recursively, without following linked folders such as
+// Bazel's.
 std::vector<std::string> FilesBelow(const std::string& folder, std::string_view extension) {
   std::vector<std::string> files;
   std::error_code error, ignored;
@@ -143,7 +147,8 @@ absl::Status WritePending(const std::string& file, const std::string& transcript
   Json list = Json::Array();
   for (const Warning& warning : warnings)
     list.mutable_items().push_back(Json::String(Formatted(warning)));
-  // JSON cannot hold a path that is not UTF-8. Beside its transcript, the file does not need it.
+  // JSON cannot hold a non-UTF-8 path, so omit such a path. A file stored next to its transcript
+  // does not need it.
   const bool fits = json::ParseJson(Json::String(transcript).Spaced()).ok();
   std::string text = Json::Object({{"transcript", Json::String(fits ? transcript : "")},
                                    {"before", Json::String(std::string(before))},
@@ -157,11 +162,13 @@ absl::Status Discard(const Pending& pending) {
   if (unlink(pending.file.c_str()) != 0 && errno != ENOENT) {
     return absl::ErrnoToStatus(errno, Concat("cannot remove ", pending.file));
   }
-  ForgetPending(pending.transcript);  // there may be an older file in the other place
+  // Also delete any older copy, either next to the transcript or in PendingFolder().
+  ForgetPending(pending.transcript);
   return absl::OkStatus();
 }
 
-// Adds the changes of these transcripts, which may be links, unless `found` has them.
+// Returns `found` plus the pending changes of `files` (which may be symbolic links), without
+// duplicates.
 std::vector<Pending> WithPendingOf(const std::vector<std::string>& files,
                                    std::vector<Pending> found) {
   std::set<fs::path> known;
@@ -173,8 +180,8 @@ std::vector<Pending> WithPendingOf(const std::vector<std::string>& files,
   return found;
 }
 
-// Returns nullopt if the path is neither a transcript nor a folder with transcripts. The node's
-// program, or the folder of its sources, often has the name of a transcript.
+// Returns the pending changes of the transcript or folder at `path`. Returns nullopt if there is no
+// transcript there, for example if `path` is a node's program that has a transcript's name.
 std::optional<std::vector<Pending>> PendingAt(const std::string& path) {
   if (std::optional<Pending> pending = PendingOf(path)) return std::vector{*std::move(pending)};
   std::error_code error;
@@ -188,8 +195,8 @@ std::optional<std::vector<Pending>> PendingAt(const std::string& path) {
   return found;
 }
 
-// Returns the warnings without those about requests whose changes have been decided. `skipped` is
-// `pending.before` with the changes that have not.
+// Returns the warnings, except those about requests whose changes were accepted or refused.
+// `skipped` is `pending.before` with only the undecided changes applied.
 std::vector<Warning> UndecidedWarnings(const Pending& pending, const std::string& skipped) {
   std::vector<Warning> warnings = pending.warnings;
   const absl::StatusOr<Script> before = ParseScript(pending.before),
@@ -265,7 +272,8 @@ std::vector<Pending> PendingNamed(const std::string& name, const std::string& to
   for (const std::string& path : {PathNamed(name), TranscriptPath(file)}) {
     if (std::optional<std::vector<Pending>> found = PendingAt(path)) return *std::move(found);
   }
-  if (name.find_first_not_of("./") == name.npos) return {};  // every path has such a part
+  // A name of only dots and slashes would match nearly every path.
+  if (name.find_first_not_of("./") == name.npos) return {};
   const auto has_name = [&](const std::string& below) {
     return ("/" + below).ends_with("/" + file);
   };

@@ -21,11 +21,12 @@ namespace {
 
 using json::Json;
 
-constexpr size_t kIndent = 12;  // the labels of DifferenceText
+constexpr size_t kIndent = 12;  // the width of DifferenceText's labels
 constexpr std::string_view kKeys =
     "a accept  r refuse  s skip  b back  A/R accept/refuse rest of file  q quit\n";
 
-// Returns a text that a request and its answer have in common; empty if the message is neither.
+// Returns a key (client, node, msg_id) that is equal for a request and its reply, or "" if a field
+// is missing.
 std::string ExchangeKey(const Json& message, bool is_answer) {
   const Json* const body = message.Find("body");
   const Json* const id =
@@ -36,7 +37,7 @@ std::string ExchangeKey(const Json& message, bool is_answer) {
   return Json::Array({*client, *node, *id}).Canonical();
 }
 
-// The changes of one transcript. The user sees each of the groups as one change.
+// One transcript's pending changes, in groups that the user accepts or refuses together.
 struct GroupedChanges {
   explicit GroupedChanges(const Pending& pending)
       : changes(FindChanges(pending.before, pending.after)), groups(GroupChanges(changes)) {
@@ -54,7 +55,7 @@ struct GroupedChanges {
 
   std::vector<Change> changes;
   std::vector<std::vector<size_t>> groups;
-  // For each change, the last line before it that sends the request which it answers. May be empty.
+  // For each change, the text of the request that the changed line answers; empty if there is none.
   std::vector<std::string_view> requests;
 };
 
@@ -89,7 +90,7 @@ void LeavePending(const absl::Status& why, size_t count, const Print& print, Rev
   print(Concat(OneLine(MessageOf(why)), "\n"));
 }
 
-// `decisions` has one decision for each group.
+// Applies the decisions, one per group of changes, and prints the outcome.
 void CarryOut(const Pending& pending, const std::vector<Decision>& decisions, const Print& print,
               Reviewed* reviewed) {
   const GroupedChanges all(pending);
@@ -149,7 +150,7 @@ class OneReview {
       case 'q':
         return false;
       default:
-        return true;  // the change and the keys are shown again
+        return true;  // unknown key: show the change and the help again
     }
   }
 

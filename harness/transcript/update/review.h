@@ -16,8 +16,8 @@ struct View {
   size_t columns = 80;
 };
 
-// Returns all changes of one transcript as text: what differs, and which request was answered. The
-// warnings follow. If they no longer fit the transcript, the text says only that.
+// Describes a transcript's pending changes, each with its request, followed by the warnings. If the
+// transcript has changed since, returns only a message that says so.
 std::string DescribePending(const Pending& pending, const View& view);
 
 // Returns the next key that the user presses; 'q' if there will be none.
@@ -27,8 +27,8 @@ using Print = std::function<void(const std::string& text)>;
 struct Reviewed {
   size_t accepted = 0;
   size_t refused = 0;
-  size_t left = 0;      // still pending
-  bool failed = false;  // a decision could not be carried out; this was printed
+  size_t left = 0;      // groups of changes that are still pending
+  bool failed = false;  // true if changes could not be applied; the error was printed
 };
 
 // Asks about each change, one after the other. Decisions about a transcript are carried out when

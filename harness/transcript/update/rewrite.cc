@@ -19,7 +19,7 @@ namespace {
 
 using json::Json;
 
-// Returns `expected` with null in the place of all values but captures.
+// Returns `expected` with every scalar except $variables replaced by null.
 Json OnlyCaptures(Json expected) {
   if (expected.is_object()) {
     for (auto& [key, value] : expected.mutable_members()) value = OnlyCaptures(std::move(value));
@@ -31,9 +31,9 @@ Json OnlyCaptures(Json expected) {
   return expected;
 }
 
-// Returns the line whose patterns `actual` inherits. Wildcards that were written for one type of
-// reply would leave a reply of another type unchecked. Captures stay, because later lines use them,
-// and so does a pattern for msg_id, which means the same in all replies.
+// Returns `expected` with only the patterns that `actual` may inherit. If the reply type has
+// changed, wildcards are dropped, since they would leave the new reply unchecked. $variables stay
+// because later lines use them, and so does a msg_id pattern.
 Json InheritedPatterns(Json expected, const Json& actual) {
   const Json* const came = actual.Find("body");
   for (auto& [name, body] : expected.mutable_members()) {
@@ -46,7 +46,9 @@ Json InheritedPatterns(Json expected, const Json& actual) {
   return expected;
 }
 
-// Returns `with_roles`, but with the user's own spelling of each field that still fits what `came`.
+// Returns `with_roles`, a new line that uses role variables such as $L, with some fields restored.
+// A field is restored if the user's old line (`typed`) and the new line without roles (`came`)
+// agree on it.
 Json KeepTyped(const Json& typed, const Json& came, Json with_roles) {
   if (typed == came) return came;
   if (!typed.is_object() || !came.is_object()) return with_roles;
@@ -66,7 +68,7 @@ class Editor {
       : script_(script), mode_(mode), captures_(captures), writer_(script.bytes) {}
 
   void Edit(const Block& block) {
-    at_ = last_;  // what came first may have come before the block's anchor
+    at_ = last_;  // output that arrived early may be inserted before the block
     anchor_ = AnchorOf(block);
     size_t expected = 0, actual = 0;
     for (const auto& [same_expected, same_actual] : CommonLines(block)) {
@@ -101,7 +103,7 @@ class Editor {
     return ParseLines(texts);
   }
 
-  // Returns the expected lines that match what came.
+  // Returns the index pairs of the expected lines and received messages that match in order.
   Pairs CommonLines(const Block& block) const {
     const auto matches = [&](size_t i, size_t j) {
       const size_t line = block.expected[i];
@@ -118,15 +120,16 @@ class Editor {
     });
   }
 
-  // Edits the range between two lines that stay: puts what came in the place of what was expected.
-  // A line is replaced, and passes on its patterns, only if another answer to the same request
-  // came.
+  // Replaces the expected lines between two matching lines by the received messages. A message
+  // inherits a line's patterns only if both belong to the same exchange.
   void EditGap(const Block& block, size_t expected, size_t expected_end, size_t actual,
                size_t actual_end) {
     const std::vector<Json> jsons = ActualJsons(block, actual, actual_end);
     std::vector<Json> lines;
     for (size_t i = expected; i < expected_end; ++i) lines.push_back(JsonOf(block.expected[i]));
-    // A line without in_reply_to would also pair with the reply to an inserted request.
+    // Collect the expected lines whose request is answered by one of these messages. Such a line
+    // pairs only with that reply. Otherwise a line without in_reply_to could take the reply to a
+    // newly inserted request.
     std::set<std::optional<size_t>> answered;
     for (size_t j = actual; j < actual_end; ++j) answered.insert(block.actual[j].expected);
     const Pairs pairs = LongCommon(
@@ -159,13 +162,14 @@ class Editor {
     }
   }
 
-  // Returns the line that caused something that arrived at `line`. That is `line` itself, or the
-  // block's anchor if time passed because of an expected line or the end of the file.
+  // Returns the script line after which to insert output that arrived while `line` was played. That
+  // is `line` itself if it precedes the block, and otherwise the line that starts the block.
   size_t CauseOf(const Block& block, size_t line) const {
     return line < block.anchor ? line : anchor_;
   }
 
-  // Returns the line below which the block's lines begin: its anchor, or an `any_order` below that.
+  // Returns the line that the block's expected lines follow: `block.anchor`, or an `any_order`
+  // directive after it.
   size_t AnchorOf(const Block& block) const {
     size_t anchor = block.anchor;
     if (block.expected.empty()) return anchor;
@@ -175,7 +179,7 @@ class Editor {
     return anchor;
   }
 
-  // Returns whether this is an `any_order` of whose lines none is left.
+  // Returns whether `line` is an `any_order` directive whose group has become empty.
   bool IsEmptied(size_t line) const {
     const auto* const any_order = std::get_if<AnyOrder>(&script_.lines[line].step);
     if (any_order == nullptr || !any_order->on || inserted_.contains(line)) return false;
@@ -202,10 +206,11 @@ class Editor {
                      : actual;
   }
 
-  // Returns the line that expects `actual`: byte for byte the same if it has no patterns.
+  // Serializes the new expected line, with the redactions applied. Keeps the bytes of `actual` if
+  // that is a single line and needs no patterns.
   std::string Written(const std::string& actual, Json expected, const Json& json) const {
     expected = redactor_.Apply(std::move(expected));
-    const Lines lines = SplitLines(actual);  // JSON allows a CR between its tokens
+    const Lines lines = SplitLines(actual);  // a CR between JSON tokens would split the line
     return expected == json && lines.size() == 1 ? std::string(lines[0]) : expected.Spaced();
   }
 
@@ -238,9 +243,9 @@ class Editor {
   LineWriter writer_;
   const Redactor redactor_{script_.redactions};
   const RoleWriter roles_{script_, captures_};
-  size_t anchor_ = 0;  // of the block that is edited
+  size_t anchor_ = 0;  // the line that starts the current block
   size_t at_ = 0;      // the line after which the next text would be inserted
-  size_t last_ = 0;    // the last line that the blocks so far concern
+  size_t last_ = 0;    // the last line covered by the blocks so far
   std::map<size_t, std::string> replaced_;
   std::set<size_t> removed_;
   std::map<size_t, std::vector<const Actual*>> inserted_;

@@ -17,12 +17,13 @@ struct Rewritten {
   int removed = 0;
 };
 
-// Within each block, as many expected lines as possible that match what came, in order, stay as
-// they are. Of the others, a line is replaced by another answer to the same request (see
-// SameExchange) if there is one, and removed otherwise. Whatever else came is inserted after the
-// line that caused it. A line that is replaced or moved keeps its patterns where they fit the new
-// values, but a reply of another type inherits no wildcards. New lines have the file's redactions
-// and roles. `captures` are those with which the lines were compared.
+// Rewrites the script to expect the output in `blocks`. Expected lines that match in order are
+// kept. Any other expected line is replaced by another reply to the same request (SameExchange), or
+// else removed. Remaining output is inserted after the line that caused it.
+//
+// A replaced or moved line keeps the patterns that still match, but a reply of another type
+// inherits no wildcards. New lines use the file's redactions and role variables. `captures` holds
+// the variable values used in the comparison.
 Rewritten Rewrite(const Script& script, const std::vector<Block>& blocks, MatchMode mode,
                   const KnownCaptures& captures = {});
 

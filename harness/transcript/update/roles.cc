@@ -56,7 +56,8 @@ Json RoleWriter::Apply(Json expected, const std::string& actual, size_t line) co
   if (next == scopes_.begin()) return expected;
   Scope scope = std::prev(next)->second;
   scope.asked = AskedFor(actual, line);
-  // A msg_id that the harness has chosen depends on how long the election took.
+  // Mask in_reply_to if the harness chose the msg_id, because that depends on how long the election
+  // took.
   const std::optional<cluster::Envelope> reply = cluster::ParseEnvelope(actual);
   if (reply && !scope.asked.empty() &&
       !asked_.contains({reply->dest, reply->Integer("in_reply_to")})) {
@@ -69,7 +70,7 @@ std::string RoleWriter::AskedFor(const std::string& reply, size_t line) const {
   const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(reply);
   if (!message) return "";
   auto requests = asked_.find({message->dest, message->Integer("in_reply_to")});
-  // A checked request needs no msg_id.
+  // A request for the history checker may lack a msg_id, so also look up requests without one.
   if (requests == asked_.end()) requests = asked_.find({message->dest, std::nullopt});
   if (requests == asked_.end() || requests->second.begin()->first > line) return "";
   return std::prev(requests->second.upper_bound(line))->second;
@@ -77,13 +78,14 @@ std::string RoleWriter::AskedFor(const std::string& reply, size_t line) const {
 
 Json RoleWriter::WithRoles(Json value, std::string_view field, const Scope& scope) const {
   if (value.is_string()) return Json::String(TextWithRole(value.string_value(), field, scope));
-  // Whatever is inside a stored value belongs to the client, also a key such as "leader".
+  // A stored value is client data, so its keys, such as "leader", have no special meaning.
   const bool is_stored = field == "value" || field == "echo";
   if (value.is_object()) {
     std::vector<Json::Member>& members = value.mutable_members();
     for (auto& [key, member] : members)
       member = WithRoles(std::move(member), is_stored ? field : key, scope);
-    // A key cannot be a role.
+    // Object keys cannot be variables, so members keyed by a node name are replaced by the "..."
+    // wildcard.
     const auto is_of_node = [&](const Json::Member& one) {
       return script_.run.contains(one.first);
     };
@@ -96,7 +98,8 @@ Json RoleWriter::WithRoles(Json value, std::string_view field, const Scope& scop
       const Json old = std::exchange(item, WithRoles(item, field, scope));
       if (item != old) ++changed;
     }
-    // A list that is sorted by name has the roles in another order after each election.
+    // Allow any order, because a list sorted by node name orders the roles differently after each
+    // election.
     if (!is_stored && changed > 1 && !IsInAnyOrder(value))
       items.insert(items.begin(), Json::String("<any_order>"));
   }
@@ -108,7 +111,8 @@ std::string RoleWriter::TextWithRole(const std::string& text, std::string_view f
   const bool names_leader = field.find("leader") != field.npos;
   const bool names_node = names_leader || field == "src" || field == "served_by";
   if (IsPattern(text) || (data_.contains(text) && !names_node)) return text;
-  // A node can go by its name, and by a role from each election. Prefer what the request has used.
+  // If this is the node that the request was sent to, name it as the request did. It may have
+  // several role variables besides its name.
   const bool is_asked = WithValues(Json::String(scope.asked), scope.nodes) == Json::String(text);
   if (is_asked && !names_leader) return scope.asked;
   if (const auto role = scope.roles.find(text); role != scope.roles.end()) return role->second;

@@ -1,5 +1,5 @@
-// Replaces the names of nodes in new expected lines by their roles, so that an updated transcript
-// passes whichever node wins the election.
+// Replaces node names in new expected lines by role variables such as $L, so that an updated
+// transcript passes whichever node wins the election.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_ROLES_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_ROLES_H_
 
@@ -20,17 +20,19 @@ namespace tidemark::transcript {
 
 class RoleWriter {
  public:
-  // `script` must outlive this object. `captures` are those of the run that is written down.
+  // `script` must outlive this object. `captures` holds the variable values of the run being
+  // recorded.
   RoleWriter(const Script& script, const KnownCaptures& captures);
 
-  // Returns `expected`, the new line for the message `actual`, with the roles that hold at `line`.
-  // What no role can express is left open: a node without a role, or a name in a sentence.
+  // Returns `expected`, the new line for the message `actual`, with node names replaced by the role
+  // variables in effect at `line`. Any other string that contains a node name becomes "<any>".
+  // Strings that a client has sent are normally kept.
   json::Json Apply(json::Json expected, const std::string& actual, size_t line) const;
 
  private:
   struct Scope {
-    Captures nodes;                            // by role
-    std::map<std::string, std::string> roles;  // the newest one of each node, such as "$L"
+    Captures nodes;                            // role variable -> node name
+    std::map<std::string, std::string> roles;  // node -> its latest role variable, such as "$L"
     std::string asked;                         // the `dest` of the request: a role or a name
   };
 
@@ -40,7 +42,7 @@ class RoleWriter {
                            const Scope& scope) const;
 
   const Script& script_;
-  std::map<size_t, Scope> scopes_;  // by the line of each `roles`
+  std::map<size_t, Scope> scopes_;  // keyed by the line of each `roles` directive
   // The `dest` of each request, by its client and msg_id, and then by its line.
   std::map<std::pair<std::string, std::optional<int64_t>>, std::map<size_t, std::string>> asked_;
   std::set<std::string> data_;  // the strings that clients have sent, and may get back

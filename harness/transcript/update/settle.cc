@@ -16,39 +16,40 @@
 namespace tidemark::transcript {
 namespace {
 
-// Returns true if rewriting the transcript resolves the mismatch, or if it is only reported at the
-// end.
+// Returns true if the update can continue: the nodes ran, and at worst a message or reply is
+// missing.
 bool CanGoOn(const Played& played) {
   return played.run.ok() &&
          (!played.mismatch || played.mismatch->kind == Mismatch::Kind::kNothing ||
           played.mismatch->kind == Mismatch::Kind::kUnanswered);
 }
 
-// Returns true if a transcript can expect everything that came.
+// Returns true if all received output can be written as expected lines.
 bool CanBeWritten(const Played& played) {
   return CanGoOn(played) || !played.mismatch || played.mismatch->kind == Mismatch::Kind::kCannot;
 }
 
-// In real time, it takes seconds to play a transcript, and a line that waits in vain does not end
-// the round.
+// The limit on rewrite rounds with the real clock. It is low because each replay takes seconds, and
+// one round finds all missing messages.
 constexpr int kRoundsInRealTime = 6;
 
-// If one place has this many more messages than the script has lines, they are a flood rather than
-// answers. Comparing them all with one another would take minutes.
+// A block with this many more messages than the script has lines counts as a flood. Comparing all
+// those messages would take minutes.
 constexpr size_t kFlood = 1000;
 
-// A line that waits in vain ends its round. After this many rounds, the remaining lines of that
-// kind are removed together.
+// Each replay normally stops at the first expected line that times out. After this many such
+// replays, the remaining lines that time out are removed together.
 constexpr int kSingleRemovals = 10;
 
-// Every round but one removes a line.
+// Returns the limit on rewrite rounds. In the worst case, each round removes just one line.
 int MaxRounds(const std::string& text, const PlayOptions& options) {
   const int lines = static_cast<int>(SplitLines(text).size());
   return options.real_clock ? std::min(lines + 3, kRoundsInRealTime) : lines + 3;
 }
 
-// In real time, leaves open what may be different in the next run. `seen`: what `played` expects
-// came in a run, too.
+// Returns `rewritten` with patterns for the values that may vary under the real clock. If `seen` is
+// true, the expected lines of `played` were recorded in an earlier run, so values that differ
+// between the two runs become patterns too.
 std::string Tolerant(const Script& played, std::string rewritten, bool seen) {
   absl::StatusOr<Script> script = ParseScript(rewritten);
   if (seen) script = ParseScript(InCommon(played, *script));
@@ -57,8 +58,7 @@ std::string Tolerant(const Script& played, std::string rewritten, bool seen) {
   return script.ok() ? script->bytes : rewritten;
 }
 
-// If the changes make `after` invalid, for example because a capture loses its value, takes back
-// the first harmful change and all later ones. Returns the number of that change's line, or 0.
+// Returns the first line that is only in `after`, or the words "one answer less" if there is none.
 int KeepValid(const std::string& before, std::string* after) {
   if (ParseScript(*after).ok()) return 0;
   const std::vector<Change> changes = FindChanges(before, *after);
@@ -92,8 +92,7 @@ absl::Status Unsettled(std::string_view before, std::string_view after, bool rea
              "; ", real_clock ? kTime : kPatterns));
 }
 
-// Returns the line at which a flood of messages came that no line expects; nullopt if there was
-// none.
+// Returns the number of the line that triggered a flood of unexpected messages, or nullopt.
 std::optional<size_t> Flooded(const Script& script, const std::vector<Block>& blocks) {
   for (const Block& block : blocks) {
     if (block.actual.size() <= script.lines.size() + kFlood) continue;
@@ -144,7 +143,8 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
       const int needed_line = KeepValid(last, &text);
       const bool is_stuck = needed_line != 0 || (changed && text == last);
       if (changed && options.real_clock) text = Tolerant(*script, std::move(text), seen);
-      if (is_stuck) {  // a replay stops at the line that cannot be changed, and so shows the cause
+      // If a line cannot be changed, run a normal replay, which stops there and shows the cause.
+      if (is_stuck) {
         Settled stuck{.text = text,
                       .script = *ParseScript(text),
                       .messages = messages,
@@ -152,11 +152,14 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
         stuck.played = Play(stuck.script, as_replay);
         if (stuck.played.mismatch) return stuck;
       }
-      // Without a line that waited in vain, everything else happens earlier.
+      // Removing a line that timed out shifts later events, so such a run cannot be compared with
+      // the next.
       seen = rewritten.removed <= rewritten.added;
     }
     removals += played.mismatch && played.mismatch->kind == Mismatch::Kind::kNothing ? 1 : 0;
-    options.skips_orphans = false;  // such a line now stands for a message that has come
+    // After the first round, all expected lines come from real messages. So wait even for replies
+    // that have no request in the transcript.
+    options.skips_orphans = false;
     options.skips_missing_lines = removals >= kSingleRemovals;
     passed = changed ? 0 : passed + 1;
     rounds -= changed ? 1 : 0;

@@ -12,27 +12,28 @@
 namespace tidemark::transcript {
 
 struct Settled {
-  std::string text;  // the valid transcript with what came in the place of what was expected
-  Script script;     // the script that was played last, and how that went
+  std::string text;  // the updated transcript, which is always valid
+  Script script;     // the last script played; `played` is its result
   Played played;
-  // False if a line could not be carried out or changed. `text` then has the changes up to there.
+  // False if a line could not be executed or changed. `text` then has only the changes before that
+  // line.
   bool finished = false;
-  // The messages of the last run as they came, one for each expected line of `text`.
+  // The messages received in the last run, one for each expected line of `text`.
   std::vector<std::string> messages = {};
-  std::vector<Warning> warnings = {};  // of VaryingReads, with the line numbers of `script`
+  // Warnings about reads whose value varied between runs, with the line numbers of `script`.
+  std::vector<Warning> warnings = {};
   // If not 0, the number of a line that cannot change, because `text` would then be invalid.
   int needed_line = 0;
 };
 
-// Plays the transcript until nothing changes any more: if a line waits in vain, everything after it
-// happens later than it will once that line is gone. In real time, no two runs are quite the same,
-// so the text has patterns where they differ (varying.h), and this many runs must then pass in a
-// row. If `confirmations` is 0, which is for the real clock, it ends as soon as the new lines come
-// from two runs. Errors: those of ParseScript; Unavailable if the nodes gave different answers each
-// time, or flooded their clients.
+// Replays and rewrites the transcript until it stops changing. One pass is not enough, because an
+// expected line that times out delays all later events. With the real clock, values that vary
+// between runs become patterns (varying.h). `confirmations` runs in a row must pass. If it is 0,
+// stops once a run adds no line, or two runs have been compared. Errors: those of ParseScript;
+// Unavailable if the replies differed in every run, or flooded the clients.
 absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confirmations);
 
-// Gives the last run the line numbers of the user's file `text`, for a report.
+// Renumbers the lines in `settled` to match the user's file `text`, for a report.
 void NumberAsIn(const std::string& text, Settled* settled);
 
 }  // namespace tidemark::transcript

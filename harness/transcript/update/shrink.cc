@@ -20,7 +20,7 @@ namespace {
 
 using json::Json;
 
-// Lines that are removed together: a request, its answers, and what says that it has none.
+// Lines that are removed together: a request, its replies, and any `unanswered` directive for it.
 struct Unit {
   std::vector<size_t> lines;
 };
@@ -62,8 +62,8 @@ std::vector<Unit> UnitsOf(const Script& script) {
   return units;
 }
 
-// Returns an expected message with only those members of its body for which `keep` is true, and the
-// permission to have others.
+// Returns `expected` with its body reduced to in_reply_to, the members that `keep` accepts, and the
+// "..." wildcard.
 template <typename Keep>
 Json Weakened(const Json& expected, const Keep& keep) {
   const Json* body = expected.Find("body");
@@ -80,7 +80,8 @@ Json Weakened(const Json& expected, const Keep& keep) {
   return weakened;
 }
 
-// Returns whether a checked script finds the leader and writes there before it does anything else.
+// Returns whether the step right after the `roles` directive is a write to the leader, judged by
+// the history checker.
 bool BeginsWithWrite(const Script& script) {
   std::string leader;
   for (const ScriptLine& line : script.lines) {
@@ -118,8 +119,9 @@ class Shrinker {
   }
 
  private:
-  // Lets each answer be compared only as far as the failure needs it. Otherwise no request could be
-  // removed, because nodes number their answers.
+  // Replaces fields of the expected replies by wildcards, if the transcript still fails in the same
+  // way. Without this, removing a request would change the msg_ids of later replies and cause
+  // another mismatch.
   void Weaken(const std::vector<Unit>& units, const Played& played) {
     const size_t failing = played.mismatch ? played.mismatch->line : script_.lines.size();
     const std::vector<std::string> as_written = texts_;
@@ -157,7 +159,7 @@ class Shrinker {
     return value.Spaced().find("\"$") != std::string::npos;
   }
 
-  // Removes ever smaller runs of units, until no single one can be removed.
+  // Removes chunks of `units` while the failure stays the same, halving the chunk size down to one.
   void RemoveUnits(std::vector<Unit>* units) {
     for (size_t size = std::max<size_t>(1, units->size() / 2); size > 0;) {
       bool removed = false;
@@ -176,7 +178,8 @@ class Shrinker {
     }
   }
 
-  // The lines that used a capture may be gone, and a replay would warn of that capture.
+  // Replaces $variables that now occur only once by "<any>", because a replay would warn about
+  // them.
   void ReplaceUnusedCaptures(const std::vector<Unit>& units) {
     const std::string all = TextOf(units);
     for (size_t at = all.find("\"$"); at != std::string::npos; at = all.find("\"$", at + 1)) {
@@ -191,7 +194,7 @@ class Shrinker {
     }
   }
 
-  // Starts fewer nodes.
+  // Removes each node from the `start` directives if the failure stays the same.
   void RemoveNodes(const std::vector<Unit>& units) {
     for (size_t line = 0; line < texts_.size(); ++line) {
       const auto* start = std::get_if<Start>(&script_.lines[line].step);
@@ -215,7 +218,8 @@ class Shrinker {
   bool FailsAlike(const std::vector<Unit>& units) {
     const absl::StatusOr<Script> script = ParseScript(TextOf(units));
     if (!script.ok() || script->check != script_.check || options_.cancelled()) return false;
-    // Otherwise a correct node might serve nothing, and fail too.
+    // Keep the initial write to the leader. Without it, even a correct node might serve nothing and
+    // fail.
     if (BeginsWithWrite(script_) && !BeginsWithWrite(*script)) return false;
     ++replays_;
     Progress::Emit(Concat("replay ", replays_));
@@ -239,7 +243,7 @@ class Shrinker {
 
   const Script& script_;
   const PlayOptions& options_;
-  std::vector<std::string> texts_;  // of each line of the script
+  std::vector<std::string> texts_;  // the current text of each script line
   std::string failure_;
   int replays_ = 1;
 };

@@ -17,9 +17,9 @@ struct Shrunk {
   int replays = 0;
 };
 
-// Removes lines and nodes as long as the transcript fails as before (FailureOf). Answers that are
-// of no interest to the failure keep only what says which request they answer. Errors:
-// FailedPrecondition if the transcript passes, InvalidArgument if it cannot be read.
+// Removes lines and nodes while the transcript still fails in the same way (FailureOf). Replies
+// that are irrelevant to the failure are reduced to their in_reply_to and $variables. Errors:
+// FailedPrecondition if the transcript passes, InvalidArgument if it cannot be parsed.
 absl::StatusOr<Shrunk> Shrink(const std::string& text, const PlayOptions& options);
 
 }  // namespace tidemark::transcript

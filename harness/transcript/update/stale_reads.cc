@@ -40,7 +40,8 @@ struct ParsedTrip {
     if (call.ok || workload::IsDefinite(call.ErrorCode())) ended = trip.answered;
   }
 
-  // Other fields may change what the request means, as `ttl_ms` and `once` do.
+  // Returns whether the request has a key and only basic fields. Others, such as `ttl_ms` and
+  // `once`, may change its meaning.
   bool IsPlain() const {
     return call.request.Find("key") != nullptr &&
            std::ranges::all_of(call.request.members(), [](const Json::Member& member) {
@@ -51,12 +52,14 @@ struct ParsedTrip {
 
   size_t line;
   size_t sent;
-  size_t ended = RoundTrip::kNever;  // from then on, the request cannot take effect
+  // The position of the reply among all messages, if it is a success or a definite failure. The
+  // request cannot take effect after that.
+  size_t ended = RoundTrip::kNever;
   std::string type;
   workload::Call call;
 };
 
-// Returns an empty text for each spelling of a missing value.
+// Returns the value as canonical JSON, or "" for any representation of a missing value.
 std::string StoredText(const Json* value) {
   const bool is_set = value != nullptr && cluster::HasValue(Json::Object({{"value", *value}}));
   return is_set ? value->Canonical() : "";
@@ -73,7 +76,7 @@ std::string WhyStaleByIndex(const ParsedTrip& read) {
   return "the follower says that it had not applied the index that the read asks for";
 }
 
-// What may have been stored under each key, and until when.
+// Tracks the values that may have been written to each key, and when those writes finished.
 class WrittenValues {
  public:
   // `trip` must outlive this object.
@@ -97,7 +100,8 @@ class WrittenValues {
     if (const auto index = call.Integer("commit_index")) key.by_index[*index] = &trip;
   }
 
-  // REQUIRES: each request that was sent before the read's reply has been added.
+  // Returns why the read is stale, or "".
+  // REQUIRES: each request sent before the read's reply has been added.
   std::string WhyStale(const ParsedTrip& read) const {
     const workload::Call& call = read.call;
     const auto key = keys_.find(call.key().Canonical());
@@ -115,8 +119,9 @@ class WrittenValues {
 
  private:
   struct Key {
-    std::map<std::string, size_t> written_until = {{"", 0}};  // by value
-    std::map<int64_t, const ParsedTrip*> by_index, by_end;    // the acknowledged writes
+    // For each value, the latest position at which a write of it could have taken effect.
+    std::map<std::string, size_t> written_until = {{"", 0}};
+    std::map<int64_t, const ParsedTrip*> by_index, by_end;  // the acknowledged writes
     bool is_unknown = false;
   };
 
@@ -132,7 +137,9 @@ class WrittenValues {
   }
 
   std::map<std::string, Key> keys_;
-  size_t unknown_until_ = 0;  // a request such as `txn` may have written any key
+  // A request without a key, such as `txn`, may have written any key up to this position in the
+  // message sequence.
+  size_t unknown_until_ = 0;
 };
 
 // Returns whether the line may change the data without being a request.

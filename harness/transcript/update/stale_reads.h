@@ -1,5 +1,5 @@
-// Finds stale reads among the requests of a transcript that has no `check`. Such a transcript may
-// send any request and any index, so a read counts only if nothing else explains its reply.
+// Finds stale reads in a transcript without a `check` directive. Such a transcript may send
+// arbitrary requests, so a read is reported only if its reply has no other explanation.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_STALE_READS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_STALE_READS_H_
 
@@ -16,10 +16,11 @@
 
 namespace tidemark::transcript {
 
-// Returns the index that the body of a read asks for, by itself or in its session token.
+// Returns the log index that a read must see: the larger of its last_write_index and its session
+// token's index.
 std::optional<int64_t> NeededIndex(const json::Json& request);
 
-// Returns why each such read is stale, by the index of its line.
+// Maps the script line index of each stale read to an explanation.
 std::map<size_t, std::string> FindStaleReads(const Script& script,
                                              const std::vector<RoundTrip>& trips);
 

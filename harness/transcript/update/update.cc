@@ -64,8 +64,10 @@ class Updater {
            (settled.script.expects || settled.played.checked);
   }
 
-  // Replaces the unused captures, and drops the warnings about those that the user has left unused.
-  // A capture stays if a read misses the index of its write, because nothing else warns of that.
+  // Returns the text with each unused $variable replaced by its value, or by "<any>" with the real
+  // clock. Drops the warnings about variables that were already unused in `original`. Keeps the
+  // variable in a write's reply if a later read sends an older index, because only its warning
+  // reveals that mistake.
   std::string WithoutSpareCaptures(const Script& original, const Settled& settled,
                                    std::vector<Warning>* warnings) const {
     const std::set<size_t> missed = WritesAheadOfReads(settled.played);
@@ -91,12 +93,13 @@ class Updater {
     if (values.empty()) return settled.text;
     const absl::StatusOr<Settled> again =
         Settle(absl::StrReplaceAll(settled.text, values), options_.play, options_.confirmations);
-    if (!again.ok() || !Passes(*again)) return settled.text;  // one of the values varies
+    // If the transcript now fails, a replaced value varies between runs, so keep the variables.
+    if (!again.ok() || !Passes(*again)) return settled.text;
     *warnings = std::move(left);
     return again->text;
   }
 
-  // Reports why the update was not written, in terms of the file that the user still has.
+  // Reports why the update was not written, using the line numbers of the unchanged file.
   Replayed Refuse(const std::string& before, const std::vector<Change>& changes,
                   const std::vector<Warning>& warnings, Settled* settled) const {
     NumberAsIn(before, settled);
@@ -113,7 +116,8 @@ class Updater {
     return replayed;
   }
 
-  // Returns whether the file has neither text by now. Another job may have written the second.
+  // Returns whether the file is now unreadable, or differs from both `before` and `after`. A
+  // parallel job may already have written `after`.
   bool WasEdited(const std::string& before, const std::string& after) const {
     std::error_code error;
     if (std::filesystem::is_other(path_, error)) return false;  // a pipe can be read only once

@@ -1,4 +1,4 @@
-// Rewrites the file of a transcript so that it passes, or says why the file stays as it is.
+// Rewrites a transcript file so that it passes, or reports why it was left unchanged.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_UPDATE_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_UPDATE_H_
 
@@ -8,7 +8,7 @@
 
 namespace tidemark::transcript {
 
-// `before` is the text of the file at `path`.
+// Updates the transcript at `path`, whose current text is `before`.
 Replayed UpdateFile(const std::string& path, const ReplayOptions& options,
                     const std::string& before);
 

@@ -13,7 +13,7 @@
 namespace tidemark::transcript {
 namespace {
 
-// Marks the warnings that do not hold for the user's version.
+// Returns the warnings of `after`, prefixing the new ones with "with the change, ".
 std::vector<Warning> WarningsOfText(const Script& before, const Script& after) {
   std::set<std::string> known;
   for (const Warning& warning : before.warnings) known.insert(warning.text);
@@ -49,7 +49,8 @@ std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Ch
     of_text = Appended(WarningsOfText(before, settled.script),
                        Renumbered(CrashWarnings(changes), settled.text, settled.script.bytes));
   }
-  std::set<int> requests;  // each keeps only its first warning, which is the most specific
+  // Keep only the first warning for each request, which is the most specific.
+  std::set<int> requests;
   std::erase_if(doubts, [&](const Warning& doubt) { return !requests.insert(doubt.line).second; });
   return Appended(Appended(of_text, settled.played.warnings),
                   Appended(doubts, OvertakenRequests(settled.script, settled.played, changes)));

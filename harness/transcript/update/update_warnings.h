@@ -10,8 +10,8 @@
 
 namespace tidemark::transcript {
 
-// `changes` lead from `before` to `settled.text`. The line numbers are those of `settled.script`.
-// Unless the changes are offered to the user, no warning speaks of them.
+// Returns the warnings for the `changes` from `before` to `settled.text`, with the line numbers of
+// `settled.script`. If `is_offered` is false, omits warnings about the changed text.
 std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Change>& changes,
                                       const Settled& settled, bool real_clock,
                                       bool is_offered = true);

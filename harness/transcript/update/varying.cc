@@ -21,7 +21,7 @@ namespace {
 
 using json::Json;
 
-// Consecutive expected lines. Notes and blank lines may stand between them.
+// A run of consecutive expected lines, ignoring notes and blank lines.
 struct Group {
   std::vector<const ScriptLine*> lines;
   bool any_order = false;
@@ -75,7 +75,8 @@ bool SameMember(const Json& one, const Json& other, std::string_view name) {
   return left == nullptr || right == nullptr ? left == right : *left == *right;
 }
 
-// Returns whether both are the same answer to the same request. Any node may have given it.
+// Returns whether both messages have the same receiver, in_reply_to and type. The sender may
+// differ.
 bool SameAnswer(const Json& one, const Json& other) {
   const Json* const left = one.Find("body");
   const Json* const right = other.Find("body");
@@ -84,7 +85,8 @@ bool SameAnswer(const Json& one, const Json& other) {
          SameMember(*left, *right, "type");
 }
 
-// Returns the line of `after` that belongs to each of `before`; empty if some have none.
+// Returns, for each line of `before`, the index of its counterpart in `after`. Returns an empty
+// list if any is missing.
 std::vector<size_t> Counterparts(const Group& before, const Group& after) {
   const size_t count = before.lines.size();
   if (after.lines.size() != count) return {};
@@ -96,7 +98,7 @@ std::vector<size_t> Counterparts(const Group& before, const Group& after) {
   if (std::all_of(in_order.begin(), in_order.end(), [&](size_t i) { return same(i, i); })) {
     return in_order;
   }
-  // Any node may have given an answer.
+  // Ignore the senders, because any node may have sent a reply.
   const auto without_senders = [](const Group& group) {
     std::vector<Json> lines;
     lines.reserve(group.lines.size());

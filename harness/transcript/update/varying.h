@@ -1,5 +1,5 @@
-// For transcripts in real time, where no two runs are quite the same: writes down only what they
-// have in common.
+// Generalizes expected lines for the real clock, where runs vary, so that they check only what the
+// runs have in common.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_VARYING_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_VARYING_H_
 
@@ -12,24 +12,23 @@ namespace tidemark::transcript {
 
 // These functions take two versions of a transcript that differ only in their expected lines.
 
-// Returns `after` with {"any_order": true} above new expected lines that follow each other directly
-// where `before` has none: they belong to requests that were under way at the same time.
+// Returns `after` with {"any_order": true} above each new group of several expected lines, where
+// `before` expected nothing. Such replies belong to concurrent requests, so their order may vary.
 std::string LeaveOrderOpen(const Script& before, const Script& after);
 
-// Each version expects what came in a run of its own. Returns `after` with "<any>" in the place of
-// each value that differed, and {"any_order": true} above messages that came in another order. What
-// has no counterpart stays as it is: an answer of another type belongs to another course of events.
+// Merges the expected lines of two runs. Returns `after` with "<any>" for each value that differed,
+// and {"any_order": true} above reordered messages. Lines without a counterpart, such as a reply of
+// another type, are unchanged.
 std::string InCommon(const Script& before, const Script& after);
 
-// Returns `after` with "<any>" as the `msg_id` of each new answer, if the nodes can talk to others.
-// Most nodes count all their messages, so it depends on how much gossip there has been, even if two
-// runs agree. Below `roles`, the same holds for indexes, terms and `waited_ms`, because they
-// depend on how long the election has taken. A number that `before` expects in the same reply
-// stays.
+// Returns `after` with "<any>" for timing-dependent numbers in new replies. `msg_id` is masked if
+// nodes talk to peers or services, since most nodes count all their messages. After a `roles`
+// directive, indexes, terms and `waited_ms` are masked too, since they depend on the election. A
+// number is kept if `before` already expects it in that reply.
 std::string LeaveNumbersOpen(const Script& before, const Script& after);
 
-// Returns a value with patterns that matches both. Only `before` may have patterns of its own,
-// except that `after` may have a role in the place of a name.
+// Returns a value, with patterns where needed, that matches both arguments. Only `before` may
+// contain patterns, except that `after` may use a role variable for a node name.
 json::Json CommonValue(const json::Json& before, const json::Json& after);
 
 }  // namespace tidemark::transcript

@@ -28,7 +28,7 @@ using json::Json;
 // Adds the paths of the fields that `before` checks and `after` does not.
 void AddOpenedFields(const Json& before, const Json& after, const std::string& path,
                      std::vector<std::string>* paths) {
-  // These numbers say nothing about the request's outcome.
+  // Skip fields that were already wildcards, and message ids, which say nothing about the outcome.
   if (IsAny(before) || path == "body.msg_id" || path == "body.in_reply_to") return;
   if (IsAny(after)) return paths->push_back(path);
   if (before.is_array() && after.is_array()) {
@@ -39,7 +39,8 @@ void AddOpenedFields(const Json& before, const Json& after, const std::string& p
   }
   if (!before.is_object() || !after.is_object()) return;
   const MemberIndex members(after);
-  // A user who names only some fields cares about each of them.
+  // If either version has the "..." wildcard, a field that is missing in `after` counts as no
+  // longer checked.
   const Json if_missing = IsOpen(before) || IsOpen(after) ? Json::String("<any>") : Json();
   for (const auto& [key, value] : before.members()) {
     const Json* const now = members.Find(key);
@@ -75,7 +76,7 @@ std::string HowItDemandsLess(const ChangedReply& reply) {
                 " in the reply to this request");
 }
 
-// Returns null if the message or its body has no such field.
+// Returns the named field of the message body, or JSON null if it is missing.
 const Json& FieldOf(const Json& message, std::string_view name) {
   static const Json kNull;
   const Json* const body = message.Find("body");
@@ -83,7 +84,7 @@ const Json& FieldOf(const Json& message, std::string_view name) {
   return field == nullptr ? kNull : *field;
 }
 
-// Returns 0 if the message has no commit_index.
+// Returns the message's commit_index, or 0 if it has none.
 int64_t CommitIndexOf(const Json& message) {
   if (FieldOf(message, "commit_index").is_null()) return 0;
   const Json body = cluster::NormalizeReply(*message.Find("body"));
@@ -91,8 +92,8 @@ int64_t CommitIndexOf(const Json& message) {
   return index != nullptr && index->is_number() ? index->AsInt64().value_or(0) : 0;
 }
 
-// The expected lines of one version that acknowledge a write. They are found by their position,
-// because an edit may have left them with the in_reply_to of another request.
+// The expected lines that acknowledge a write, in one transcript version. They are looked up by
+// position, because an edit may have left their in_reply_to wrong.
 class Acknowledgements {
  public:
   explicit Acknowledgements(const Script& script)
@@ -107,7 +108,8 @@ class Acknowledgements {
     }
   }
 
-  // Returns the lines for `client` between two requests, which are positions in RequestLines.
+  // Returns the acknowledgements to `client` between the requests `write` and `read`, which are
+  // indexes into RequestLines.
   std::vector<const Json*> Between(size_t write, size_t read, const Json& client) const {
     std::vector<const Json*> found;
     for (const size_t line : std::span(std::ranges::upper_bound(lines_, requests_[write]),
@@ -125,7 +127,8 @@ class Acknowledgements {
   std::vector<size_t> lines_;
 };
 
-// Returns whether the read's line sends a capture of the expected line.
+// Returns whether `read` sends the $variable that captured the acknowledgement's commit_index or
+// session.
 bool SendsCaptureOf(const Json& acknowledgement, const Json& read) {
   const auto share_capture = [&](std::string_view given, std::string_view sent) {
     const Json& value = FieldOf(acknowledgement, given);
@@ -135,23 +138,24 @@ bool SendsCaptureOf(const Json& acknowledgement, const Json& read) {
   return share_capture("commit_index", "last_write_index") || share_capture("session", "session");
 }
 
-// Returns whether the read's line sends a capture of the expected line, or a number that is at
-// least as large as its commit_index.
+// Returns whether `read` must see the acknowledged write: it sends the acknowledgement's $variable,
+// or an index of at least its commit_index.
 bool AreTied(const Json& acknowledgement, const Json& read) {
   if (SendsCaptureOf(acknowledgement, read)) return true;
   const int64_t index = CommitIndexOf(acknowledgement);
   return index > 0 && NeededIndex(*read.Find("body")) >= index;
 }
 
-// Returns false if the change of an expected line breaks that line's tie to the read. If no tie
-// breaks and no line is added, the read is behind on purpose.
+// `before` and `after` are two versions of a write's expected reply. Returns false if `read` had to
+// see the write in `before` (AreTied), and the change alters the index or $variable on which that
+// relied.
 bool KeepsTie(const Json* before, const Json* after, const Json& read) {
   if (SendsCaptureOf(*before, read)) return SendsCaptureOf(*after, read);
   return !AreTied(*before, read) ||
          FieldOf(*before, "commit_index") == FieldOf(*after, "commit_index");
 }
 
-// Returns the keys that a request changes, if its reply has a commit_index.
+// Returns the keys that a write or `txn` request changes.
 std::vector<Json> KeysWrittenBy(const Json& request) {
   const Json& operations = FieldOf(request, "txn");
   if (!operations.is_array()) return {FieldOf(request, "key")};
@@ -165,7 +169,7 @@ std::vector<Json> KeysWrittenBy(const Json& request) {
   return keys;
 }
 
-// Returns the keys of a read that sends an index.
+// Returns the keys of a ryw_read or batch_read request, and none for other requests.
 std::vector<Json> KeysReadBy(const Json& request) {
   const Json& type = FieldOf(request, "type");
   if (type == Json::String("ryw_read")) return {FieldOf(request, "key")};
@@ -174,14 +178,14 @@ std::vector<Json> KeysReadBy(const Json& request) {
 }
 
 struct AcknowledgedWrite {
-  size_t line = 0;  // of the request
+  size_t line = 0;  // the request's script line index
   int64_t index = 0;
   Json msg_id;
 };
 
-// Calls `take(line, request, writes)` for each key of each read, with the writes of that key which
-// the read's client has sent before. `take` may remove writes. With `include_scans`, a scan counts
-// as a read of every key that its client has written.
+// Calls `take(line, request, writes)` for each key of each read. `writes` has the acknowledged
+// writes of that key which the read's client sent earlier. `take` may remove writes. With
+// `include_scans`, a scan counts as a read of every key that its client has written.
 template <typename Take>
 void ForEachRead(const Played& played, bool include_scans, const Take& take) {
   std::map<std::pair<std::string, std::string>, std::vector<AcknowledgedWrite>> writes;
@@ -204,8 +208,8 @@ void ForEachRead(const Played& played, bool include_scans, const Take& take) {
   }
 }
 
-// Returns a text for each read whose index is now below that of its client's last write of the
-// key, although `before` has tied the two together; by the index of its line in `settled.script`.
+// Finds reads that had to see their client's last write in `before`, but no longer have to, because
+// the index that they send is now too low. Returns warnings by line index in `settled.script`.
 std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script& after,
                                               const Settled& settled) {
   const std::vector<size_t> requests = RequestLines(settled.script);

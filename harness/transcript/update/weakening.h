@@ -1,4 +1,4 @@
-// Finds the changes with which an update would let a broken node pass.
+// Finds transcript updates that weaken the test, so that a broken node could pass.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_WEAKENING_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_WEAKENING_H_
 
@@ -10,12 +10,12 @@
 
 namespace tidemark::transcript {
 
-// Returns the lines of the writes whose client later reads their key with an older index.
+// Returns the script line index of each write whose client later reads the same key with an index
+// below the write's commit_index.
 std::set<size_t> WritesAheadOfReads(const Played& played);
 
-// Warns of each request whose expected line changes, if the new line records a stale read or
-// demands less than the old line, and of each read that has lost the index of its write. The
-// line numbers are those of `settled.script`.
+// Warns if a changed expected reply records a stale read or checks less than before, or if a read
+// no longer sends the index of its client's write. Uses the line numbers of `settled.script`.
 std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settled);
 
 }  // namespace tidemark::transcript
