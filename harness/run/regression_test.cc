@@ -85,7 +85,7 @@ std::optional<RegressionTest> FindRegressionTest(const workload::Result& failed,
   TestSearch search(runner);
   if (origin != nullptr) search.Try(*origin);
   search.TryThoseThatFail(std::move(others));
-  // A few scenarios need more lines, and a long test is better than none.
+  // If no short test fails, accept a scenario that exceeds the line limit.
   if (origin != nullptr && !search.best() && IsLong(*origin, *runner))
     search.Try(*origin, /*even_if_long=*/true);
   if (origin != nullptr && !search.best()) search.TryShrunk(*origin);

@@ -17,8 +17,8 @@ struct RegressionTest {
   size_t failures = 0;
 };
 
-// Searches for up to a minute, and returns the transcript that failed most reliably. `origin` is
-// the failed scenario, or null for random requests. `others` are scenarios that may fail too.
+// Searches for up to a minute, and returns the transcript that fails most reliably. `origin` is the
+// failed run's scenario, or null if its requests were random. `others` are more scenarios to try.
 std::optional<RegressionTest> FindRegressionTest(const workload::Result& failed,
                                                  const Scenario* origin,
                                                  std::vector<Scenario> others,
