@@ -86,9 +86,10 @@ std::string BestHint(const Script& script, const Played& played, const PlayOptio
   if (options.match == MatchMode::kBytes && mismatch.kind == Mismatch::Kind::kDiffers &&
       HasPattern(std::get<Expected>(script.lines[mismatch.line].step).json)) {
     const Json came = ParseLines({mismatch.actual})[0];
-    if (came.is_object() && came.Spaced() != mismatch.actual)
-      return "With a pattern, --match=bytes needs a reply with \": \" and \", \". Use "
-             "--match=json.\n";
+    if (came.is_object() && came.Spaced() != mismatch.actual) {
+      return "With a pattern, --match=bytes needs a reply with \": \" and \", \". "
+             "Use --match=json.\n";
+    }
   }
   const bool is_unanswered = mismatch.kind == Mismatch::Kind::kUnanswered;
   if (is_unanswered && !otherwise.empty()) return otherwise;

@@ -139,7 +139,7 @@ class UnusedCaptures(GoldenCase):
 
     def test_a_capture_that_looks_mistyped_stays(self):
         for name in "$idx", "$index_2":
-            self.assert_stays([*self.BEGIN, *self.case(1), reply(**{"value": name})], 'did you mean "[$]index"')
+            self.assert_stays([*self.BEGIN, *self.case(1), reply(value=name)], 'did you mean "[$]index"')
 
     def test_a_capture_that_looks_like_a_mistyped_capture_of_its_own_line_stays(self):
         self.assert_stays([ONE, ask("status"), reply(commit_index="$index", applied_index="$indx")], "did you mean")

@@ -71,5 +71,6 @@ else:
         os.execv(PROGRAM, [PROGRAM, *FLAGS])
     os.close(to_filter)
     output = Filter()
-    for printed in open(from_node, encoding="utf-8"):
-        output.write(printed)
+    with open(from_node, encoding="utf-8") as pipe:
+        for printed in pipe:
+            output.write(printed)

@@ -270,11 +270,11 @@ class VirtualClock(PromiseCase):
 class RealClock(PromiseCase):
     clock = "--clock=real", "--timeout-ms=60000"
     NODE = "plain", "compact"
-    LINES = [{"start": ["n1"]},
+    LINES = ({"start": ["n1"]},
              {"src": "c1", "dest": "n1", "body": {"type": "write", "msg_id": 1, "key": "x", "value": 1}},
              {"src": "n1", "dest": "c1", "body": {"type": "write_ok", "in_reply_to": 1, "commit_index": "$index"}},
              {"src": "c1", "dest": "n1",
-              "body": {"type": "ryw_read", "msg_id": 2, "key": "x", "last_write_index": "$index"}}]
+              "body": {"type": "ryw_read", "msg_id": 2, "key": "x", "last_write_index": "$index"}})
 
     def test_a_write_that_loses_its_index_is_named_and_leaves_the_file_readable(self):
         for bug in "no_index", "error", "crash":

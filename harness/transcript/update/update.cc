@@ -84,11 +84,10 @@ class Updater {
       }
       values[Concat("\"", name, "\"")] =
           options_.play.real_clock ? R"("<any>")" : EscapeLiteral(*value).Spaced();
-      if (std::ranges::count(original.warnings, warning.spare_capture, &Warning::spare_capture) ==
-          0)
-        left.push_back(
-            {warning.line, Concat("with the change, \"", name, "\" is used nowhere else, ",
-                                  "so it is replaced. Check the line that has used it")});
+      if (std::ranges::count(original.warnings, warning.spare_capture, &Warning::spare_capture) > 0)
+        continue;
+      left.push_back({warning.line, Concat("with the change, \"", name, "\" is used nowhere else, ",
+                                           "so it is replaced. Check the line that has used it")});
     }
     if (values.empty()) return settled.text;
     const absl::StatusOr<Settled> again =

@@ -195,9 +195,9 @@ void ForEachRead(const Played& played, bool include_scans, const Take& take) {
     const Json* const client = request.Find("src");
     if (client == nullptr) continue;
     if (const int64_t index = CommitIndexOf(messages[1]); index > 0) {
+      const AcknowledgedWrite write = {trip.line, index, FieldOf(request, "msg_id")};
       for (const Json& key : KeysWrittenBy(request))
-        writes[{client->Canonical(), key.Canonical()}].push_back(
-            {trip.line, index, FieldOf(request, "msg_id")});
+        writes[{client->Canonical(), key.Canonical()}].push_back(write);
     }
     for (const Json& key : KeysReadBy(request))
       take(trip.line, request, writes[{client->Canonical(), key.Canonical()}]);
