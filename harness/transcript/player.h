@@ -81,7 +81,7 @@ struct Mismatch {
   Time at;                       // when `actual` arrived, or else when the mismatch was found
   std::vector<Exchange> before;  // up to five messages before the mismatch
   std::vector<Request> unanswered = {};
-  Captures captures = {};  // the $variables' values at the mismatch
+  Captures captures = {};  // the $captures' values at the mismatch
 };
 
 // A message (or a node's exit), written as a line of a transcript.
@@ -126,7 +126,7 @@ struct Played {
   // Warnings about lines that turned out to check nothing. If the replay stopped early, omits the
   // warnings that later lines could have resolved.
   std::vector<Warning> warnings = {};
-  Captures last_captures = {};            // the $variables' final values
+  Captures last_captures = {};            // the $captures' final values
   std::vector<Overtaken> overtaken = {};  // only with PlayOptions::tolerant
   // The requests that have a msg_id and are not judged by the history checker, with their replies,
   // in sending order.

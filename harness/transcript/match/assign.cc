@@ -29,7 +29,7 @@ class Assignment {
   std::vector<size_t> Find(bool all_or_none) {
     // With more lines than this, try greedy pairing first, starting with the lines that have the
     // fewest candidates. Shorter inputs skip that, because it would change which values the
-    // transcript's $variables capture.
+    // transcript captures.
     constexpr size_t kShortList = 100;
     const bool is_long = partners_.size() > kShortList;
     std::vector<size_t> lines(partners_.size());

@@ -15,7 +15,7 @@
 
 namespace tidemark::transcript {
 
-// Maps a script line's index to $variable values: for an expected line, the values known before it
+// Maps a script line's index to $capture values: for an expected line, the values known before it
 // was compared; for a `roles` directive, the values that it set.
 using KnownCaptures = std::map<size_t, Captures>;
 
@@ -24,20 +24,20 @@ class Comparer {
   Comparer(const Script& script, MatchMode mode) : script_(script), mode_(mode) {}
 
   // Returns whether `actual` matches the expected line. On a match, binds the line's unset
-  // $variables.
+  // $captures.
   bool Same(size_t line, const std::string& actual);
   // Returns an index into `actual`, or kNoPartner, for each line. Prefers a matching message, then
   // another reply to the same request, then any unused message.
   std::vector<size_t> PairUp(const std::vector<size_t>& lines,
                              const std::vector<std::string>& actual) const;
 
-  // Binds the unset $variables of `lines` from messages of the same exchange (SameExchange), even
+  // Binds the unset $captures of `lines` from messages of the same exchange (SameExchange), even
   // if they do not match fully.
   void Learn(const std::vector<size_t>& lines, const std::vector<std::string>& actual);
-  // Binds the line's unset $variables from `reply`, which is known to answer the line's request.
+  // Binds the line's unset $captures from `reply`, which is known to answer the line's request.
   void LearnFromReply(size_t line, const std::string& reply);
-  // Resolves `name`, which is a node name or a variable such as $L. Returns NotFound if the
-  // variable is unset or is not a string.
+  // Resolves `name`, which is a node name or a capture such as $L. Returns NotFound if the
+  // capture is unset or is not a string.
   absl::StatusOr<std::string> NodeNamed(const std::string& name) const;
 
   void Bind(size_t line, const std::string& capture, const std::string& node) {
@@ -49,7 +49,7 @@ class Comparer {
 
  private:
   const json::Json& JsonOf(size_t line) const;
-  // Returns the lines as JSON, with known $variables replaced by their values.
+  // Returns the lines as JSON, with known $captures replaced by their values.
   std::vector<json::Json> JsonsOf(const std::vector<size_t>& lines) const;
   bool Compare(size_t line, const std::string& actual, Captures* captures) const;
 

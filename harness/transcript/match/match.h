@@ -27,8 +27,8 @@ std::string WithReleaseOf(const json::Json& other, std::string line);
 // members.
 bool IsOpen(const json::Json& expected);
 
-// Returns whether `actual` matches `expected` as JSON. May bind $variables in `captures` even if
-// the match fails.
+// Returns whether `actual` matches `expected` as JSON. May add to `captures` even if the match
+// fails.
 bool SameJson(const json::Json& expected, const json::Json& actual, Captures* captures);
 
 // Returns whether `actual` matches the line `expected`, whose parsed form is `json`. Invalid JSON
@@ -49,7 +49,7 @@ bool IsOfExpectedType(const json::Json& expected, const json::Json& actual);
 // Converts `actual` into an expected line, keeping each pattern of `expected` that still matches.
 json::Json WithPatterns(const json::Json& expected, json::Json actual, Captures* captures);
 
-// Returns `expected` with each known $variable replaced by its value.
+// Returns `expected` with each known $capture replaced by its value.
 json::Json WithValues(json::Json expected, const Captures& captures);
 
 }  // namespace tidemark::transcript

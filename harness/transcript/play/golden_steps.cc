@@ -159,7 +159,7 @@ bool GoldenSteps::NeedsMessage(size_t line) {
   if (!own_replies_) return true;
   const std::string* const reply = own_replies_->EarlyReply(line);
   if (reply == nullptr) return !(options_.skips_orphans && own_replies_->IsOrphan(line));
-  play_.comparer().Same(line, *reply);  // called only to bind the line's $variables
+  play_.comparer().Same(line, *reply);  // called only to bind the line's $captures
   return false;
 }
 

@@ -110,7 +110,7 @@ std::string Playback::Filled(const std::string& bytes) {
 }
 
 // Recovers the values of transcript variables such as $L after a mismatch. A mismatch may have
-// paired expected lines with the wrong messages, which leaves variables unset. So this function
+// paired expected lines with the wrong messages, which leaves captures unset. So this function
 // tries each expected line against the reply to its request, and then against every message that
 // was received for the same input line.
 void Playback::LearnCaptures() {

@@ -70,7 +70,7 @@ class Playback {
 
   // --- Captures ---
 
-  // If `name` is a variable such as $L, returns the node name that it holds, or stops the replay if
+  // If `name` is a capture such as $L, returns the node name that it holds, or stops the replay if
   // it holds none. Otherwise returns `name`.
   std::string ValueOf(const std::string& name);
   std::vector<std::string> ValuesOf(std::vector<std::string> names);

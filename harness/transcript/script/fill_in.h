@@ -1,4 +1,4 @@
-// Substitutes the values of $variables into a line that is sent to a node.
+// Substitutes the values of $captures into a line that is sent to a node.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FILL_IN_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FILL_IN_H_
 
@@ -10,7 +10,7 @@
 
 namespace tidemark::transcript {
 
-// Returns whether `text` may contain a $variable for FillIn to replace.
+// Returns whether `text` may contain a $capture for FillIn to replace.
 bool MayHaveCaptures(std::string_view text);
 
 // Replaces each "$name" that is a value in the JSON text `text` by the value of that capture, and
@@ -18,7 +18,7 @@ bool MayHaveCaptures(std::string_view text);
 // value.
 absl::StatusOr<std::string> FillIn(std::string_view text, const Captures& captures);
 
-// Escapes `text` so that FillIn returns the original text, whatever the $variables' values are.
+// Escapes `text` so that FillIn returns the original text, whatever the $captures' values are.
 std::string KeepFromFilling(std::string_view text);
 
 }  // namespace tidemark::transcript

@@ -58,7 +58,7 @@ long double NumberOf(std::string_view text) {
   return std::strtold(std::string(text).c_str(), nullptr);
 }
 
-// The parts of a variable reference such as "$term+1": the name "term" and the offset "+1".
+// The parts of a capture reference such as "$term+1": the name "term" and the offset "+1".
 struct Sum {
   std::string_view name;
   std::string_view added;  // "+1", "-1" or empty

@@ -23,7 +23,7 @@
 
 namespace tidemark::transcript {
 
-// Maps the names of transcript variables (captures), without the "$", to their values.
+// Maps the names of captures (variables such as $index), without the "$", to their values.
 using Captures = std::map<std::string, json::Json, std::less<>>;
 
 // Returns whether `text` is a pattern such as "<any>" or "$term", or an escaped one such as
@@ -36,9 +36,9 @@ bool IsAny(const json::Json& expected);
 absl::Status CheckPattern(std::string_view text);
 // Returns whether `expected` is a list that begins with "<any_order>".
 bool IsInAnyOrder(const json::Json& expected);
-// Returns "term" for a variable such as "$term" or "$term+1", and "" for any other text.
+// Returns "term" for a capture such as "$term" or "$term+1", and "" for any other text.
 std::string_view CaptureName(std::string_view text);
-// Evaluates a variable such as "$term" or "$term+1". Returns nullopt if the variable is unset, or
+// Evaluates a capture such as "$term" or "$term+1". Returns nullopt if the capture is unset, or
 // if the addition overflows or meets a non-integer.
 std::optional<json::Json> ValueOf(std::string_view capture, const Captures& captures);
 
@@ -46,14 +46,14 @@ std::optional<json::Json> ValueOf(std::string_view capture, const Captures& capt
 void ForEachString(const json::Json& value, const std::function<void(const std::string&)>& take);
 // Returns whether any string in `value`, at any depth, is a pattern.
 bool HasPattern(const json::Json& value);
-// Returns a copy of only the variables that `expected` uses. Tentative comparisons work on this
-// copy, which stays small even with thousands of variables.
+// Returns a copy of only the captures that `expected` uses. Tentative comparisons work on this
+// copy, which stays small even with thousands of captures.
 Captures CapturesIn(const json::Json& expected, const Captures& captures);
 // Returns whether `text` is a regular expression that seems to match every text.
 bool MatchesEveryText(std::string_view text);
 
-// Returns whether `actual` matches the pattern. An unset $variable without an offset is bound to
-// `actual`. If `captures` is null, variables match any value.
+// Returns whether `actual` matches the pattern. An unset $capture without an offset is bound to
+// `actual`. If `captures` is null, captures match any value.
 bool Fits(std::string_view pattern, const json::Json& actual, Captures* captures);
 
 // Doubles the first character of `text` if it would otherwise be read as a pattern.

@@ -22,7 +22,7 @@ struct Redaction {
 };
 
 // Parses a path such as "body.nodes.*.age_ms". Returns InvalidArgument if a path component is
-// empty, or if `pattern` is a $variable or not a valid pattern.
+// empty, or if `pattern` is a $capture or not a valid pattern.
 absl::StatusOr<Redaction> ParseRedaction(std::string_view path, std::string_view pattern);
 
 // Replaces fields of messages by patterns. If several redactions match one field, the last one

@@ -277,7 +277,7 @@ class Parser {
     return absl::InvalidArgumentError(Concat(client, " has used the msg_id ", msg_id, " already"));
   }
 
-  // Validates the patterns in `expected`, and adds its $variables to `captures`.
+  // Validates the patterns in `expected`, and adds its $captures to `captures`.
   static absl::Status CheckPatterns(const Json& expected, Captures* captures) {
     absl::Status status;
     if (expected.is_string()) {
@@ -320,7 +320,7 @@ class Parser {
         Concat("\"", name, "\" is not a node of this run: ", Joined(script_.run)));
   }
 
-  // Saves node names for CheckMentioned to validate later. A $variable is checked at once, and must
+  // Saves node names for CheckMentioned to validate later. A $capture is checked at once, and must
   // already be defined.
   absl::Status Mention(const std::vector<std::string>& names) {
     absl::Status status;
@@ -351,7 +351,7 @@ class Parser {
   std::set<std::pair<std::string, int64_t>> ids_;
   // The node and service names that CheckMentioned will validate, with their lines.
   std::vector<std::pair<const ScriptLine*, std::string>> mentioned_;
-  Captures captures_;  // the $variables defined so far; their values are dummies
+  Captures captures_;  // the $captures defined so far; their values are dummies
 };
 
 // Links the expected lines of each `any_order` group by setting Expected::continues.

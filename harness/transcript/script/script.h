@@ -55,7 +55,7 @@ struct Input {
   std::string bytes;
   // Set if the input is a request with a msg_id; never set for a `raw` directive.
   std::optional<RequestName> request = std::nullopt;
-  bool has_captures = false;  // whether `bytes` may contain $variables
+  bool has_captures = false;  // whether `bytes` may contain $captures
 };
 // A directive that asserts that these requests are still unanswered at the end. If the list is
 // empty, it instead allows any request to stay unanswered if its node has exited.
@@ -88,7 +88,7 @@ struct CloseStdin {
 struct InTurn {
   bool on = false;
 };
-// Waits for a leader. Binds the first variable in `captures` to the leader's name, and the rest to
+// Waits for a leader. Binds the first capture in `captures` to the leader's name, and the rest to
 // other nodes.
 struct Roles {
   std::vector<std::string> captures;
@@ -175,7 +175,7 @@ struct Warning {
   // The number of another line that the warning mentions, or 0. `text` has the placeholder "$0"
   // instead of this number, so that lines can be renumbered.
   int cited_line = 0;
-  // If the warning is about an unused $variable that does not look mistyped, the variable's name.
+  // If the warning is about an unused $capture that does not look mistyped, the capture's name.
   std::string spare_capture = {};
 };
 

@@ -23,7 +23,7 @@ using Warnings = std::vector<Warning>;
 
 // --- Patterns ---
 
-// Maps each $variable's name to the lines where it occurs.
+// Maps each $capture's name to the lines where it occurs.
 using Occurrences = std::map<std::string, std::vector<const ScriptLine*>>;
 
 // Removes the number or single letter that tells names apart, as in index_1, index_x, indexX and
@@ -43,7 +43,7 @@ std::string SeriesOf(const std::string& name, const std::string& line) {
   return Concat(line.substr(key, key_end - key), " ", StemOf(name));
 }
 
-// Suggests a variable with a similar name, or returns "". Tolerates more typos than DidYouMean, to
+// Suggests a capture with a similar name, or returns "". Tolerates more typos than DidYouMean, to
 // catch abbreviations such as $idx for $index.
 std::string SuggestCapture(const std::string& name, const Occurrences& captures) {
   constexpr size_t kMaxName = 32;
@@ -65,7 +65,7 @@ std::string SuggestCapture(const std::string& name, const Occurrences& captures)
   return suggestion;
 }
 
-// Warns about $variables that occur only once. Such a variable matches any value, and may be a
+// Warns about $captures that occur only once. Such a capture matches any value, and may be a
 // typo.
 void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
   Occurrences captures;
@@ -78,7 +78,7 @@ void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
                     if (!name.empty()) captures[name].push_back(&line);
                   });
   }
-  size_t comparisons = 0;  // Caps the work, because each suggestion scans all variable names.
+  size_t comparisons = 0;  // Caps the work, because each suggestion scans all capture names.
   for (const auto& [name, lines] : captures) {
     if (lines.size() > 1 || !std::holds_alternative<Expected>(lines[0]->step)) continue;
     comparisons += captures.size();

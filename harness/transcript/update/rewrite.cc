@@ -19,7 +19,7 @@ namespace {
 
 using json::Json;
 
-// Returns `expected` with every scalar except $variables replaced by null.
+// Returns `expected` with every scalar except $captures replaced by null.
 Json OnlyCaptures(Json expected) {
   if (expected.is_object()) {
     for (auto& [key, value] : expected.mutable_members()) value = OnlyCaptures(std::move(value));
@@ -32,7 +32,7 @@ Json OnlyCaptures(Json expected) {
 }
 
 // Returns `expected` with only the patterns that `actual` may inherit. If the reply type has
-// changed, wildcards are dropped, since they would leave the new reply unchecked. $variables stay
+// changed, wildcards are dropped, since they would leave the new reply unchecked. $captures stay
 // because later lines use them, and so does a msg_id pattern.
 Json InheritedPatterns(Json expected, const Json& actual) {
   const Json* const came = actual.Find("body");

@@ -22,8 +22,8 @@ struct Rewritten {
 // else removed. Remaining output is inserted after the line that caused it.
 //
 // A replaced or moved line keeps the patterns that still match, but a reply of another type
-// inherits no wildcards. New lines use the file's redactions and role variables. `captures` holds
-// the variable values used in the comparison.
+// inherits no wildcards. New lines use the file's redactions and role captures. `captures` holds
+// the capture values used in the comparison.
 Rewritten Rewrite(const Script& script, const std::vector<Block>& blocks, MatchMode mode,
                   const KnownCaptures& captures = {});
 

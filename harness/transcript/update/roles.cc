@@ -84,7 +84,7 @@ Json RoleWriter::WithRoles(Json value, std::string_view field, const Scope& scop
     std::vector<Json::Member>& members = value.mutable_members();
     for (auto& [key, member] : members)
       member = WithRoles(std::move(member), is_stored ? field : key, scope);
-    // Object keys cannot be variables, so members keyed by a node name are replaced by the "..."
+    // Object keys cannot be captures, so members keyed by a node name are replaced by the "..."
     // wildcard.
     const auto is_of_node = [&](const Json::Member& one) {
       return script_.run.contains(one.first);
@@ -112,7 +112,7 @@ std::string RoleWriter::TextWithRole(const std::string& text, std::string_view f
   const bool names_node = names_leader || field == "src" || field == "served_by";
   if (IsPattern(text) || (data_.contains(text) && !names_node)) return text;
   // If this is the node that the request was sent to, name it as the request did. It may have
-  // several role variables besides its name.
+  // several role captures besides its name.
   const bool is_asked = WithValues(Json::String(scope.asked), scope.nodes) == Json::String(text);
   if (is_asked && !names_leader) return scope.asked;
   if (const auto role = scope.roles.find(text); role != scope.roles.end()) return role->second;

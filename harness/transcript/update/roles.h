@@ -20,19 +20,19 @@ namespace tidemark::transcript {
 
 class RoleWriter {
  public:
-  // `script` must outlive this object. `captures` holds the variable values of the run being
+  // `script` must outlive this object. `captures` holds the capture values of the run being
   // recorded.
   RoleWriter(const Script& script, const KnownCaptures& captures);
 
   // Returns `expected`, the new line for the message `actual`, with node names replaced by the role
-  // variables in effect at `line`. Any other string that contains a node name becomes "<any>".
+  // captures in effect at `line`. Any other string that contains a node name becomes "<any>".
   // Strings that a client has sent are normally kept.
   json::Json Apply(json::Json expected, const std::string& actual, size_t line) const;
 
  private:
   struct Scope {
-    Captures nodes;                            // role variable -> node name
-    std::map<std::string, std::string> roles;  // node -> its latest role variable, such as "$L"
+    Captures nodes;                            // role capture -> node name
+    std::map<std::string, std::string> roles;  // node -> its latest role capture, such as "$L"
     std::string asked;                         // the `dest` of the request: a role or a name
   };
 

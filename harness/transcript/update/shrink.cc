@@ -178,7 +178,7 @@ class Shrinker {
     }
   }
 
-  // Replaces $variables that now occur only once by "<any>", because a replay would warn about
+  // Replaces $captures that now occur only once by "<any>", because a replay would warn about
   // them.
   void ReplaceUnusedCaptures(const std::vector<Unit>& units) {
     const std::string all = TextOf(units);

@@ -18,7 +18,7 @@ struct Shrunk {
 };
 
 // Removes lines and nodes while the transcript still fails in the same way (FailureOf). Replies
-// that are irrelevant to the failure are reduced to their in_reply_to and $variables. Errors:
+// that are irrelevant to the failure are reduced to their in_reply_to and $captures. Errors:
 // FailedPrecondition if the transcript passes, InvalidArgument if it cannot be parsed.
 absl::StatusOr<Shrunk> Shrink(const std::string& text, const PlayOptions& options);
 

@@ -64,9 +64,9 @@ class Updater {
            (settled.script.expects || settled.played.checked);
   }
 
-  // Returns the text with each unused $variable replaced by its value, or by "<any>" with the real
-  // clock. Drops the warnings about variables that were already unused in `original`. Keeps the
-  // variable in a write's reply if a later read sends an older index, because only its warning
+  // Returns the text with each unused $capture replaced by its value, or by "<any>" with the real
+  // clock. Drops the warnings about captures that were already unused in `original`. Keeps the
+  // capture in a write's reply if a later read sends an older index, because only its warning
   // reveals that mistake.
   std::string WithoutSpareCaptures(const Script& original, const Settled& settled,
                                    std::vector<Warning>* warnings) const {
@@ -92,7 +92,7 @@ class Updater {
     if (values.empty()) return settled.text;
     const absl::StatusOr<Settled> again =
         Settle(absl::StrReplaceAll(settled.text, values), options_.play, options_.confirmations);
-    // If the transcript now fails, a replaced value varies between runs, so keep the variables.
+    // If the transcript now fails, a replaced value varies between runs, so keep the captures.
     if (!again.ok() || !Passes(*again)) return settled.text;
     *warnings = std::move(left);
     return again->text;

@@ -28,7 +28,7 @@ std::string InCommon(const Script& before, const Script& after);
 std::string LeaveNumbersOpen(const Script& before, const Script& after);
 
 // Returns a value, with patterns where needed, that matches both arguments. Only `before` may
-// contain patterns, except that `after` may use a role variable for a node name.
+// contain patterns, except that `after` may use a role capture for a node name.
 json::Json CommonValue(const json::Json& before, const json::Json& after);
 
 }  // namespace tidemark::transcript

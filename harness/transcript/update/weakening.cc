@@ -127,7 +127,7 @@ class Acknowledgements {
   std::vector<size_t> lines_;
 };
 
-// Returns whether `read` sends the $variable that captured the acknowledgement's commit_index or
+// Returns whether `read` sends the capture that holds the acknowledgement's commit_index or
 // session.
 bool SendsCaptureOf(const Json& acknowledgement, const Json& read) {
   const auto share_capture = [&](std::string_view given, std::string_view sent) {
@@ -138,7 +138,7 @@ bool SendsCaptureOf(const Json& acknowledgement, const Json& read) {
   return share_capture("commit_index", "last_write_index") || share_capture("session", "session");
 }
 
-// Returns whether `read` must see the acknowledged write: it sends the acknowledgement's $variable,
+// Returns whether `read` must see the acknowledged write: it sends the acknowledgement's $capture,
 // or an index of at least its commit_index.
 bool AreTied(const Json& acknowledgement, const Json& read) {
   if (SendsCaptureOf(acknowledgement, read)) return true;
@@ -147,7 +147,7 @@ bool AreTied(const Json& acknowledgement, const Json& read) {
 }
 
 // `before` and `after` are two versions of a write's expected reply. Returns false if `read` had to
-// see the write in `before` (AreTied), and the change alters the index or $variable on which that
+// see the write in `before` (AreTied), and the change alters the index or $capture on which that
 // relied.
 bool KeepsTie(const Json* before, const Json* after, const Json& read) {
   if (SendsCaptureOf(*before, read)) return SendsCaptureOf(*after, read);
