@@ -1,5 +1,5 @@
-// Stubs for `serve` and the operator's commands, for the node that tools/run builds. The
-// interactive prompt needs none of them, and leaving them out shortens the build.
+// Stubs for `serve`, `replica`, `probe` and the operator's commands, for the node that tools/run
+// builds. The interactive prompt needs none of them, and omitting them shortens the build.
 #include <cstdio>
 #include <string>
 #include <utility>

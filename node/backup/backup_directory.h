@@ -29,8 +29,8 @@ absl::StatusOr<std::vector<std::string>> BackupNames(const storage::FileSystem& 
 absl::StatusOr<std::vector<ListedBackup>> ListBackups(storage::FileSystem* files,
                                                       const std::string& directory);
 
-// Returns the path of the intact backup whose history includes that of every other intact backup,
-// or an error if there is none. Adds a warning for each damaged file.
+// Returns the path of the intact backup whose history includes that of every other intact backup.
+// Fails if there is none, or a file is unreadable. Adds a warning for each corrupt file.
 absl::StatusOr<std::string> NewestBackup(storage::FileSystem* files, const std::string& directory,
                                          std::vector<std::string>* warnings);
 

@@ -66,8 +66,8 @@ std::string OtherFormatOf(const std::string& path) {
   return Concat("no backup: it begins with `", OneLine(first, 80), "`");
 }
 
-// Replaces `status` by a more helpful error if the file `backup` cannot be opened or is not a
-// backup. The advice in `status` is meant for a node's data files.
+// Replaces `status` by a more helpful error if the file `backup` lacks read permission or is
+// recognizably not a backup. The advice in `status` is meant for a node's data files.
 absl::Status Explained(const absl::Status& status, const std::string& backup) {
   struct stat about = {};
   if (stat(backup.c_str(), &about) == 0 && !S_ISREG(about.st_mode)) {

@@ -206,9 +206,9 @@ absl::Status Prepare(const std::string& directory) {
                  "one with the keys of the CAs");
 }
 
-// Locks the directory of `file`, so that concurrent commands do not undo each other's changes, and
-// returns the descriptor that holds the lock. The file itself cannot be locked, because it gets
-// replaced.
+// Locks the directory of `file`, so that concurrent commands do not undo each other's changes.
+// Returns the descriptor that holds the lock, or -1. The file itself cannot be locked, because it
+// gets replaced.
 int LockDirectoryOf(const std::string& file) {
   std::error_code ignored;
   const fs::path directory = fs::weakly_canonical(file, ignored).parent_path() / ".";

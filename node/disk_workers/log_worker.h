@@ -23,14 +23,14 @@ namespace tidemark::disk_workers {
 enum class Runs { kInCall, kInThread };
 
 // Writes the log with group commit: all records that arrive during one sync go into the next. Posts
-// durability (Persisted) and free space (Room) to the inbox. A log error is fatal, and nothing is
-// posted after it.
+// durability (Persisted) and free space (Room) to the inbox. A log error is fatal and ends all
+// work.
 class LogWorker {
  public:
-  // `log`, `lock` (may be null) and `inbox` must outlive this object. While the log has less than
-  // `enough_room` bytes free, the worker retries preallocation every second. `lock` is the
-  // directory lock, and losing it is fatal. It is checked before any work, before records are
-  // reported as durable, and every half second.
+  // `log`, `lock` (may be null) and `inbox` must outlive this object. `lock` is the directory lock,
+  // and losing it is fatal. It is checked before any work, and before records are reported as
+  // durable. With kInThread it is also checked every half second, and preallocation is retried at
+  // least every second while the log has less than `enough_room` bytes free.
   LogWorker(storage::LogStore* log, const storage::Lock* lock, uint64_t enough_room, Inbox* inbox,
             Runs runs);
   // Drops the records that have not been written yet. Writes the latest commit index if no records
@@ -76,7 +76,7 @@ class LogWorker {
   bool Do(const Work& work);
   absl::Status Sync(const Work& work);
   bool HasBatches();
-  // Returns the log's free space if it differs from the last report.
+  // Returns a new report of the log's free space; nullopt if it is unchanged or unlimited.
   std::optional<server::Room> NewRoom();
   void ReportRoom();
 

@@ -21,7 +21,7 @@
 namespace tidemark::disk_workers {
 
 // Runs snapshot disk work and posts the results to the inbox. For flow control, it acknowledges
-// each batch of snapshot data with SliceAccepted, unless the snapshot is abandoned. The
+// each batch passed to Take with SliceAccepted, unless the snapshot is abandoned. The
 // acknowledgement is delayed while kMaxSlices batches are queued. After a fatal file system error
 // (a full disk is not one), no more tasks run.
 class SnapshotWorker {
@@ -58,7 +58,7 @@ class SnapshotWorker {
   // Runs `task`. Returns false after a failure, which is posted to the inbox.
   bool Do(const storage::SnapshotTask& task);
 
-  // Used by the worker's thread only.
+  // Only the worker's thread uses `work_` and `failed_`.
   storage::SnapshotWork work_;
   Inbox* const inbox_;
   bool failed_ = false;

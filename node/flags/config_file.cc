@@ -126,7 +126,7 @@ absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::s
   return out;
 }
 
-// Converts a TOML value to a ConfigEntry. Throws toml::parse_error for a table.
+// Converts a TOML value to a ConfigEntry. Throws toml::parse_error for a table or a nested list.
 ConfigEntry EntryOf(const toml::key& name, const toml::node& node) {
   ConfigEntry entry{.name = UnwrapBytes(name.str())};
   const auto take = [&](const toml::node& value) {

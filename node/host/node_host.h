@@ -43,8 +43,8 @@ class Ports {
 
 class NodeHost {
  public:
-  // `ports` must outlive this object. The first Step() performs the startup work, and must have no
-  // inputs.
+  // `ports` must outlive this object. The first Step() performs the startup work. Its only inputs
+  // may be reports from the disk.
   NodeHost(const server::Options& options, const server::StartParameters& start_parameters,
            server::Recovered recovered, Time now, Ports* ports);
   NodeHost(const NodeHost&) = delete;

@@ -37,9 +37,9 @@ bool IsSystemFailure(const absl::Status& status) {
   return absl::IsUnknown(status) || absl::IsInternal(status) || absl::IsUnavailable(status);
 }
 
-// Returns a message if another node's directory has a restored backup and `node` has none, or else
-// an empty string. The backup was probably restored under the wrong name, and `node` would create
-// an empty cluster.
+// Returns a message if `directory` cannot be listed, or if another node there has a restored backup
+// and `node` has none; otherwise an empty string. Such a backup was probably restored under the
+// wrong name, and `node` would create an empty cluster.
 absl::StatusOr<std::string> SignOfARestore(const storage::FileSystem& files,
                                            const std::string& directory, const NodeId& node) {
   absl::Status failure;

@@ -75,8 +75,9 @@ class NodeStart {
   // Opens the directory again after the node has closed it. Unlike Open, does not act on startup
   // flags such as --force-new-cluster, which have already taken effect.
   absl::StatusOr<storage::NodeStorage> Reopen() { return OpenDirectory(/*forces=*/false); }
-  // Call when the running node finds that its storage was rolled back. Like Open(), opens an empty
-  // directory or returns an error. `mark` must be on disk, and the old storage must be closed.
+  // Call when the running node finds that its storage was rolled back. With `rejoin_on_rollback`,
+  // moves the directory aside and opens an empty one; otherwise returns an error. `mark` must be on
+  // disk, and the old storage must be closed.
   absl::StatusOr<storage::NodeStorage> OpenAnew(const server::RolledBack& mark);
 
   // For a node that won the bootstrap with a restored backup: installs the new cluster's first

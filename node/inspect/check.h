@@ -11,7 +11,8 @@
 namespace tidemark::inspect {
 
 struct CheckResult {
-  // A one-line summary of the node's stored state. Empty if it could not be read.
+  // A one-line summary of the node's stored state. Empty if that state is unreadable or
+  // inconsistent.
   std::string summary;
   // Problems that keep the node from starting, one line each: file, offset and what to do.
   std::vector<std::string> problems;

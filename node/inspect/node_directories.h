@@ -14,7 +14,7 @@ namespace tidemark::inspect {
 
 struct FoundDirectories {
   std::vector<std::string> nodes;  // paths, sorted
-  std::vector<std::string> notes;  // one line for each other thing found in the directory
+  std::vector<std::string> notes;  // warnings about other files and directories
 };
 
 // Returns `dir` itself if it is a node's directory, otherwise the nodes' directories in it.
@@ -27,7 +27,7 @@ std::string StrayNote(const storage::FileSystem& file_system, const std::string&
                       const std::string& name);
 
 // Returns a warning if the directory is not named after its node, which would then not find it.
-// Returns nullopt if the name is right.
+// Returns nullopt if the name is right, "." or "..".
 std::optional<std::string> NameNote(const storage::FileSystem& file_system,
                                     const std::string& directory,
                                     const storage::Identity& identity);

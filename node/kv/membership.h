@@ -10,8 +10,8 @@
 
 namespace tidemark::kv {
 
-// Executes `change`, the log entry at `index`. Returns Done, or MemberRefused if nothing was
-// changed.
+// Executes `change`, the log entry at `index`. Returns Done, or returns MemberRefused and changes
+// nothing.
 protocol::Result Execute(protocol::LogIndex index, const protocol::ChangeMember& change,
                          Membership* membership);
 

@@ -47,9 +47,9 @@ class StateMachine : public Keyspace {
   explicit StateMachine(const StateMachine* base);
 
   // Executes `command`, the log entry at `index`, and returns the result. Indexes must rise from
-  // call to call. If a result is already stored under the command's id, returns that result and
-  // executes nothing (dissertation §6.3). Otherwise checks the command's session token against the
-  // entries before `index`.
+  // call to call. A retry is not executed again: it gets the stored result, or a refusal if that
+  // was dropped (dissertation §6.3). A new command's session token is checked against the entries
+  // before `index`.
   protocol::ApplyResult Apply(protocol::LogIndex index, const protocol::Command& command);
   // Returns the stored result of an already applied `command`, so that a retry needs no new log
   // entry. Returns nullopt if:

@@ -38,8 +38,9 @@ class Log {
 
   void set_node(std::string node) { node_ = std::move(node); }
 
-  // Logs `notice`, subject to a rate limit: per subject if it has one (class States), and otherwise
-  // per `kind` (class Repetitions). `now` must not decrease between calls.
+  // Logs `notice` if it reaches the minimum level, subject to a rate limit: per subject if it has
+  // one (class States), and otherwise per `kind` (class Repetitions). `now` must not decrease
+  // between calls.
   void Emit(Time now, Notice notice, std::string_view kind = {});
   // Returns when PassDeadline() must be called next. With virtual time, calling it whenever time
   // advances is fine too.

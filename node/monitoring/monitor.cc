@@ -20,7 +20,8 @@
 namespace tidemark::monitoring {
 namespace {
 
-// The minimum interval between metrics requests to the members, however many pages are open.
+// However many live pages are open, their polls trigger metrics requests to the members at most
+// this often.
 constexpr Duration kBetweenAsks = Duration::Millis(250);
 // An open live page polls every second. If there is no poll for this long, the cached metrics are
 // discarded.

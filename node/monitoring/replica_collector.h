@@ -37,8 +37,8 @@ class ReplicaCollector {
   };
   explicit ReplicaCollector(Node node);
 
-  // Collects all members' reports and calls `done`. Concurrent callers share one round of requests,
-  // so they add no load on the members.
+  // Collects all members' reports and calls `done`. Calls during a round of requests, or within 500
+  // ms of its start, share its result.
   void Collect(OnReports done);
   // Must be called for every monitoring message (`note`) from a peer. Returns false if the note
   // requests or contains metrics, which the caller must handle.

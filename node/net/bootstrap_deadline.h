@@ -1,6 +1,6 @@
 // Enforces --bootstrap-until outside the Raft code, which has no wall clock. After the deadline, a
-// node without data drops all bootstrap messages, as if the network had lost them. That stops the
-// bootstrap, which needs every node's vote.
+// node without data drops the messages that advance a bootstrap, as if the network had lost them.
+// That stops the bootstrap, which needs every node's vote.
 #ifndef TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_
 #define TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_
 

@@ -194,8 +194,8 @@ bool Driver::Wait() {
 }
 
 // Runs a step in an I/O thread. Returns the next deadline, or nullopt if the core thread must take
-// over. That includes when reply encoding lags: I/O threads do the encoding, so they cannot wait
-// for it.
+// over. Skips the step if too many replies await encoding: only the core thread can wait for the
+// I/O threads to encode them.
 std::optional<Time> Driver::StepInIoThread() {
   if (clients_->encoding_lags() || NeedsCoreThread()) return std::nullopt;
   longest_step_.Measure([this] { Step(); });

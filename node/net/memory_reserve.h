@@ -22,8 +22,7 @@ uint64_t MemoryForData(uint64_t memory, uint64_t extra_message_bytes);
 // `extra_message_bytes`.
 uint64_t LeastSafeMemory(uint64_t extra_message_bytes);
 
-// Upper bounds for buffers and queues, derived from the memory reserve. Each bound applies only if
-// it is below the default.
+// Upper bounds for buffers and queues, derived from the memory reserve.
 struct ReserveBounds {
   size_t mailbox_bytes;
   size_t open_bytes;

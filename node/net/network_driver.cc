@@ -233,7 +233,8 @@ std::vector<server::Input> NetworkDriver::TakeInputs() {
   MailboxContents of_peers = mailbox_.TakeAll();
   peers_->Handle(&of_peers);
   std::vector<server::Input> inputs = Unpack(std::move(of_peers));
-  // The hellos may have begun or ended a fence. The core must know that before it takes a request.
+  // A peer's handshake may have changed whether this node is fenced (its cluster was replaced).
+  // Tell the server before it handles any request.
   if (const std::string& why = peers_->links().WhyFenced(); why != node_->server().fence_reason()) {
     inputs.insert(inputs.begin(), server::Fenced{why});
   }

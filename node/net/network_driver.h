@@ -79,7 +79,7 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   // Runs the MemoryGuard, and adds the requests and inputs that it needs to `inputs`.
   void GuardMemory(Time now, std::vector<server::Input>* inputs);
   // On a leader, prepends to `inputs` requests that drop about `bytes` of the clients' stored write
-  // outcomes. The number of outcomes per call is limited, so fewer bytes may be freed.
+  // outcomes. Drops are limited in size and rate, so fewer bytes may be freed, or none.
   void DropOutcomes(Time now, uint64_t bytes, std::vector<server::Input>* inputs);
   void LimitAnswered(const protocol::Reply& reply);
   // Logs why a node without data is still waiting, such as which nodes its bootstrap lacks.

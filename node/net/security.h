@@ -34,8 +34,8 @@ struct SecurityOptions {
 
 class Security {
  public:
-  // Reads all files. Returns InvalidArgument, with advice, if a file is unusable or the peer
-  // certificate is not for `node`.
+  // Reads all files. Returns an error if a file is unusable or the peer certificate is not for
+  // `node`.
   static absl::StatusOr<std::unique_ptr<Security>> Load(const NodeId& node,
                                                         const SecurityOptions& options);
 

@@ -30,8 +30,8 @@ void StepScheduler::Announce() {
   if (!std::exchange(step_is_posted, true)) admitted_loop->Post([this] { TryStep(); });
 }
 
-// Runs a step in this I/O thread without blocking. If another thread is running one, wakes the core
-// thread instead.
+// Runs a step in this I/O thread without blocking. If another thread is running one, or `lent_` is
+// false, wakes the core thread instead.
 void StepScheduler::TryStep() {
   step_is_posted = false;
   if (mutex_.try_lock()) {

@@ -29,8 +29,8 @@ class StepScheduler {
   // Signals that there is input for a step. Thread-safe. If the calling thread may run steps, it
   // first reads its other ready connections, to batch their requests.
   void Announce();
-  // If the thread of `loop` is asleep, the calling thread stands in for it: it runs a step and
-  // sends the output. Returns false if that thread is awake.
+  // If the thread of `loop` is asleep, the calling thread stands in for it: it tries to run a step
+  // and send the output. Returns false if that thread is awake.
   bool StepInPlaceOf(EventLoop* loop) {
     return loop->TryRun([this] { TryStep(); });
   }

@@ -103,7 +103,7 @@ void Raft::HandleRequestBootstrap(Time now, const Header& header, const RequestB
 }
 
 // Returns whether this node agrees to bootstrap a new cluster. A node with a log refuses and
-// ignores the sender's term: its cluster already exists, so the sender must have lost its data.
+// ignores the sender's term: its cluster already exists, so the sender has probably lost its data.
 bool Raft::AgreesToBootstrap(const Header& header, const RequestBootstrap& request) {
   if (!log_.empty()) {
     // Refuse without a warning if the sender is already a member, because this may be a duplicate

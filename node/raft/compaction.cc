@@ -22,8 +22,8 @@ constexpr int64_t kTimeoutsPerSnapshot = 4;
 // A peer reports no progress while it loads a snapshot, so the leader keeps the log on disk for
 // that peer for up to this long.
 constexpr Duration kLongestLoad = Duration::Millis(600'000);
-// Entries are dropped from memory in batches of Retention::resident_bytes / kPortions, and not in
-// every step.
+// Entries that no snapshot covers leave memory in batches of Retention::resident_bytes / kPortions,
+// and not in every step.
 constexpr uint64_t kPortions = 64;
 
 constexpr Index kEverything(std::numeric_limits<uint64_t>::max());

@@ -25,7 +25,7 @@ class DiskWatch {
 
   Index watched_;
   Time since_;                        // when the wait for the entry `watched_` began
-  Time others_have_ = Time::Never();  // when a majority first had `watched_`
+  Time others_have_ = Time::Never();  // since when a majority has had `watched_`, or Never
 };
 
 }  // namespace tidemark::raft

@@ -146,8 +146,9 @@ void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& 
   answer(grants);
 }
 
-// Lets this node campaign, even as a learner, if a candidate with an older log asks for its vote.
-// That candidate may need the vote but cannot get it, so otherwise no node might be elected.
+// Lets this node campaign, even as a learner, if it hears no leader and a candidate with an older
+// log asks for its vote. That candidate may need the vote but cannot get it, so otherwise no node
+// might be elected.
 void Raft::CampaignIfNeeded(Time now, const Header& header, const RequestVote& request) {
   const Configuration* const configuration = log_.configuration();
   const bool has_own = configuration != nullptr && configuration->cluster == cluster();

@@ -245,7 +245,7 @@ struct RollbackRefuted {
   bool operator==(const RollbackRefuted&) const = default;
 };
 
-// `leader` has a different entry at `index` than the one that this node has committed.
+// The log of `leader` differs from this node's committed entries, at or before `index`.
 struct CommittedEntryContradicted {
   NodeId leader;
   Index index;

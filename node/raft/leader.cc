@@ -131,9 +131,9 @@ void Raft::BeginRound(Time now) {
   }
 }
 
-// Starts a heartbeat round. It skips peers that have acknowledged new entries since the last
-// heartbeat, so a peer gets a message at least every two intervals. No peer is skipped if a read is
-// waiting, or if the interval exceeds a fifth of the shortest election timeout.
+// Starts a heartbeat round. It skips peers that were sent entries since the last heartbeat and have
+// acknowledged them all, so a peer gets a message at least every two intervals. No peer is skipped
+// if a read is waiting, or if the interval exceeds a fifth of the shortest election timeout.
 void Raft::BeginHeartbeat(Time now) {
   auto& leader = std::get<Leader>(role_);
   const bool spares =
@@ -150,8 +150,8 @@ void Raft::BeginHeartbeat(Time now) {
 }
 
 // CheckQuorum (dissertation §6.2): returns when this leader must step down unless a majority
-// confirms it again. A peer's reply counts from the start of the round that it answers, however
-// late the reply arrives.
+// confirms it again. A peer's reply counts from the start of the round that it answers, and not
+// from its arrival.
 Time Raft::QuorumDeadline() const {
   const Duration timeout = std::get<Leader>(role_).timeout;
   const Time followed = voter_set().Followed([&](const Member& voter) {

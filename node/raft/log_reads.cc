@@ -26,8 +26,8 @@ const EntryRef* Raft::FindEntry(Progress* peer, Index index) const {
   return index > log_.base().index ? &log_.At(index) : peer->cursor().Find(index);
 }
 
-// Starts a disk read if the peer needs entries that are not in memory. Each peer buffers one batch;
-// the next is read while the last messages of the current one are in flight.
+// Starts a disk read if the peer is responsive and needs entries that are only on disk. Each peer
+// buffers one batch; the next is read while the last messages of the current one are in flight.
 void Raft::ReadLogFor(Progress* peer) {
   LogCursor& cursor = peer->cursor();
   const Index next = peer->next_index();

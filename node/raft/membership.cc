@@ -271,7 +271,7 @@ bool Raft::IsAnsweredByMajorityOf(Time now, const Configuration& configuration) 
 }
 
 // Returns whether this node and the peers for which `answers` is true are a majority of the voters
-// in `configuration.members`.
+// in `configuration.members`. Peers with a rolled-back disk do not count.
 bool Raft::IsWonBy(const Configuration& configuration,
                    absl::FunctionRef<bool(const Progress&)> answers) const {
   std::vector<Member> answering{self()};

@@ -225,7 +225,7 @@ struct Removed {
   bool operator==(const Removed&) const = default;
 };
 
-// A leader's ping to a peer whose replies are late. Neither the Ping nor the Pong queues behind
+// A leader's ping to a peer whose replies may be late. Neither the Ping nor the Pong queues behind
 // entries or waits for a disk (docs/internals/consensus.md, slow is not dead).
 struct Ping {
   Term term;
@@ -235,8 +235,8 @@ struct Ping {
   bool operator==(const Ping&) const = default;
 };
 
-// The reply to a Ping, whose first three fields it echoes. It keeps the leader from stepping down,
-// but confirms no read.
+// The reply to a Ping, whose first three fields it echoes. It keeps the leader from stepping down
+// for a limited time, but confirms no read.
 struct Pong {
   Term term;
   BootId boot_id;

@@ -39,9 +39,9 @@ struct Options {
   uint64_t snapshot_window = 4;
   // The limits for a cluster that this node bootstraps. An existing cluster keeps its own limits.
   Limits limits;
-  // While its log is empty, the node sends nothing to nodes that it has not heard from, except the
-  // requests that bootstrap a cluster. This is for environments that treat a message to a node that
-  // is not running yet as an error (docs/internals/consensus.md, bootstrap).
+  // While its log is empty, the node sends nothing but RequestBootstrap to nodes that it has not
+  // heard from. This is for environments that treat a message to a node that is not running yet as
+  // an error (docs/internals/consensus.md, bootstrap).
   bool silent_until_contacted = false;
   // Whether this node may take part in the bootstrap of a cluster. Otherwise, without a log, it can
   // only join an existing one.

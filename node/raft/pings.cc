@@ -13,16 +13,15 @@ namespace {
 // A peer with more unacknowledged bytes than this is pinged in advance, because a heartbeat queued
 // behind them may be late.
 constexpr uint64_t kLongOnTheWire = uint64_t{64} << 10;
-// After a peer has answered nothing but pings for this long, its pongs no longer keep the leader
-// from stepping down.
+// After a peer has sent no AppendReply for this long, its pongs no longer keep the leader from
+// stepping down.
 constexpr Duration kOnlyPongs = Duration::Millis(20'000);
 constexpr int64_t kFarQuicker = 10;
 
 }  // namespace
 
-// Adapts the leader's timeout to the round trips of pings, using one sample per peer and call.
-// Called at each deadline of the leader. A sample is discarded if the next one is far shorter,
-// because it then reflects an outage.
+// Adapts the leader's timeout to the round trips of pings, using one sample per peer and call. A
+// sample is discarded if the next one is far shorter, because it then reflects an outage.
 void Raft::AdaptTimeout(Time now) {
   auto& leader = std::get<Leader>(role_);
   for (Progress& peer : leader.peers) {

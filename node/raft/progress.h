@@ -35,7 +35,9 @@ struct Pings {
   bool due = false;             // the next CollectReady must send a Ping
   Duration round_trip;          // measured by the last Pong since the last heartbeat
   Duration round_trip_before;   // `round_trip` as of one heartbeat earlier
-  Duration ack_timeout;         // the timeout for acknowledgements, based on the last Pong
+  // The timeout for acknowledgements, based on the last Pong. Reset to zero at a heartbeat if the
+  // peer has answered the previous one.
+  Duration ack_timeout;
 };
 
 class Progress {
@@ -61,8 +63,8 @@ class Progress {
   // Returns the latest time at which the peer is known to have followed this leader: when the last
   // heartbeat round or Ping that it has answered began.
   Time last_followed() const { return last_followed_; }
-  // Returns when the peer last answered anything but a Ping in this term. That proves only that the
-  // peer is running.
+  // Returns when this leader last accepted an AppendReply from the peer, or else began to track it.
+  // Such a reply proves only that the peer is running.
   Time last_answered() const { return last_answered_; }
   // Returns the highest commit index that was sent to the peer, capped at the last entry that was
   // sent to it.
@@ -73,8 +75,8 @@ class Progress {
   bool notice_due() const { return notice_due_; }
 
   // Returns whether entries may be sent now. That needs fewer than `max_inflight` unanswered
-  // messages, with at most `max_bytes` in total. While the leader searches for the match index,
-  // only one message may be unanswered.
+  // messages, with at most `max_bytes` in total. While the leader searches for the match index, an
+  // unanswered message blocks the next until AllowProbe.
   bool MaySendEntries(size_t max_inflight, std::optional<uint64_t> max_bytes) const;
   // Returns whether no reply has arrived since the last probe, which may still be in flight.
   bool probe_is_open() const { return probe_is_open_; }
@@ -149,7 +151,7 @@ class Progress {
   // heartbeat round.
   void Matched(Index match_index, const Log& log, Index log_base, uint64_t last_round);
   // Handles a rejected AppendEntries (§5.3): decreases next_index(), by a whole term if `conflict`
-  // allows that. A late reply has no effect.
+  // allows that. Has no effect if the reply is late or the peer needs a snapshot.
   void Conflicted(const Conflict& conflict, const Log& log);
   // Returns whether this rejection of a message of heartbeat round `round` proves that the peer's
   // disk was rolled back: the peer lacks an entry that it had acknowledged before the round began.

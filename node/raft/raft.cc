@@ -302,15 +302,16 @@ bool Raft::MayCampaign() const {
 // Returns whether the disk has space for a term's first entry.
 bool Raft::HasRoomToLead() const { return HasRoomFor(RoomFor(Entry{{}, NoOp{}})); }
 
-// Returns whether this node has the disk space to take over as leader, not counting kReservedRoom.
-// A leader with only that reserve could append no command and would hand over again, and each new
-// term would use up some of the reserve.
+// Returns whether this node could append any kind of command as leader, which needs disk space
+// beyond kReservedRoom. A leader with only that reserve would hand over again, and each new term
+// would use up some of the reserve.
 bool Raft::HasRoomToTakeOver() const {
   return !filters_commands() && HasRoomForCommands(RoomFor(Entry{{}, NoOp{}}));
 }
 
-// Returns whether this follower has disk space for `entry`. Commands of earlier terms may use
-// kReservedRoom, because the follower must store them before it can store the new leader's no-op.
+// Returns whether disk space, backpressure and the command filter let this follower append `entry`.
+// Commands of earlier terms may use kReservedRoom, because the follower must store them before it
+// can store the new leader's no-op.
 bool Raft::HasRoomToAccept(const Entry& entry) const {
   if (backpressure_ && std::holds_alternative<Payload>(entry.body)) return false;
   const bool is_new_command =

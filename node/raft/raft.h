@@ -109,16 +109,16 @@ class Raft {
   void Bootstrap(Time now);
 
   // Reports that `snapshot`, which covers only committed entries, is on disk. From now on it is
-  // sent to peers that need one, and the log up to it may be truncated (§7). Has no effect if there
-  // is a newer one.
+  // sent to peers that need one, and the log up to it may be truncated (§7). Has no effect unless
+  // it is newer than snapshot().
   void AdoptSnapshot(Snapshot snapshot);
   // Like AdoptSnapshot, for a snapshot that this node has written. Unlike AdoptSnapshot, replaces
   // the current snapshot even if both end at the same entry, because the old file may be damaged.
   void SnapshotWritten(Snapshot snapshot);
   // Sets how much of the log is kept. Takes effect at the next CollectReady.
   void SetRetention(const Retention& retention) { retention_ = retention; }
-  // Delivers the bytes that a SnapshotRead asked for. An empty piece means that the file no longer
-  // exists.
+  // Delivers the bytes that a SnapshotRead asked for. An empty piece means that the file is gone or
+  // is damaged.
   void SnapshotBytes(const SnapshotPiece& piece);
   // Delivers the entries that a LogRead asked for. Returns false if a peer is waiting for them, but
   // `entries` is empty or does not match this log. That peer is sent a snapshot instead.
@@ -145,7 +145,7 @@ class Raft {
   // Reports that the disk has space for `bytes` more bytes of entries (as counted by RoomFor) after
   // the records of step `sequence`. Until the first call, space is unlimited. A node without space
   // still votes and answers, but starts no election and appends no entries. `full` means that the
-  // disk is full; a leader then hands over to another node.
+  // disk is full; a leader then tries to transfer its leadership.
   void SetRoom(uint64_t sequence, uint64_t bytes, bool full = false);
   // A predicate for new commands. A command that fails it is treated as if the disk were full.
   using CommandFilter = bool (*)(const Payload&);
@@ -186,14 +186,16 @@ class Raft {
   const std::optional<Snapshot>& snapshot() const { return snapshot_; }
   // The index of the newest snapshot's last entry; zero if there is no snapshot.
   Index snapshot_index() const { return snapshot_ ? snapshot_->last_included.index : Index(); }
-  // Returns the lowest index that a new snapshot must cover, if a peer is waiting for one;
-  // otherwise zero.
+  // Returns the lowest index that a new snapshot must cover, if a responsive peer is waiting for
+  // one; otherwise zero.
   Index wanted_snapshot() const;
   // Returns the index after which the disk must keep the entries, for a restart or for a peer.
   Index disk_base() const { return std::min(SendableBase(), snapshot_index()); }
-  // Returns whether the disk has room for `bytes` bytes of entries (as counted by RoomFor).
+  // Returns whether the disk has room for `bytes` bytes of entries (as counted by RoomFor). False
+  // between BeginLoad and EndLoad.
   bool HasRoomFor(uint64_t bytes) const { return !loading_ && room_.Has(bytes); }
   // Like HasRoomFor, but for new commands, which must leave kReservedRoom bytes of disk space free.
+  // False during backpressure.
   bool HasRoomForCommands(uint64_t bytes) const {
     return !backpressure_ && HasRoomFor(bytes + (rules_.reserves_disk_space ? kReservedRoom : 0));
   }
@@ -201,8 +203,9 @@ class Raft {
   // limits the size of the tail, but one command is always allowed, and a node that is alone() has
   // no limit. Requires leads().
   bool TailHasRoomFor(size_t bytes) const;
-  // Returns whether a majority of the remaining voters is responsive, so that the cluster can do
-  // without the vote of `voter`. `voter` need not have a vote now. Requires leads().
+  // Returns whether the cluster can do without the vote of `voter`: a majority of the remaining
+  // voters is responsive. Also true if no voter would remain. `voter` need not have a vote now.
+  // Requires leads().
   bool CanLose(Time now, const NodeId& voter) const;
   // Whether a leadership transfer from this node is under way. The leader proposes nothing
   // meanwhile, so that its successor can catch up.
@@ -409,7 +412,8 @@ class Raft {
   void PassLeaderDeadlines(Time now);
   Index HeldByOthers(Time now) const;
   void WatchOwnDisk(Time now);
-  // Returns the progress of `voter`: `own` for this node, and the result of `reached` for a peer.
+  // Returns the progress of `voter`: `own` for this node, the result of `reached` for a peer that
+  // counts (see CountedPeer), and otherwise zero.
   template <typename T>
   T ReachedBy(const Member& voter, T own, T (Progress::*reached)() const) const {
     if (voter == self()) return own;
@@ -551,7 +555,7 @@ class Raft {
   // The entries after this index can be sent to peers, from disk or memory. At most the log's base.
   Index readable_base_;
   bool log_unreadable_ = false;  // a LogRead failed; set until the peers have caught up
-  // The snapshots that are being sent to peers, as last reported in Ready.
+  // The last value reported in Ready::kept_snapshots.
   std::vector<Snapshot> kept_snapshots_;
   std::optional<IncomingSnapshot> incoming_;
   // The last snapshot that was received completely, until the disk reports whether it is valid.

@@ -45,8 +45,8 @@ struct Ready {
   std::vector<SnapshotRead> snapshot_reads;
   // Reads from the log on disk. The caller answers each with EntriesRead.
   std::vector<LogRead> log_reads;
-  // The snapshots that are being sent, set only when the list changes. Their files must be kept,
-  // even if there are newer snapshots.
+  // The snapshots that are being sent to peers that make progress; set only when the list changes.
+  // Their files must be kept, even if there are newer snapshots.
   std::optional<std::vector<Snapshot>> kept_snapshots;
   // Set if a leader's log conflicts with an entry that this node has committed. The logs differ
   // at or before this index. Only the first conflict is reported.

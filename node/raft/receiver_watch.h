@@ -1,5 +1,6 @@
-// Tracks the progress of a peer that was sent a snapshot, until it has caught up with the log.
-// While the peer makes progress, the leader keeps the snapshot's file and the log after it (§7).
+// Tracks the progress of a peer that catches up from a snapshot or from entries on disk. While the
+// peer makes progress, the leader keeps the snapshot's file and the entries that the peer lacks
+// (§7).
 #ifndef TIDEMARK_NODE_RAFT_RECEIVER_WATCH_H_
 #define TIDEMARK_NODE_RAFT_RECEIVER_WATCH_H_
 
@@ -16,8 +17,8 @@ class ReceiverWatch {
 
   // The peer has written the first `bytes` bytes of a snapshot.
   void Wrote(Time now, uint64_t bytes);
-  // Records that the peer has the snapshot, and lacks `bytes` bytes of entries after it. Only a new
-  // minimum counts as progress, so a peer that is slower than the incoming writes makes none.
+  // Records that the peer still lacks `bytes` bytes of entries. Only a new minimum counts as
+  // progress, so a peer that is slower than the incoming writes makes none.
   void Lacks(Time now, uint64_t bytes);
   // Like Lacks, for `count` missing entries whose size is unknown because some are only on disk.
   // Any such count is treated as more than any number of bytes.

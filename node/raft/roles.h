@@ -69,7 +69,7 @@ struct Leader {
   Index no_op_index;  // this term's first entry
   Rounds rounds;
   Time heartbeat_deadline;
-  Duration timeout;  // the CheckQuorum timeout, updated at each deadline
+  Duration timeout;  // the CheckQuorum timeout, updated by AdaptTimeout
   // The cached result of QuorumDeadline; absent if it must be recomputed.
   std::optional<Time> quorum_deadline;
   std::vector<Progress> peers;    // sorted by id, without this node

@@ -10,8 +10,8 @@ namespace tidemark::raft {
 namespace {
 
 // An unanswered probe (an AppendEntries that seeks the peer's match index) is repeated with each
-// heartbeat. Above this many bytes it is repeated without its entries, because the copies could
-// fill a slow link.
+// heartbeat. If the log has more than this many bytes after the probed index, the repeats carry no
+// entries, because the copies could fill a slow link.
 constexpr uint64_t kLongProbe = uint64_t{4} << 10;
 
 }  // namespace
@@ -102,7 +102,8 @@ void Raft::SendAppend(Progress* peer, bool with_entries) {
   Send(peer->peer(), std::move(body), &ready_.send_now);
 }
 
-// Sends the commit index, unless an earlier message has already carried it to the peer.
+// Sends the commit index to a peer that is replicating normally, unless an earlier message has
+// already carried it.
 void Raft::SendCommitNotice(Progress* peer) {
   const Index committed = std::min(commit_index_, peer->next_index().Prev());
   if (!peer->replicating() || peer->sent_commit() >= committed) return;
@@ -150,7 +151,8 @@ void Raft::SendSnapshot(Progress* peer, bool must_send) {
 }
 
 // Returns whether to give up a snapshot transfer: the peer is unresponsive, and the entries after
-// that snapshot are gone. The peer would need a second snapshot anyway.
+// that snapshot are gone. The peer would need a second snapshot anyway. False if
+// Retention::resident_bytes is zero.
 bool Raft::IsTransferObsolete(const Progress& peer) const {
   return retention_.resident_bytes > 0 && !Answers(peer) &&
          peer.transfer()->snapshot().last_included.index < SendableBase();

@@ -81,7 +81,8 @@ bool Raft::BelievesTerm(const Header& header, const Body& body) {
 }
 
 // Returns whether a sender without a log (its header names no cluster) may raise this node's term.
-// It may if it is a voter in the configuration, or if the message belongs to a bootstrap.
+// A voter may, and so may a RequestBootstrap. If this node has no configuration, only bootstrap
+// messages may.
 bool Raft::MayRaiseTerm(const Header& header, const Body& body) const {
   if (log_.configuration() == nullptr) return IsOfBootstrap(body);
   return voter_set().Has(header.from) || std::holds_alternative<RequestBootstrap>(body);

@@ -56,7 +56,8 @@ Duration Timeouts::ForDurableReplyOf(Duration round_trip, Duration sync) const {
 
 Duration Timeouts::SlowestSync(Time now) const { return std::max(sync(now), peers_sync_.At(now)); }
 
-// One election may fail by chance, through a split vote. Each further failure doubles the timeout.
+// One election may fail by chance, through a split vote. Each further failure doubles the timeout,
+// up to kMaxNeeded.
 Duration Timeouts::NeededForDurableReply(Time now) const {
   Duration needed = NeededWith(round_trip(now), SlowestSync(now));
   for (uint32_t failed = 1; failed < failed_elections_ && needed < kMaxNeeded; ++failed) {

@@ -15,9 +15,9 @@ class DataLimit {
  public:
   explicit DataLimit(OutputPort* port) : port_(*port) {}
 
-  // The cluster's data size limit, or zero if there is none.
+  // The cluster's data size limit as last reported, or zero if none is known.
   uint64_t max_bytes() const { return max_bytes_; }
-  // Call this when the upstream has changed. `feeder` is the new one, or null if there is none.
+  // Call this when the upstream or its control connection has changed. `feeder` may be null.
   void UpstreamChanged(const Upstream* feeder) {
     request_ = 0;
     next_ = port_.now() + kInterval;

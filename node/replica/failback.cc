@@ -60,9 +60,9 @@ void Failback::Advance() {
     // The seconds of lag after which to consider switching to this upstream. An upstream marked as
     // slow comes after all others.
     const size_t turn = candidate.slow ? upstreams_.size() + 3 : ++others;
-    // Consider this upstream if the replica has lagged for `turn` seconds, or if it is preferred
-    // over the current one. A preferred upstream that was slow must wait until the replica is up to
-    // date, so that any new lag can be attributed to its link.
+    // Consider an upstream that is not being avoided if the replica has lagged for `turn` seconds,
+    // or if it is preferred over the current one. A preferred upstream that was slow must wait
+    // until the replica is up to date, so that any new lag can be attributed to its link.
     const bool is_wanted =
         !upstreams_.Avoids(candidate) &&
         (turn <= lag.lasting_seconds() || (is_better && (!candidate.slow || lag.is_fresh())));

@@ -21,13 +21,13 @@ class Forwards {
   Forwards(const Options* options, const server::StoreView* store, const server::ReplyPort& clients,
            const Upstreams* upstreams, Polls* polls, server::LinkShare* share);
 
-  // Forwards the request, or queues it until an upstream is available.
+  // Forwards the request, or queues it until an upstream is available. Fails it at the hop limit.
   void Add(OpenRequest&& open);
   // Call this when the upstream for forwarded requests has changed, or has gained or lost contact
   // with a leader.
   void RouteChanged();
   // Removes and returns the requests that the caller must dispatch again: unsent requests, retries,
-  // and long polls that continue. Call this after calling any other member function.
+  // and long polls that continue. RouteChanged, Handle and Expire produce them.
   std::vector<OpenRequest> TakeReturned() { return std::exchange(returned_, {}); }
   // Removes and returns the requests that `selects` accepts. Their upstream replies will be
   // ignored.
@@ -43,7 +43,7 @@ class Forwards {
   // Fails the requests that time out by `until`. Also queues for TakeReturned the requests whose
   // retry is due by then.
   void Expire(Time until);
-  // Fails the requests that are still waiting for a connection, with `problem` as the reason.
+  // Fails all unsent requests, with `problem` as the reason.
   void RefuseWaiting(const std::string& problem);
   // Sends the client an error or an upstream's reply. Replies served from the local copy do not
   // pass through here.

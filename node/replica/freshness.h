@@ -112,7 +112,8 @@ class Freshness final : public server::FreshnessSource {
   std::string self_;
 
   Upstream* upstream_ = nullptr;
-  bool has_renewed_ = false;  // whether the upstream has given a fresh enough reply
+  // Whether a fresh enough reply has arrived since the replica last had no upstream to query.
+  bool has_renewed_ = false;
   std::map<int64_t, Question> asked_;
   std::optional<Time> last_asked_;
   // The latest time as of which a query has asked this upstream for fresh data. Avoids duplicate

@@ -19,7 +19,7 @@ class Lag {
     std::optional<uint64_t> entries;  // how many entries the copy is behind the upstream, if known
     bool upstream_lags = false;       // the upstream's own data is too old
     bool is_fallback = false;         // the upstream is not the first in the configured list
-    bool outpaces_writes = false;     // changes arrive much faster than the usual write rate
+    bool outpaces_writes = false;     // changes arrive over 25% faster than the usual write rate
   };
 
   // Returns the lag tracker to use after switching upstreams. The replica gets less time to catch

@@ -20,7 +20,7 @@ struct ReadSituation {
   // The state of the replica's copy:
   bool behind = false;         // the copy lacks an index that the client has seen
   bool fresh = true;           // the copy meets the read's staleness bound
-  bool stale_will_do = false;  // the copy's age is within stale_if_error
+  bool stale_will_do = false;  // the copy is stale, but within stale_if_error
   bool has_all_before_arrival = false;
   // Set only for a linearizable read: the state of its read index.
   std::optional<server::Confirmation> confirmation;
@@ -36,7 +36,7 @@ enum class ForwardReason {
   kBehind,   // the read's session token is ahead of the copy
   kOtherPrefix,
   kStale,         // the copy is not known to meet the read's staleness bound
-  kNoCopy,        // no copy is loaded, or the cluster's feature level is too low
+  kNoCopy,        // no usable copy, or the cluster's feature level is too low
   kOtherHistory,  // the read's session token does not match the copy's log history
   kLeaderPreferred,
   kCompacted,  // the poll asks for changes that the replica does not have

@@ -20,8 +20,8 @@ using Decision = protocol::Explanation::Decision;
 // How long a read waits for a missing write before the replica sends a freshness query to speed it
 // up. The write usually arrives sooner, and the query costs the leader a round of messages.
 constexpr Duration kAskAfter = Duration::Millis(2);
-// A non-linearizable read waits at most four round trips plus this margin before it may be
-// forwarded. The margin allows for delays in a chain of replicas.
+// Unless it sets `if_behind`, a non-linearizable read waits at most four round trips plus this
+// margin before it may be forwarded. The margin allows for delays in a chain of replicas.
 constexpr Duration kWaitMargin = Duration::Millis(20);
 // Extra time that a read may wait for fresh data, on top of its max_wait and two round trips. Some
 // reads wait longer; see EndsOfWaits.

@@ -44,7 +44,8 @@ struct Statistics {
   std::optional<Duration> age;  // an upper bound on the copy's age; nullopt if unknown
   uint64_t lag = 0;             // how many entries the copy is behind the upstream
   size_t subscribers = 0;
-  size_t open_requests = 0;  // client requests, excluding those of downstream replicas
+  // Unanswered requests, excluding the subscriptions and freshness queries of downstream replicas.
+  size_t open_requests = 0;
   ForwardCounts forward_reasons{};
 };
 

@@ -21,7 +21,8 @@ class Reporter {
   // Stores this replica's report `own`, with per-second rates computed from the running totals
   // `reads` and `forwarded`.
   void Record(protocol::ReplicaReport own, uint64_t reads, uint64_t forwarded);
-  // Sends `upstream` as many status reports as fit into a request of `max_line_bytes`.
+  // Sends `upstream` as many status reports as fit into a request of `max_line_bytes`, unless the
+  // previous request is unanswered.
   void Send(Upstream* upstream, uint64_t max_line_bytes);
   // Saves the shutdown notices among a downstream replica's `reports`, to forward each once.
   void TakeSignOffs(const std::vector<protocol::ReplicaReport>& reports);

@@ -68,9 +68,9 @@ void Subscription::UpstreamChanged() {
   if (feeder != nullptr) Probe();
 }
 
-// Checks that the replica's last log entry is still in the cluster's log, by sending a read with
-// that entry as its session token. An upstream that lacks the entry forwards the read to the
-// leader.
+// If the replica has data, checks that its last log entry is still in the cluster's log, by sending
+// a read with that entry as its session token. An upstream that lacks the entry forwards the read
+// to the leader.
 void Subscription::Probe() {
   progress_at_ = store_.now();
   protocol::ClientRequest probe{.from = {.in_session = true}};
@@ -103,7 +103,8 @@ void Subscription::Probed(const protocol::Reply& reply) {
 }
 
 void Subscription::Subscribe(const std::optional<protocol::Session>& at_least) {
-  // Reload only after trying all upstreams, because another one may still have the missing changes.
+  // After a `compacted` error, try all upstreams before reloading, unless `must_load_` is set.
+  // Another one may still have the missing changes.
   const bool reloads = compacted_at_ && upstreams_.attempts() - *compacted_at_ >= upstreams_.size();
   if (std::exchange(must_load_, false) || Target() == nullptr || reloads)
     port_.Discard(std::exchange(loading_, std::make_shared<Copy>()));
@@ -249,8 +250,8 @@ void Subscription::Take(const protocol::Error& error) {
   const bool needs_operator = error.code == protocol::ErrorCode::kNotSupported ||
                               error.code == protocol::ErrorCode::kMalformed;
   if (compacted) upstreams_.Admitted();
-  // Mark the upstream as slow if it had to compact changes before it could send them. Reloading all
-  // data over the same link would fall behind too.
+  // Mark the upstream as slow if it compacted unsent changes while this replica was loading, or
+  // lagging because of the link. A reload over the same link would fall behind too.
   if (compacted && receives() && (loads() || lag_.IsDueToLink())) upstreams_.MarkFeederAsSlow();
   // A timeout or cancellation may only mean that this process was paused, so retry the same
   // upstream after those.

@@ -19,8 +19,9 @@ constexpr int64_t kSilencesOfOneConnection = 4;
 // Extra timeout per request byte, in microseconds, since no reply can come during the upload. This
 // assumes about 500 kbit/s.
 constexpr Duration kTimePerByte{16};
-// IsQuiet() becomes true when a ping is unanswered and the upstream has been silent for this long
-// plus a round trip. If a reply is awaited, the ping is sent after half of this time.
+// IsQuiet() becomes true when a ping on the control connection is unanswered and the upstream has
+// been silent for this long plus a round trip. If a reply is awaited there, the ping is sent after
+// half of this time.
 constexpr Duration kQuietAfter = Duration::Millis(200);
 constexpr Duration kIdlePingAfter = Duration::Millis(2'000);
 constexpr Duration kBetweenChecks = Duration::Millis(250);

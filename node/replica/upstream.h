@@ -82,7 +82,8 @@ class Upstream {
   void AskStatus();
   bool awaits_status() const { return status_request_ != 0; }
   bool IsStatus(const protocol::Reply& reply) const { return reply.to.request == status_request_; }
-  // The upstream's last status, or nullopt if none has arrived since connecting.
+  // The upstream's last status, or nullopt if none has arrived since its control connection was
+  // last closed. Replace keeps it.
   const std::optional<protocol::StatusOk>& status() const { return status_; }
 
   // Tests whether the upstream reaches a leader, by sending it a linearizable read. This works even

@@ -127,8 +127,8 @@ class Upstreams {
 
   // All upstreams, the most preferred first.
   std::list<Candidate>& all() { return all_; }
-  // Keeps a connection to `candidate`, redialing at most every `between_dials`. Returns whether its
-  // status shows it to be usable.
+  // Keeps a connection to `candidate` for a few seconds, redialing at most every `between_dials`.
+  // Returns whether its status shows it to be usable.
   bool Reach(Candidate* candidate, Duration between_dials);
   bool Avoids(const Candidate& one) const;
   void MoveTo(Candidate* better);
@@ -152,7 +152,8 @@ class Upstreams {
   int64_t patience() const;
   // How many times the replica has left or switched its upstream.
   uint64_t attempts() const { return attempts_; }
-  // Why an upstream was last left, or empty if one has worked since.
+  // Why an upstream was last left, or empty if one has worked since. A recent configuration error
+  // takes precedence.
   const std::string& problem() const { return problem_; }
   bool ProblemIsAbout(const Upstream& upstream) const;
   // Whether all upstreams have failed, and at least one is unusable until the operator acts.
@@ -207,9 +208,10 @@ class Upstreams {
   bool awaits_repair_ = false;
 
   uint64_t attempts_ = 0;
-  uint64_t failures_ = 0;              // the upstream failures since the last success
-  bool has_worked_ = false;            // whether the current upstream has sent fresh data
-  std::optional<uint64_t> denied_at_;  // `attempts_` when the access token was first refused
+  uint64_t failures_ = 0;    // the upstream failures since the last success
+  bool has_worked_ = false;  // whether the current upstream has sent fresh data
+  // `attempts_` at the first refusal of the access token since it was last accepted.
+  std::optional<uint64_t> denied_at_;
   // The value of `attempts_` when an upstream last reported stale data.
   std::optional<uint64_t> answered_stale_in_;
   bool in_conflict_ = false;

@@ -76,8 +76,8 @@ void Upstreams::Handle(const BytesArrived& bytes) {
   if (const auto [from, lane] = Find(bytes.connection); from != nullptr) from->Heard(lane);
 }
 
-// Handles a lost connection. The upstream's other connections stay open, because an upstream that
-// is shutting down still answers the writes on them.
+// Handles a lost connection. Unless access was denied, the upstream's other connections for
+// requests stay open, because an upstream that is shutting down still answers the writes on them.
 void Upstreams::Handle(const ConnectionLost& lost) {
   const auto [from, lane] = Find(lost.connection);
   if (from == nullptr) {

@@ -6,8 +6,8 @@
 namespace tidemark::server {
 namespace {
 
-// While other request classes are active, scans, long polls and feeds to read replicas each get
-// 1/kTimeParts of the time.
+// While other request classes are active, scans, long polls and feeds to read replicas are each
+// throttled to about 1/kTimeParts of the time.
 constexpr int64_t kTimeParts = 3;
 // A request class counts as active for this long after its last work.
 constexpr Duration kActiveFor = Duration::Millis(100);

@@ -102,9 +102,9 @@ void ForwardedRequests::Suspend() {
   waiting_.clear();
 }
 
-// Proposes a forwarded write, unless it is already in the log. A duplicate would be harmless,
-// because it returns the first outcome. But with slow followers all nodes retry, and duplicates
-// would be appended faster than they are committed.
+// Proposes a forwarded write, unless it was already proposed in this term or its outcome is stored.
+// A duplicate would only return the first outcome. But with slow followers all nodes retry, and
+// duplicates would be appended faster than they are committed.
 void ForwardedRequests::ProposeFor(const Requester& requester, const ForwardWrite& ask) {
   TM_ASSERT(node_.leads());
   // Ignore a forwarded Tick, a command that advances the replicated clock. No correct node forwards
@@ -331,8 +331,8 @@ void ForwardedRequests::AnswerPostponed(RequestClass kind) {
   }
 }
 
-// Drops the pending writes without a reply, because another leader may still commit them. Their
-// senders will see them in the log, or retry.
+// A former leader drops the pending writes without a reply, because another leader may still commit
+// them. Their senders will see them in the log, or retry.
 void ForwardedRequests::LeaderChanged() {
   if (node_.leads()) return;
   proposed_.clear();

@@ -28,32 +28,33 @@ class ForwardedRequests {
   ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log, ReadIndexPort* read_index,
                     Freshness* freshness, const ChangeHistory* history, AnswerBudget* budget);
 
-  // Answers a peer's request, now or later. A non-leader replies NotLeader, so nothing is forwarded
-  // twice. A retry of a pending request (same node, boot id and number) is stored only once.
+  // Handles a peer's request; the reply, if any, may come later. A non-leader replies NotLeader, so
+  // nothing is forwarded twice. A retry of a pending request (same node, boot id and number) is
+  // stored only once.
   void Asked(const NodeId& from, const Question& question);
 
   // Refuses a peer's request, because this node's state cannot be trusted.
   void Decline(const NodeId& from, const Question& question);
-  // Refuses the pending reads and drops the pending writes, because this node's state cannot be
-  // trusted. Their senders will retry, here or at another leader.
+  // Refuses the pending reads and leaves the pending writes unanswered, because this node's state
+  // cannot be trusted. Their senders will retry.
   void Suspend();
 
-  // If this node leads, retries the writes that it could not append. Call it when space was freed,
-  // the term's first entry was committed, or a leadership transfer failed. Refuses the writes if
-  // the disk is full by now.
+  // If this node leads, retries the writes that it could not append. Call it when appending may
+  // have become possible. A write may be refused instead, for example if the disk is full by now.
   void RetryAppending();
 
-  // Answers the nodes that wait for the outcome of this command.
+  // Notifies the nodes that forwarded this command. A node known to have the entry normally gets
+  // only a commit notice. The others get the outcome, as far as the reply budget allows.
   void Applied(const AppliedCommand& done);
   // These two report the result of Raft's ReadIndex read `read_id`: a quorum confirmed that this
   // node leads, or the leadership was lost first. Both return false if the read is not in this
   // table.
   bool Confirmed(uint64_t read_id, Index committed);
   bool Lost(uint64_t read_id);
-  // Answers the reads that were waiting for the applied index to rise.
+  // Serves the waiting reads whose required index is now applied.
   void Advanced();
-  // Answers the reads that earlier steps postponed because their request class had used up its
-  // reply budget.
+  // Answers the postponed reads of this request class until its reply budget is used up. Drops
+  // expired reads.
   void AnswerPostponed(RequestClass kind);
   bool HasPostponed(RequestClass kind) const { return !postponed_[kind].empty(); }
   // If this node no longer leads, drops the pending forwarded writes.
@@ -132,7 +133,8 @@ class ForwardedRequests {
   // Reads whose required index is committed but not applied yet, keyed by that index.
   std::multimap<Index, std::pair<Requester, ForwardRead>> by_need_;
   PerClass<std::deque<Postponed>> postponed_;
-  std::set<Requester> waiting_;  // the askers in waiting_for_room_, reads_, by_need_ and postponed_
+  // The requesters in waiting_for_room_, reads_, by_need_ and postponed_.
+  std::set<Requester> waiting_;
 };
 
 }  // namespace tidemark::server

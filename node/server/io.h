@@ -30,7 +30,7 @@ namespace tidemark::server {
 //
 // Each report from the disk answers a field of an earlier Output:
 //   records                      Persisted, then Room
-//   slice                        SliceAccepted; after the last slice also SnapshotTaken
+//   slice, unless abandoned      SliceAccepted; after the last slice also SnapshotTaken
 //   snapshot_pieces              PieceWritten for each; SnapshotReceived or SnapshotStored after
 //                                the last piece
 //   load_decisions               SnapshotReceived for each decision to load
@@ -135,8 +135,8 @@ struct Backpressure {
   bool on = false;
 };
 
-// This node is fenced from now on (node/net/peers/links/fence.h), so its data is obsolete. The node
-// ends the open requests, and refuses all new ones except for `status` and `members`.
+// Begins or ends a fence, which marks this node's data as obsolete (node/net/peers/links/fence.h).
+// A fenced node ends the open requests, and refuses all new ones except for `status` and `members`.
 struct Fenced {
   std::string reason;  // for the errors; empty if the fence has ended
 };
@@ -197,8 +197,8 @@ struct Output {
   // The snapshots that are being sent to other nodes; set only when the list changes. Their files
   // must stay readable even if newer snapshots replace them.
   std::optional<std::vector<raft::Snapshot>> kept_snapshots;
-  // The old state machine, after a snapshot has replaced it. The caller frees it elsewhere, because
-  // freeing a large one would block the node's thread.
+  // The old state that a snapshot has replaced, or the keys that were dropped to load one. The
+  // caller frees it elsewhere, because freeing a large state would block the node's thread.
   std::shared_ptr<kv::StateMachine> replaced_state;
   // Whether the disk must load or delete each snapshot that it has reported with SnapshotStored.
   // Handle these decisions after freeing `replaced_state`, and before `snapshot_pieces`.
@@ -211,11 +211,11 @@ struct Output {
   Index committed;
   // Events to report to the operator.
   std::vector<Event> events;
-  // The node has detected that its disk was rolled back to an earlier state. `records` contains a
-  // RolledBack record; once that is on disk, stop the node. Messages that still wait for the disk,
-  // including those of earlier outputs, must not be sent.
+  // The node has detected that its disk was rolled back to an earlier state. Stop the node once all
+  // records up to `sequence` are on disk. Messages that still wait for the disk, including those of
+  // earlier outputs, must not be sent.
   bool rolled_back = false;
-  // The node has more replies than fit into one step. Carry out this output and call Step again,
+  // The step's reply budget ran out with work left. Carry out this output and call Step again,
   // passing only the disk's reports as inputs.
   bool unfinished = false;
   // The time at which to pass DeadlinePassed to the node, unless another step comes first.

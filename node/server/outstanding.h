@@ -25,9 +25,9 @@ struct OutstandingRequest {
   Time retry_at = Time::Never();
 };
 
-// `T` derives from OutstandingRequest. Pointers to a T are valid until it is removed. Requests are
-// usually answered in the order in which they arrived. Then all functions except ForEach take O(1),
-// and otherwise O(log n).
+// `T` derives from OutstandingRequest. Pointers to a T are valid until it is removed. All functions
+// except ForEach take amortized O(log n). Finding the oldest request, which is the usual case,
+// takes O(1).
 template <typename T>
 class Outstanding {
  public:

@@ -17,9 +17,9 @@
 
 namespace tidemark::server {
 
-// Asks the leader to append this command, encoded by kv::Encode. If the sender has the entry when
-// it is committed, the sender gets a CommitNotice and learns the outcome by applying the entry.
-// Otherwise the leader replies with the outcome.
+// Asks the leader to append this command, encoded by kv::Encode. If the sender has acknowledged the
+// entry when the leader applies it, the sender normally gets only a CommitNotice, and learns the
+// outcome by applying the entry. Otherwise the reply carries the outcome.
 struct ForwardWrite {
   raft::Payload command;
   bool operator==(const ForwardWrite&) const = default;
@@ -73,7 +73,7 @@ struct Question {
 };
 
 struct ReadServed {
-  std::optional<std::string> value;  // nullopt if the key is missing
+  std::optional<std::string> value;  // nullopt for a missing key, a scan or a watch
   std::optional<protocol::Session>
       session;  // the token of the state read; nullopt if nothing is applied
   // The following fields are set only if the request asked for them.
@@ -118,7 +118,7 @@ struct NotLeader {
 // Why a leader cannot append a command at the moment.
 enum class Obstacle {
   kDisk,    // the leader's disk is full
-  kTail,    // the leader has reached the limit on uncommitted entries
+  kTail,    // the leader has too many uncommitted entries or waiting writes
   kLevel,   // a member runs an older release that lacks this command
   kQuorum,  // after this membership change, too few voters would be reachable
 };

@@ -16,7 +16,7 @@ using protocol::ReplyBody;
 
 namespace {
 
-// Every command needs at least this many bytes of disk space.
+// The disk space, in bytes, that a short command is assumed to need.
 constexpr uint64_t kMinRoom = 512;
 
 // Decodes a membership change. REQUIRES: kv::ChangesMembers(command).

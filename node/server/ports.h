@@ -67,11 +67,11 @@ class LogPort {
   // for example for disk space that is being allocated, for this term's first entry to be
   // committed, or for a leadership transfer to end.
   std::optional<Obstacle> ObstacleTo(const raft::Payload& command) const;
-  // Returns why no command can be appended, not even the shortest. Returns nullopt if a command can
-  // be appended, or only has to wait.
+  // Returns why not even a short command can be appended. Returns nullopt if one can, or only has
+  // to wait.
   std::optional<Obstacle> ObstacleToAny() const;
-  // Returns whether `command` adds a member name whose removal is still pending. The command cannot
-  // be appended until the removal is done, and no event signals that moment.
+  // Returns whether `command` must wait because it re-adds a member whose removal is still pending.
+  // No event signals the end of that wait.
   bool AwaitsRemoval(const raft::Payload& command) const;
   // Returns whether every node that may lead understands `command`, judging by the feature level in
   // this node's log.
@@ -82,13 +82,14 @@ class LogPort {
   }
   // Sends `peer` the entries that it lacks without waiting for the next heartbeat.
   void SendCatchUp(const NodeId& peer) { consensus_->Change()->SendCatchUp(peer); }
-  // If `peer` has the committed entry at `index`, sends `peer` a commit notice and returns true.
+  // If `peer` is replicating normally and has acknowledged the committed entry at `index`,
+  // schedules a commit notice to `peer` and returns true.
   bool NotifyCommitted(const NodeId& peer, Index index) {
     return consensus_->Change()->NotifyCommitted(peer, index);
   }
 
-  // Hands the leadership over to `to`, or, if that is empty, to any other voter. Returns false if
-  // that is not possible: `to` has no vote or does not answer.
+  // Requests a leadership transfer to `to`, or to any other voter if `to` is empty. Returns false
+  // if no such voter responds. True does not guarantee a transfer.
   bool HandOver(const NodeId& to) {
     if (before_hand_over_) before_hand_over_();
     return consensus_->Change()->TransferLeadership(node_->now(), to);
@@ -150,7 +151,7 @@ class StoragePort {
   // Records that this node's state at `index` differs from the other nodes'. The node does not lead
   // from then on, not even after a restart.
   void Quarantine(Index index);
-  // Notes that this node's disk was rolled back and lacks the entry `lost`.
+  // Notes that this node's disk was rolled back, as the entry at `lost` has revealed.
   void MarkRolledBack(raft::LogPosition lost) {
     consensus_->Change()->MarkRolledBack(node_->now(), lost);
   }

@@ -254,7 +254,8 @@ Error QuorumDoubted(const NodeView& node, const protocol::Command& change) {
 
 Error Untrusted(const NodeView& node) {
   const bool removed(node.raft().removed_at());
-  // After a force by mistake, a healthy node that restarts can be fenced for a moment.
+  // Advise a retry: after a mistaken --force-new-cluster, a healthy node that restarts can be
+  // fenced briefly.
   if (node.fenced() && !removed) {
     return {.code = ErrorCode::kUnavailable,
             .text = Concat(WhyUntrusted(node), "; ", phrases::kNothingDone,

@@ -20,8 +20,8 @@ class ReplayEstimate {
   void AppliedAtStart(const NodeView& node, Time now, uint64_t bytes);
   // Resets the estimate, because a snapshot replaces the entries applied so far.
   void Reset() { replay_ns_ = 0; }
-  // Returns when a snapshot becomes due if no more keys change; Time::Never() if the replay is
-  // short.
+  // Returns when a snapshot becomes due if no more keys change; Time::Never() if none is
+  // worthwhile.
   Time DueAt(const NodeView& node) const;
 
  private:

@@ -9,8 +9,8 @@
 
 namespace tidemark::server {
 
-// Returns the reply for a write with this outcome. REQUIRES: `outcome` is not WriterClosed, which
-// does not say what happened to the write.
+// Returns the reply for a write with this outcome. REQUIRES: the result passes CanComeOf, and is
+// not WriterClosed, which does not say what happened to the write.
 protocol::ReplyBody WriteReply(const protocol::Command& command, const protocol::Outcome& outcome);
 
 // Returns whether `operation` can have this result. Results from peers must be checked.

@@ -24,7 +24,8 @@ class ReplyPort {
   RequestClass kind() const { return kind_; }
 
   // Sends a reply. `session` is the token that records what the client has seen; it is left out if
-  // the request did not use a session. A refusal must have no token.
+  // the request did not use a session. A refusal must have no token, unless the stored data caused
+  // it.
   void Reply(protocol::ClientRef&& to, protocol::ReplyBody&& body,
              const std::optional<protocol::Session>& session = {},
              const std::optional<protocol::Explanation>& explanation = {});
@@ -40,7 +41,8 @@ class ReplyPort {
     }));
     Spend(AnswerBytes(reply.body));
   }
-  // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
+  // Whether the request class is out of budget or throttled, so that replies with a value must
+  // wait.
   bool output_full() const { return budget_->spent(kind_); }
   // The earliest time of a step that may have budget again.
   Time next_step() const { return budget_->NextStep(kind_); }

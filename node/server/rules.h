@@ -26,11 +26,11 @@ struct Rules {
   // Only for `serve`: in the older limiter (link/released), the wait before a forwarded read is
   // retried grows with the time since the read was first forwarded.
   const bool backs_off_forwarded_reads;
-  // In the older limiter (link/released), a forwarded read counts as in flight until the leader has
-  // answered, even if the read has ended at the follower.
+  // In the older limiter (link/released), a forwarded read that has ended at the follower still
+  // counts as in flight until the leader answers or the answer is overdue.
   const bool in_flight_until_answered;
-  // A read with a staleness bound keeps waiting, instead of failing as stale, while the leader is
-  // reachable.
+  // While the leader is reachable, a read with a staleness bound may keep waiting instead of
+  // failing as stale.
   const bool defers_stale_error;
 
   // Long polls for changes.

@@ -1,4 +1,4 @@
-// What Server does with the messages of other nodes, and with what its disk reports.
+// How Server handles peer messages and the disk's reports.
 #include <cstdint>
 #include <utility>
 #include <variant>

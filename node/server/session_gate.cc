@@ -123,7 +123,7 @@ SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived)
   }
   const kv::History& history = node_.state().history();
   for (protocol::Session* token : tokens) *token = history.Inherit(*token);
-  // Refuse a request that names a log index which this cluster's history has skipped. A request
+  // Refuse a request that names a log index which was lost in a restore from a backup. A request
   // with another cluster's token gets a different error later.
   const bool is_foreign = request->session && request->session->cluster != history.cluster();
   for (const Index index :

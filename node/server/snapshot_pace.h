@@ -37,7 +37,7 @@ class SnapshotPace {
   Time deadline() const { return settled_at_; }
 
  private:
-  uint64_t snapshot_size_ = 0;  // the state's size at the last snapshot
+  uint64_t snapshot_size_ = 0;  // the state's size at the last snapshot; zeroed by a full disk
   uint64_t peak_size_ = 0;      // the state's largest size since it last shrank a lot
   // While the state shrinks, a timer waits for the shrinking to stop. These fields hold the state's
   // size when the timer started, and the timer's deadline.

@@ -28,8 +28,8 @@ class SnapshotTaker {
   void Worked(size_t bytes, uint64_t work);
   // Records that storage applied `bytes` bytes of entries during recovery.
   void AppliedAtStart(Time now, uint64_t bytes);
-  // Begins a snapshot if one is due, or if `wanted` is not zero. `wanted` is an index that a backup
-  // needs in a snapshot. Call this after all committed entries are applied, and at deadline().
+  // Begins a snapshot if one is due or `wanted` is not zero, and one can begin now. `wanted` is an
+  // index that a backup needs in a snapshot. Call this after applying entries, and at deadline().
   void Advanced(kv::StateMachine* state, Index wanted);
   Time deadline() const;
   // The node's state was loaded from a snapshot.
@@ -66,7 +66,7 @@ class SnapshotTaker {
   SnapshotPace pace_;
   ReplayEstimate replay_;
 
-  // The bytes of the entries applied since the last snapshot.
+  // The bytes of the entries applied since the last snapshot, plus what Worked() adds.
   uint64_t applied_bytes_ = 0;
   // The snapshot that is being taken: first the state is copied, then the disk completes the file.
   std::optional<raft::Snapshot> taking_;

@@ -35,8 +35,8 @@ struct AutoDirectory {
 
 // Creates `TEMP/tidemark-<user id>/<run>` if it is missing, accessible only to this user. Also
 // removes the directories that it made for finished runs, once they are unused and a day old.
-// Errors: FailedPrecondition (the path is not a directory, or others can write to it), or a file
-// system error.
+// Errors: FailedPrecondition (the path is not a directory that only this user can write to), or a
+// file system error.
 absl::StatusOr<AutoDirectory> MakeAutoDirectory(const std::string& temp, const ParentRun& run);
 
 }  // namespace tidemark::stdio

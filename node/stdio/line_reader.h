@@ -25,7 +25,8 @@ class LineReader {
     kFailed,  // reading failed; errno says why
   };
   // Reads once, and calls `handler` for each complete line. At the end of the input also calls it
-  // for the last line if that has no newline. Blocks until there is something to read.
+  // for the last line if that has no newline. Waits for input unless the descriptor is
+  // non-blocking.
   State Read(const TextStream::Handler& handler);
 
  private:

@@ -111,8 +111,8 @@ host::ExitStatus StdioDriver::Loop() {
   return stopped_.value_or(host::kExitOk);
 }
 
-// Returns when there is something to read. Handles deadlines and the disk's results in the
-// meantime.
+// Returns when there is something to read, or the driver has stopped. Meanwhile handles deadlines
+// and the disk's results.
 void StdioDriver::WaitForInput() {
   while (!stopped_) {
     Flush();

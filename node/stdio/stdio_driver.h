@@ -64,8 +64,8 @@ class StdioDriver : private host::FrontEnd {
   // Unreachable: wire::Decode refuses `auth` on stdin.
   void Take(const std::string& dest, protocol::AuthRequest& auth);
   void Take(const std::string& dest, wire::Refused& refused);
-  // Returns the length limit for a line that starts with `beginning` and exceeds the limit for
-  // clients. Peer messages may be longer, because they wrap clients' values.
+  // Returns the higher length limit for a line that starts with `beginning`, or 0 unless a peer
+  // sent it. Peer messages may exceed the limit for clients, because they wrap clients' values.
   size_t LimitFor(std::string_view beginning) const;
   bool HoldsMany() const;
   // If `dest` is another node, refuses the message and returns true. `from` is null for a peer
@@ -105,7 +105,7 @@ class StdioDriver : private host::FrontEnd {
   void FinishWrites();
   bool WritesGoOn() const;
   // Waits until all received writes are on disk, and all requests that need no further input are
-  // answered.
+  // answered. Waits for long polls only if `drained_`.
   void FinishAll();
   void ReportUnanswered();
   // Returns advice to append to a warning if the user seems to be running just one node of a larger
@@ -143,7 +143,8 @@ class StdioDriver : private host::FrontEnd {
   std::unique_ptr<SeenIds> seen_ids_;    // set with --data-dir auto, once there is a node
   bool drained_ = false;                 // the input has ended, and long polls were told to return
   bool write_pending_ = false;           // pending_ contains a write
-  bool may_advise_alone_ = false;        // the cluster is new, and no peer message has arrived
+  // A new multi-node cluster; cleared by a peer message or by giving the advice.
+  bool may_advise_alone_ = false;
   Time virtual_now_;
   Time deadline_ = Time::Never();
   int64_t next_msg_id_ = 0;  // for the next reply

@@ -31,8 +31,7 @@ class EarlyApply {
   void Advance(RecordReplay* replay);
   // Waits for the background thread, after which the state may be read.
   void Wait();
-  // Returns an error unless the log that remains in `recovered` starts directly after the last
-  // applied entry.
+  // Returns an error unless the last applied entry is the one after which `recovered` resumes.
   absl::Status CheckComplete(const std::string& node_dir, const server::Recovered& recovered) const;
   // Sorts the keys, and moves the state machine and the summary of the applied entries into
   // `recovered`.

@@ -38,7 +38,7 @@ struct Owner {
 
 struct NodeStorage {
   Incarnation incarnation;
-  bool fresh = false;  // whether this is the node's first start, with no data yet
+  bool fresh = false;  // whether the storage was just created, and so is empty
   server::Recovered recovered;
   std::vector<std::string> notices;    // for the operator, one line each ("cut 17 bytes …")
   std::unique_ptr<Lock> lock;          // the directory lock; held while the stores are in use
@@ -53,8 +53,8 @@ struct NodeStorage {
 // Removes a torn tail (records that a crash left half written), with a notice. Errors, whose
 // messages say what to do:
 // - DataLoss: damage; the message names the file and offset.
-// - FailedPrecondition: the directory is locked by another process, belongs to another node, has
-//   another format, or was created with other `owner.node_ids` and `may_differ` is false.
+// - FailedPrecondition: for example, the directory is locked by another process, belongs to another
+//   node, has another format, or was created with other `owner.node_ids` and `may_differ` is false.
 // - InvalidArgument: the node id is empty or too long.
 // - Any error of the file system.
 absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::string& dir,
@@ -62,7 +62,7 @@ absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::
                                             const Options& options = {});
 
 // Whether OpenNodeStorage failed because the directory was created with a different list of nodes.
-// The directory itself is intact then.
+// That does not indicate damage.
 bool IsOtherCluster(const absl::Status& status);
 
 // Returns storage that lives only in memory, so each start needs a new `incarnation` (id of the

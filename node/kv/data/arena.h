@@ -52,7 +52,7 @@ class Arena {
   KeyCount Count(const protocol::Scan& scan, size_t max) const;
   const Item* After(ExpiryQueue queue, const Item* passed) const;
 
-  // Moves `item` to another pool, updates the indexes, and returns the new address.
+  // Moves `item` to another pool, updates the indexes, and returns the item's address there.
   Item* MoveItem(Item* item, BlockPool* to, BlockPool* from);
   // Counts item moves, so that callers can detect stale pointers.
   uint64_t moves() const { return moves_; }

@@ -172,7 +172,7 @@ class Data {
   // Puts `item` into `table`, replacing the item in `slot` unless that is null. Returns the key's
   // previous mod_index, or 0.
   protocol::LogIndex Store(size_t table, const Slot* slot, Item* item);
-  // Like Store, but then defragments if necessary, so any item may move.
+  // Like Store, but may then defragment, so any item may move.
   protocol::LogIndex StoreAndDefragment(size_t table, const Slot* slot, Item* item);
   void MoveItems();
   size_t MoveTable(size_t table, BlockPool* to, BlockPool* from);

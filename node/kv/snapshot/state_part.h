@@ -84,7 +84,7 @@ struct OutcomePart {
 };
 
 struct KeyVersion {
-  protocol::LogIndex mod_index = 0;  // 0: the key is unchanged since versions were enabled
+  protocol::LogIndex mod_index = 0;  // 0 if the key was last written before versions were enabled
   // The key's TTL, until a clock tick converts it into `deadline_ms`. Zero afterwards, or if the
   // key does not expire.
   uint64_t ttl_ms = 0;

@@ -61,7 +61,7 @@ class Outcomes {
     if (!AllDroppedBelow(seq)) DropUpTo(seq - 1);
   }
   bool AllDroppedBelow(uint64_t seq) const { return seq == 0 || Dropped(seq - 1); }
-  // Drops the stored outcomes with sequence numbers up to and including `seq`.
+  // Marks all sequence numbers up to and including `seq` as dropped, and discards their outcomes.
   void DropUpTo(uint64_t seq);
   const std::optional<uint64_t>& last_dropped() const { return last_dropped_; }
 

@@ -21,8 +21,8 @@
 namespace tidemark::net {
 namespace {
 
-// A client may have as many open requests as would produce this many bytes of replies, and at least
-// one.
+// A client may have as many open requests as would produce this many bytes of replies, from one up
+// to `max_requests`.
 constexpr size_t kOpenAnswerBytes = size_t{1} << 20;
 constexpr int kMaxFailedAuthentications = 3;
 

@@ -103,8 +103,9 @@ class ClientConnections {
   protocol::Error TooManyConnections() const;
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
-  // Returns whether more data may be buffered for a slow client. Such data may use only 30 % of the
-  // free memory, leaving the rest for replies that were already requested.
+  // Returns whether more data may be buffered for a slow client. Such data may use 30 % of the free
+  // memory, plus `buffered_bytes_for_turns` if `uses_reserve`. The rest is left for replies that
+  // were already requested.
   bool MayBufferAhead(bool uses_reserve) const {
     return !BuffersExceed(uses_reserve ? options_.buffered_bytes_for_turns : 0, 30);
   }

@@ -79,7 +79,8 @@ class ClientPort {
   };
 
   void Accept(int fd, const std::shared_ptr<const Acceptor>& acceptor);
-  // Closes an idle connection to make space for `fd`. Returns false if no thread has one.
+  // Closes an idle HTTP connection to make space for `fd`. Returns false if there is none, or if
+  // too many sockets are open.
   bool ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acceptor);
   void AcceptBeyondLimit(int fd, const Acceptor& acceptor);
   void CloseSurplus(size_t limit, EvictionRank rank = EvictionRank::kIdleHttp);

@@ -19,8 +19,8 @@ class ServedConnection;
 
 class ReadTurns {
  public:
-  // Returns whether `connection` may read now. If `max_turns` other connections have a turn, queues
-  // it, and resumes it when its turn comes.
+  // Returns whether `connection` may read now. If `max_turns` other connections have a turn and it
+  // cannot get the extra one, queues it, and resumes it when its turn comes.
   bool Take(ServedConnection* connection, size_t max_turns);
   // Call when a request of `connection` ends. If the connection has a read turn, passes it to the
   // next one.

@@ -54,7 +54,7 @@ class Rights {
 
   Access access_;
   Access of_all_keys_;
-  std::shared_ptr<const std::vector<Grant>> grants_;  // sorted by prefix; null if there is none
+  std::shared_ptr<const std::vector<Grant>> grants_;  // sorted by prefix; may be null
 };
 
 }  // namespace tidemark::net

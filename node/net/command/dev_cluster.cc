@@ -88,8 +88,8 @@ Problem ParseFirstAddresses(const ServeFlags& flags, DevAddresses* first) {
   return ParseForClients(clients, "--http-listen", http, kHttpPort, &first->http);
 }
 
-// Returns the absolute path of the --dev data directory. Each cluster size has its own default, so
-// that going from one node to three needs no other flag.
+// Returns the absolute path of the --dev data directory, or "" on failure. Each cluster size has
+// its own default, so that going from one node to three needs no other flag.
 std::string DevDataDirectory(const ServeFlags& flags) {
   std::string path = flags.node.data_dir;
   if (path.empty()) path = flags.nodes > 1 ? Concat("tidemark-dev-", flags.nodes) : "tidemark-dev";

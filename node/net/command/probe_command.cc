@@ -71,7 +71,7 @@ Problem ParseProbeUrl(std::string url, ProbeTarget* target) {
   if (has_scheme) url.erase(0, url.find("//") + 2);
   const size_t path = url.find('/');
   target->path = path == std::string::npos ? "/" : url.substr(path);
-  // "/" is the live page, which always returns 200
+  // Probe /readyz instead of "/", a web page that returns 200 even if the node is not ready.
   if (target->path == "/") target->path = "/readyz";
   if (path == 0 && !has_scheme) return FindOwnPort(target);
   return ParseListen("URL", url.substr(0, path), kHttpPort, &target->address);

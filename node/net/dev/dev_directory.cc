@@ -123,8 +123,8 @@ absl::Status DevDirectory::Lock(int open_flags) {
   return absl::DataLossError(Concat(marker, " is damaged: name another --data-dir"));
 }
 
-// Waits for the nodes of a previous run to exit. After a `kill -9` of their parent, they keep their
-// ports and files briefly. The directory's flock is released when the last one exits.
+// Waits up to 5 s for the nodes of a previous run to exit. After a `kill -9` of their parent, they
+// keep their ports and files briefly. The directory's flock is released when the last one exits.
 void DevDirectory::AwaitFormerNodes() {
   constexpr int kTimeoutMs = 5'000;
   constexpr int kPollMs = 10;

@@ -1,5 +1,5 @@
-// Implements GET /v1/backup. The next chunk is read from disk only when the client has read most of
-// the previous ones.
+// Implements GET /v1/backup. The next chunk is read from disk only when the connection is not
+// congested.
 #include <memory>
 #include <optional>
 #include <string>

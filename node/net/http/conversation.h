@@ -23,7 +23,8 @@ namespace tidemark::http {
 // The time allowed for a request's headers, and again for its body, which gets an extra second per
 // 64 KiB.
 inline constexpr Duration kRequestTimeout = Duration::Millis(10'000);
-// A connection is closed if its client neither sends nor reads for this long.
+// A connection is closed if its client neither sends nor reads for this long, not counting waits
+// for the server.
 inline constexpr Duration kIdleTimeout = Duration::Millis(120'000);
 
 class Conversation {

@@ -91,7 +91,7 @@ class Exchange {
   // Submits `request` to the server and calls `then` with the reply. Fails if the client lacks the
   // rights, unless the route is open to everyone.
   void Ask(protocol::ClientRequest request, OnReply then);
-  // Runs `then` when the client has read most of what it was sent.
+  // Runs `then` once Channel::Congested() is false. Some output may still be unsent.
   void WhenSent(Step then);
   // Suspends the exchange while another thread works. Call the returned function to continue.
   Resume Suspend();

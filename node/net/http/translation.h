@@ -36,8 +36,8 @@ std::optional<json::JsonScan> ReadJson(Exchange* exchange, std::string_view what
 
 bool IsPrintable(std::string_view text);
 
-// Adds the headers Tidemark-Session and Tidemark-Index. `index` defaults to the session token's
-// index.
+// Adds the headers Tidemark-Session and Tidemark-Index, if their values are known. `index` defaults
+// to the session token's index.
 void SetSessionHeader(const protocol::Reply& reply, Exchange* exchange,
                       std::optional<protocol::LogIndex> index = std::nullopt);
 void SetServedHeaders(const protocol::Served& served, Exchange* exchange);

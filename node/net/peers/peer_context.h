@@ -30,8 +30,8 @@ namespace tidemark::net {
 class IncomingConnection;
 
 struct PeerOptions {
-  // A connection is closed if sent data stays unacknowledged for this long, plus an allowance for
-  // its round-trip time.
+  // An outgoing connection is closed if sent data stays unacknowledged for this long, plus an
+  // allowance for its round-trip time.
   Duration liveness = Duration::Millis(1'500);
   // Messages to a peer are dropped once about this many bytes are queued for it.
   size_t max_unsent_bytes = size_t{64} << 20;

@@ -11,14 +11,17 @@
 
 namespace tidemark::server {
 
-// Adds the omitted report `left_out` to the totals of its upstream replica, `above`.
+// Adds the omitted report `left_out`, unless it is `silent`, to the totals of its upstream replica,
+// `above`.
 void CountAsUnlisted(const protocol::ReplicaReport& left_out, protocol::ReplicaReport* above);
 
 class Reports {
  public:
-  // Stores `reports`, the first of which describes the sender. REQUIRES: `reports` is not empty.
+  // Stores those of `reports` that fit. The first describes the sender.
+  // REQUIRES: `reports` is not empty.
   void Add(Time now, std::vector<protocol::ReplicaReport>&& reports);
-  // Returns the reports, sorted by name.
+  // Returns each replica's newest report, sorted by name. Omits expired reports and stopped
+  // replicas.
   std::vector<protocol::ReplicaReport> List(Time now) const;
 
  private:

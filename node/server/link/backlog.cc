@@ -97,7 +97,7 @@ int64_t Backlog::TakeSpare(Time now, int64_t bytes) {
   if (!write_rate_) return bytes - bytes / kLinkPerAssumedWrites;
   // `owed_to_writes_` is how many bytes must still arrive to keep up with the cluster's writes.
   // Received bytes reduce it first, and the rest are spare. It is capped at the writes of the last
-  // kEvidenceHoldsFor.
+  // kEvidenceHoldsFor, and is zero without a backlog.
   const int64_t most = exists(now) ? *write_rate_ * kEvidenceHoldsFor.us / kMicrosPerSecond : 0;
   owed_to_writes_ = std::min(owed_to_writes_ + *write_rate_ * elapsed.us / kMicrosPerSecond, most);
   const int64_t paid = std::min(owed_to_writes_, bytes);

@@ -51,8 +51,8 @@ class Backlog {
   void PassFirstMark(Time now);
 
   Time queued_until_;
-  // The link counts as having a backlog until this time. Set when entries are still missing more
-  // than a second after the upstream reported their index.
+  // The link counts as having a backlog until this time. Set when the link is the bottleneck, and
+  // entries that the upstream had over a second ago are still missing.
   Time overdue_until_;
 
   // A Mark records the upstream's log index at a point in time. The write rate is the size of the

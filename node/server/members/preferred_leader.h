@@ -38,7 +38,7 @@ class PreferredLeader {
   bool IsPreferred(const NodeId& name) const;
   void ReportUnknownNames();
   // Returns the preferred voters that have kept up with the log for long enough, in order of
-  // preference.
+  // preference. Skips those to which a transfer failed recently.
   std::vector<NodeId> Candidates() const;
 
   const NodeView& node_;

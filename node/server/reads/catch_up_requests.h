@@ -18,7 +18,8 @@ class CatchUpRequests {
  public:
   CatchUpRequests(const NodeView* node, PeerPort* peers);
 
-  // Asks the leader for the entries up to index `need`, now or as soon as the rate limit allows.
+  // If `request_catch_up` is set, asks the leader for the entries up to index `need`, as soon as
+  // the rate limit allows.
   void Want(Index need, std::optional<Duration> round_trip);
   // Handles the leader's reply to request `number`. Returns when the request was sent, or nullopt
   // if it is unknown or was dropped as lost.

@@ -36,8 +36,8 @@ class Freshness final : public FreshnessSource {
   // The latest confirmed read index that this node has applied.
   Index read_index() const { return read_index_applied_; }
 
-  // Call this while a read waits for IsFreshAsOf(moment). Requests a read index, unless a recent
-  // request already covers `moment`.
+  // Call this while a read waits for IsFreshAsOf(moment). Requests a read index, unless no leader
+  // is known or a recent request already covers `moment`.
   void Want(Moment moment);
   // A read with this staleness bound has arrived. For the next few seconds, the node requests read
   // indexes often enough that further reads with this bound need not wait.

@@ -70,7 +70,7 @@ class PendingReads {
     std::optional<Index> read_index;  // set once confirmed; the read waits until it is applied
     raft::HistoryHash read_hash;      // the history hash of the leader's log at read_index
     ClusterId cluster;                // the cluster whose leader confirmed read_index
-    uint64_t read_id = 0;             // Raft's read id if this node leads; otherwise zero
+    uint64_t read_id = 0;             // the id of its last Raft read; zero if none
 
     size_t SizeBytes() const;
   };
@@ -88,7 +88,8 @@ class PendingReads {
   void AbandonConfirmation(const Pending& read);
   // Calls ServeOrRefuse as soon as the read's index is applied.
   void ServeWhenApplied(Pending* read);
-  // Serves a read whose index is applied, or refuses the read if its session token is invalid.
+  // Serves a read whose index is applied, or refuses it if its session token is invalid. Requests a
+  // new index if this one belongs to another cluster or log history.
   void ServeOrRefuse(Pending* read);
   void Serve(Pending* pending);
   // Removes the read and returns it.

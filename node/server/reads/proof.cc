@@ -14,8 +14,7 @@ namespace {
 // The limit on entries that are executed ahead of the applied index. This many short ones take a
 // few hundred microseconds.
 constexpr uint64_t kMaxEntriesAhead = 1000;
-// An entry that would copy more bytes than this is not executed ahead of the applied index. Reads
-// wait until it is applied.
+// An entry that would copy more bytes than this is not executed ahead of the applied index.
 constexpr uint64_t kMaxCopiedAhead = uint64_t{4} << 20;
 
 // Returns the stamp (random id) of the term of the entry at `index`, or zero if the term has none.

@@ -27,7 +27,8 @@ class ProvedState {
 
   // Call this at the beginning of each step.
   void BeginStep();
-  // Executes the entries up to session.index. Returns false if this step's budget runs out first.
+  // Executes the entries up to session.index. Returns false if this step's budget runs out first,
+  // or an entry would copy too much data.
   // REQUIRES: Proves(node, session).
   bool Reach(const protocol::Session& session);
   // The state at session.index, valid until the next Reach or step.

@@ -22,7 +22,7 @@ struct MemberHash {
 };
 
 enum class RoundVerdict {
-  kNoDifference,  // no counted hash differs from this node's
+  kNoDifference,  // no majority yet, but no counted hash differs from this node's
   kAgreed,        // a majority has the same hash as this node
   kOutvoted,      // a majority has another hash
   kOpen,          // hashes differ, but the missing ones may still make a majority with this node

@@ -41,10 +41,11 @@ class StateCheck {
   }
   // Records `hash`, the hash of the state after the entry at `index` was applied.
   void Applied(Index index, uint64_t hash);
-  // Call this in each step after all committed entries are applied. As the leader, starts a
-  // comparison if one is due. Also sends the hashes that the leader has requested.
+  // Call this in each step, after applying entries. As the leader, starts a comparison if one is
+  // due. Also sends the hashes that the leader has requested for the newly applied indexes.
   void Advanced();
-  // A peer has sent its hash. If that peer leads, this node sends its own hash to all peers.
+  // Records a peer's hash. If that peer leads, this node sends all peers its own hash at that
+  // index, once it has applied the index.
   void Received(const Member& peer, const StateHash& hash);
   // A peer that connects may have rebuilt its state from its disk. So the leader keeps starting
   // comparisons until that peer has answered, even if nothing is written.

@@ -127,8 +127,8 @@ void ChangeHistory::Add(std::span<const protocol::FeedChange> entry, const kv::K
   }
 }
 
-// Records a clock tick. It replaces the previous tick if that only moved the clock, so that ticks
-// do not pile up while no key changes.
+// Records a clock tick. It replaces the previous tick if the last two only moved the clock, so that
+// ticks do not pile up while no key changes.
 void ChangeHistory::Add(const protocol::FeedTick& tick) {
   const bool is_idle =
       !ticks_.empty() && ticks_.back().unfixed_index >= ticks_.back().index &&

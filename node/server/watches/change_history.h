@@ -99,7 +99,7 @@ class ChangeHistory {
     uint32_t record;
     uint32_t base_bytes;
     protocol::LogIndex base;
-    std::shared_ptr<const kv::ValueRef> value;  // null if the value is short
+    std::shared_ptr<const kv::ValueRef> value;  // null if the value is short or was freed
   };
   // Memory is allocated and freed in chunks, so that a write usually needs no allocation.
   struct Chunk {
@@ -137,8 +137,8 @@ class ChangeHistory {
   void Annotate(bool hides_value, uint64_t ttl_ms, uint64_t deadline_ms);
   void ReleaseValues();
   void BeginChunk();
-  // Adds one log entry's changes for `watch` to the page. Returns false, and adds nothing, if they
-  // do not all fit.
+  // Adds one log entry's changes for `watch` to the page. Returns false, and adds nothing, if the
+  // page is not empty and they do not all fit.
   static bool AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
                        const kv::Keyspace& state, protocol::ChangePage* page, size_t* bytes);
 
@@ -150,7 +150,8 @@ class ChangeHistory {
   size_t bytes_ = 0;
   std::shared_ptr<kv::ValueRefs> refs_;  // null until one is needed
   std::deque<protocol::FeedTick> ticks_;
-  // True if the last Tick entry only moved the clock, so that the next tick may replace it.
+  // True if the tick before the last one only moved the clock. Only then may a new tick replace the
+  // last one.
   bool last_tick_is_idle_ = false;
 };
 

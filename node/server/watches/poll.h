@@ -102,7 +102,7 @@ struct Poll {
   Time wait_for_change_ends;
   // The client's original `since`. The request's own copy advances while nothing changes.
   Token clients_since;
-  std::unique_ptr<PollStart> start;  // null once the poll has a `since`
+  std::unique_ptr<PollStart> start;  // null if the poll has `since` or `from_start`
   bool has_place = false;            // the poll holds one of the node's slots for waiting polls
 };
 

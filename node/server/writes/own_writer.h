@@ -37,9 +37,10 @@ class OwnWriter {
   // Reports that all records up to step `sequence` are on disk. Returns true if the writer's
   // registration was waiting for that, so that the caller must now call Propose.
   bool Persisted(uint64_t sequence);
-  // Forwards the writer's registration to the leader, or appends it if this node leads. May be
-  // called repeatedly. Returns the obstacle if this node leads and cannot append it. REQUIRES:
-  // opening().
+  // Forwards the writer's registration to the leader, or appends it if this node leads. Does
+  // nothing until the registration's number is on disk. May be called repeatedly. Returns the
+  // obstacle if this node leads and cannot append it.
+  // REQUIRES: opening().
   std::optional<Obstacle> Propose();
   // Call this when any node's writer registration was applied. May detect that this node's disk was
   // rolled back.

@@ -186,8 +186,9 @@ void PendingWrites::Applied(const AppliedCommand& done) {
 void PendingWrites::Answered(uint64_t number, const protocol::ApplyResult& applied) {
   Pending* const write = pending_.Find(number);
   if (write == nullptr || !write->has_id()) return;
-  // Ignore the reply that the outcome is no longer stored, because an earlier attempt may have
-  // executed the write. This node learns the outcome by applying that entry.
+  // For a client-chosen id, ignore the reply that the outcome is no longer stored, because an
+  // earlier attempt may have executed the write. This node learns the outcome by applying that
+  // entry.
   const bool forgotten = std::holds_alternative<protocol::OutcomeForgotten>(applied.outcome.result);
   if (forgotten && kv::HasClientsId(write->payload)) return;
   // Ignore a reply that lacks the values that a transaction read. Applying the entry here will

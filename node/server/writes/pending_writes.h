@@ -53,9 +53,9 @@ class PendingWrites {
   void Answered(uint64_t number, const protocol::ApplyResult& applied);
   // The leader has replied to request `number` that it cannot append the write.
   void CannotAppend(uint64_t number, Obstacle obstacle);
-  // If this node leads, retries the writes that it could not append. Call it when space was freed,
-  // the term's first entry was committed, or a leadership transfer failed. Refuses the writes if
-  // the disk is full by now.
+  // If this node leads, retries the writes that it could not append, and may refuse them. Call it
+  // when the free space or the backpressure has changed, the term's first entry was committed, or a
+  // leadership transfer failed.
   void RetryAppending();
   // Fails all pending writes, because this node's state can no longer be trusted. Proposed writes
   // are reported as having an unknown outcome.

@@ -53,8 +53,9 @@ Time Ticker::NextTick() const {
   const std::optional<uint64_t> until_due = node_.state().ms_until_due();
   const bool work_is_left = until_due == 0 || (unfixed != 0 && unfixed < last_applied_.value());
   if (work_is_left && unapplied_.size() < kMaxCatchUpTicks) return appended_at_ + kCatchUpTickGap;
-  // Append no Tick entry until the earlier ones are applied. This keeps a partitioned leader from
-  // filling its log. It also ensures that the state's clock, used below, includes all ticks so far.
+  // Except to catch up on key expiry, append no Tick entry until the earlier ones are applied. This
+  // keeps a partitioned leader from filling its log. It also ensures that the state's clock, used
+  // below, includes all ticks so far.
   if (!unapplied_.empty()) return Time::Never();
   const uint64_t wait_ms = unfixed != 0 ? 0 : std::min(until_due.value_or(0), MaxGapMs());
   return std::max(counted_to_ + Duration::Millis(static_cast<int64_t>(wait_ms)),
@@ -93,8 +94,8 @@ void Ticker::BeginTerm() {
   if (inherits && node_.rules().ticks_around_term) inherited_at_ = node_.now();
 }
 
-// Appends a last Tick entry before a leadership transfer, but no sooner than kMinTickGap after the
-// previous one, because a transfer may be refused and requested again.
+// Appends a last Tick entry before a leadership transfer, if the previous one is applied and at
+// least kMinTickGap old, because a transfer may be refused and requested again.
 void Ticker::BeforeHandOver() {
   const bool ticks = node_.state().expiring() > 0 && term_ == node_.raft().term();
   if (!ticks || !node_.rules().ticks_around_term) return;

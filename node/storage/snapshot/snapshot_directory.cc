@@ -42,7 +42,7 @@ absl::Status SnapshotDirectory::Adopt(const raft::Snapshot& installed) {
   *installed_bytes_ = installed.bytes;
   former_ = std::exchange(installed_, Installed{installed, *std::move(file)});
   // The previous snapshot keeps its disk space while it is open. Close it if it is much larger than
-  // the new one, so that deleting many keys frees disk space promptly.
+  // the new one and is not being sent, so that deleting many keys frees disk space promptly.
   const bool shrunk =
       former_ && former_->snapshot.bytes > installed.bytes + installed.bytes / 4 + kSmallBytes;
   if (shrunk) CloseFormer();
@@ -55,8 +55,8 @@ void SnapshotDirectory::CloseFormer() {
   former_.reset();
 }
 
-// Closes the previous snapshot to free its disk space, unless three times `bytes` is free. The
-// margin allows for data growth and for the log.
+// Closes the previous snapshot to free its disk space, unless it is being sent or three times
+// `bytes` is free. The margin allows for data growth and for the log.
 void SnapshotDirectory::MakeRoomFor(uint64_t bytes) {
   if (former_ && file_system_->FreeBytes(directory_) / 3 < bytes) CloseFormer();
 }

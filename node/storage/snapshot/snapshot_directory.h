@@ -79,8 +79,8 @@ class SnapshotDirectory final : public SnapshotStore {
   bool HasOneAsLate(const raft::Snapshot& snapshot) const;
   absl::Status Adopt(const raft::Snapshot& installed);
   void CloseFormer();
-  // Closes the previous snapshot, to free its disk space, if a new snapshot of about `bytes` might
-  // need it.
+  // Closes the previous snapshot if a new one of about `bytes` might need its disk space. A
+  // snapshot that is being sent stays open.
   void MakeRoomFor(uint64_t bytes);
   bool Wants(const raft::Snapshot& snapshot) const;
   Installed* Find(const raft::Snapshot& snapshot);
@@ -106,8 +106,8 @@ class SnapshotDirectory final : public SnapshotStore {
   std::optional<Installed> installed_;
   std::shared_ptr<std::atomic<uint64_t>> installed_bytes_ =
       std::make_shared<std::atomic<uint64_t>>();
-  // The previously installed snapshot, already unlinked. Unless its disk space is needed, it stays
-  // open, so that a transfer to another node need not restart.
+  // The previously installed snapshot, already unlinked. It stays open so that a transfer to
+  // another node need not restart, but may be given up to free disk space.
   std::optional<Installed> former_;
   // `wanted_` lists the snapshots that are being sent to other nodes. `kept_` keeps their files
   // open once they are no longer in `installed_` or `former_`.

@@ -30,7 +30,7 @@ absl::StatusOr<raft::Snapshot> DecodeSnapshotHeader(std::string_view header);
 
 // --- Blocks -------------------------------------------------------------------------------------
 
-// Each block except the last contains this many bytes of the state.
+// Each data block except the last contains this many bytes of the state.
 inline constexpr size_t kSnapshotBlockBytes = size_t{256} << 10;
 inline constexpr size_t kBlockFrameBytes = 24;
 

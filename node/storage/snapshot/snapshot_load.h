@@ -36,7 +36,7 @@ class SnapshotLoader {
   // error.
   void Advance(uint64_t size, uint64_t max_memory = UINT64_MAX);
   // Call this once the file is complete. Loads the rest of the file, but stops and returns false if
-  // the loaded state grows to about `max_memory` bytes.
+  // the loaded state grows to about `max_memory` bytes. Finish reports any error.
   bool FitsInto(uint64_t max_memory);
   // Loads the rest of the file. REQUIRES: the last call of Advance, if any, passed the file's full
   // size.
@@ -87,7 +87,7 @@ absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::
 absl::StatusOr<kv::StateHead> ReadStateHead(FileSystem* file_system, const std::string& path);
 
 // Calls `take` with each part of the snapshot's state, in order, without building the state. Stops
-// at the first error from `take`, and returns it. A part is valid only during its call.
+// at the first error from `take`, and returns it as DataLoss. A part is valid only during its call.
 absl::StatusOr<raft::Snapshot> ReadSnapshotParts(
     FileSystem* file_system, const std::string& path,
     absl::FunctionRef<absl::Status(const kv::StatePart&)> take);

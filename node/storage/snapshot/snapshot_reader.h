@@ -1,4 +1,5 @@
-// Reads the serialized state from a snapshot file. All bytes are verified before they are returned.
+// Reads the serialized state from a snapshot file. Each block is verified before it is returned,
+// and the whole state at the end.
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_READER_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_READER_H_
 

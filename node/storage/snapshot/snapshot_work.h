@@ -88,8 +88,9 @@ class SnapshotWork {
   SnapshotStore* store_;
   bool no_room_ = false;                   // the disk filled up during the current snapshot
   std::optional<raft::Snapshot> taken_;    // the finished snapshot, until it is reported
-  std::optional<raft::Snapshot> refused_;  // an incoming snapshot for which the disk was full
-  // A snapshot that has been received completely. The node has not yet decided whether to load it.
+  std::optional<raft::Snapshot> refused_;  // an incoming snapshot whose chunks are refused
+  // A received snapshot that exceeds the spare memory. The node has not yet decided whether to load
+  // it.
   std::optional<raft::Snapshot> stored_;
 };
 

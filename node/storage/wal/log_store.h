@@ -33,8 +33,9 @@ class LogStore {
   // Notes that the log is committed up to `index`, which must already have been appended. This
   // commit hint is written after the next batch, for use at the next startup.
   virtual void NoteCommitted(Index index) = 0;
-  // Writes the latest commit index, if it is new, without syncing. It survives a process crash, and
-  // after the next sync also a power failure. Returns the same errors as Sync.
+  // Writes the latest commit index without syncing, if it is new and fits into the current segment.
+  // It survives a process crash, and after the next sync also a power failure. Returns the same
+  // errors as Sync. REQUIRES: no records are queued.
   virtual absl::Status WriteHint() = 0;
 
   // Returns how many bytes of further entries (as measured by raft::RoomFor) are certain to fit,
@@ -46,16 +47,16 @@ class LogStore {
   // after the next snapshot. A false result may be outdated until the number of segments changes.
   virtual bool scarce() const { return false; }
   // Does one step of preallocating disk space for the log. Returns true if more steps remain: call
-  // it again soon, for example after the next Sync. A full disk is not an error: room() stays the
-  // same, and the next call retries.
+  // it again soon, for example after the next Sync. A full disk is not an error: the next call
+  // retries.
   virtual absl::StatusOr<bool> MakeRoom() = 0;
   // Whether the next MakeRoom may be delayed briefly, because preallocation is well ahead of the
   // log.
   virtual bool may_pause() const { return false; }
 
-  // Discards the entries below `first`, which a durable snapshot must cover. Segments that hold
-  // only such entries are removed or reused. If there are many, later calls of MakeRoom remove the
-  // rest.
+  // Discards the entries below `first`, which a durable snapshot must cover. The oldest segments
+  // are removed or reused if they hold only such entries. If there are many, later calls of
+  // MakeRoom remove the rest.
   virtual absl::Status DropBelow(Index first) = 0;
 };
 

@@ -27,8 +27,8 @@ class EntryReader {
   EntryReader(FileSystem* file_system, std::string node_dir)
       : file_system_(file_system), node_dir_(std::move(node_dir)) {}
 
-  // Returns committed entries from `first` on, a few megabytes at most. Returns none if the log
-  // lacks `first`, or does not record it as committed.
+  // Returns committed entries from `first` on, stopping after a few megabytes. Returns none if the
+  // log lacks `first`, or does not record it as committed.
   absl::StatusOr<raft::SentEntries> Read(Index first);
 
  private:

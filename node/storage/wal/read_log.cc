@@ -215,7 +215,7 @@ bool EndsElsewhere(const SegmentFile& file, const SegmentHeader& next) {
   return payload.ok() && file.header().start + reader.end() != next.previous_end;
 }
 
-// Whether `next` is a valid successor of the segment `file`, even though `file` lacks the trailer
+// Whether `next` may be the successor of the segment `file`, even though `file` lacks the trailer
 // that announces a successor. A crash can leave that trailer unwritten only if `next` is the newest
 // segment and holds nothing acknowledged. `read` is the status of reading `next`.
 bool MayFollow(const SegmentFile& file, const absl::Status& read, const SegmentFile& next,

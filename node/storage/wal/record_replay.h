@@ -46,7 +46,8 @@ class RecordReplay {
   std::vector<raft::EntryRef> Release(Index last, uint64_t kept_bytes);
   bool MayRelease(uint64_t kept_bytes) const { return added_bytes_ >= kept_bytes / 2; }
   // If the log's entry at the snapshot's last index is committed and matches the snapshot, returns
-  // its position and stamp (random term id). Otherwise returns nullopt.
+  // its position and stamp (random term id). Otherwise returns nullopt. Without a snapshot, that
+  // index is zero.
   std::optional<Stamped> Continues(const std::optional<raft::Snapshot>& snapshot) const;
 
   struct Result {

@@ -253,9 +253,9 @@ class SegmentedLog final : public LogStore {
     return MayDrop() || !reserve_ || !reserve_->complete() || !spare_ || !spare_->complete();
   }
 
-  // Whether zero-filling the next segment may pause. True if it has at least twice as many bytes
-  // written as the active segment. False if its disk space is not reserved, or if old segments
-  // await removal. Also false on a nearly full disk, where some file systems do not honour
+  // Whether zero-filling the next segment may pause. That segment must have its disk space
+  // reserved, and at least twice as many bytes written as the active one. Returns false while old
+  // segments await removal, and on a nearly full disk, where some file systems do not honour
   // reservations.
   bool may_pause() const override {
     const bool has_space = spare_ && spare_->preallocated() && !scarce_;

@@ -35,9 +35,9 @@ uint8_t FirstVersionOf(const server::PeerBody& body);
 // has this kind of message; a frame of less than 4 GiB.
 void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* out);
 
-// Returns the length of the frame at the front of `bytes`, or zero if more bytes are needed.
-// Returns InvalidArgument if the length is too small or above `max_bytes`; the connection is then
-// unusable.
+// Returns the length of the frame at the front of `bytes`, which may be incomplete, or zero if
+// `bytes` ends within the length field. Returns InvalidArgument if the length is too small or above
+// `max_bytes`; the connection is then unusable.
 absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes);
 
 // Decodes one whole frame. DataLoss if the checksum is wrong, InvalidArgument if the message is
@@ -56,10 +56,10 @@ std::optional<std::string_view> NoteIn(std::string_view frame);
 // A compressed frame has kind 254. Its body is another whole frame, compressed with zstd.
 inline constexpr uint8_t kFirstVersionWithCompression = 4;
 // Compresses the frame between `begin` and the end of `out`, in place. Returns false, and changes
-// nothing, if that would save little.
+// nothing, if that would save little. REQUIRES: the frame's version has compression.
 bool CompressFrame(size_t begin, std::string* out);
 bool IsCompressed(std::string_view frame);
-// Returns the inner frame, or an error if that has more than `max_bytes`. REQUIRES:
+// Returns the inner frame, or an error if that is damaged or has more than `max_bytes`. REQUIRES:
 // IsCompressed(frame).
 absl::StatusOr<std::string> DecompressFrame(std::string_view frame, size_t max_bytes);
 

@@ -13,8 +13,8 @@ namespace tidemark::wire {
 
 bool IsPeerMessage(std::string_view type);
 
-// Decodes a peer message of the given type. If `body` reports an error afterwards, the result is
-// invalid.
+// Decodes a peer message. If `body` reports an error afterwards, the result is invalid. REQUIRES:
+// IsPeerMessage(type).
 server::PeerMessage DecodePeerMessage(std::string_view type, const json::Checked& body,
                                       std::string src, std::string dest);
 // Appends the message as one line, without a newline.

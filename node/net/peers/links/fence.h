@@ -27,8 +27,8 @@ class Fence {
   // Call when this node leads, or follows a leader.
   void KnowsLeader();
   // Processes a peer's handshake message, even a refusal. The sender's certificate must have been
-  // checked. Returns true if this node must refuse all peers from now on. The caller must then
-  // close all peer connections.
+  // checked. Returns true if this message makes the node begin to refuse all peers. The caller must
+  // then close all peer connections.
   bool Hear(const Hello& theirs);
 
   // Returns why this node refuses all peers, naming the cluster that replaced its own. Empty if the

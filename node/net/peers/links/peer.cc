@@ -22,8 +22,8 @@ constexpr Duration kMaxRestart = Duration::Millis(10'000);
 // The most processes with the same node name to stay connected to: the member, its replacement, and
 // one that must be told of its removal.
 constexpr size_t kMaxLinks = 3;
-// The most concurrent connection attempts. At one per kHeadStart, this many fit into the handshake
-// timeout.
+// With this many connection attempts pending, a newly seen process triggers no extra one. At one
+// per kHeadStart, this many fit into the handshake timeout.
 constexpr size_t kMaxAttempts = 4;
 
 // Returns whether `body` is a leader's message or a vote request. If several processes share the
@@ -96,7 +96,7 @@ void Peer::EndIncoming(bool only_of_newcomers) {
 }
 
 // Accepts an incoming connection. A newly seen process is dialed back promptly, ignoring any
-// backoff.
+// backoff, unless kMaxAttempts are pending.
 ConnectionId Peer::Accept(Time now, const Hello& theirs) {
   const ConnectionId id = context_->NewConnection(name_);
   loads_in_place_ = theirs.loads_in_place;

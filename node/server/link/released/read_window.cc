@@ -61,7 +61,8 @@ void ReadWindow::NoteSize(size_t bytes) {
   answer_bytes_ = std::max(bytes, answer_bytes_ - answer_bytes_ / 8);
 }
 
-// Shrinks the window to the slots in use, so that no other read gets the slot that was just freed.
+// Shrinks the window to the slots in use, but not below kFewestPlaces, so that no other read gets
+// the slot that was just freed.
 void ReadWindow::Shrink(Time now) {
   shrunk_to_ = std::max(kFewestPlaces, std::min(places(), shrunk_to_.value_or(places())));
   shrunk_until_ = std::max(shrunk_until_, now + kStaysShrunkFor);
