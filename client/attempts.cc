@@ -17,8 +17,9 @@ constexpr Duration kFirstPause = Duration::Millis(20);
 constexpr Duration kMaxPause = Duration::Millis(1'000);
 // If a DNS look-up or connection takes longer than this, the next endpoint is also tried.
 constexpr Duration kConnectTimeout = Duration::Millis(1'000);
-// If there are many endpoints, a call pauses after every kErrorsBeforePause errors. Otherwise it
-// would try all endpoints in quick succession, and multiply the load on a struggling cluster.
+// If there are many endpoints, a routed call pauses after every kErrorsBeforePause errors.
+// Otherwise it would try all endpoints in quick succession, and multiply the load on a struggling
+// cluster.
 constexpr int kErrorsBeforePause = 5;
 
 Duration PauseAfter(int failures) {
@@ -26,8 +27,9 @@ Duration PauseAfter(int failures) {
   return std::min(kMaxPause, kFirstPause * (int64_t{1} << std::min(failures, kDoublings)));
 }
 
-// A plan without repetitions counts on the node to wait for a leader. A fenced node refuses at
-// once, although it may be fenced only for a moment. So it is asked again for about two seconds.
+// Returns whether to retry a fenced node, even if the plan does not repeat. Such a node refuses at
+// once instead of waiting for a leader, but may be fenced only briefly. The retries last about two
+// seconds.
 bool MayBeFencedBriefly(const protocol::Reply& reply, int failures) {
   constexpr int kRepetitions = 7;
   const protocol::Error* const error = ErrorIn(reply);

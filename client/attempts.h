@@ -118,8 +118,8 @@ class Attempts {
   std::vector<size_t> Awaited() const;
   // Ends the attempts. REQUIRES: Finish has not been called before.
   AttemptsResult Finish(Time now, bool cancelled);
-  // The endpoints that were too slow or returned an error during this call. The client should close
-  // its connections to them and reconnect.
+  // The endpoints that this call has reported to the router for slowness or an error. The client
+  // should close its connections to them and reconnect.
   const std::vector<size_t>& to_renew() const { return to_renew_; }
 
  private:
@@ -184,14 +184,15 @@ class Attempts {
   // Whether the call takes `candidates_` from the router. Most calls succeed at their first
   // endpoint, so a call asks the router only when it needs a second attempt.
   bool follows_router_ = false;
-  // An "access denied" reply. It becomes the call's result unless another endpoint gives a final
-  // answer.
+  // An "access denied" reply. It becomes the call's result, unless another endpoint gives a final
+  // answer or the write may have taken effect.
   std::optional<Reply> denial_;
-  Time denied_at_;  // when access was first denied
+  Time denied_at_;  // when the first "access denied" reply arrived
   // One endpoint's refusal of a write, kept while another attempt of that write may still be
   // applied. It becomes the call's result if all other attempts turn out to have had no effect.
   std::optional<Reply> refusal_;
-  // The endpoints that returned an error, each with the start time of its first failed attempt.
+  // The endpoints that were unavailable or denied access, each with the start time of its first
+  // such attempt.
   std::map<size_t, Time> suspects_;
   std::vector<size_t> to_renew_;
   bool has_blamed_ = false;

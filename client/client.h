@@ -182,8 +182,8 @@ class Session {
   std::shared_ptr<StaleReads> stale_;  // null unless the session comes from StaleIfError
 };
 
-// An acquired lock, which a background thread renews until the lock is released. Must not outlive
-// its Client.
+// An acquired lock, which a background thread renews until the lock is released or lost. Must not
+// outlive its Client.
 class HeldLock {
  public:
   HeldLock(HeldLock&& other) noexcept;
@@ -271,7 +271,7 @@ class Client {
   Client(Options options, Route route);
   Client(Options options, const std::string& token_file, Route route);
   // Takes the options from the same environment variables as the command line. If TIDEMARK_CONNECT
-  // is unset, connects to `tidemark-node serve --dev` on this machine.
+  // and TIDEMARK_URL are unset, connects to `tidemark-node serve --dev` on this machine.
   Client();
   // Ends calls in progress as if they had timed out. Must not be called from a callback.
   //
@@ -288,8 +288,8 @@ class Client {
 
   // Returns the endpoint that calls currently try first.
   RouteInUse route() const;
-  // From now on, `on_change` is called whenever the client switches to another endpoint. It runs in
-  // the client's own thread, and must not block.
+  // From now on, `on_change` is called whenever the endpoint in use, or the reason for using it,
+  // changes. It runs in the client's own thread, and must not block.
   void OnRouteChange(std::function<void(const RouteInUse&)> on_change);
   // From now on, warnings go to `on_warning` instead of stderr. With Route::kNearest, the client
   // warns if an endpoint belongs to another cluster. `on_warning` runs in the client's own thread,

@@ -30,8 +30,8 @@ namespace tidemark::client {
 
 class ClientImpl {
  public:
-  // Exactly one of these callbacks is called, in the client's thread. The session is updated from
-  // the reply before `done` is called.
+  // Exactly one of these callbacks is called, in the client's thread, unless Start ignores the call
+  // during destruction. The session is updated from the reply before `done` is called.
   struct Callbacks {
     std::function<void(const CallResult&)> done;
     std::function<void(Failure)> refuse;  // called if the call cannot be started
@@ -101,7 +101,7 @@ class ClientImpl {
   std::unique_ptr<Network> network_;  // null if `problem_` is set
   std::map<uint64_t, Pending> pending_;
   std::vector<Event> events_;
-  bool ends_ = false;              // the destructor has begun
+  bool ends_ = false;              // the destructor has begun to cancel calls
   bool refuses_for_good_ = false;  // a `refuse` callback is running during destruction
   bool releases_soon_ = false;
   // Counts successful calls, so that ReleaseValuesSoon can tell whether any succeeded during its

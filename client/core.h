@@ -61,8 +61,8 @@ struct LineReceived {
   // other Maelstrom node programs.
   std::optional<json::Json> normalized = {};
 };
-// Event: a host name has resolved to several addresses, or to new ones, and `endpoint` now refers
-// to one of them. `endpoint` is an existing number or the next unused one.
+// Event: `endpoint` has a new address, from Network::Add or because a host name has resolved to
+// several addresses or new ones. `endpoint` is an existing number or the next unused one.
 struct Found {
   size_t endpoint = 0;
   std::string name;  // the endpoint's name in error messages
@@ -86,9 +86,9 @@ struct Call {
   bool is_write = false;  // if true, the request gets an id so that resends take effect only once
   // For a Fate request, the earlier write whose outcome the request asks for.
   std::optional<WriteId> settles = {};
-  // The call's session, or null. It is updated from the reply, and must outlive the call. A node
-  // serves the request only from a state that includes all that the session had seen at the call's
-  // start.
+  // The call's session, or null. It is updated from the reply, and must outlive the call. With
+  // `shows_token`, a node serves the request only from a state that includes all that the session
+  // had seen at the call's start.
   SessionState* session = nullptr;
   bool shows_token = true;   // if false, the session's token is not sent, but is still updated
   std::string problem = {};  // if not empty, why the request is invalid; the call fails at once
@@ -122,8 +122,8 @@ struct Call {
 struct CallResult {
   uint64_t call = 0;
   AttemptsResult attempts;
-  // The id of a write. nullopt if the write was not sent because the client got no client id;
-  // `attempts` then describes the attempts to get one.
+  // The id of a write, or nullopt if the call ended without one. If the call failed to get a client
+  // id, `attempts` describes the attempts to get one.
   std::optional<WriteId> write;
   // True if the request was not sent because no node accepted the session's tokens; `attempts` then
   // describes the attempts to validate them.
@@ -207,8 +207,8 @@ class ClientCore {
     std::optional<TokenValidation> validation = {};
     std::optional<Token> token = {};  // the session token sent with the request
     std::optional<WriteId> write = {};
-    // The request's `once` field (its id for deduplication). It stays the same even if the client
-    // id changes.
+    // The request's `once` field (its id for deduplication). It is built together with `write`,
+    // because another call may change the client id before a resend.
     std::string once = {};
     bool has_new_client_id = false;  // the write was already retried with a new client id
     std::vector<uint64_t> requests = {};
@@ -231,11 +231,11 @@ class ClientCore {
     std::optional<uint32_t> knows_level = {};
     std::set<uint64_t> held = {};  // requests that wait for the node's reply to `status`
     uint64_t asks_level = 0;       // the msg_id of the pending `status` request, or 0
-    ClusterId cluster = {};        // the cluster id in the node's reply to `status`
+    ClusterId cluster = {};        // with routing: the cluster id that the node reported
     std::string node = {};
     Time used_at = {};
-    // A call has failed on this connection, so the client closes the connection once no request is
-    // using it. Behind a load balancer, a new connection may reach a healthier node.
+    // A call has failed on this connection, so a later routed call closes the connection if it is
+    // idle. Behind a load balancer, a new connection may reach a healthier node.
     bool has_failed = false;
     // The client is closing this idle connection. New requests wait for the next connection.
     bool is_closing = false;

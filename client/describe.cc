@@ -57,9 +57,9 @@ std::string CauseIn(const std::string& text) {
   return text.substr(0, end);
 }
 
-// Adds the attempts' errors to `phrases`, because a final timeout would hide a cause such as a full
-// disk. Adds each reason once. Skips the reason of `shown` (may be null), which the user already
-// sees.
+// If there was no final reply, adds the attempts' errors to `phrases`, because a timeout would hide
+// a cause such as a full disk. Adds each reason once. Skips the reason of `shown` (may be null),
+// which the user already sees.
 void AddErrors(const AttemptsResult& result, const protocol::Error* shown,
                const EndpointWords& words, Phrases* phrases) {
   if (result.decided) return;

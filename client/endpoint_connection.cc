@@ -68,9 +68,9 @@ void EndpointConnection::OnBytes(std::string_view bytes) {
   }
 }
 
-// Replaces an oversized reply with an error, so that only its own call fails. A read fails for
-// good, because a retry would get the same reply. A write gets an indefinite error, because it took
-// effect but its results are lost.
+// Replaces an oversized reply with an error for its call, or disconnects if the reply names no
+// request. A read fails for good, because a retry would get the same reply. A write gets an
+// indefinite error, because it took effect but its results are lost.
 void EndpointConnection::OnLongLine(std::string_view beginning) {
   const std::string why =
       Concat("the reply is longer than max_reply_bytes, ", options_.max_reply_bytes);

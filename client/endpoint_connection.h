@@ -35,8 +35,8 @@ class EndpointConnection final : public net::Connection {
     std::function<void()> on_ready;  // called once requests can be sent
     std::function<void(std::string_view line)> on_line;
     std::function<void(const std::string& reason)> on_closed;  // no callback follows this one
-    // Called when access is denied. Returns whether a new access token is available for the next
-    // connection.
+    // Called if a request after on_ready is denied access. Returns whether a new access token is
+    // available for the next connection.
     std::function<bool()> renew_token;
   };
 

@@ -32,8 +32,8 @@ namespace {
 constexpr std::chrono::milliseconds kMinLockTtl{100};
 constexpr std::chrono::milliseconds kMaxLockTtl{protocol::kMaxTtlMs};
 constexpr Duration kOneSecond = Duration::Millis(1'000);
-// After the wait for a lock has expired, a final read checks whether another client holds the lock
-// or the cluster is down. This is the timeout of that read.
+// The timeout of the read that checks, after the wait for a lock has expired, whether another
+// client holds it. Also limits the cleanup after a failed Acquire.
 constexpr Duration kLastLookTime = Duration::Millis(3'000);
 constexpr int kMaxLateAttempts = 3;
 constexpr std::chrono::milliseconds kLockPause{50};
@@ -136,7 +136,8 @@ class LockHolder {
 
   Mutex mutex_;
   std::condition_variable woken_;
-  Time sent_at_ TM_GUARDED_BY(mutex_);      // when the last successful write was sent
+  // When the last successful renewal or the last Create, successful or not, was sent.
+  Time sent_at_ TM_GUARDED_BY(mutex_);
   std::string loss_ TM_GUARDED_BY(mutex_);  // why the lock may have been lost
   bool released_ TM_GUARDED_BY(mutex_) = false;
   std::thread thread_;
@@ -267,8 +268,8 @@ Result LockHolder::Ask(const auto& request, Time deadline) {
   return result.get();
 }
 
-// Cancels the writes with an unknown outcome. Otherwise a delayed write could create the key after
-// a read has found none.
+// Tries to cancel the writes with an unknown outcome. Otherwise a delayed write could create the
+// key after a read has found none.
 void LockHolder::CancelUnsettled(Time deadline) {
   while (!unsettled_.empty() && std::holds_alternative<FateOk>(
                                     session_.Call(Fate{unsettled_.back()}, TimeUntil(deadline)))) {
@@ -276,7 +277,8 @@ void LockHolder::CancelUnsettled(Time deadline) {
   }
 }
 
-// Reads the lock's key, and returns whether it exists. Sets `version_` if the key is ours.
+// Reads the lock's key, and returns whether it exists. Sets `version_` to 0 unless the key is ours
+// or, while acquiring, one that this client abandoned.
 LockHolder::Outcome LockHolder::Look(Time deadline) {
   const auto read = Ask<ReadResult>(ReadRequest(Read{.key = key_, .meta = true}), deadline);
   if (const auto* failure = std::get_if<Failure>(&read)) return *failure;
@@ -394,8 +396,8 @@ bool LockHolder::IsOver() {
   return released_ || !loss_.empty();
 }
 
-// Stops the renewals and deletes the key. Also needed after a failed Acquire, which may have
-// created the key.
+// Stops the renewals, and deletes the key if it is ours. Also needed after a failed Acquire, which
+// may have created the key.
 std::string LockHolder::Release() {
   if (is_in_forked_child()) return "it belongs to the parent of this process";
   {

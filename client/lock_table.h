@@ -17,9 +17,9 @@ namespace tidemark::client {
 // A LockTable is thread-safe.
 class LockTable {
  public:
-  // Lets only one thread of this client at a time try to acquire the lock `name`. Otherwise each
-  // release would cause one write per waiting thread. Returns true once it is the caller's turn, or
-  // false after `wait`.
+  // Makes this client's threads take turns at waiting for the lock `name`. Otherwise each release
+  // would cause one write per waiting thread. Returns true once it is the caller's turn, or false
+  // after `wait`.
   bool TakeTurn(const std::string& name, std::chrono::milliseconds wait) {
     MutexLock lock(mutex_);
     return turn_ended_.wait_for(lock, wait,
@@ -31,8 +31,8 @@ class LockTable {
     turn_ended_.notify_all();
   }
 
-  // Records that a lock key with this value may still exist without a holder, so that a later
-  // waiter may delete the key.
+  // Records that a lock key with this value may still exist without a holder, so that this client
+  // may delete it later.
   void Abandon(const std::string& value) {
     const MutexLock lock(mutex_);
     abandoned_.push_back(value);

@@ -28,16 +28,17 @@ class SessionState {
   // token yet.
   std::optional<Seen> seen() const;
 
-  // Updates the session from a reply; replies may come in any order. The reply's token replaces
-  // `sent`, the token in the request. If the two tokens are from different clusters, as after a
-  // restore from a backup, that also requires `accepts_restored`.
+  // Updates the session from a reply; replies may come in any order. If the reply's token is newer,
+  // it replaces `sent`, the token in the request. If the two tokens are from different clusters, as
+  // after a restore from a backup, that also requires `accepts_restored`.
   //
   // A refusal changes nothing, so that the session does not adopt the history of a cluster that
   // refused it.
   void Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
                bool accepts_restored = false);
-  // Adds the last of `tokens` to the session, in place of the earlier ones. REQUIRES: `tokens` is
-  // ordered by index, and nodes have confirmed that all belong to one history.
+  // Adds the last of `tokens` to the session, in place of the earlier ones. Replaces another
+  // cluster's tokens only with `accepts_restored`. REQUIRES: `tokens` is ordered by index, and
+  // nodes have confirmed that all belong to one history.
   void MergeValidated(const std::vector<Token>& tokens, bool accepts_restored = false);
 
   // Adds what another session has seen, and returns false if that is nothing new. Tokens of

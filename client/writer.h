@@ -48,7 +48,8 @@ class Writer {
   uint64_t client_ = 0;  // the current client id, or 0 if there is none
   uint64_t last_seq_ = 0;
   std::set<uint64_t> unanswered_;
-  // Sequence number of the last write whose reply contains deleted values, or 0.
+  // Sequence number of the last write whose reply holds deleted values that are not yet freed, or
+  // 0.
   uint64_t deleting_seq_ = 0;
   // The cluster stores the deleted values in the reply to write `deleting_seq_`. This is the
   // sequence number of the first write that lets it free them, or 0.

@@ -29,8 +29,9 @@ Time Attempts::OverdueAt(const Asked& asked) const {
   return std::max(asked.at, plan_.quiet_until) + std::min(plan_.attempt_timeout, FifthOfTimeout());
 }
 
-// Asks the router again which endpoints to try. The answer can change during a call: DNS names may
-// gain or lose addresses, and an endpoint may turn out to belong to another cluster.
+// Once the call needs a second attempt, asks the router which endpoints to try. The answer can
+// change during a call: DNS names may gain or lose addresses, and an endpoint may turn out to
+// belong to another cluster.
 void Attempts::FollowRouter(Time now) {
   if (result_.decided) return;
   const bool has_asked = candidates_.empty() || candidates_.front().failures > 0;
@@ -118,7 +119,7 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
 //
 // If the node rejected the access token, the call still tries the remaining endpoints, because
 // several nodes may have an outdated tokens file. It stops if the router considers the rejection
-// final.
+// final, unless its write may have taken effect.
 void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
   const size_t endpoint = asked.candidate.endpoint;
   if (kind == Problem::Kind::kTooOld) return;

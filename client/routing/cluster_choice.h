@@ -13,11 +13,12 @@ namespace tidemark::client {
 
 class ClusterChoice {
  public:
-  ClusterId cluster() const { return cluster_; }  // the chosen cluster; zero if none yet
+  ClusterId cluster() const { return cluster_; }  // the chosen cluster, or zero if none
   // Whether the client has committed to a cluster. Until then, writes wait, and cluster() is the
   // one that most endpoints have reported so far. Only endpoints that know a leader are counted.
   bool is_agreed() const { return is_agreed_; }
-  // Returns the endpoint's cluster if it is not the chosen cluster, and otherwise zero.
+  // Returns the endpoint's cluster if it is known to differ from the chosen one, and otherwise
+  // zero.
   ClusterId Foreign(size_t at) const;
 
   void Add(size_t at, size_t rank) { voices_[at] = {.rank = rank}; }

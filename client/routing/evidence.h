@@ -65,7 +65,7 @@ struct Evidence {
   size_t rank = 0;  // the position of the endpoint's host in the client's list
   double lot = 0;   // a fixed random tie-breaker, so that clients probe different endpoints
   // The round-trip times of the last two probes. A probe that found the endpoint unready, or got no
-  // answer, counts as kEndless.
+  // answer, counts as kEndless. Router::Failed sets both to kEndless.
   Duration older = kEndless;
   Duration newer = kEndless;
   bool is_probed = false;
@@ -78,8 +78,8 @@ struct Evidence {
   Time silent_at = kLongAgo;
   Time forwards_until = kLongAgo;
   Backoff failing{Duration::Millis(2'000)};
-  // A delay that real reads see at this endpoint but probes do not. The delay is added to the
-  // probes' round-trip times when endpoints are compared, until the `handicapped` timer expires.
+  // A delay that real reads see here but probes do not. Comparisons of endpoints add it to the
+  // round-trip time, until `handicapped` expires or a sampled read has no long wait.
   Duration handicap_of_reads = {};
   Backoff handicapped{Duration::Millis(16'000)};
   std::set<CallKind> accepted = {};

@@ -56,7 +56,8 @@ class Router {
   // Whether the router has made its initial choice of an endpoint. Until then, calls wait for probe
   // results.
   bool is_settled() const { return is_settled_; }
-  // Whether the cluster has been chosen. Until then, writes wait for probe results.
+  // Whether the cluster has been chosen, or no choice is needed. Until then, writes wait for probe
+  // results.
   bool is_agreed() const { return !probes_all() || clusters_.is_agreed(); }
   bool WantsSample(Time now) const { return now >= sample_at_; }
 
@@ -74,7 +75,7 @@ class Router {
 
   bool keeps_to_cluster() const { return probes_all() && clusters_.cluster(); }
   ClusterId cluster() const { return clusters_.cluster(); }
-  // Returns the endpoint's cluster if it is not the client's cluster, and otherwise zero.
+  // Returns the endpoint's cluster if it is known to differ from the client's, and otherwise zero.
   ClusterId Foreign(size_t at) const { return clusters_.Foreign(at); }
   // Whether the client must ask endpoint `at` for its cluster id before sending it a call. Pass the
   // answer to Checked().
@@ -187,7 +188,8 @@ class Router {
   Time overloaded_until_ = kLongAgo;
   Time hedge_at_ = kLongAgo;
   double chance_;  // base probability of leaving a slow endpoint at its next probe
-  // Whether the client's last switch was made to leave a slow endpoint (ConsiderFleeing).
+  // Whether the client's last switch was made to leave a slow endpoint. Leaving right after a
+  // random switch does not count.
   bool has_fled_ = false;
   // While this timer runs, the client stays with a nearby endpoint although it lags. The timer
   // starts when the client switches there to avoid a congested path to a distant endpoint.

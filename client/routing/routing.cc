@@ -221,7 +221,8 @@ void Routing::Conclude(size_t endpoint, bool is_ready, Time now, ClientCore::Out
   SettleIfDue(now);
 }
 
-// Closes the endpoint's probe connection. A probe in progress on it ends without a result.
+// If the endpoint's probe connection is open, closes it. A probe in progress on it ends without a
+// result.
 void Routing::Close(size_t endpoint, ClientCore::Output* out) {
   Probe& probe = probes_[endpoint];
   if (probe.link != LinkState::kConnected) return;
