@@ -27,9 +27,8 @@ class ClusterControl {
   // The nodes' names, and the texts that describe nodes that cannot be reached.
   const client::EndpointWords& words() const { return words_; }
   const std::vector<std::string>& nodes() const { return words_.names; }
-  // Records the node name for `endpoint`, unless another endpoint already has that name. If
-  // `endpoint` is one past the last, appends an endpoint. So the list of nodes can grow during any
-  // request.
+  // Appends an endpoint called `name` if `endpoint` is one past the last, so the list of nodes can
+  // grow during any request. Otherwise renames `endpoint`, unless the name is taken.
   void SetName(size_t endpoint, const std::string& name);
   // The endpoint with which the session begins.
   size_t first() const { return first_; }
@@ -47,8 +46,8 @@ class ClusterControl {
   virtual absl::Status Lag(const std::string& node, Duration lag);
   virtual absl::Status Hold(const std::string& node, bool until_read);
   virtual absl::Status Heal();
-  // Starts a new node that will join a local cluster. nodes() then includes the node, even if it
-  // fails to start.
+  // Starts a new node that will join a local cluster. Once its name is accepted, nodes() includes
+  // the node, even if it fails to start.
   virtual absl::Status StartNew(const std::string& /*node*/) { return absl::OkStatus(); }
 
   // Called with each input line, and with a note for the client's own first read.

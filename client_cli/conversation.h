@@ -37,7 +37,8 @@ class Conversation {
   void Converse(LineSource* input, Shell* shell);
   int RunCommand(Shell* shell);
   int RunInput(Shell* shell);
-  // Saves the session to the session file. If that fails, the exit status is not kOk.
+  // Saves the session to the session file. If the run's last save fails, the exit status is not
+  // kOk.
   void KeepSession();
 
   const Flags& flags_;

@@ -19,7 +19,8 @@ inline constexpr int kMaxFounders = 7;
 struct Flags {
   // Options for connecting to a running cluster.
   std::vector<std::string> connect;  // empty: start a local cluster
-  // A single command was given without --connect, so it uses the local port.
+  // Whether a single command uses this machine's node, because neither --connect nor --data-dir was
+  // given.
   bool connects_by_default = false;
   client::Client::Route route = client::Client::Route::kOrdered;
   std::string ca;

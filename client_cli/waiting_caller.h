@@ -35,10 +35,9 @@ class WaitingCaller final : public Caller {
  public:
   WaitingCaller(Calls* calls, Pump* pump) : calls_(calls), pump_(pump) {}
 
-  // Sets a callback that runs once for each call that takes over a second. It receives the
-  // endpoints that the call is waiting for.
-  // The callback runs inside Await. It may make its own calls, which are cancelled when the slow
-  // call ends.
+  // Sets a callback that runs once when Await has waited a second for a call. It receives the
+  // endpoints that the call is waiting for. It may make its own calls, which are cancelled when the
+  // slow call ends.
   void set_on_slow(OnSlowCall on_slow) { on_slow_ = std::move(on_slow); }
   SlowCallScope ReplaceOnSlow(OnSlowCall on_slow) { return {&on_slow_, std::move(on_slow)}; }
   // Suppresses slow-call reports, for commands that long-poll or show their own progress.

@@ -53,7 +53,7 @@ class LocalCluster final : public ClusterControl {
   std::string DescribeExit(const cluster::Exit& exit) const;
   absl::Status WhyItFailed(const std::string& node, const absl::Status& status) const;
   std::string WhatWipingDid() const;
-  // The number of voters that were not wiped.
+  // Returns the number of voters, except wiped ones that are not known to have rejoined.
   size_t Counted() const;
   // Returns a warning if stopped voters leave no running majority, not counting wiped nodes.
   // Returns an empty string otherwise, and if no voter runs.
@@ -65,9 +65,11 @@ class LocalCluster final : public ClusterControl {
   KeptCluster* const kept_;
   const std::string program_;
   const std::string log_dir_;
-  std::set<std::string> voters_;  // the voters once all accepted membership changes complete
+  // The voters once all accepted membership changes complete, except the nodes in `removed_`.
+  std::set<std::string> voters_;
   std::set<std::string> wiped_;
-  // Maps each removed node to whether it was re-added as a voter. It can rejoin only after a wipe.
+  // The nodes removed from the cluster, which can rejoin only after `restart --wipe`. The value is
+  // true if the node has been added back as a voter.
   std::map<std::string, bool> removed_;
 };
 

@@ -119,7 +119,7 @@ std::string VerdictOnClusters(const Health& health) {
 std::string Verdict(const Health& health) {
   if (!health.clusters.empty()) return VerdictOnClusters(health);
   if (IsUnknown(health)) return "this client was denied access, so it cannot check the cluster";
-  // One of the ways out is to restart the voters, so the usual advice would be wrong.
+  // Omit the usual "do not stop a voter", because one remedy for fenced nodes is to restart them.
   if (!health.serves && !health.fences.empty() && health.unable_to_return.empty()) {
     return "no member is ready, and the fenced nodes need one of the remedies above";
   }
@@ -164,8 +164,8 @@ std::string DataWarning(const Health& health) {
 
 constexpr int64_t kSecondsOfDay = 86'400;
 
-// Uses the same rule as the alert TidemarkCertificateExpires. Short-lived certificates are usually
-// renewed with a third of their lifetime left.
+// Uses the same rule as the alert TidemarkCertificateExpires. Only the last quarter of the lifetime
+// counts, since short-lived certificates are usually renewed with a third left.
 bool ExpiresSoon(const protocol::CertificateStatus& certificate) {
   return certificate.remaining_seconds < 21 * kSecondsOfDay &&
          certificate.remaining_seconds <= certificate.lifetime_seconds / 4;

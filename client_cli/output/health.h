@@ -72,7 +72,7 @@ struct Health {
   uint64_t data_bytes = 0;
   uint64_t max_data_bytes = 0;  // zero: there is no limit
   std::vector<std::string> certificate_warnings;
-  // A voter that could not restart, because its certificate has expired.
+  // A voter that could not restart, because its certificate has expired. Empty if there is none.
   std::string unable_to_return;
 
   // Whether any one node can be stopped without losing the majority, and could start again.

@@ -17,7 +17,7 @@ MemberState StateOf(const std::string& node, const std::vector<MemberState>& all
   return found == all.end() ? MemberState{node} : *found;
 }
 
-// Returns the role that the change asks for `change.node`.
+// Returns the role that the change asks for `change.node`, or nullopt if that node is to leave.
 std::optional<MemberRole> AimOf(const client::ChangeMember& change) {
   using Kind = client::ChangeMember::Kind;
   switch (change.kind) {

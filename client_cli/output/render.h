@@ -40,8 +40,8 @@ struct NodeStatus {
 // Returns a line for each row, aligned in columns.
 std::string RenderStatus(const std::vector<NodeStatus>& rows);
 
-// Renders only the result of a successful reply, for scripts. For a write, that is the session's
-// `token`.
+// Renders only the result of a successful reply, for scripts. For a write that reads no values,
+// that is the session's `token`.
 std::string RenderBare(const Asked& asked, const protocol::Reply& reply, const std::string& token);
 
 // Returns "voter", "learner" or "none".

@@ -33,7 +33,7 @@ struct Line {
 Line ParseLine(std::string_view text, Mode mode = Mode::kAny);
 Line ParseLine(std::vector<Word> words, Mode mode = Mode::kAny);
 
-// Returns how many words the option with this name takes; nullopt if there is no such option.
+// Returns how many values follow the option with this name; nullopt if there is no such option.
 using ValuesOfOption = std::function<std::optional<size_t>(const std::string& name)>;
 
 // Removes the options after a command's last argument, and returns them with their values. Keeps

@@ -51,7 +51,8 @@ bool FindNames(ClusterControl* cluster, Caller* caller) {
   return answered;
 }
 
-// Whether the command may refer to nodes by name, so that the names must be fetched first.
+// Whether to fetch the nodes' names before running `command`, which is empty for a prompt or
+// script.
 bool NeedsNames(const std::vector<std::string>& command) {
   if (command.empty()) return true;
   if (command.front().starts_with('{'))

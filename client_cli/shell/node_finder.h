@@ -45,8 +45,8 @@ class NodeFinder {
   // Returns each endpoint's view of the members and the leader, omitting endpoints that do not
   // answer. Returns nullopt if the user interrupts.
   std::optional<MemberViews> AskForViews(const std::vector<size_t>& endpoints) const;
-  // Returns another endpoint to ask for a client id, if `endpoint` cannot issue one because the
-  // `hold` command withholds its log entries.
+  // Returns another endpoint to ask for a client id, if the client needs one and the `hold` command
+  // withholds log entries from `endpoint`.
   std::optional<size_t> WhereToOpen(size_t endpoint) const;
   // Sends `request` to all endpoints, and to the members that are not among them.
   Round AskMembers(const std::string& request) const;

@@ -15,7 +15,8 @@
 namespace tidemark::cli {
 namespace {
 
-// Returns how long the node may wait before it even starts to ask the leader.
+// Returns the read's --max-wait (how long a node may wait before it asks the leader), or zero if
+// unset.
 Duration MaxWait(const client::ReadRequest& request) {
   return std::visit(Overloaded{[](const Read&) { return Duration{0}; },
                                [](const RywRead& read) {

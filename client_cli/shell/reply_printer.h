@@ -51,7 +51,7 @@ class ReplyPrinter final : public Reporter {
   void SaveSession() const { options_.on_answer(); }
   // Warns if a reply is stale, but only once.
   void NoteStaleness(const protocol::Reply& reply);
-  // Warns that a trailing semicolon has become part of a key or value.
+  // At a prompt, warns if a trailing semicolon has become part of a key or value.
   void HintAtSemicolon() const;
   // Returns the context for printing a multi-key read's reply. REQUIRES: `attempts` has a reply.
   Asked HowAsked(const client::AttemptsResult& attempts, uint64_t need) const;

@@ -45,8 +45,8 @@ class Sender {
   // If the current node is down, switches to a running one. Returns a message for the user, which
   // may be empty.
   std::string MoveOn();
-  // With --route nearest, stores the node names found by health probes, and returns a message if
-  // the router has switched nodes. Otherwise returns an empty string.
+  // With --route nearest, stores the node names found by health probes. Returns a message if the
+  // router has switched nodes for a reason other than kNearest, or else an empty string.
   std::string FollowRouter();
   // Returns advice for when the node in use cannot be reached.
   std::string WhatToDo() const;

@@ -55,8 +55,8 @@ bool NeedsSession(const Command& command) {
       command);
 }
 
-// Whether the command works only with Tidemark nodes. Such a command first requests `status` or a
-// client id, which may crash another server program.
+// Whether to refuse the command if the nodes are not Tidemark's. It would first request `status` or
+// a client id, which may crash another server program.
 bool NeedsOwnNodes(const Command& command, client::SessionState* session) {
   if (const auto* const read = std::get_if<client::ReadRequest>(&command)) {
     return client::CallOf(*read, session).level > 0;

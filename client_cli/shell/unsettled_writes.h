@@ -1,5 +1,5 @@
-// Remembers the command line of each write with an unknown outcome, so that a late reply can be
-// shown with it.
+// Remembers the command lines of recent writes with unknown outcomes, to show them with late
+// replies.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_UNSETTLED_WRITES_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_UNSETTLED_WRITES_H_
 
