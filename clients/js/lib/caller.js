@@ -216,8 +216,9 @@ class Caller {
   }
 
   /**
-   * Tries to make the cluster discard the stored results of this client's writes, and refuse late duplicates. It sends
-   * an empty write if needed, because each write acknowledges those before the oldest one in flight.
+   * Tries to make the cluster discard the stored results of this client's writes, and refuse late duplicates. The
+   * cluster does so once a later write acknowledges those writes. So this method waits for the writes in flight, and
+   * then sends an empty write if needed.
    */
   async forgetWrites() {
     for (const writer of [this.#closedWriter, this.#writer]) if (writer) await this.#forget(writer, writer.last);
@@ -298,7 +299,7 @@ class Caller {
       const writer = request.writer ?? this.#writer;
       if (!writer) {
         // Each client id costs a log entry and space in the cluster, so concurrent first writes share one request for
-        // an id. Each write keeps its own deadline.
+        // an id. If that request fails, the waiting writes ask again, with their own deadlines.
         if (this.#opening) await this.#opening.catch(() => {});
         else await (this.#opening = this.#open(deadline).finally(() => (this.#opening = undefined)));
         continue;
@@ -439,7 +440,7 @@ class Caller {
   }
 
   /**
-   * Returns the reply if the try has succeeded. Otherwise records the error in `found`, and returns how the try ended.
+   * Returns the reply if the try has succeeded. Otherwise updates `found`, and returns how the try ended.
    * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Findings} found
    * @returns {Reply | Outcome}
    */

@@ -6,8 +6,8 @@ const { noOthers } = require("./reads.js");
 const { Session } = require("./session.js");
 const { secretsOf, signToken, verifyToken } = require("./signing.js");
 
-// The cookie value for a user who has written but has no session token. Deleting the cookie instead could make that
-// user look like a new visitor.
+// The cookie value for a user who has written but has no session token. It is used with `assumeNew` or after
+// `Session.include`, because deleting the cookie could make that user look like a new visitor.
 const NO_TOKEN = "none";
 const NO_TOKEN_MS = 3_600_000; // a NO_TOKEN cookie's lifetime without `assumeNew`, when only mirrors need it
 // The lifetime of the "_pending" cookie, which says that an earlier request may still write. That cookie needs no

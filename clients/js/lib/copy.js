@@ -22,7 +22,7 @@ class Copy {
   freshAt;
   #values;
   #isSorted = true;
-  /** The keys whose last change came without its value. @type {Set<string>} */
+  /** The keys whose last change was a write that came without its value. @type {Set<string>} */
   #unknown = new Set();
 
   /** @param {Map<string, unknown>} values sorted by key, as a scan returns them @param {Token} position */
@@ -33,7 +33,10 @@ class Copy {
     this.proven = new Map([[position.line, position.index]]);
   }
 
-  /** Returns false if the last change of `key` (by default, of any key) lacked its value. @param {string} [key] */
+  /**
+   * Returns false if the value of `key` (by default, of any key) is unknown, because its last write came without it.
+   * @param {string} [key]
+   */
   knows(key) {
     return key === undefined ? !this.#unknown.size : !this.#unknown.has(key);
   }

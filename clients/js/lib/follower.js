@@ -145,7 +145,8 @@ class Follower {
   }
 
   /**
-   * Returns the session's only token if the copy is fresh but has not reached that token's index.
+   * Returns the session's only token if the copy is fresh but has not reached that token's index. Returns undefined if
+   * the session may have missed the token of a write.
    * @param {Session} session
    */
   #tokenAhead(session) {

@@ -39,7 +39,8 @@ class TidemarkRateLimitStore {
   }
 
   /**
-   * Takes back one hit, unless the counter would go below 0, which would allow too many requests.
+   * Undoes one hit, unless the hit may belong to an earlier window or the counter would go below 0. Either case would
+   * allow too many requests.
    * @param {string} key
    */
   async decrement(key) {

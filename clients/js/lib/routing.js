@@ -177,7 +177,7 @@ class Routing {
   }
 
   /**
-   * Waits until DNS lookups and the first probes have shown which endpoint to use.
+   * Waits, for a limited time, until DNS lookups and the first probes have shown which endpoint to use.
    * @param {Waiter} waiter @param {boolean} writes @param {number} patienceMs @param {number} deadline
    */
   async prepare(waiter, writes, patienceMs, deadline) {

@@ -120,7 +120,8 @@ class Session {
   }
 
   /**
-   * Handles tokens that the cluster refused. With `onLost`, resets the session and returns true to request a retry.
+   * Handles tokens that the cluster refused. With `onLost`, resets the session unless those tokens are already gone,
+   * and returns true to request a retry.
    * @param {Token[]} refused @param {Error} error
    */
   async _recover(refused, error) {

@@ -43,7 +43,8 @@ function isOvertaken(cookie, loadedDate, storedCookie) {
 }
 
 /**
- * Returns the cookie to save: the stored one, unless this request has changed the cookie or renewed it more recently.
+ * Returns the cookie to save. That is the stored one, unless this request has changed the cookie, or has more recently
+ * renewed an otherwise equal cookie.
  * @param {Known} known @param {Stored} stored @param {Data} data
  */
 function cookieOf({ base }, stored, { cookie }) {

@@ -29,8 +29,8 @@ _OVERLOAD_STRETCH = 2.5
 # After one endpoint refuses access, the call may ask a second endpoint to confirm the refusal. If the second endpoint
 # has served this kind of call before, it may just be restarting, so the call waits this many seconds for its answer.
 _AWAIT_WITNESS = 5
-# A call pauses after this many temporary errors. Otherwise a long endpoint list would multiply the load on a cluster
-# that is already overloaded.
+# A call pauses each time it has had this many temporary errors, so that a long endpoint list does not multiply the load
+# on an overloaded cluster.
 _ERRORS_BEFORE_PAUSE = 5
 # The last retries of a call begin this long before its deadline, in units of the per-try timeout (2.8 s by default).
 _LAST_ROUND = 1.4
@@ -135,7 +135,7 @@ class Attempts:
         return self.latest
 
     def keep_last_round(self, one: Attempt, despite_overload: bool, now: float) -> None:
-        """Shortens the timeout of the try `one`, so that two more tries fit before the call's deadline.
+        """Shortens the timeout of the try `one` if needed, to leave time for more tries before the call's deadline.
 
         Per-try timeouts keep growing, so one long try could otherwise use up the time while another address recovers.
         """

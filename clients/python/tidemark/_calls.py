@@ -116,11 +116,11 @@ class _Findings:
     why = "the time was over"
     problem: dict[str, Any] | None = None
     outcome: Error | None = None  # a definite error that is the call's final result, such as a failed condition
-    # An error that rejected one attempt. Another attempt of the same call may still have taken effect.
+    # An error that rejected one try. Another try of the same call may still have taken effect.
     refusal: Error | None = None
     denial: Error | None = None  # an error that denied access, such as HTTP 401 or 403
     compacted: Compacted | None = None
-    # The endpoint that answered the previous attempt with 404, probably because it is too old to support /v1/key.
+    # The endpoint that answered the previous try with 404, probably because it is too old to support /v1/key.
     lacks_key_route: Endpoint | None = None
     # The latest error text per (endpoint, reason). All are kept, because the last try may only have timed out.
     _answers: dict[tuple[str, str], str] | None = None
@@ -358,9 +358,7 @@ class Caller:
                 writer.cleaning.release()
 
     def _judge(self, held: list[Token], deadline: float) -> Steps[Token]:
-        """Merges the session tokens `held` into one. Each is sent in a linearizable read, whose reply has a newer
-        token.
-        """
+        """Merges the session tokens `held` into one, by sending them in linearizable reads."""
         # Merge in a scratch session. If the cluster was restored from a backup by mistake, its tokens must not replace
         # those of the real session.
         scratch = Session()
@@ -417,7 +415,7 @@ class Caller:
                     self._forget_deletions_soon(writer, not threading.current_thread().daemon)
 
     def _try(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
-        """Retries the request until a node gives a final answer or the deadline passes."""
+        """Retries the request until it has a final result or the deadline passes."""
         routing, patience, now = self._routing.get(), min(self._timeout, request.timeout) / 5, time.monotonic()
         kind: Kind = "write" if request.writes else "open" if request.opens else "read"
         router = routing.router

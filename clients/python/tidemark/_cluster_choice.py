@@ -26,9 +26,8 @@ class _Voice:
 class ClusterChoice:
     def __init__(self) -> None:
         self.cluster: str | None = None
-        # The client chooses the cluster that most endpoints report in their probe responses. Only endpoints that also
-        # report a leader count. This flag says whether that choice has been made. While it is false, `cluster` is
-        # provisional and writes wait.
+        # Whether the client has finished choosing its cluster, by a vote among the endpoints that report a leader.
+        # Until then, `cluster` is provisional and writes wait briefly.
         self.is_agreed = False
         self._voices: dict[int, _Voice] = {}
         self._leaderless_rounds = 0

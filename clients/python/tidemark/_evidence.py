@@ -54,8 +54,8 @@ class Evidence:
     silent_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
     forwards_until: float = -math.inf
     failing: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
-    # A probe can be fast although the endpoint's reads are delayed or stale. After such reads, the client adds this
-    # penalty to the endpoint's probe times. The penalty expires when the `handicapped` backoff ends.
+    # Seconds added to the endpoint's probe times after its reads were delayed or stale, which a probe may not reveal.
+    # Cleared by an undelayed read, or by a probe after the `handicapped` backoff ends.
     handicap_seconds: float = 0
     handicapped: Backoff = dataclasses.field(default_factory=lambda: Backoff(16))
     # The kinds of call (such as "read" or "write") for which this endpoint has accepted the access token.

@@ -14,6 +14,7 @@ from ._session import Session, current_session
 from ._steps import Steps, Wait, run, run_async
 
 # After a response has streamed this long, its session may be outdated: the user may have written in a newer request.
+# HTML pages (`_PAGES`) are exempt.
 _OPEN_BODY_SECONDS = 1
 # The longest that a response is delayed for writes in flight. `delete_prefix` can take minutes, and a callback of
 # `update` may itself be waiting for the response.

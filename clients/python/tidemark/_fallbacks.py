@@ -38,8 +38,9 @@ class Fallbacks:
         self._turned_at = -math.inf
         # Each endpoint's addresses; empty if the host has only one IP family.
         self._choices: dict[Address, list[Address]] = {}
-        self._failed: set[Address] = set()  # the endpoints that have failed since the last rotation or successful call
-        self._is_reachable = False  # whether an endpoint has connected to its preferred address since the last rotation
+        # The endpoints that have failed since the last address switch or successful call.
+        self._failed: set[Address] = set()
+        self._is_reachable = False  # whether an endpoint has connected to its preferred address since `turn` changed
 
     def assign(self, endpoints: list[Address], others: list[Address]) -> None:
         # Sorted, because a name server may answer in another order each time.
@@ -50,8 +51,8 @@ class Fallbacks:
     def candidates(self, own: Address) -> list[Address]:
         """Returns the addresses that a new connection of the endpoint `own` tries, in order."""
         choices = self._choices.get(own, [own])
-        # Step backwards through the addresses on each rotation. A failed connection may already have tried the next
-        # address too.
+        # Step backwards through the addresses as `turn` grows, because a failed connection may already have tried the
+        # next address.
         first = -self.turn % len(choices)
         if self._is_reachable and len(self._choices) > 1:
             # Some endpoint is reachable in this IP family, so offer no fallback address. A fallback could hide from the
@@ -73,9 +74,7 @@ class Fallbacks:
         self._failed.clear()
 
     def failed(self, own: Address | None, began: float, now: float) -> None:
-        """Records that a request sent at `began` failed. Once all endpoints have failed, each moves to its next
-        address.
-        """
+        """Records that a request sent at `began` failed. Once all endpoints have failed, each switches addresses."""
         # Ignore requests sent before the last switch of addresses. Otherwise concurrent failures would switch back to
         # the bad address.
         if not own or own not in self._choices or began < self._turned_at:

@@ -97,7 +97,7 @@ class Lease:
         self._has_thread = False
         self._value = f"{socket.gethostname()}:{self._pid}:{secrets.token_hex(12)}"
         self._session = Session()
-        self._version: str | None = None  # the lock key's version when it was last known to be ours
+        self._version: str | None = None  # the lock key's version as last seen; None if the key was not ours
         self._in_doubt = False  # whether a write with an unknown outcome may have changed the key's version
         self._sent_at = 0.0  # when the last successful acquisition or renewal was sent
         self._loss: str | None = None  # why the lock may have been lost
@@ -306,7 +306,7 @@ class Lease:
         return False
 
     def _look(self, session: Session, deadline: float) -> Steps[bool]:
-        """Returns whether the lock's key exists, and records its version if this client wrote it."""
+        """Returns whether the lock's key exists, and records its version if the key is ours to renew or delete."""
         request = Request("GET", "?max_staleness_ms=0", key=self.name, timeout=deadline - _now(),
                           is_urgent=bool(self.fencing_token))
         entry = entry_of(self.name, (yield from self._operations.caller.call(request, session)))

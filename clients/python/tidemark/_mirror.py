@@ -231,7 +231,7 @@ class Follower:
             return found
 
     def _renew_if_stale(self, local: _Local, max_age: float) -> Steps[None]:
-        """Polls once if the copy is stale. The cluster may be fine, and this process may just have been paused."""
+        """Polls once if the copy is stale but no outage is known, since this process may just have been paused."""
         copy = local.copy
         if copy and not local.is_cut_off and self._bound <= self._age(copy) < max_age:
             with contextlib.suppress(Error):
@@ -239,7 +239,7 @@ class Follower:
                 yield from self._poll(local, copy, session, self._pace.node_bound, 0, _OUTAGE_SECONDS)
 
     def _catch_up_if_behind(self, local: _Local, held: list[Token]) -> concurrent.futures.Future[None] | None:
-        """Requests an extra poll if the session is ahead of the copy. Returns a future to wait for, or None.
+        """Requests an extra poll if the copy is fresh but behind the session. Returns a future to wait for, or None.
 
         The regular long poll does not return for writes to other prefixes.
         """

@@ -478,9 +478,9 @@ class Watcher:
         for name, value in {"prefix": prefix, "key": key}.items():
             if value is not None:
                 text(value, name)
-        # The position after the last change given to the caller.
+        # The position to resume from, after the changes that the caller has received.
         self.since = None if since is None else Token.parse(since).text
-        self._asked = self.since  # the position after the last change received from a node
+        self._asked = self.since  # the position from which to request the next page of changes
         self._operations, self._session, self._max_staleness = operations, session, max_staleness
         self._query: dict[str, Any] = {"prefix": prefix, "key": key, "keys_only": keys_only}
         self._ready: collections.deque[Change] = collections.deque()

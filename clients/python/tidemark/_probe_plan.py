@@ -84,7 +84,8 @@ class ProbePlan:
     def _visit(self, others: list[Evidence], home: Evidence) -> Evidence:
         """Picks an endpoint to probe from `others`, the endpoints that have no open probe connection.
 
-        In "nearest" routing mode, every second pick prefers endpoints that may be faster than the current one.
+        Every second pick prefers endpoints that may be faster than the current one (in "nearest" mode) or are listed
+        first.
         """
         self._visits += 1
         if self._visits % 2 and self._is_nearest:

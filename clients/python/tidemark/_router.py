@@ -58,7 +58,7 @@ class Router:
 
     @property
     def is_agreed(self) -> bool:
-        """Whether the client has decided which cluster to use. Until then, writes wait for probes."""
+        """Whether the client has decided which cluster to use. Until then, writes wait briefly for probes."""
         return not self._probes_all or self._clusters.is_agreed
 
     @property
@@ -376,7 +376,7 @@ class Router:
         return [one for one in self._all.values() if self._is_usable(one, now)]
 
     def _watched(self, now: float, just_probed: Evidence | None = None) -> list[Evidence]:
-        """Returns the usable endpoints whose round trips were measured recently."""
+        """Returns the usable ones among the current endpoint, `just_probed` and those with an open probe connection."""
         return [one for one in self._all.values()
                 if (one in self._plan.watched or one is just_probed or one.at == self.home)
                 and self._is_usable(one, now)]

@@ -35,8 +35,8 @@ class Routing:
         # Use SystemRandom, so that workers choose differently even if they are forked or seed `random`.
         self.router = Router(len(entries), is_nearest, random.SystemRandom().random)
         self.endpoints = {at: entry.twin(None) for at, entry in enumerate(entries)}
-        # The time at which the next probe or DNS lookup needs attention. There is no background thread for probes, so
-        # the first API call after this time does the work, in `prepare` and `watch`.
+        # When the next probe or DNS lookup needs attention. The first API call after this time does the work, in
+        # `prepare` and `watch`, since probes have no thread.
         self.look_at = -math.inf
         self._lock = threading.RLock()  # guards the router and the endpoints
         self._watcher = threading.Lock()  # held by the one call that is handling the probes

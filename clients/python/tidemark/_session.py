@@ -186,7 +186,7 @@ class Session:
             self._tokens[token.line] = max(token, self._tokens.get(token.line, token))
 
     def _recover(self, refused: list[Token], error: HistoryLost) -> bool:
-        """Resets the session and calls `on_lost` after its tokens were rejected. Returns whether to retry."""
+        """Handles rejected tokens: if `on_lost` is set, clears them and calls `on_lost`. Returns whether to retry."""
         if self._on_lost is None or not refused:
             return False
         with self._lock:

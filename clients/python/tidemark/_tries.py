@@ -10,8 +10,8 @@ from ._routing import Routing
 from ._steps import Ready, Steps, Task, any_of
 from ._waiting import Semaphore
 
-# If an address has not accepted a connection after this time, a second try goes to the other IP family. The first try
-# continues, because its address may just be slow, and the second try may still fail.
+# If an address has not accepted a connection after this time, a second try goes to the other IP family, if any. The
+# first try continues, because its address may just be slow.
 _DIAL_SECONDS = 0.25
 
 

@@ -79,7 +79,7 @@ class Middleware:
 
 
 class _Response:
-    """Delays the headers until pending writes finish, and briefly longer to see whether the whole body follows."""
+    """Delays the headers until pending writes finish. Except for GET and HEAD, also waits briefly for the body."""
 
     def __init__(self, cookie: Cookie, exchange: Exchange, is_https: bool,
                  send: Callable[[Any], Awaitable[None]]) -> None:

@@ -267,7 +267,7 @@ class SessionStore(base.SessionBase):
         try:
             if must_create:
                 self._write(key, if_absent=True)
-            elif self._stored is None or self._stored[0] != key:  # `clear` was called
+            elif self._stored is None or self._stored[0] != key:  # not loaded under this id, as after `clear`
                 self._write(key, if_version="*")
             elif changes := self._changes(self._stored):
                 self._update(self._stored, changes)
