@@ -85,8 +85,8 @@ class JsonView {
     TM_ASSERT(index < member_count());
     return parts()[2 * index + 1];
   }
-  // Returns the source text of a number or string (with its quotes) if that text is canonical.
-  // Otherwise returns an empty view.
+  // Returns the source text of a number, or of a string without escapes (with its quotes). That
+  // text is canonical. Otherwise returns an empty view.
   std::string_view AsWritten() const {
     if (is_number()) return text();
     return plain_ ? std::string_view(static_cast<const char*>(at_) - 1, size_ + 2) : "";
@@ -170,7 +170,8 @@ class JsonViews {
   // Closes an object, whose keys and values were added alternately. Returns false if a key occurs
   // twice.
   bool CloseObject(JsonView* begin);
-  // Closes an invalid object: one with a duplicate key, or whose last key has no value.
+  // Closes an object that an error has interrupted. It may have a duplicate key, or a last key
+  // without a value.
   void CloseBrokenObject(JsonView* begin);
   // Discards the pending values from `begin` on.
   void Drop(JsonView* begin) { end_ = begin; }

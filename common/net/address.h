@@ -32,7 +32,8 @@ std::string ToString(const Address& address);
 // addresses. Connecting to it reaches the caller's own machine.
 bool IsWildcard(const std::string& host);
 
-// Returns why `text` must not be stored as the address of a member, or an empty string.
+// Returns an error message if the member address `text` has a URL scheme or a wildcard host;
+// otherwise an empty string.
 std::string ProblemWithMemberAddress(const std::string& text);
 
 // Returns the address at which others can reach a listener: `listening`, with a wildcard host

@@ -72,7 +72,7 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   virtual void OnBytes(std::string_view bytes) = 0;
   // Called when the peer has shut down its sending side. The peer may still read.
   virtual void OnEndOfInput() = 0;
-  // Called when the connection is reset or times out before anything was read. Health checks end
+  // Called when the socket reports a reset or timeout before anything was read. Health checks end
   // like this, so the default closes without logging a reason.
   virtual void OnLostEarly(const std::string& /*reason*/) { Close(""); }
   // Called by Close to close the socket. Takes ownership of `fd`.
@@ -100,7 +100,8 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   bool was_lost() const { return was_lost_; }
   // Closes the connection when everything has been sent.
   void CloseWhenSent();
-  // Gives the socket to the caller. This object is not open any more, and OnClosed is not called.
+  // Gives the socket to the caller, without calling OnClosed. REQUIRES: the connection is open, and
+  // has no unsent bytes.
   Released Release();
 
  private:

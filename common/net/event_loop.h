@@ -20,8 +20,8 @@ namespace tidemark::net {
 class ReadyHandler {
  public:
   virtual ~ReadyHandler() = default;
-  // OnReadable and OnWritable are called once per AwaitReadable or AwaitWritable, in the loop's
-  // thread. A call may still come after Close if the descriptor was ready before.
+  // OnReadable and OnWritable are called at most once per AwaitReadable or AwaitWritable, in the
+  // loop's thread. A call may still come after Close if the descriptor was ready before.
   virtual void OnReadable() = 0;
   virtual void OnWritable() = 0;
 };
@@ -74,7 +74,7 @@ class Descriptor {
   Descriptor(const Descriptor&) = delete;
   Descriptor& operator=(const Descriptor&) = delete;
 
-  int fd() const { return fd_; }  // -1 after Close
+  int fd() const { return fd_; }  // -1 after Close or Release
   void AwaitReadable(std::shared_ptr<ReadyHandler> handler);
   void AwaitWritable(std::shared_ptr<ReadyHandler> handler);
   void Close();

@@ -28,7 +28,7 @@ class Transport {
  public:
   virtual ~Transport() = default;
 
-  // Must be repeated until it returns kDone, before any other function is called.
+  // Must be repeated until it returns kDone, before Read or Write is called.
   virtual IoResult Handshake() = 0;
   // Whether the handshake takes milliseconds of processor time.
   virtual bool HasCostlyHandshake() const { return false; }

@@ -7,8 +7,9 @@
 
 namespace tidemark {
 
-// Returns the minimum of the machine's RAM, the cgroup limits, and the rlimits minus the stacks of
-// `threads` threads. `root` is prepended to all paths, for tests.
+// Returns the minimum of the machine's RAM, the cgroup limits, and the rlimits. Each rlimit is
+// reduced by the stacks of `threads` threads, but at most by half. `root` is prepended to all
+// paths, for tests.
 uint64_t UsableMemory(uint64_t threads, const std::string& root = "");
 
 }  // namespace tidemark

@@ -103,8 +103,8 @@ void ReportAllocatorCrashes() {
   struct sigaction action = {};
   action.sa_flags = SA_SIGINFO;  // no SA_RESETHAND, because several threads may crash at once
   action.sa_sigaction = [](int number, siginfo_t* fault, void* /*context*/) {
-    // A fault within this distance of address 0 counts as the use of a failed allocation's result:
-    // null, or MAP_FAILED (-1).
+    // If errno is ENOMEM, a fault within this distance of address 0 counts as the use of a failed
+    // allocation's result: null, or MAP_FAILED (-1).
     constexpr intptr_t kNearNull = intptr_t{1} << 20;
     const auto address = reinterpret_cast<intptr_t>(fault->si_addr);
     if (errno == ENOMEM && address > -kNearNull && address < kNearNull) NoMemory();

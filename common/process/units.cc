@@ -95,8 +95,8 @@ std::optional<absl::Duration> Times(std::string number, absl::Duration length) {
   return span * (length / base);
 }
 
-// Adds up parts such as 1h and 30min. Errors: OutOfRange, with the reason, if the text is a
-// duration that cannot be used; otherwise InvalidArgument.
+// Adds up parts such as 1h and 30min. Errors: OutOfRange, with the reason, if the duration is too
+// long or has months or years; otherwise InvalidArgument.
 absl::StatusOr<uint64_t> ParseSpan(std::string_view text, absl::Duration unit) {
   const bool negative = text.starts_with('-');
   if (negative || text.starts_with('+')) text.remove_prefix(1);

@@ -26,8 +26,8 @@ std::optional<uint64_t> ParseWithUnit(std::string_view text, BaseUnit unit);
 // what to type.
 absl::StatusOr<uint64_t> ParseQuantity(std::string_view text, BaseUnit unit);
 
-// Returns a suffix for an error message, such as ": it is too long", if `text` looks like a
-// duration but cannot be used. Otherwise returns an empty string.
+// Returns a suffix for an error message, such as ": it is too long", if the duration `text` is too
+// long or has months or years. Otherwise returns an empty string.
 std::string RemarkOnDuration(std::string_view text, BaseUnit unit = BaseUnit::kMilliseconds);
 
 // Converts a text with a unit to a plain number of `unit`, and leaves a plain number unchanged.

@@ -28,7 +28,7 @@ class LineSplitter {
   void set_max_bytes(size_t bytes);
 
   // Consumes `*bytes` up to the next newline, and returns that line. If there is no newline,
-  // buffers all of `*bytes` and returns nullopt.
+  // consumes everything, buffers it up to the limit, and returns nullopt.
   std::optional<Line> Next(std::string_view* bytes);
   // To be called after the last byte. Returns the last line if it has no newline.
   std::optional<Line> Last();
