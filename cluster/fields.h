@@ -22,7 +22,7 @@ class Fields {
   bool Has(std::string_view key) const { return object_.Find(key) != nullptr; }
 
   // Each of these returns the member's value. If it is missing or malformed, that is remembered as
-  // an error, and an empty value is returned.
+  // an error, and the result is meaningless.
   std::string String(std::string_view key);
   int64_t Natural(std::string_view key);  // reads an integer from 0 to 2^40
   bool Bool(std::string_view key);

@@ -31,7 +31,8 @@ class Network {
     std::string line;
   };
 
-  // Receives the events of each message, which is identified by a unique number.
+  // Receives the events of each message, which is identified by a number. If a message is lost as
+  // it is sent, its number is reused.
   class Observer {
    public:
     virtual ~Observer() = default;
@@ -66,8 +67,8 @@ class Network {
   // Lets the next message on `link` be sent even if the link is cut, so that the caller can still
   // decide whether it arrives.
   void Intercept(std::optional<Link> link) { intercepts_ = std::move(link); }
-  // Returns whether a message was sent on `link` since the call to Intercept. If a Hold fault
-  // applies to the link, returns whether any message is queued.
+  // Returns whether a message was sent on `link` since the call to Intercept. If the link is held
+  // and not cut, returns whether any message is queued.
   bool Intercepted(const Link& link) const;
 
   // Sends a line at the time `now`.

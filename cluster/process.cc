@@ -19,7 +19,8 @@ namespace tidemark::cluster {
 namespace {
 
 constexpr size_t kReadBytes = size_t{1} << 16;
-// Reading stops when an unterminated line exceeds this size, so that it cannot fill the memory.
+// Reading pauses while the unconsumed output exceeds this size, so that an endless line cannot fill
+// the memory.
 constexpr size_t kMaxLine = size_t{64} << 20;
 // How long to wait for more output after the process has exited. A wrapper script may pipe the
 // output through another process, such as `tee`.

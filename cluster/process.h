@@ -62,8 +62,9 @@ class Process {
   // (returns false). Writes pending bytes meanwhile.
   bool Await(Duration timeout);
 
-  // For callers with a poll() of their own: AddTo adds this process's descriptors, and DoIo, called
-  // after poll(), reads and writes what is possible without blocking.
+  // For callers with their own poll(): AddTo adds this process's descriptors, and DoIo, called
+  // after poll(), reads and writes. DoIo blocks only briefly, if the process has exited but its
+  // stdout is still open.
   void AddTo(std::vector<pollfd>* fds) const;
   void DoIo();
 

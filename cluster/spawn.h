@@ -28,8 +28,8 @@ struct Child {
 };
 
 // Starts a child in a process group of its own, so that a Ctrl-C in our terminal does not reach it.
-// The kernel kills it when the calling thread ends. Errors: NotFound or PermissionDenied, which
-// name a program that cannot be executed; Internal if the system refuses something else.
+// The kernel kills it when the calling thread ends. Errors follow errno, such as NotFound or
+// PermissionDenied for a program that cannot be executed.
 absl::StatusOr<Child> SpawnChild(const SpawnOptions& options);
 
 // To be called in a forked child: lets the kernel kill it when `parent` ends. Exits at once if

@@ -143,8 +143,8 @@ absl::Status VirtualWorld::CollectUntilBarrier(Node& node) {
                               node.name, " has said nothing for ", options_.timeout.ToMillis(),
                               " ms of real time; it was asked to advance")));
     }
-    // Also limit the total time, because a node with its own real-time timers keeps printing and
-    // never hits the timeout above.
+    // Until some node has answered `advance`, also limit the total time, because a node with
+    // real-time timers keeps printing and never hits the timeout above.
     if (!follows_clock_ && std::chrono::steady_clock::now() > limit) {
       return GiveUp(
           node, absl::UnavailableError(Concat(node.name, " has not answered `advance` within ",

@@ -39,7 +39,8 @@ class VirtualWorld final : public World {
 
   Time DeadlineOf(const Node& node) const;
   absl::Status AdvanceDueNode();
-  // Advances the node's clock to now, sends it `line` (if not null), and collects its output.
+  // Advances the node's clock to now, sends it `line` (if not null), and collects its output. For a
+  // paused node, only queues `line`.
   absl::Status Deliver(Node& node, const std::string_view* line);
   absl::Status CollectUntilBarrier(Node& node);
   absl::StatusOr<bool> TakeLine(Node& node, std::string_view line);

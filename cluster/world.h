@@ -56,7 +56,8 @@ struct WorldOptions {
   bool numbers_messages = false;
   bool ignores_blank_lines = false;
   // If true, peers' messages to a starting node are delayed until it answers init or sends to a
-  // peer. Many node programs would otherwise handle them in parallel with init.
+  // peer, for at most Network::kMaxStartWait. Many node programs would otherwise handle them in
+  // parallel with init.
   bool holds_until_init = false;
   // If not empty, the nodes run in WorkFolder(scratch), with a TMPDIR next to it. Both directories
   // start empty.
@@ -119,8 +120,8 @@ class World {
   const FaultLog& faults() const { return network_.faults(); }
   // Stops all nodes, without recording a fault. Messages that are still held count as lost.
   void End();
-  // Kills the node with SIGKILL. Messages that it has sent are still delivered. Errors:
-  // FailedPrecondition if it is not running.
+  // Kills the node with SIGKILL. Its messages that are already in the network are still delivered.
+  // Errors: FailedPrecondition if it is not running.
   absl::Status Kill(const std::string& name);
   // Starts the node with the arguments of its last start, after killing it if it runs. The caller
   // must call Init. kWipe removes data_dir/<name> first. Errors: FailedPrecondition if the node was
