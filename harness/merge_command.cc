@@ -25,8 +25,8 @@ namespace {
 constexpr int kNoConversation = 2;
 constexpr int kNoGolden = 3;
 constexpr int kUsualSeeds = 8;
-// By default, a generated transcript must pass this many replays. Fewer replays often let through a
-// transcript that passes only with one particular leader.
+// With the real clock, a generated transcript must by default pass this many replays. Fewer often
+// let through a transcript that passes only with one particular leader.
 constexpr int kUsualConfirmations = 10;
 
 struct MergeArguments {

@@ -25,7 +25,7 @@ class ReplaySummary {
   transcript::Verdict Finish() const;
   // Returns one result per transcript.
   const std::vector<transcript::Result>& results() const { return results_; }
-  // Returns results(), plus one result for each skipped file.
+  // Returns results(), plus one result for each file passed to AddLeftOut.
   std::vector<transcript::Result> AllResults() const;
 
  private:

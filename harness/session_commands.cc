@@ -31,7 +31,8 @@ std::string QuoteSessionLine(const std::string& line) {
   return json.ok() ? transcript::EscapeLiteral(*json).Spaced() : line;
 }
 
-// With --match=bytes, a line with a pattern matches only a reply that is spaced as ours are.
+// Makes a status_ok line accept any version and additional fields. Skips a line that is not spaced
+// as the harness prints JSON, because its pattern would fail with --match=bytes.
 std::string OpenStatusIn(const std::string& line) {
   if (line.find("\"status_ok\"") == std::string::npos) return line;
   const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);

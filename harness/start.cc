@@ -13,8 +13,8 @@
 namespace tidemark {
 namespace {
 
-// Makes the command lines that the harness suggests to the user begin with `started_as` (argv[0]),
-// because the bare name is not in PATH unless the harness is installed.
+// Makes suggested command lines begin with `started_as` (argv[0]), because the bare name may not be
+// in PATH. Does nothing for an installed harness, under Bazel, or if HARNESS_COMMAND is set.
 void AdviseWithPath(const char* started_as, std::string_view name) {
   if (HarnessCommand() != name || name.starts_with("tidemark")) return;
   setenv("HARNESS_COMMAND", ShellWord(started_as).c_str(), 0);

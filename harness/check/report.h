@@ -24,9 +24,9 @@ struct CheckOptions {
 // Returns the violations in the history. A check that could not finish appears as "unknown". If
 // `ran` is not null, appends the names of the checks that ran.
 //
-// Session guarantees are checked only if some operation relies on them, such as a ryw_read or one
+// Session guarantees are reported only if some operation relies on them, such as a ryw_read or one
 // with a `need`. CheckWitness needs the log indexes of updates. SearchOrder runs only if
-// CheckWitness did not run or returned "unknown", and no violation has been found yet.
+// CheckWitness did not run or returned "unknown", and no violation has been reported yet.
 std::vector<Violation> CheckHistory(const History& history, const CheckOptions& options,
                                     std::vector<std::string_view>* ran = nullptr);
 

@@ -14,7 +14,7 @@ namespace tidemark::check {
 
 // Uses Wing and Gong's algorithm with Lowe's memoization, as in Porcupine. Each key is searched
 // separately, except that keys connected by transactions are searched together, which checks strict
-// serializability. kRywRead promises neither property and is left out.
+// serializability. Scans, `changes` and reads that may be stale are left out.
 //
 // Tries at most `max_steps` operations, which limits time (about 5 million a second) and memory
 // (about 30 bytes each). Returns nullopt if a valid order exists. Otherwise the violation describes

@@ -35,7 +35,7 @@ class Model {
   explicit Model(const History& history);
 
   State Of(TextId key, TextId value) const;
-  // Whether some transaction appends or adds to `key`.
+  // Returns whether `key` is in ListKeys, or some transaction adds to it.
   bool IsComputed(TextId key) const { return list_keys_.contains(key) || counters_.contains(key); }
   // Returns the state after appending `element`; nullopt if `state` is not a list.
   std::optional<State> Append(State state, TextId element) const;

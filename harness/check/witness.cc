@@ -89,8 +89,8 @@ class WitnessChecker {
     return op.index;
   }
 
-  // Returns the lowest log index, at or after `floor_`, at which the key holds what `op` found.
-  // Choosing the lowest constrains later operations least.
+  // Returns the lowest log index, at or after `floor_`, at which the key holds what `op` found,
+  // which constrains later operations least. If there is none, reports `op` and returns `floor_`.
   uint64_t FirstPlace(uint32_t i, const Operation& op) {
     const uint32_t first = log_.VersionAt(op.key, ended_.index, floor_.index);
     for (uint32_t at = first; at != kNone; at = log_.version(at).next) {

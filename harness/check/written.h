@@ -20,7 +20,8 @@ absl::flat_hash_set<TextId> ListKeys(const History& history);
 class Written {
  public:
   struct Write {
-    int64_t invoked = 0;   // when the first write of this value was invoked
+    // When this value's first write was invoked. A failed write counts only if all failed.
+    int64_t invoked = 0;
     int64_t returned = 0;  // when that write returned; kNever if it was not acknowledged
     uint32_t operation = 0;
     bool unique = true;  // no other operation may have written the same value to the key

@@ -114,8 +114,8 @@ absl::StatusOr<Boot> ReadLines(const std::string& path, std::string_view text,
     if (time != nullptr && time->is_number()) us = Plausible(time->AsInt64().value_or(us));
     if (number == 1) boot.launch.command = TextAt(*json, "note");
     if (us == 0) continue;
-    // Count a line as sent if its `dest` is not this node. `src` alone is not enough, because a
-    // follower may forward a request with the client still as `src`.
+    // Also count a line as sent if its `dest` is not this node, because a follower may forward a
+    // request with the client still as `src`.
     const std::string dest = TextAt(*json, "dest");
     const bool passed_on = !dest.empty() && dest != boot.node;
     const bool sent = !boot.node.empty() && (TextAt(*json, "src") == boot.node || passed_on);

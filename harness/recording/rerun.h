@@ -30,9 +30,9 @@ struct RerunResult {
 // first.
 inline constexpr int kStopped = 1;
 
-// Replays the recording `path`: its files' name without the numeric suffix, or a single file.
-// Errors: InvalidArgument for a directory; those of ReadRecordedFile; DataLoss if a part is
-// unreadable; FailedPrecondition if the node's start is not in the recording.
+// Replays the recording `path`: its files' name without the numeric suffix, or a single file. Skips
+// damaged files. Errors: InvalidArgument for a directory; those of ReadRecordedFile; DataLoss if a
+// part is unreadable; FailedPrecondition if the node's start is not in the recording.
 absl::StatusOr<RerunResult> Rerun(storage::FileSystem* files, const std::string& path, bool colour);
 
 }  // namespace tidemark::recording

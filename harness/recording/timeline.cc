@@ -17,7 +17,7 @@
 namespace tidemark::recording {
 namespace {
 
-// A node counts as killed if its recording has ended, and other nodes' recordings continue this
+// A node counts as stopped if its recording has ended, and other nodes' recordings continue this
 // long past its next timer deadline.
 constexpr int64_t kOverdueUs = 300'000;
 

@@ -11,7 +11,7 @@ namespace tidemark::report {
 
 constexpr size_t kMaxPageBytes = 10'000'000;
 
-// Returns an HTML page of at most `max_bytes`. A run that is too large is cut to the part around
+// Returns an HTML page. To fit in `max_bytes` if possible, a large run is cut to the part around
 // its first violation (or its end), and the page says what is omitted.
 std::string Page(const Run& run, size_t max_bytes = kMaxPageBytes);
 

@@ -24,7 +24,7 @@ struct Lane {
 // A message, or a local event such as a log line, fault or note.
 struct Event {
   int64_t sent_us = 0;
-  int64_t at_us = 0;     // when it arrived; for a lost message, when it was sent
+  int64_t at_us = 0;     // when it arrived; if it never did, when it was sent
   int64_t from = kNone;  // the sender's lane; kNone for a cluster-wide event
   int64_t to = kNone;    // the recipient's lane; equals `from` for a non-message
   bool lost = false;

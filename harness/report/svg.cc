@@ -376,8 +376,8 @@ class SvgRenderer {
                op.outcome == Operation::Outcome::kOk ? "" : R"( stroke-dasharray="3 3")"));
   }
 
-  // Labels the operation's box with its request and reply. If they do not fit, puts only the
-  // request inside. If even that does not fit, or the reply is wrong, puts both below the box.
+  // Writes the request and reply in the operation's box if they fit. Otherwise writes only the
+  // request there, or both below the box if even that does not fit or the reply is wrong.
   void NameOperation(const Operation& op) {
     if (!tops_.contains(op.lane)) return;
     const int64_t x = X(op.invoked_us);
@@ -415,8 +415,8 @@ class SvgRenderer {
     Path(Concat("M", X(begin), " ", Wire(session), "H", width_), "token", R"(stroke-width="3")");
   }
 
-  // Draws the session token's line from the client to the node that `op` goes to, and labels the
-  // token that a write returns.
+  // If `op` demands a log index, draws the session token's line from the client to the node. Also
+  // labels the token that a write returns.
   void Stitch(const Operation& op) {
     const int64_t y = Wire(op.lane);
     if (op.need != 0) {

@@ -24,7 +24,7 @@ struct Dialect {
   bool strings = true;     // keys and values are strings; otherwise integers, as in lin-kv
   bool try_tokens = true;  // false if a request with `session` made the node fail
   bool has_tokens = false;
-  bool serves_missing_keys = true;  // false if reading a missing key got only errors or no reply
+  bool serves_missing_keys = true;  // false if no node served a read of a missing key
 };
 
 // Returns a random base for key numbers. It does not depend on the seed, because a new cluster may
@@ -58,10 +58,10 @@ class ClientPool {
   // Makes client `who` read the key that belongs to client `whose`.
   const Call& Read(size_t who, size_t whose, const std::string& node, Duration timeout,
                    bool prefer_follower = true);
-  // Tries the nodes in turn until one acknowledges a write. Returns the last attempt.
+  // Tries the nodes in turn until one acknowledges a write, for about `limit` at most. Returns the
+  // last attempt.
   const Call& WriteSomewhere(size_t who, Duration limit);
-  // Tries the nodes in turn until one serves a read of the client's own key. Returns the last
-  // attempt.
+  // Like WriteSomewhere, but reads the client's own key.
   const Call& ReadSomewhere(size_t who, Duration limit);
 
   // Sends random requests to random nodes, until the time or the number of requests is used up.

@@ -8,8 +8,9 @@
 
 namespace tidemark::run {
 
-// Returns a transcript with only the violation's keys and clients, and the faults around it. With
-// `other_writes`, one `burst` directive replaces the omitted writes.
+// Returns a transcript with only the violation's keys and clients, and the faults around it; "" if
+// the violation names no request. With `other_writes`, one `burst` directive replaces the omitted
+// writes.
 std::string Reenact(const workload::Result& failed, bool other_writes);
 
 }  // namespace tidemark::run

@@ -29,7 +29,8 @@ class TestSearch {
   bool Done() const { return runner_.OutOfTime() || (best_ && best_->failures == best_->replays); }
   const std::optional<RegressionTest>& best() const { return best_; }
 
-  // Replays the scenario a few times, and keeps it unless another one fails more reliably.
+  // Replays the scenario a few times, and keeps it if it fails at least as often as the best so
+  // far. Skips a long scenario, unless `even_if_long`.
   void Try(const Scenario& scenario, bool even_if_long = false) {
     if (!even_if_long && IsLong(scenario, runner_)) return;
     const std::string text = runner_.TextOf(scenario);

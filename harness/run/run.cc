@@ -368,8 +368,8 @@ class Runner {
     return warnings;
   }
 
-  // If the nodes seem to have a fixed leader, returns a sentence that says how many scenarios could
-  // not be carried out for lack of an election; otherwise "".
+  // If nothing failed and the nodes seem to have a fixed leader, returns a sentence that counts the
+  // scenarios not carried out for lack of an election; otherwise "".
   std::string WhyNoElection(const WorkloadRun& test) const {
     const auto count =
         static_cast<size_t>(std::ranges::count_if(test.outcomes, &Outcome::awaited_election));

@@ -9,7 +9,8 @@
 
 namespace tidemark::run {
 
-// Returns the outcomes' own warnings, and one for each kind of mistake that their replies show.
+// Returns the outcomes' own warnings, and one for each kind of mistake that their replies show
+// often enough.
 std::vector<std::string> WarningsOf(const std::vector<Outcome>& outcomes);
 
 }  // namespace tidemark::run

@@ -17,9 +17,9 @@ namespace tidemark::transcript {
 std::string BestHint(const Script& script, const Played& played, const PlayOptions& options,
                      const std::string& otherwise = "");
 
-// Returns a hint if a `hold` directive above `line` cuts off a node, which may explain an error or
-// a missing reply. Users often mean `hold_entries`, because the interactive prompt calls that fault
-// `hold`.
+// Returns a hint if a `hold` directive above `line` has cut off a node, with no `release` since.
+// That may explain an error or a missing reply. Users often mean `hold_entries`, because the
+// interactive prompt calls that fault `hold`.
 std::string HoldHint(const Script& script, size_t line);
 
 // Returns a hint if a client sent a request while still awaiting a reply that may affect it.

@@ -18,9 +18,10 @@ std::unique_ptr<cluster::World> MakeWorld(const PlayOptions& play, const Start& 
   options.command = play.command;
   options.seed = static_cast<uint64_t>(start.seed);
   options.stderr_dir = play.dir;
-  // Give the nodes a --data-dir if they restart with their data. Also do so with --maelstrom alone,
-  // where all replays of this process would share a directory. With the real clock the flag is
-  // omitted, since a third-party node may not support it.
+  // Give the nodes a --data-dir if they restart with their data. Also do so if they have
+  // --maelstrom but no --data-dir, because all replays of this process would then share a
+  // directory. With the real clock the flag is omitted, since a third-party node may not support
+  // it.
   const auto has = [&](std::string_view flag) {
     const auto is_flag = [&](const std::string& arg) { return arg.starts_with(flag); };
     return std::ranges::any_of(start.args, is_flag) || std::ranges::any_of(play.command, is_flag);

@@ -223,8 +223,8 @@ void Clients::TakeAnswer(Client* client, size_t number) {
   }
 }
 
-// Records in `op` the log index at which the follower says it read. Ignores redirected replies,
-// which may still carry the lagging follower's index.
+// Records in `op` the log index at which the follower says it read. Ignores replies without
+// `served_by`, and redirected ones, which may still carry the lagging follower's index.
 void Clients::TakeFollowersIndex(const Call& call, check::Operation* op) {
   const std::optional<int64_t> applied = call.Integer("follower_applied_index");
   const int64_t index =

@@ -23,8 +23,8 @@ std::string ValueOf(const Call& call) {
   return call.found ? OneLine(call.reply->Find("value")->Spaced(), 60) : "nothing";
 }
 
-// Returns whether a fault isolated `node` between `from` and `to`, and no message from another node
-// or a service reached it.
+// Returns whether a fault isolated `node` between `from` and `to`, and the trace proves that no
+// message from another node or a service reached it.
 bool WasCutOff(const Result& result, const std::string& node, Time from, Time to) {
   const auto& messages = result.trace.messages();
   const auto cuts = [&](const cluster::FaultPeriod* period) {
@@ -116,8 +116,8 @@ std::string Meanwhile(const cluster::FaultLog& faults, Time from, Time to) {
   return text;
 }
 
-// Returns the request and reply in which the same client read the value of `write`; "" if there is
-// none.
+// Returns the request and reply in which the client of `read` had earlier read the value of
+// `write`; "" if there is none.
 std::string EarlierSight(const Result& result, const Call& write, const Call& read) {
   for (const Call& call : result.calls) {
     if (&call == &read || write.IsRead()) break;
@@ -127,8 +127,8 @@ std::string EarlierSight(const Result& result, const Call& write, const Call& re
   return "";
 }
 
-// Explains a wrong read. `named` lists that read first, and the operation that it should have seen
-// last.
+// Explains a wrong read. `named` begins with that read. Its last entry, if different, is the
+// operation that the read missed, or the refused write that it saw.
 Explanation WrongRead(const Result& result, const check::Violation& violation,
                       std::vector<size_t> named) {
   const std::deque<Call>& calls = result.calls;

@@ -20,8 +20,8 @@ std::vector<std::string> MarksIn(std::string_view text);
 // other requests.
 class Probes {
  public:
-  // The probes' keys and values have the same JSON types as those of the sample write `model`, and
-  // the probes' keys sort after the key of `model`.
+  // Probe keys are derived from the key of the sample write `model`. Probe keys and values are
+  // numbers if the sample's are, and otherwise strings.
   Probes(Trial* trial, Request model);
 
   // Returns how long to wait for a reply: one second, or more if the nodes have been slow.
@@ -36,7 +36,7 @@ class Probes {
   std::string NextMark() const;
   // Returns the values of the probe writes that were acknowledged, oldest first.
   std::vector<std::string> AcknowledgedMarks() const;
-  // The time at which the last search for the leader began.
+  // Returns when FindLeader last began to trace a probe write through the network.
   Time last_search() const { return last_search_; }
   // Sends a probe write to `node`, without waiting for the reply.
   const Call& Write(const std::string& node);

@@ -21,7 +21,7 @@ struct WrittenKey {
 };
 
 // Returns the keys to read back. Includes those of refused writes, to check that they had no
-// effect.
+// effect. Skips unanswered writes, and in ryw those acknowledged without a commit_index.
 std::vector<WrittenKey> WrittenKeys(Trial* trial, const Probes& probes) {
   const bool by_session = trial->workload() == Workload::kRyw;
   std::vector<WrittenKey> keys;

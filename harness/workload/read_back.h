@@ -14,7 +14,7 @@ namespace tidemark::workload {
 struct ReadBackResult {
   enum class Kind : uint8_t {
     kRead,         // every key was read at some node, or the run ended early
-    kNoLeader,     // no node has acknowledged a write
+    kNoLeader,     // no node acknowledged a probe write in time
     kUnknownRead,  // the nodes do not support the workload's read request
     kUnread,       // there is a leader, but some key could not be read
   };

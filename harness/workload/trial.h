@@ -66,7 +66,8 @@ class Trial {
   void JudgeLongHistoriesInBatches() { in_batches_ = true; }
   // Adds a remark to print with the verdict.
   void Note(std::string text) { notes_.push_back(std::move(text)); }
-  // Abandons the pending requests, checks the whole history, and returns the result.
+  // Abandons the pending requests, checks the history unless a violation is already known, and
+  // returns the result.
   Result Finish();
 
  private:

@@ -39,7 +39,7 @@ struct KeyUpdate {
 struct KeyUpdates {
   TextId key = kMissing;
   std::map<uint64_t, KeyUpdate> placed = {{0, {}}};  // updates by log index
-  std::vector<KeyUpdate> open;  // updates that may or may not have changed the key
+  std::vector<KeyUpdate> open;                       // updates whose effect or log index is unknown
 };
 
 // A key's state as one reply reports it.

@@ -17,9 +17,9 @@ using Group = std::set<std::string>;
 using Groups = std::vector<Group>;
 
 constexpr int64_t kNeverUs = std::numeric_limits<int64_t>::max() / 2;
-// Margins on top of the usual message delay. A message sent less than kInFlightUs before a node is
-// killed may be lost without a network fault. A message that takes another kLateUs is assumed to
-// have waited for a paused node.
+// Margins on top of ten times the usual message delay. A message sent less than kInFlightUs before
+// a node is killed may be lost without a network fault. A message that takes another kLateUs is
+// assumed to have waited for a paused node.
 constexpr int64_t kInFlightUs = 20'000;
 constexpr int64_t kLateUs = 200'000;
 // How long after a start nodes may take to connect.
@@ -191,8 +191,8 @@ Groups GroupsOf(const std::set<std::string>& nodes, const Links& cut, const Link
   return groups;
 }
 
-// Returns a time shortly before the first message after `after_us` that got from one group to
-// another.
+// Returns when messages first get from one group to another again after `after_us`, minus a small
+// margin; kNeverUs if none is found.
 int64_t FirstCrossing(const Signs& signs, const Groups& groups, int64_t after_us) {
   int64_t first_us = kNeverUs;
   for (const auto& [link, list] : signs) {

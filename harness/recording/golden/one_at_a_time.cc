@@ -30,8 +30,8 @@ using json::Json;
 constexpr int64_t kTimedOut = 0, kNotReady = 11, kCrashed = 13;
 constexpr Duration kAskAgainAfter = Duration::Millis(50);
 constexpr Duration kRetryFor = Duration::Millis(10'000);
-// The minimum time to wait after a fault, because many node implementations resend unacknowledged
-// messages after one second.
+// The minimum time that a cluster gets to recover from a fault other than a kill, because many node
+// implementations resend unacknowledged messages after one second.
 constexpr Duration kMinRecovery = Duration::Millis(1'200);
 constexpr int kRehearsals = 2;
 constexpr int kMaxBacktracks = 5;
@@ -161,8 +161,8 @@ class Serializer {
     return unfit.empty();
   }
 
-  // Sends the request, retrying while the node says that it is not ready. Returns whether a reply
-  // came.
+  // Sends the request, and returns whether a reply came. If the recording has a reply, retries for
+  // up to `timeout` while the node says that it is not ready.
   bool Ask(size_t index, Duration timeout, Stage* stage) {
     Progress::ReportPart(Concat("request ", index + 1, " of ", learned_.size()));
     const Asked& request = schedule_.requests[index];

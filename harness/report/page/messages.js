@@ -156,7 +156,7 @@ function stress(picture, i, colour) {
 }
 
 /**
- * Keeps other labels off event `i`, and labels it. Messages are labelled only if `few` is true.
+ * Labels event `i` and keeps other labels off it. Logs and test borders get no label here, and messages only if `few`.
  * @param {Picture} picture @param {number} i @param {boolean} few
  */
 function nameEvent(picture, i, few) {

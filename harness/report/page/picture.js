@@ -103,8 +103,8 @@ export class Picture {
     this.outOfView = sessions.filter((lane) => this.hidden(lane)).length;
   }
 
-  // Returns the session lanes to draw, with those in the selected violation first. With more than 8 sessions, omits
-  // those idle in the view.
+  // Returns the session lanes to draw: those in the selected violation, then (unless `onlyProblem`) the others. With
+  // more than 8 sessions, omits others that are idle in the view and not selected.
   chooseSessions() {
     const {run, shown, from} = this;
     const involved = new Set(shown.involved.map((i) => run.operations.lane[i]));
@@ -149,7 +149,7 @@ export class Picture {
   }
 
   /**
-   * Returns the rectangle of operation `i`. An unanswered one extends to the session's next operation.
+   * Returns the rectangle of operation `i`. An unanswered one extends to the session's next operation, if any.
    * @param {number} i
    */
   box(i) {
@@ -187,8 +187,8 @@ export class Picture {
   }
 
   /**
-   * Returns the session's operations that may be in view, plus the one before them, whose box reaches into the view if
-   * it is unanswered.
+   * Returns the session's operations that may be in view, plus the one before them, whose box may reach into the view.
+   * That one is omitted if it is the session's last and is not in the selected problem.
    * @param {number} lane
    */
   operationsUntilEnd(lane) {

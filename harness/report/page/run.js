@@ -247,7 +247,7 @@ export function wrongMessageOf(run, {at, diff}) {
 }
 
 /**
- * Returns a problem's operations, plus the writes that they were required to see.
+ * Returns a problem's operations, plus the write at the log index that each one demanded.
  * @param {Run} run @param {Problem} problem
  */
 export function involvedIn(run, {operations}) {

@@ -47,7 +47,7 @@ export class Strip {
     context.strokeRect(left + 0.5, 14.5, right - left - 1, height - 15);
   }
 
-  // Sorts the operations into bins of a few pixels, by the time of their requests.
+  // Sorts the shown operations into bins of a few pixels, by request time.
   count() {
     const {run, scale, room, shown} = this.picture;
     const {at, took, outcome} = run.operations;

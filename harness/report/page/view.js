@@ -126,7 +126,7 @@ function describe() {
 }
 
 /**
- * Returns the first shown event from index `place` in `direction`; NONE if there is none.
+ * Returns the first shown event from index `place` in `direction`, on `lane` if given; NONE if there is none.
  * @param {number} place @param {number} direction
  */
 export function neighbour(place, direction, lane = NONE) {

@@ -60,7 +60,8 @@ class Elections {
   void DropAfterWrites(const cluster::Link& link, int64_t count);
   // Like DropAfterWrites, but starts counting writes only after the link's sender has won a new
   // election. If `count` is 0, the link is cut before it delivers any write that is new to the
-  // receiver.
+  // receiver. If writes cannot be recognized in messages, the link is simply cut after the
+  // election.
   // REQUIRES: an earlier call of AwaitLeader has succeeded.
   absl::Status DropOnceElected(const cluster::Link& link, int64_t count);
 

@@ -33,7 +33,8 @@ class WriteMarks {
   // Returns the values of the writes that `link` must deliver, in order, so that the receiving node
   // stores the first `count` writes of the sending node's last burst (see NoteBurst). A follower
   // refuses entries that would leave a gap in its log. So if the receiving node missed writes
-  // before the burst, the list starts with the oldest missed write.
+  // before the burst, the list starts with the oldest of them, unless another node has since
+  // delivered it.
   std::vector<std::string> Needed(const cluster::Link& link, int64_t count) const;
   // Returns whether the link has delivered a message without writes since its sender's last burst
   // of client writes. Such a message probably is a vote request of a new term, because all

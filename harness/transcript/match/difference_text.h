@@ -18,7 +18,7 @@ std::string WithoutColours(std::string_view report);
 std::string Shortened(std::string_view text);
 
 // Returns the lines "expected …" and "actual …", with the differing parts marked by colour or by a
-// line of "^" below, and then "differs …" for each field. Each line has its newline.
+// line of "^" below, and then "differs …" for up to 12 fields. Each line has its newline.
 std::string DifferenceText(const Difference& difference, bool colour,
                            std::string_view actual_label = "  actual    ");
 

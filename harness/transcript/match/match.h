@@ -41,9 +41,9 @@ bool Matches(std::string_view expected, const json::Json& json, std::string_view
 // same node.
 bool SameExchange(const json::Json& expected, const json::Json& actual);
 
-// Returns whether the message body `actual` has the `type` that `expected` names. If `expected`
-// names no type but has the "..." wildcard, returns whether `actual` has all other members of
-// `expected`.
+// Returns whether the message body `actual` has the `type` that `expected` names, if any. If
+// `expected` names no type but has the "..." wildcard, returns whether `actual` has all other
+// members of `expected`.
 bool IsOfExpectedType(const json::Json& expected, const json::Json& actual);
 
 // Converts `actual` into an expected line, keeping each pattern of `expected` that still matches.

@@ -194,10 +194,10 @@ void CheckedSteps::Warn() {
 
 Checker& CheckedSteps::checker() { return checker_ ? *checker_ : checker_.emplace(&play_); }
 
-// Returns false if `status` says that a transcript step could not be carried out, and reports why.
-// Some correct designs make a step impossible, so a transcript with a `check` directive normally
-// still passes. It fails if expected lines follow the step, if strict mode is on, or if the error
-// is not DeadlineExceeded.
+// Returns true if `status` is OK or the replay has already stopped. Otherwise reports that the step
+// could not be carried out. Some correct designs make a step impossible, so a transcript with a
+// `check` directive normally still passes. It fails if expected lines follow the step, if strict
+// mode is on, or if the error is not DeadlineExceeded.
 bool CheckedSteps::CarriedOut(const absl::Status& status) {
   Judge();
   if (status.ok() || play_.stopped()) return true;

@@ -51,8 +51,8 @@ class CheckedSteps {
   Checker& checker();
   void EndFaults();
   void WarnOfSkippedChecks(const IfServed& condition);
-  // Reports a failed step (see CarriedOut), and then skips all later steps except {"read_back":
-  // true}. Does nothing if the step succeeded.
+  // If `status` is an error, reports the failed step (see CarriedOut), and skips all later steps
+  // except {"read_back": true}.
   void Require(const absl::Status& status) { skips_ |= !CarriedOut(status); }
   bool CarriedOut(const absl::Status& status);
 

@@ -51,7 +51,7 @@ class Playback {
   // Injects a fault that a step needs, but that has no line of its own in the transcript.
   void Inject(const cluster::Fault& fault);
 
-  // Lets time pass until something happens, at most until `limit`.
+  // Lets time pass until something happens, but for at most 50 ms and not beyond `limit`.
   void TakeStep(Time limit);
   // Collects the nodes' output since the last call.
   void Listen();

@@ -63,7 +63,7 @@ std::string LacksField(std::string_view key, std::string_view place) {
 }
 
 // Returns why the `never` pattern `forbidden` cannot match any body that has the same fields as
-// `real`. Returns "" if a match is possible.
+// `real`. Returns "" if no reason is found.
 std::string BodyMisfit(const Json& forbidden, const Json& real) {
   constexpr size_t kLargestBody = 50;
   if (std::max(forbidden.members().size(), real.members().size()) > kLargestBody) return "";
@@ -112,7 +112,8 @@ class Possibilities {
     for (size_t i = 0; i < script.lines.size(); ++i) Add(i);
   }
 
-  // Returns why the `never` pattern `forbidden` cannot match any reply, or "" if it can.
+  // Returns why the `never` pattern `forbidden` cannot match any reply, or "" if no reason is
+  // found.
   std::string Mistake(const Json& forbidden) const {
     std::string mistake;
     ForEachString(forbidden, [&](const std::string& text) {

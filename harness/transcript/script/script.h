@@ -24,7 +24,8 @@ struct Silent {};
 // A line that must come from a node: a message, or an `exit`.
 struct Expected {
   json::Json json;  // with the `redact` directives applied
-  // The line's text with the `redact` directives applied; empty if none affects it.
+  // The line's text with the `redact` directives applied; empty if none affects it. A line with
+  // non-standard spacing is copied unchanged.
   std::string redacted = {};
   // True if the next expected line belongs to the same `any_order` group.
   bool continues = false;
@@ -84,7 +85,8 @@ struct Show {
 struct CloseStdin {
   std::string node;
 };
-// While `on`, each client waits for the reply to its previous request before sending the next.
+// While `on`, each client waits for the reply to its previous request, or a timeout, before sending
+// the next.
 struct InTurn {
   bool on = false;
 };
@@ -192,7 +194,7 @@ struct Script {
   std::vector<Warning> warnings;  // lines that check less than they seem to
 };
 
-// Returns the text that messages are compared with: the expected line, with any redactions applied.
+// Returns the text that messages are compared with: Expected::redacted if set, or else the line.
 const std::string& ExpectedText(const ScriptLine& line);
 
 // Returns the peers that the transcript simulates: nodes listed in a `start` or `init`, but never
@@ -207,7 +209,7 @@ absl::StatusOr<Script> ParseScript(std::string_view text);
 // they replace those messages.
 absl::Status RefuseMergedRun(const Script& script);
 
-// Parses a single line as ParseScript would, for a run with the nodes `run`.
+// Parses a single line without the context of other lines. `run` names the nodes that really run.
 absl::StatusOr<Step> ParseStep(std::string_view text, const std::set<std::string>& run);
 
 }  // namespace tidemark::transcript

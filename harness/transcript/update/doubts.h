@@ -51,8 +51,8 @@ std::vector<Warning> OvertakenRequests(const Script& script, const Played& playe
 std::vector<Change> NewCrashes(const std::vector<Change>& changes);
 
 // Warns about a write that was probably sent before a leader was elected. That is assumed if
-// `changes` expect error 11 (temporarily unavailable) for it, no write succeeded, and the script
-// has no faults.
+// `changes` expect error 11 (temporarily unavailable) for it, no `roles` directive precedes it, no
+// write succeeded, and the script has no faults or simulated peers.
 std::vector<Warning> WritesBeforeElection(const Script& script, const Played& played,
                                           const std::vector<Change>& changes);
 

@@ -58,7 +58,8 @@ std::string Tolerant(const Script& played, std::string rewritten, bool seen) {
   return script.ok() ? script->bytes : rewritten;
 }
 
-// Returns the first line that is only in `after`, or the words "one answer less" if there is none.
+// Returns 0 if `*after` is a valid transcript. Otherwise undoes the change from `before` that makes
+// `*after` invalid, and all later changes, and returns that change's line number in the result.
 int KeepValid(const std::string& before, std::string* after) {
   if (ParseScript(*after).ok()) return 0;
   const std::vector<Change> changes = FindChanges(before, *after);
@@ -69,7 +70,7 @@ int KeepValid(const std::string& before, std::string* after) {
   return LineMap(before, *after)(static_cast<int>(harmful->line));
 }
 
-// Returns a line that is only in `after`.
+// Returns the first line that is only in `after`, or the words "one answer less" if there is none.
 std::string NewLine(std::string_view before, std::string_view after) {
   const Lines lines = SplitLines(before);
   const std::set<std::string_view> old(lines.begin(), lines.end());

@@ -15,8 +15,8 @@ struct Settled {
   std::string text;  // the updated transcript, which is always valid
   Script script;     // the last script played; `played` is its result
   Played played;
-  // False if a line could not be executed or changed. `text` then has only the changes before that
-  // line.
+  // False if the update had to stop, for example at a line that could not be executed or changed.
+  // `text` may then be only partly updated.
   bool finished = false;
   // The messages received in the last run, one for each expected line of `text`.
   std::vector<std::string> messages = {};

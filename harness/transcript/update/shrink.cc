@@ -63,7 +63,7 @@ std::vector<Unit> UnitsOf(const Script& script) {
 }
 
 // Returns `expected` with its body reduced to in_reply_to, the members that `keep` accepts, and the
-// "..." wildcard.
+// "..." wildcard. A body that already has the wildcard is unchanged.
 template <typename Keep>
 Json Weakened(const Json& expected, const Keep& keep) {
   const Json* body = expected.Find("body");
@@ -139,7 +139,7 @@ class Shrinker {
     }
   }
 
-  // Keeps only those fields of the failing line that differ.
+  // Reduces the failing line to the fields that differ, if the failure stays the same.
   void WeakenFailing(const std::vector<Unit>& units, const Mismatch& mismatch) {
     const absl::StatusOr<Json> actual = json::ParseJson(mismatch.actual, json::kNestedLimits);
     const Json* body = actual.ok() ? actual->Find("body") : nullptr;

@@ -64,10 +64,12 @@ class Updater {
            (settled.script.expects || settled.played.checked);
   }
 
-  // Returns the text with each unused $capture replaced by its value, or by "<any>" with the real
-  // clock. Drops the warnings about captures that were already unused in `original`. Keeps the
-  // capture in a write's reply if a later read sends an older index, because only its warning
-  // reveals that mistake.
+  // Returns the text with unused $captures replaced by their values, or by "<any>" with the real
+  // clock. Drops the warnings about replaced captures that were already unused in `original`.
+  //
+  // A capture in a write's reply is kept if the client later reads that key with too low an index.
+  // That read probably should have sent the capture, and only the unused-capture warning tells the
+  // user.
   std::string WithoutSpareCaptures(const Script& original, const Settled& settled,
                                    std::vector<Warning>* warnings) const {
     const std::set<size_t> missed = WritesAheadOfReads(settled.played);
