@@ -34,7 +34,7 @@ class EndpointLink {
   EndpointLink(const EndpointLink&) = delete;
   EndpointLink& operator=(const EndpointLink&) = delete;
 
-  // Connects to the first of these addresses that answers. REQUIRES: the link is idle.
+  // Tries `addresses` one at a time, in order, until one connects. REQUIRES: the link is idle.
   void ConnectTo(std::vector<net::Endpoint> addresses);
   bool is_idle() const { return !connecting_ && connection_ == nullptr; }
   // Returns the address that the link is using or trying, and drops the untried addresses.

@@ -36,9 +36,9 @@ void SessionState::Known::Add(const Seen& seen) {
   if (seen.index > index()) last_write_index = seen.index;
 }
 
-// Drops the token `proved` if the newer token `by` may replace it. Only a larger index can replace
-// a token. Otherwise two processes that share a session could each drop the other's token, and
-// Merge would lose both.
+// Removes `proved` from the session's tokens if the token `by` may replace it, which requires that
+// `by` has a larger index. Without that requirement, two processes that share a session could each
+// remove the other's token, and Merge would lose both.
 void SessionState::Known::GiveUp(const Token& proved, const Token& by, bool accepts_restored) {
   if (MaySucceed(by, proved) && (accepts_restored || by.cluster == proved.cluster)) {
     std::erase(tokens, proved);

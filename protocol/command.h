@@ -136,8 +136,8 @@ struct TaggedWriteName {
 };
 
 // Asks for the outcome of the write `of`. If that write is not in the log before this entry, it is
-// cancelled and will never be executed. The Fate command is itself deduplicated like an ordinary
-// write.
+// cancelled and will never be executed. A forgotten id or a wrong tag yields Fated::Kind::kUnknown
+// instead. The Fate command is itself deduplicated like an ordinary write.
 struct Fate {
   TaggedWriteName of;
   bool operator==(const Fate&) const = default;

@@ -10,8 +10,9 @@ namespace tidemark::protocol {
 
 enum class VariablesOf { kNode, kClient };
 
-// Returns a warning for each TIDEMARK_* variable that is set but that no program reads. The warning
-// suggests the most similar variable of `program`, and omits the value, which may be a secret.
+// Returns a warning for each non-empty TIDEMARK_* variable that no program reads, except those that
+// Kubernetes generates. The warning suggests the most similar variable of `program`, and omits the
+// value, which may be a secret.
 std::vector<std::string> UnknownVariables(VariablesOf program);
 
 }  // namespace tidemark::protocol

@@ -30,7 +30,7 @@ inline constexpr char kLimitCommand[] = " limit BYTES`";
 // without --tokens. A replica ignores this error from its upstream and keeps using the connection.
 inline constexpr char kWithoutTokens[] = "without --tokens";
 // Appears in an `access_denied` error if the access token is valid but does not allow the key. A
-// client that gets this error tries a second endpoint. The first endpoint may be a replica whose
+// client that gets this error may try a second endpoint. The first endpoint may be a replica whose
 // own access token allows fewer keys than the client's token does.
 inline constexpr char kOutsidePrefixes[] = "outside the prefixes";
 // Appears in the `no_leader` error of a fenced node, and is followed by the id of the new cluster.

@@ -47,7 +47,7 @@ inline constexpr size_t kMaxSentReports = 256;
 inline constexpr size_t kMaxKeptReports = 4'096;
 
 // A read replica's request to its upstream. The replica requests pages of data in advance, and the
-// upstream answers each request (a "credit") as soon as it has new data. A connection has one
+// upstream answers each request (a "credit") when it has new data. A connection has one
 // subscription.
 struct FeedRequest {
   // kReplicas lists the replicas for an operator. It is answered at once, with
@@ -56,8 +56,8 @@ struct FeedRequest {
   Kind kind = Kind::kSubscribe;
   std::string prefix;  // a JSON string, or empty for all keys; constant during a subscription
   // Only for kSubscribe: a log position that the upstream must reach before it answers. With
-  // `resumes`, the changes are sent from this position on, and otherwise from the upstream's
-  // current position.
+  // `resumes`, the upstream sends the changes after this position, and otherwise those after its
+  // own current position.
   std::optional<Session> since;
   bool resumes = false;
   // If true, the upstream also sends the existing keys that follow `after`, or all keys if `after`
@@ -70,7 +70,8 @@ struct FeedRequest {
   Duration max_age;
   // Release 0.4 ignores the remaining fields.
   bool deltas = false;  // only for kSubscribe: the subscriber supports deltas (FeedChange::base)
-  uint64_t window = 0;  // only for kCredit: the limit for unacknowledged bytes; 0 means kFeedWindow
+  // Only for kCredit: the requested limit for unacknowledged bytes; 0 means kFeedWindow.
+  uint64_t window = 0;
   bool confirm = false;  // only for kFreshness: asks for FreshnessOk::confirmed
   // Only for kFreshness: the sender's report, then those of its downstream replicas.
   std::vector<ReplicaReport> reports;
@@ -88,7 +89,7 @@ inline constexpr uint64_t kMaxFeedWindow = uint64_t{16} << 20;
 // The smallest flow-control window, in bytes. A subscriber must acknowledge its pages by the time
 // they total this size.
 inline constexpr uint64_t kMinFeedWindow = uint64_t{128} << 10;
-// The minimum interval, in microseconds, between pushes to a subscriber that has caught up.
+// The usual minimum interval, in microseconds, between pushes to a subscriber that has caught up.
 inline constexpr Duration kFeedInterval{500};
 // After this time, an upstream answers a freshness request with its data's current age, even if
 // that exceeds `max_age`.
@@ -148,7 +149,7 @@ struct FeedOk {
   std::vector<FeedChange> changes;
   std::vector<FeedTick> ticks;
   std::vector<FeedChange> keys;  // the next keys of the initial load, as of `position`
-  bool loaded = false;           // the initial load has no more keys
+  bool loaded = false;           // this page ends the initial load
   std::optional<FeedHeader> header;
   bool operator==(const FeedOk&) const = default;
 };
@@ -168,8 +169,8 @@ struct FreshnessOk {
   // True if `position` is at least a read index that the leader gave out after this request
   // arrived.
   bool confirmed = false;
-  // Only in a reply to kReplicas: the reports of all downstream replicas, plus that of the replying
-  // process if it is a replica. Sorted by name.
+  // Only in a reply to kReplicas: the stored reports of downstream replicas, plus that of the
+  // replying process if it is a replica. Sorted by name.
   std::vector<ReplicaReport> replicas;
   bool operator==(const FreshnessOk&) const = default;
 };

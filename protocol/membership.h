@@ -33,7 +33,7 @@ struct WantedMember {
 inline constexpr size_t kMaxMembers = 100;
 
 struct Membership {
-  uint64_t changed_at = 0;            // the log index of the last requested change
+  uint64_t changed_at = 0;            // the log index of the last accepted change or the founding
   std::vector<WantedMember> members;  // sorted by name, each once
 
   // Returns the member with this name, or null.

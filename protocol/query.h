@@ -36,7 +36,7 @@ struct Scan {
   uint64_t limit = kDefaultPageLimit;
   bool reverse = false;
   bool keys_only = false;
-  bool count_only = false;  // return only a count, ignoring `limit`
+  bool count_only = false;  // return only each page's count, ignoring `limit`
   bool meta = false;
   bool operator==(const Scan&) const = default;
 };
@@ -89,7 +89,9 @@ struct Change {
   LogIndex index = 0;
   Kind kind = Kind::kWrite;
   std::string key;
-  std::string value;  // only for kWrite; empty with keys_only, or if the entry is too large
+  // Only for kWrite. Empty with keys_only, or if the log entry's changes exceed the reply size
+  // limit.
+  std::string value;
   std::optional<Session> since;  // with `meta`, the log position of this change
   bool operator==(const Change&) const = default;
 };

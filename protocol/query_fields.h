@@ -192,7 +192,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Change> change) {
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ChangePage> page) {
   auto& [changes, since, complete] = page;
-  // A page may exceed the limit, because its last log entry is never split.
+  // A page may exceed the limit, because a log entry's changes are never split.
   visit.List("changes", changes, 0, 2 * kMaxPageLimit);
   visit.Object("since", since);
   visit.Bool("complete", complete);

@@ -39,8 +39,8 @@ void AppendAdvanceOk(std::string_view src, const ClientRef& to, int64_t now_ms,
 
 // Parses the body of a reply leniently, because it may come from another release. Missing or
 // invalid fields become empty or zero, and an error's code may be any number. `Reply::to` stays
-// empty. Returns nullopt if the reply's type or a write's outcome is unrecognized, or if a stored
-// value or secret key is missing.
+// empty. Returns nullopt if the reply's type or a write's outcome is unrecognized, or if a required
+// value, secret key or log position is missing or invalid.
 std::optional<Reply> ReadReply(const json::Json& body);
 
 struct ReplyLine {

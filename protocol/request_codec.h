@@ -67,7 +67,8 @@ std::string KnownRequests(Source source);
 std::string RequestText(const RequestBody& request);
 // Appends `id` as the JSON value of a request's `once` field.
 void AppendOnce(const WriteId& id, std::string* out);
-// Returns a whole message: {"src": "c1", "dest": "n1", "body": {"msg_id": 1, …}}.
+// Returns a whole message: {"src": "c1", "dest": "n1", "body": {"msg_id": 1, …}}. Omits `src` and
+// `dest` if `node` is empty.
 std::string RequestLine(const NodeId& node, const ClientRequest& request);
 
 }  // namespace tidemark::protocol

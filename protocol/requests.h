@@ -156,7 +156,8 @@ struct ClientRequest {
   std::optional<Index> seen_index;
   // How many read replicas have forwarded the request.
   uint64_t hops = 0;
-  // How long the last forwarding replica will wait for the reply to a write. Zero if not given.
+  // A forwarded write's timeout, a little shorter than the forwarding replica's own. Zero if not
+  // given.
   Duration time_left;
 };
 
@@ -260,7 +261,7 @@ struct DeleteOk {
 struct ChangeMemberOk {
   ChangeMember::Kind change = ChangeMember::Kind::kAdd;
   Index commit_index;
-  bool changing = false;  // the client asked to wait, but the change is not complete yet
+  bool changing = false;  // the client asked to wait, but completion is not confirmed
   bool operator==(const ChangeMemberOk&) const = default;
 };
 struct SetLimitOk {
@@ -389,7 +390,7 @@ struct MemberState {
   bool operator==(const MemberState&) const = default;
 };
 struct MembersOk {
-  Index changed_at;       // the log index of the last requested change
+  Index changed_at;       // the log index of the last accepted change or the founding
   bool changing = false;  // the Raft configuration does not match the requested membership yet
   NodeId leader;          // empty if not known
   std::vector<MemberState> members;  // sorted by name

@@ -1,5 +1,5 @@
 // A tag is a keyed hash of a write's id. It keeps a client that knows one id from guessing others
-// (docs/internals/sessions.md, Ids of clients).
+// (docs/internals/sessions.md, Secrets).
 #ifndef TIDEMARK_PROTOCOL_TAG_H_
 #define TIDEMARK_PROTOCOL_TAG_H_
 

@@ -10,8 +10,8 @@ namespace tidemark::check {
 
 struct Violation {
   // The guarantee that was broken, by its name in docs/histories.md or
-  // docs/internals/simulation.md: "read-your-writes", "linearizability", "Election Safety", …
-  // "unknown" if the checker could not finish.
+  // verification/simulation/checks/README.md: "read-your-writes", "linearizability",
+  // "Election Safety", … "unknown" if the checker could not finish.
   std::string check;
   std::string text;  // for the user: what was seen, and why it is wrong
   // The operations that `text` mentions, in order and without duplicates.

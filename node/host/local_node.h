@@ -143,7 +143,7 @@ class LocalNode final : private Ports {
   const disk_workers::Runs runs_;
   FrontEnd* const front_end_;
   const disk_workers::Announce announce_;
-  const uint64_t log_bytes_per_s_;  // see disk_workers::LogReadPace
+  const uint64_t log_bytes_per_s_;  // limits log reads from disk for lagging peers; 0: no limit
 
   storage::NodeStorage storage_;  // its field `recovered` has been moved to the server
   std::unique_ptr<disk_workers::Workers> workers_;

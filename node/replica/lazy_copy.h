@@ -46,9 +46,9 @@ class LazyCopy {
   // Queues `page`, which was just applied to the replica's current copy.
   void Queue(const protocol::FeedOk& page);
 
-  // Advances the deliberately outdated state to log index `need`, and returns that state for
-  // serving `read`. Returns null, and applies nothing, if the state would not be fresh as of
-  // `oldest`. REQUIRES: the replica's current copy could answer the read.
+  // Advances the deliberately outdated state to log index `need`, and returns it to serve `read`.
+  // Returns null, and applies nothing, if that state might lack a write that was acknowledged
+  // before the time `oldest`. REQUIRES: the replica's up-to-date data could answer the read.
   const server::StoreView* StateFor(const protocol::RequestBody& read, Index need,
                                     std::optional<Time> oldest);
   Index applied() const { return view_.applied(); }

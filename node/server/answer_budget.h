@@ -1,5 +1,5 @@
 // Limits how many bytes one server step sends to clients, and to nodes that forward client
-// requests, so that no kind of request can starve another (docs/internals/design.md, What clients
+// requests, so that no kind of request can starve another (docs/internals/memory.md, What clients
 // can make a node hold).
 #ifndef TIDEMARK_NODE_SERVER_ANSWER_BUDGET_H_
 #define TIDEMARK_NODE_SERVER_ANSWER_BUDGET_H_

@@ -67,7 +67,7 @@ bool ComesOfState(Reason reason) {
 
 // Asserts that an error with a `reason` carries no session token, unless the stored data caused the
 // error. A new token would replace the client's old one, which is its only means to detect that
-// data was lost (docs/internals/sessions.md).
+// data was lost (docs/protocol.md, Verdicts).
 void CheckReply(const Reply& reply) {
   if (!reply.session) return;
   TM_ASSERT(reply.to.in_session);

@@ -1,4 +1,4 @@
-// The reports of read replicas, arranged for an operator (docs/monitor.md).
+// The reports of read replicas, arranged for an operator (docs/monitor.md, Replicas).
 #ifndef TIDEMARK_PROTOCOL_REPLICA_TREE_REPLICA_TREE_H_
 #define TIDEMARK_PROTOCOL_REPLICA_TREE_REPLICA_TREE_H_
 

@@ -1,5 +1,5 @@
 // Generates the random bits in the log entries ("openings") that register a node or a client as a
-// writer (docs/internals/sessions.md).
+// writer (docs/internals/sessions.md, Secrets).
 #ifndef TIDEMARK_NODE_SERVER_WRITES_OPENING_BITS_H_
 #define TIDEMARK_NODE_SERVER_WRITES_OPENING_BITS_H_
 
