@@ -157,5 +157,6 @@ python_test(
         ("rolling_79f7e9b0_test", "79f7e9b0"),
         ("rolling_4135b40f_test", "4135b40f"),
         ("rolling_492a44cc_test", "492a44cc"),
+        ("rolling_05b83ef8_test", "05b83ef8"),
     ]
 ]

@@ -2,9 +2,9 @@
 
     python3 -B testdata/released/make.py RELEASE PROGRAMS
 
-PROGRAMS is a folder with that release's `node`, from 3293cd5b on its `client_cli`, and for 3293cd5b
-its `token`. From 1d17fce3 on, the packages in this tree must be those of the release too, and
-`clients/testing/run` stands in place of `python3 -B`.
+PROGRAMS is a folder with that release's `node`, from 3293cd5b on its `client_cli`, for 3293cd5b its
+`token`, and from 05b83ef8 on its `harness`. From 1d17fce3 on, the packages in this tree must be those
+of the release too, and `clients/testing/run` stands in place of `python3 -B`.
 """
 
 import concurrent.futures
@@ -482,6 +482,30 @@ def lagging_follower(programs: Path, folder: Path, overfills: bool = False) -> B
     return {}
 
 
+def changing_members(programs: Path, folder: Path) -> Body:
+    """The recordings of a cluster with a replaced learner, a cancelled change of members and an outage."""
+
+    def ask(client: str, dest: str, **body: Any) -> Body:
+        return {"src": client, "dest": dest, "body": {"msg_id": 1, **body}}
+
+    def read(client: str, **options: Any) -> Body:
+        return ask(client, "n2", type="ryw_read", key="x", max_staleness_ms=10_000, stale_if_error_ms="any", **options)
+
+    (folder / "recordings").mkdir()
+    record = ["--record", f"{folder}/recordings/"]
+    pause = {"advance_ms": 1_500}
+    lines = [{"start": THREE, "args": ["--learners", "n3", *record]}, ask("c1", "n1", type="write", key="x", value=1), pause,
+             {"start": ["n4"], "args": record}, {"hold_entries": "n4"},
+             ask("c2", "n1", type="replace_member", node="n3", by="n4", wait=True), pause,
+             ask("c3", "n1", type="add_member", node="n5", wait=True), ask("c4", "n1", type="remove_member", node="n5"), pause,
+             read("c5"), pause, {"kill": "n1"}, pause, read("c6", prefer_follower=False), {"advance_ms": 11_000}]
+    transcript = folder / "run.jsonl"
+    transcript.write_text("".join(json.dumps(line) + "\n" for line in lines))
+    subprocess.run([programs / "harness", "replay", "--update", "--node", programs / "node", transcript], check=True)
+    transcript.unlink()
+    return {}
+
+
 def chart_objects(folder: Path, values: str) -> offered.Facts:
     import chart  # Only the latest release needs helm.
 
@@ -511,6 +535,7 @@ SAMPLES_OF_0_9 = {**SAMPLES_OF_0_8, "moving": expiring_markers,
                   "compact": functools.partial(web_sessions, sites=("express", "fastify"), compact=True)}
 SAMPLES_OF_0_10 = {**SAMPLES_OF_0_9, "deletions": waiting_deletions, "lagging": lagging_follower}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
+    "05b83ef8": {**SAMPLES_OF_0_10, "changes": changing_members},
     "492a44cc": SAMPLES_OF_0_10,
     "4135b40f": SAMPLES_OF_0_10,
     "79f7e9b0": SAMPLES_OF_0_10,

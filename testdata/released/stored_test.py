@@ -198,7 +198,7 @@ class Configurations(InFolder):
 class Transcripts(InFolder):
     def test_the_templates_and_scenarios_still_pass(self):
         transcripts = sorted(HERE.glob("*/transcripts/*.jsonl"))
-        self.assertIn("31 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
+        self.assertIn("32 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
 
 
 class Recordings(InFolder):
@@ -238,6 +238,11 @@ class Recordings(InFolder):
     def test_of_a_preferred_leader_and_a_follower_on_a_slow_link(self, release):
         self.unpack(f"{release}/far")
         self.assertEqual(self.run_program(HARNESS, "rerun", *(f"recordings/{name}" for name in THREE)).count("same "), 3)
+
+    @since("05b83ef8")
+    def test_of_changes_of_members_and_an_outage(self, release):
+        self.unpack(f"{release}/changes")
+        self.assertEqual(self.run_program(HARNESS, "rerun", *(f"recordings/n{n}" for n in range(1, 5))).count("same "), 4)
 
     @since("3293cd5b")
     def test_of_a_cluster(self, release):
