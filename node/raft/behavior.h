@@ -19,7 +19,8 @@ enum class Behavior : uint8_t {
   kRelease08,
   kRelease09,
   kRelease10,
-  kNewest = kRelease10,
+  kRelease15,
+  kNewest = kRelease15,
 };
 
 }  // namespace tidemark::raft
