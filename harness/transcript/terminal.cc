@@ -1,5 +1,6 @@
 #include "harness/transcript/terminal.h"
 
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <termios.h>
 #include <unistd.h>
@@ -15,6 +16,40 @@
 #include "harness/transcript/lines.h"
 
 namespace tidemark::transcript {
+namespace {
+
+constexpr char kCtrlC = 3, kCtrlD = 4, kEscapeKey = 27;
+
+// Returns kCtrlD if the terminal is closed.
+char ReadTypedByte() {
+  char byte = 0;
+  ssize_t got = 0;
+  do {
+    got = read(STDIN_FILENO, &byte, 1);
+  } while (got < 0 && errno == EINTR);
+  return got == 1 ? byte : kCtrlD;
+}
+
+bool IsQuitByte(char byte) { return byte == kCtrlC || byte == kCtrlD; }
+
+// Reads what follows an ESC. Returns the next key if the user has pressed Escape alone, and
+// otherwise kEscapeKey. The syntax decides where a sequence ends, because ssh can delay any byte.
+char ReadAfterEscape() {
+  pollfd input = {STDIN_FILENO, POLLIN, 0};
+  const bool with_alt = poll(&input, 1, 0) > 0;
+  char byte = ReadTypedByte();
+  if (byte != '[' && byte != 'O') {
+    if (byte == kEscapeKey) return ReadAfterEscape();
+    return with_alt && byte != 'q' && !IsQuitByte(byte) ? kEscapeKey : byte;
+  }
+  byte = ReadTypedByte();
+  if (byte == '[') byte = ReadTypedByte();  // the Linux console's F1 is ESC [ [ A
+  while (byte >= '0' && byte <= '?') byte = ReadTypedByte();
+  if (byte == kEscapeKey) return ReadAfterEscape();
+  return IsQuitByte(byte) ? byte : kEscapeKey;
+}
+
+}  // namespace
 
 bool HasTerminal() { return isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0; }
 
@@ -32,20 +67,16 @@ size_t TerminalRows() {
 }
 
 char ReadKey() {
-  constexpr char kCtrlC = 3, kCtrlD = 4;
   termios before = {};
   tcgetattr(STDIN_FILENO, &before);
   termios single = before;
   // Also disable ISIG, because being killed by Ctrl-C here would leave the terminal without echo.
   single.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO | ISIG);
   tcsetattr(STDIN_FILENO, TCSADRAIN, &single);
-  char key = 'q';
-  ssize_t got = 0;
-  do {
-    got = read(STDIN_FILENO, &key, 1);
-  } while (got < 0 && errno == EINTR);
+  const char first = ReadTypedByte();
+  const char key = first == kEscapeKey ? ReadAfterEscape() : first;
   tcsetattr(STDIN_FILENO, TCSADRAIN, &before);
-  return got != 1 || key == kCtrlC || key == kCtrlD ? 'q' : key;
+  return IsQuitByte(key) ? 'q' : key;
 }
 
 void ReportError(std::string_view command, std::string_view what) {

@@ -16,7 +16,7 @@ size_t TerminalColumns();
 // Returns the terminal's height, or 0 if it is unknown or stdout is not a terminal.
 size_t TerminalRows();
 // Reads one key press without waiting for Enter. Returns 'q' on Ctrl-C, Ctrl-D or a closed
-// terminal.
+// terminal, and ESC for a key that sends an escape sequence, such as an arrow.
 char ReadKey();
 
 // Prints "harness COMMAND: what" on stderr. `what` may be any text.

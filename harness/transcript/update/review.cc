@@ -101,8 +101,11 @@ void CarryOut(const Pending& pending, const std::vector<Decision>& decisions, co
   const absl::Status status = Decide(pending, of_changes);
   if (!status.ok()) return LeavePending(status, decisions.size(), print, reviewed);
   Count(decisions, reviewed);
-  const bool updated = std::ranges::count(decisions, Decision::kAccept) > 0;
-  print(Concat(updated ? "updated " : "discarded changes of ", OneLine(pending.transcript), "\n"));
+  const auto has = [&](Decision decision) { return std::ranges::count(decisions, decision) > 0; };
+  const char* const outcome = has(Decision::kAccept) ? "updated "
+                              : has(Decision::kSkip) ? "kept only the undecided changes of "
+                                                     : "discarded changes of ";
+  print(Concat(outcome, OneLine(pending.transcript), "\n"));
 }
 
 // The review of one transcript.
