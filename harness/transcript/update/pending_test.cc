@@ -124,6 +124,32 @@ TEST_F(PendingTest, EachChangeIsDecidedAlone) {
   EXPECT_TRUE(FindPending({folder_}).empty());
 }
 
+TEST_F(PendingTest, TheTranscriptMustBeValidWithAndWithoutTheSkippedChanges) {
+  const auto echoing = [](const std::string& first, const std::string& second) {
+    return R"({"start": ["n1"]}
+{"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": 1, "echo": 1}}
+{"src": "n1", "dest": "c1", "body": {"in_reply_to": 1, "echo": ")" +
+           first + R"("}}
+{"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": 2, "echo": 2}}
+{"src": "n1", "dest": "c1", "body": {"in_reply_to": 2, "echo": ")" +
+           second + R"("}}
+{"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": 3, "echo": "$moved"}}
+)";
+  };
+  // The first change removes the capture that the last request needs, and the second restores it.
+  const std::string before = echoing("$moved", "x"), after = echoing("x", "$moved");
+  ASSERT_EQ(WriteFileAtomically(path_, before), absl::OkStatus());
+  ASSERT_TRUE(KeepPending(path_, before, after).ok());
+  for (const std::vector<Decision>& decisions :
+       {std::vector{Decision::kAccept, Decision::kSkip}, {Decision::kSkip, Decision::kRefuse}}) {
+    EXPECT_TRUE(absl::IsFailedPrecondition(Decide(Only(), decisions)));
+    EXPECT_EQ(Text(), before);
+    EXPECT_EQ(Only().after, after);
+  }
+  EXPECT_EQ(Decide(Only(), {Decision::kSkip, Decision::kAccept}), absl::OkStatus());
+  EXPECT_EQ(Text(), echoing("$moved", "$moved"));
+}
+
 TEST_F(PendingTest, ChangesOfAnOlderVersionAreNotApplied) {
   ASSERT_TRUE(KeepPending(path_, kOldText, kNewText).ok());
   ASSERT_EQ(WriteFileAtomically(path_, "edited\n"), absl::OkStatus());
