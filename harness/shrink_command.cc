@@ -57,6 +57,7 @@ int Shrink(const ShrinkArguments& arguments) {
   if (shrunk.ok()) return Write(*shrunk, arguments);
   if (absl::IsFailedPrecondition(shrunk.status()))
     return FailShrink(kNothingToShrink, shrunk.status());
+  if (absl::IsUnavailable(shrunk.status())) return FailShrink(kNodeCannotRun, shrunk.status());
   return FailShrink(kTextUnreadable,
                     absl::InvalidArgumentError(Concat(path, ":", MessageOf(shrunk.status()))));
 }

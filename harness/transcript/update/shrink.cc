@@ -8,10 +8,12 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
+#include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/process/progress.h"
+#include "harness/transcript/hints.h"
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/update/failure.h"
 
@@ -96,9 +98,24 @@ bool BeginsWithWrite(const Script& script) {
   return false;
 }
 
+// Returns whether the nodes have shown that they work at all. If not, any lines would fail in the
+// same way. REQUIRES: `played` has a trace.
+bool NodesStarted(const Script& script, const Played& played, bool real_clock) {
+  for (size_t i = 0; i < script.lines.size() && i <= played.stopped_at; ++i) {
+    const auto* const start = std::get_if<Start>(&script.lines[i].step);
+    if (start != nullptr && start->init) return i < played.stopped_at || played.run.ok();
+  }
+  if (!real_clock) return played.follows_clock;
+  return std::ranges::any_of(played.trace, [](const Exchange& one) {
+    return one.kind == Exchange::Kind::kFromNode && cluster::ParseEnvelope(one.text);
+  });
+}
+
 class Shrinker {
  public:
-  Shrinker(const Script& script, const PlayOptions& options) : script_(script), options_(options) {
+  Shrinker(const Script& script, PlayOptions options)
+      : script_(script), options_(std::move(options)) {
+    options_.trace = true;
     for (const ScriptLine& line : script.lines) texts_.push_back(line.text);
   }
 
@@ -110,6 +127,7 @@ class Shrinker {
           "the transcript passes", options_.node_is_default ? " with Tidemark's own node" : "",
           ", so there is nothing to shrink"));
     }
+    if (!NodesStarted(script_, played, options_.real_clock)) return NotStarted(played);
     std::vector<Unit> units = UnitsOf(script_);
     Weaken(units, played);
     RemoveUnits(&units);
@@ -119,6 +137,14 @@ class Shrinker {
   }
 
  private:
+  absl::Status NotStarted(const Played& played) const {
+    const std::string hint = options_.real_clock ? "" : BestHint(script_, played, options_);
+    return absl::UnavailableError(
+        Concat("the nodes do not start, so there is nothing to shrink: ",
+               played.run.ok() ? "no node has sent a message" : played.run_error, ". ",
+               absl::StrReplaceAll(hint, {{"\n", " "}}), "`replay` shows the details"));
+  }
+
   // Replaces fields of the expected replies by wildcards, if the transcript still fails in the same
   // way. Without this, removing a request would change the msg_ids of later replies and cause
   // another mismatch.
@@ -223,7 +249,10 @@ class Shrinker {
     if (BeginsWithWrite(script_) && !BeginsWithWrite(*script)) return false;
     ++replays_;
     Progress::Emit(Concat("replay ", replays_));
-    return FailureOf(*script, Play(*script, options_)) == failure_;
+    const Played played = Play(*script, options_);
+    // A crash at the first start has the same text as a crash at a restart.
+    if (!played.run.ok() && !NodesStarted(*script, played, options_.real_clock)) return false;
+    return FailureOf(*script, played) == failure_;
   }
 
   std::string TextOf(const std::vector<Unit>& units) const {
@@ -242,7 +271,7 @@ class Shrinker {
   }
 
   const Script& script_;
-  const PlayOptions& options_;
+  PlayOptions options_;
   std::vector<std::string> texts_;  // the current text of each script line
   std::string failure_;
   int replays_ = 1;

@@ -19,7 +19,8 @@ struct Shrunk {
 
 // Removes lines and nodes while the transcript still fails in the same way (FailureOf). Replies
 // that are irrelevant to the failure are reduced to their in_reply_to and $captures. Errors:
-// FailedPrecondition if the transcript passes, InvalidArgument if it cannot be parsed.
+// FailedPrecondition if the transcript passes, InvalidArgument if it cannot be parsed, Unavailable
+// if the nodes do not start.
 absl::StatusOr<Shrunk> Shrink(const std::string& text, const PlayOptions& options);
 
 }  // namespace tidemark::transcript
