@@ -23,6 +23,7 @@
 #include "harness/transcript/replay.h"
 #include "harness/transcript/select.h"
 #include "harness/transcript/terminal.h"
+#include "harness/transcript/update/pending.h"
 
 namespace tidemark {
 namespace {
@@ -73,9 +74,9 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
     return UpdateCommand(repeated, path);
   };
   options.review_command = HarnessCommand() + " review";
-  // Save differences for `harness review` only without --repeat, because repeated runs may differ
-  // and would overwrite each other's saved differences.
-  options.keep_pending = arguments.repeat == 1;
+  // Repeated runs save no differences for `harness review`, because the runs may differ and would
+  // overwrite each other's saved differences. An update counts as one run.
+  options.keep_pending = arguments.update || arguments.repeat == 1;
   options.colour = transcript::ShowsColours();
   return options;
 }
@@ -127,6 +128,9 @@ int Replay(const ReplayArguments& arguments) {
       transcript::ReplayAll(runs, *options, jobs, [&](const transcript::Finished& finished) {
         Progress::Emit(Concat(finished.file + 1, " of ", runs.size(), " replays done"));
         summary.Add(runs[finished.file], finished.replayed, finished.ms);
+        // Repeated runs outdate the changes of an earlier replay, just as a single run does.
+        if (!options->keep_pending && finished.replayed.verdict <= Verdict::kMismatch)
+          transcript::ForgetPending(runs[finished.file]);
       });
   if (absl::IsCancelled(status)) return kInterrupted;
   Progress::Hide();

@@ -39,8 +39,10 @@ absl::Status AddFolder(const std::string& folder, std::vector<std::string>* file
                                       error);
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
     const std::string name = it->path().filename();
-    if (name.starts_with("._") || name.starts_with(".#")) continue;
     std::error_code ignored;
+    // Bazel's links lead to copies of this repository's transcripts, and to other repositories.
+    if (name.starts_with("bazel-") && it->is_symlink(ignored)) it.disable_recursion_pending();
+    if (name.starts_with("._") || name.starts_with(".#")) continue;
     const fs::file_status status = it->status(ignored);
     // Also include a file whose type cannot be determined, so that reading it reports the error.
     if (it->path().extension() == ".jsonl" &&

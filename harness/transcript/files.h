@@ -24,8 +24,8 @@ struct LeftOut {
 };
 
 // Returns the given files, and all *.jsonl below the given directories, sorted by name within each
-// directory. Ignores macOS and Emacs helper files. Adds skipped files that look like transcripts to
-// `left_out`, which may be null. Errors: NotFound.
+// directory. Ignores macOS and Emacs helper files, and linked folders named bazel-*. Adds skipped
+// files that look like transcripts to `left_out`, which may be null. Errors: NotFound.
 absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::string>& paths,
                                                          std::vector<LeftOut>* left_out = nullptr);
 
