@@ -189,6 +189,7 @@ class PartReader {
       stock_ = file.stdio_context->stock_replies;
     }
     living_ = true;
+    has_stepped_ = false;
     clock_.reset();
     held_.clear();
     persisted_ = 0;
@@ -213,6 +214,9 @@ class PartReader {
 
   absl::Status Take(const RecordedFile& file, const absl::StatusOr<StepInputs>& step) {
     if (!step.ok()) return step.status();
+    // A real clock can also read 0 at the start, but only a virtual one stands still until the
+    // first step, which follows at once.
+    if (!std::exchange(has_stepped_, true) && step->now != Time()) boot().virtual_seed.reset();
     boot().ended_us = UnixUs(file, step->now);
     for (const server::Input& input : step->inputs) {
       if (const auto* const done = std::get_if<server::Persisted>(&input)) {
@@ -251,7 +255,8 @@ class PartReader {
   }
 
   std::vector<Boot>& boots_;
-  bool living_ = false;  // `boots_.back()` belongs to this recording
+  bool living_ = false;       // `boots_.back()` belongs to this recording
+  bool has_stepped_ = false;  // a step of `boots_.back()` has been read
   bool stock_ = false;
   std::optional<int64_t> clock_;  // the offset from the node's clock to Unix time
   std::deque<std::pair<uint64_t, std::string>> held_;

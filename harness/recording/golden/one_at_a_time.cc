@@ -96,26 +96,35 @@ class Serializer {
   }
 
   absl::StatusOr<Golden> Run(int confirmations) {
-    for (int done = 0; done < kRehearsals; ++done) {
+    if (absl::Status status = LearnAnswers(kRehearsals); !status.ok()) return status;
+    for (int passed = 0; passed < confirmations; ++passed) {
+      Progress::Emit(Concat("run ", ++runs_, ", ", passed, " of ", confirmations, " have passed"));
+      const absl::StatusOr<bool> passes = Confirm();
+      if (!passes.ok()) return passes.status();
+      if (*passes) continue;
+      passed = -1;
+      // A replay ends at its first difference. A rehearsal shows all that vary with the leader.
+      if (absl::Status status = LearnAnswers(1); !status.ok()) return status;
+    }
+    return WithoutIdleFaults(Result(), warnings_);
+  }
+
+ private:
+  absl::Status LearnAnswers(int rehearsals) {
+    while (rehearsals-- > 0) {
       Progress::Emit(Concat("run ", ++runs_, ", to learn the answers"));
       const absl::StatusOr<bool> fits = Rehearse();
       if (!fits.ok()) return fits.status();
       if (*fits) continue;
       if (++backtracks_ > kMaxBacktracks) return Unstable("other requests were answered each time");
       for (Learned& one : learned_) one = {.left_out = one.left_out};
-      done = -1;
+      optional_.clear();
+      rehearsals = kRehearsals;
     }
     ChooseCaptures();
-    for (int passed = 0; passed < confirmations; ++passed) {
-      Progress::Emit(Concat("run ", ++runs_, ", ", passed, " of ", confirmations, " have passed"));
-      const absl::StatusOr<bool> passes = Confirm();
-      if (!passes.ok()) return passes.status();
-      if (!*passes) passed = -1;
-    }
-    return WithoutIdleFaults(Result(), warnings_);
+    return absl::OkStatus();
   }
 
- private:
   // Returns how long to let the nodes recover after a fault.
   Duration RecoveryFrom(const Action& fault) const {
     const bool kills = fault.lines.back().starts_with(R"({"kill")");
@@ -182,6 +191,7 @@ class Serializer {
     passes_on_ |= TextAt(message, "src") != request.node;
     std::optional<Json>& known = learned_[index].answer;
     const Json actual = transcript::EscapeLiteral(message);
+    if (known) NoteOptionalFields(*known->Find("body"), *actual.Find("body"));
     known = known ? transcript::CommonValue(*known, actual) : actual;
     // Once a field's list has appeared in a different order, treat that field as a set in all
     // replies.
@@ -190,6 +200,31 @@ class Serializer {
     if (!common.is_object()) return;
     for (const auto& [name, value] : common.members()) {
       if (transcript::IsInAnyOrder(value)) sets_.insert(name);
+    }
+  }
+
+  // Notes the fields that only one of two replies to the same request has. Such fields often depend
+  // on which node leads, so they may come and go in any reply of that type.
+  void NoteOptionalFields(const Json& known, const Json& actual) {
+    const std::string type = TextAt(actual, "type");
+    if (type != TextAt(known, "type")) return;
+    for (const auto& [one, other] : {std::pair(&known, &actual), std::pair(&actual, &known)}) {
+      for (const auto& [name, value] : one->members()) {
+        if (name != "..." && name != "value" && other->Find(name) == nullptr)
+          optional_[type].insert(name);
+      }
+    }
+  }
+
+  // Lets the expected `body` match with or without each optional field that it does not capture.
+  void OpenOptionalFields(const Learned& learned, Json* body) const {
+    const auto optional = optional_.find(TextAt(*body, "type"));
+    if (optional == optional_.end()) return;
+    for (const std::string& name : optional->second) {
+      if (learned.gives.contains(name)) continue;
+      std::erase_if(body->mutable_members(), [&](const auto& one) { return one.first == name; });
+      if (!transcript::IsOpen(*body))
+        body->mutable_members().emplace_back("...", Json::String("<any>"));
     }
   }
 
@@ -217,6 +252,7 @@ class Serializer {
   Json Expected(size_t index) const {
     Json message = *learned_[index].answer;
     Json body = *message.Find("body");
+    OpenOptionalFields(learned_[index], &body);
     for (auto& [name, value] : body.mutable_members()) {
       if (!sets_.contains(name) || !value.is_array() || transcript::IsInAnyOrder(value)) continue;
       value.mutable_items().insert(value.mutable_items().begin(), Json::String("<any_order>"));
@@ -304,7 +340,6 @@ class Serializer {
       return Unstable(Concat("the last time: ", transcript::Shortened(what, 300)));
     }
     Learn(index->second, *actual);
-    ChooseCaptures();
     return false;
   }
 
@@ -322,7 +357,8 @@ class Serializer {
       const std::optional<Json>& recorded = schedule_.requests[index].answer;
       const Json body = *Expected(index).Find("body");
       for (const auto& [name, value] : body.members()) {
-        if (name != "msg_id" && transcript::IsAny(value)) ++open[name];
+        const bool varied = learned_[index].answer->Find("body")->Find(name) != nullptr;
+        if (name != "msg_id" && varied && transcript::IsAny(value)) ++open[name];
       }
       golden.reproduced += recorded && Reproduces(body, *recorded) ? 1 : 0;
     }
@@ -331,6 +367,11 @@ class Serializer {
       golden.remarks.push_back(
           Concat("Answers whose fields are not the same in each run: ", further.mapped(),
                  ". No request copies an index or a token that is sometimes missing."));
+    }
+    for (const auto& [type, names] : optional_) {
+      golden.remarks.push_back(Concat("Fields that come and go, and so are open in every ",
+                                      JsonText(type), " unless they are captured: ", names.size(),
+                                      "."));
     }
     for (const auto& [name, count] : open) {
       golden.remarks.push_back(Concat("Answers that leave ", JsonText(name),
@@ -352,6 +393,8 @@ class Serializer {
   std::set<std::string> sets_;    // fields whose lists come in any order
   bool may_refuse_ = false;       // some node has said that it is not ready
   bool passes_on_ = false;        // some reply came from a node other than the one asked
+  // By type of reply: the fields that a reply had only in some runs.
+  std::map<std::string, std::set<std::string>> optional_;
   std::vector<transcript::Warning> warnings_;  // the warnings of the last replay that passed
   int runs_ = 0;
   int backtracks_ = 0;
