@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# How tools/run, tools/test and tools/release start a build. They set `root` and `bazel`, and source this file.
+# How the tools start a build. They set `root` and `bazel`, and source this file.
 : "${root:?}" "${bazel:?}"
 
 # available_memory_mib [ROOT]: the machine's available memory, or the limit of a cgroup around this process if that is less.

@@ -8,6 +8,11 @@ exports_files(
     ],
 )
 
+exports_files(
+    ["run"],
+    visibility = ["//tests/tools:__pkg__"],
+)
+
 # It is never cached, because it may have been skipped.
 python_test(
     name = "page_test",
