@@ -62,6 +62,15 @@ python_test(
     ],
 )
 
+python_test(
+    name = "completion_test",
+    data = [
+        "manuals.py",
+        "programs.py",
+        "//harness",
+    ],
+)
+
 # It is never cached, because it may have been skipped.
 python_test(
     name = "server_test",

@@ -29,7 +29,7 @@ class Option:
     group: str = ""
 
     def takes_path(self) -> bool:
-        return self.value.startswith(("FILE", "DIR", "PATH"))
+        return self.value.startswith(("FILE", "DIR", "PATH", "PROGRAM"))
 
 
 @dataclasses.dataclass
@@ -144,7 +144,7 @@ def completer(program: Command) -> str:
                 values.append(f"      {' | '.join(f'{name}:{flag}' for flag in option.flags)}) {action} ;;")
         words = [inner.name for inner in command.commands]
         words += [choice for option in command.options if not option.flags for choice in option.choices]
-        flags = " ".join(option.flags[-1] for option in flags_of(command))
+        flags = " ".join(flag for option in flags_of(command) for flag in option.flags)
         offers.append(f"    '{name}') offer={shlex.quote(' '.join(words))} flags={shlex.quote(flags)} ;;")
     newline = "\n"
     return f"""_{program.name}_offer() {{
@@ -208,7 +208,8 @@ def for_fish(program: Command) -> str:
     for when, command in [(top, program), *((f"__fish_seen_subcommand_from {one.name}", one) for one in program.commands)]:
         for option in flags_of(command):
             value = " -r -F" if option.takes_path() else f" -x -a {quoted(' '.join(option.choices))}" if option.value else ""
-            lines.append(f"-n {quoted(when)} -l {option.flags[-1].lstrip('-')}{value} -d {first_clause(option.text)}")
+            names = " ".join(f"{'-l' if flag.startswith('--') else '-s'} {flag.lstrip('-')}" for flag in option.flags)
+            lines.append(f"-n {quoted(when)} {names}{value} -d {first_clause(option.text)}")
     return "".join(f"complete -c {program.name} {line}\n" for line in lines)
 
 
