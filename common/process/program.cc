@@ -44,7 +44,10 @@ void Say(const char* what, const char* detail, const char* advice) {
 // Returns a hint about resource limits if the errno value `code` suggests one; otherwise "".
 const char* Advice(int code) {
   const bool limit = code == EAGAIN || code == EMFILE || code == ENFILE || code == ENOMEM;
-  return limit ? " (threads and descriptors have limits: ulimit -u, ulimit -n, a container's)" : "";
+  return limit
+             ? ". Allow it more threads and file descriptors (ulimit -u, ulimit -n, a container's "
+               "limits), then start it again"
+             : "";
 }
 
 [[noreturn]] void EndUncaught() {
@@ -55,7 +58,7 @@ const char* Advice(int code) {
   } catch (const std::bad_alloc&) {
     NoMemory();
   } catch (const std::system_error& refused) {
-    Say("the system refuses what it needs: ", refused.what(), Advice(refused.code().value()));
+    Say("a system call has failed: ", refused.what(), Advice(refused.code().value()));
     _exit(kNoResources);
   } catch (const std::exception& other) {
     Say("something happened that should not: ", other.what(),
