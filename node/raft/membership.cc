@@ -193,14 +193,18 @@ std::optional<ConfiguredMember> Raft::Joining(Time now, const WantedMember& want
   return joining;
 }
 
-// Returns whether the node that replaces `wanted` has the required role, or gets it in this change.
+// Returns whether the node that replaces `wanted` has all data, so that `wanted` may leave.
 bool Raft::HasTakenPlace(const WantedMember& wanted) const {
   if (wanted.replaced_by.empty()) return false;
   const ConfiguredMember* replacement = log_.configuration()->Find(wanted.replaced_by);
   if (replacement == nullptr) return false;
   // The replacement may have been promoted since the request. It may also be this leader, which has
   // no Progress.
-  if (replacement->votes() || replacement->role == wanted.role) return true;
+  if (replacement->votes()) return true;
+  // A learner that is not in the configuration serves nobody, so there is no reason to wait.
+  const bool waits =
+      rules_.learner_awaits_replacement && log_.configuration()->Find(wanted.node) != nullptr;
+  if (wanted.role == MemberRole::kLearner && !waits) return true;
   const Progress* peer = CountedPeer(replacement->node);
   return peer != nullptr && HasCaughtUp(*peer);
 }

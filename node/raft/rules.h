@@ -29,6 +29,8 @@ struct Rules {
   // A leader detects a lost piece of a snapshot from the answer to any probe, and not only from the
   // answer to the latest probe.
   const bool any_probe_detects_lost_piece;
+  // A learner that is being replaced stays until its replacement has caught up, as a voter does.
+  const bool learner_awaits_replacement;
 };
 
 }  // namespace tidemark::raft
