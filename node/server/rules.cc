@@ -20,6 +20,8 @@ Rules::Rules(const Options& options)
       backs_off_forwarded_reads(Since(kRelease06, options) && IsServeMode(options)),
       in_flight_until_answered(Since(kRelease07, options)),
       defers_stale_error(Since(kRelease08, options)),
+      probes_for_outage(Since(kRelease15, options)),
+      awaits_requested_roles(Since(kRelease15, options)),
       polls_see_later_writes(Since(kRelease06, options)),
       polls_use_local_history(Since(kRelease06, options)),
       polls_report_progress(Since(kRelease06, options)),

@@ -32,6 +32,15 @@ struct Rules {
   // While the leader is reachable, a read with a staleness bound may keep waiting instead of
   // failing as stale.
   const bool defers_stale_error;
+  // While a node times the leader's silence, it keeps a request for a read index open, and any read
+  // index ends the silence. A read that prefers the leader also has that silence timed.
+  const bool probes_for_outage;
+
+  // Membership.
+
+  // A client that waits for a membership change is told that the change is complete only if the
+  // nodes have the roles that this client asked for.
+  const bool awaits_requested_roles;
 
   // Long polls for changes.
 

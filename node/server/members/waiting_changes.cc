@@ -5,50 +5,108 @@
 #include <utility>
 
 #include "common/base/assert.h"
-#include "protocol/membership.h"
 
 namespace tidemark::server {
 
+using protocol::ChangeMember;
 using protocol::ChangeMemberOk;
 using protocol::ClientRef;
 
 namespace {
 
-// Returns whether `node` has its desired role in `configuration`, or is absent if it should be.
-bool IsAsWanted(const raft::Configuration& configuration, const Membership& membership,
-                const NodeId& node) {
-  const WantedMember* const wanted = membership.Find(node);
+std::optional<MemberRole> RoleIn(const raft::Configuration& configuration, const NodeId& node) {
   const raft::ConfiguredMember* const member = configuration.Find(node);
-  if (wanted == nullptr || !wanted->replaced_by.empty()) return member == nullptr;
-  return member != nullptr && member->role == wanted->role;
+  return member == nullptr ? std::nullopt : std::optional(member->role);
+}
+
+// Returns the role that `node` has in the end if nothing else is changed.
+std::optional<MemberRole> FinalRole(const Membership& membership, const NodeId& node) {
+  const WantedMember* const wanted = membership.Find(node);
+  if (wanted == nullptr || !wanted->replaced_by.empty()) return std::nullopt;
+  return wanted->role;
 }
 
 }  // namespace
 
+std::vector<RequestedRole> RequestedRoles(const ChangeMember& change) {
+  switch (change.kind) {
+    case ChangeMember::Kind::kAdd:
+      return {{change.node, change.role}};
+    case ChangeMember::Kind::kRemove:
+      return {{change.node, std::nullopt}};
+    case ChangeMember::Kind::kPromote:
+      return {{change.node, MemberRole::kVoter}};
+    case ChangeMember::Kind::kDemote:
+      return {{change.node, MemberRole::kLearner}};
+    case ChangeMember::Kind::kReplace:
+      break;
+  }
+  return {{change.node, std::nullopt}, {change.by, std::nullopt}};
+}
+
 WaitingChanges::WaitingChanges(const NodeView* node, ReplyPort* clients)
     : node_(*node), clients_(*clients) {}
 
-void WaitingChanges::Add(uint64_t number, ClientRef from, std::vector<NodeId> nodes,
+void WaitingChanges::Add(uint64_t number, ClientRef from, std::vector<RequestedRole> roles,
                          ChangeMemberOk ok, std::optional<protocol::Session> session) {
-  TM_ASSERT(!nodes.empty() && !ok.changing);
-  Pending change;
-  change.from = std::move(from);
-  change.nodes = std::move(nodes);
-  change.ok = ok;
-  change.session = session;
-  Pending* const added = pending_.Add(number, node_.NewExpiry(), std::move(change));
-  if (IsCarriedOut(*added)) Finish(added, Outcome::kCarriedOut);
+  TM_ASSERT(!roles.empty() && !ok.changing);
+  Pending pending;
+  pending.from = std::move(from);
+  pending.roles = std::move(roles);
+  pending.ok = ok;
+  pending.session = session;
+  Check(pending_.Add(number, node_.NewExpiry(), std::move(pending)));
+}
+
+void WaitingChanges::Check(Pending* change) {
+  if (node_.applied() < change->ok.commit_index) return;
+  const Membership& membership = node_.state().membership();
+  if (RequestedRole& by = change->roles.back(); change->roles.size() == 2 && !by.role) {
+    // The new node takes the old node's role. In a retry, the old node may have left already.
+    const WantedMember* const old = membership.Find(change->roles.front().node);
+    by.role =
+        old != nullptr ? old->role : FinalRole(membership, by.node).value_or(MemberRole::kVoter);
+  }
+  if (!node_.rules().awaits_requested_roles) {
+    for (auto& [node, role] : change->roles) role = FinalRole(membership, node);
+  }
+  if (IsOverruled(*change)) return Finish(change, Outcome::kNotKnown);
+  if (IsCarriedOut(*change)) Finish(change, Outcome::kCarriedOut);
+}
+
+// Returns whether a later change has asked for another role. A node that is being replaced keeps
+// its role until it leaves, so it may still be promoted or demoted.
+bool WaitingChanges::IsOverruled(const Pending& change) const {
+  const Membership& membership = node_.state().membership();
+  return std::ranges::any_of(change.roles, [&](const RequestedRole& requested) {
+    if (!requested.role) return FinalRole(membership, requested.node).has_value();
+    const WantedMember* const wanted = membership.Find(requested.node);
+    return wanted == nullptr || wanted->role != requested.role;
+  });
 }
 
 // Returns whether the membership change is complete. Its configuration must be committed, because a
 // new leader may lack an uncommitted one.
 bool WaitingChanges::IsCarriedOut(const Pending& change) const {
-  if (node_.applied() < change.ok.commit_index) return false;
   const raft::Configuration* const configuration = node_.log().configuration();
   if (configuration == nullptr || configuration->former) return false;
   if (node_.log().configuration_index() > node_.raft().commit_index()) return false;
-  return std::all_of(change.nodes.begin(), change.nodes.end(), [&](const NodeId& node) {
-    return IsAsWanted(*configuration, node_.state().membership(), node);
+  return std::ranges::all_of(change.roles, [&](const RequestedRole& requested) {
+    return RoleIn(*configuration, requested.node) == requested.role;
+  });
+}
+
+// Returns whether the removal of this node completes the change. A removed node may never get the
+// final configuration, so its replacement's role is taken from the last one that it has.
+bool WaitingChanges::IsOwnRemoval(const Pending& change) const {
+  const auto is_self = [&](const RequestedRole& one) { return one.node == node_.self(); };
+  if (!std::ranges::any_of(change.roles, is_self)) return false;
+  if (!node_.rules().awaits_requested_roles) return true;
+  const raft::Configuration* const configuration = node_.log().configuration();
+  return std::ranges::all_of(change.roles, [&](const RequestedRole& requested) {
+    if (is_self(requested)) return !requested.role;
+    return configuration != nullptr && requested.role &&
+           RoleIn(*configuration, requested.node) == requested.role;
   });
 }
 
@@ -60,9 +118,7 @@ void WaitingChanges::Finish(Pending* change, Outcome outcome) {
 }
 
 void WaitingChanges::Advanced() {
-  pending_.ForEach([this](Pending* change) {
-    if (IsCarriedOut(*change)) Finish(change, Outcome::kCarriedOut);
-  });
+  pending_.ForEach([this](Pending* change) { Check(change); });
 }
 
 void WaitingChanges::Expire(Time until) {
@@ -72,12 +128,9 @@ void WaitingChanges::Expire(Time until) {
 }
 
 void WaitingChanges::Suspend() {
-  // If this node was removed, report the membership changes that concern it as complete, even if it
-  // lacks their final configuration entry.
   const bool left = static_cast<bool>(node_.raft().removed_at());
   pending_.ForEach([&](Pending* change) {
-    const auto& nodes = change->nodes;
-    const bool own = std::find(nodes.begin(), nodes.end(), node_.self()) != nodes.end();
+    const bool own = IsOwnRemoval(*change);
     Finish(change, left && own ? Outcome::kCarriedOut : Outcome::kNotKnown);
   });
   TM_ASSERT(pending_.empty());

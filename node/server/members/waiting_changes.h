@@ -12,21 +12,31 @@
 #include "node/server/node_view.h"
 #include "node/server/outstanding.h"
 #include "node/server/ports.h"
+#include "protocol/membership.h"
 #include "protocol/requests.h"
 #include "protocol/session.h"
 
 namespace tidemark::server {
 
+struct RequestedRole {
+  NodeId node;
+  std::optional<MemberRole> role;  // nullopt if the node is to leave
+};
+
+// Returns the roles that `change` asks for. The role of a replacement is left open, because it is
+// known only once the change is applied.
+std::vector<RequestedRole> RequestedRoles(const protocol::ChangeMember& change);
+
 class WaitingChanges {
  public:
   WaitingChanges(const NodeView* node, ReplyPort* clients);
 
-  // Replies to `from` with `ok` and `session` once each of `nodes` has its desired role, or has
-  // left the cluster if that is desired. After the request timeout, the reply says instead that the
-  // members are still changing. `number` must be a new request number.
-  void Add(uint64_t number, protocol::ClientRef from, std::vector<NodeId> nodes,
+  // Replies to `from` with `ok` and `session` once the nodes have the requested `roles`.
+  // The reply says instead that the members are still changing if a later change asks for other
+  // roles, or after the request timeout. `number` must be a new request number.
+  void Add(uint64_t number, protocol::ClientRef from, std::vector<RequestedRole> roles,
            protocol::ChangeMemberOk ok, std::optional<protocol::Session> session);
-  // Answers the changes that are complete. Call it after entries were applied.
+  // Answers the changes that are complete or overruled. Call it after entries were applied.
   void Advanced();
   // Answers the requests that expire at or before `until`.
   void Expire(Time until);
@@ -42,14 +52,17 @@ class WaitingChanges {
  private:
   struct Pending : OutstandingRequest {
     protocol::ClientRef from;
-    std::vector<NodeId> nodes;
+    std::vector<RequestedRole> roles;
     protocol::ChangeMemberOk ok;
     std::optional<protocol::Session> session;
   };
 
   enum class Outcome { kCarriedOut, kNotKnown };
 
+  void Check(Pending* change);
+  bool IsOverruled(const Pending& change) const;
   bool IsCarriedOut(const Pending& change) const;
+  bool IsOwnRemoval(const Pending& change) const;
   void Finish(Pending* change, Outcome outcome);
 
   const NodeView& node_;

@@ -40,7 +40,7 @@ std::optional<protocol::TooLarge> BeyondByItself(const NodeView& node,
                                                  const protocol::Operation& operation);
 bool IsAboveLevel(const NodeView& node, const protocol::Operation& operation);
 bool IsForgotten(const kv::StateMachine& state, const protocol::WriteId& id);
-std::vector<NodeId> AwaitedBy(const WriteRequest& request);
+std::vector<RequestedRole> AwaitedBy(const WriteRequest& request);
 size_t ExpectedResultBytes(const NodeView& node, const protocol::Operation& operation);
 
 }  // namespace
@@ -69,7 +69,7 @@ void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& t
   if (auto* opening = std::get_if<protocol::OpenClient>(&request.operation)) {
     opening->bits = random_bits_.Draw();
   }
-  std::vector<NodeId> awaited = AwaitedBy(request);
+  std::vector<RequestedRole> awaited = AwaitedBy(request);
   Enter(std::move(from),
         {request.once.value_or(protocol::WriteId()), std::move(request.operation), has_clients_id,
          token},
@@ -78,8 +78,8 @@ void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& t
 
 // 2. The write enters the table, and gets an id under which it is executed at most once. If this
 // node is not registered as a writer yet (own_writer.h), the write waits for GiveIdsToWaiting.
-void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft, std::vector<NodeId> awaited,
-                          Time latest) {
+void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft,
+                          std::vector<RequestedRole> awaited, Time latest) {
   constexpr size_t kFixed = 384;  // overhead: map nodes, and the id in the payload
   Pending* const write = pending_.Add(peers_.NewNumber(), node_.NewExpiry());
   pending_.ExpireBy(write, latest);
@@ -523,13 +523,11 @@ bool IsForgotten(const kv::StateMachine& state, const protocol::WriteId& id) {
   return writer == nullptr || writer->opened_as.bits != id.key || writer->outcomes.Dropped(id.seq);
 }
 
-// Returns the nodes whose membership change the client wants to wait for; empty if it does not
-// wait.
-std::vector<NodeId> AwaitedBy(const WriteRequest& request) {
+// Returns the roles of the members that the client wants to wait for; empty if it does not wait.
+std::vector<RequestedRole> AwaitedBy(const WriteRequest& request) {
   const auto* const change = std::get_if<protocol::ChangeMember>(&request.operation);
   if (!request.wait || change == nullptr) return {};
-  if (change->by.empty()) return {change->node};
-  return {change->node, change->by};
+  return RequestedRoles(*change);
 }
 
 // Estimates the size of a transaction's result from the values that it reads. Every node stores

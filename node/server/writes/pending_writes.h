@@ -95,9 +95,9 @@ class PendingWrites {
     protocol::WriteName name;                  // the command's write id, once it has one
     raft::Payload payload;                     // the encoded command, once it has an id
     size_t bytes = 0;                          // the memory that the request takes
-    // Only for membership changes: the nodes whose change must be complete before the client gets
+    // Only for membership changes: the roles that the nodes must have before the client gets
     // its reply.
-    std::vector<NodeId> awaited;
+    std::vector<RequestedRole> awaited;
     // True if this node has proposed or forwarded a command with this id, or has seen the id in its
     // own log. The outcome is then unknown until the entry is applied. Copies held by other nodes
     // are not tracked.
@@ -112,8 +112,8 @@ class PendingWrites {
   };
 
   // Puts a write into the table. It is proposed as soon as it has an id.
-  void Enter(protocol::ClientRef&& from, protocol::Command&& draft, std::vector<NodeId> awaited,
-             Time latest = Time::Never());
+  void Enter(protocol::ClientRef&& from, protocol::Command&& draft,
+             std::vector<RequestedRole> awaited, Time latest = Time::Never());
   // Removes the write and returns it.
   std::unique_ptr<Pending> Remove(Pending* write);
   // Proposes the write as `command`, after assigning an id unless the client chose one.

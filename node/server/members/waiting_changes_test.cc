@@ -1,0 +1,169 @@
+// Each membership change that waits, against each later change of the same nodes.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "gtest/gtest.h"
+#include "node/server/testing/cluster.h"
+#include "node/server/testing/sessions.h"
+#include "protocol/request_fields.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+using protocol::ChangeMember;
+using ChangeKind = ChangeMember::Kind;
+
+// n1 leads. n3 is the old node, and n4 the new one.
+struct TwoChanges {
+  MemberRole old_role = MemberRole::kVoter;
+  ChangeMember awaited;
+  std::optional<ChangeMember> later;
+  NodeId asked;
+  // Otherwise n4 answers heartbeats, but gets no entries until the later change is accepted.
+  bool new_node_is_down = false;
+};
+
+std::string Described(const ChangeMember& change) {
+  return Concat(protocol::TypeOf(change.kind), " ", change.node, " ", change.by,
+                change.role == MemberRole::kLearner ? " as a learner" : "");
+}
+
+std::string Described(const TwoChanges& changes) {
+  return Concat("at ", changes.asked, ": ", Described(changes.awaited), ", then ",
+                changes.later ? Described(*changes.later) : "nothing",
+                changes.old_role == MemberRole::kLearner ? "; n3 was a learner" : "",
+                changes.new_node_is_down ? "; n4 is down" : "");
+}
+
+std::vector<TwoChanges> AllPairsOfChanges() {
+  const std::vector<ChangeMember> awaited = {
+      {ChangeKind::kAdd, "n4"},     {ChangeKind::kAdd, "n4", "", MemberRole::kLearner},
+      {ChangeKind::kRemove, "n3"},  {ChangeKind::kReplace, "n3", "n4"},
+      {ChangeKind::kPromote, "n3"}, {ChangeKind::kDemote, "n3"}};
+  std::vector<std::optional<ChangeMember>> later = {std::nullopt};
+  for (const char* node : {"n3", "n4"}) {
+    for (const ChangeKind kind :
+         {ChangeKind::kAdd, ChangeKind::kRemove, ChangeKind::kPromote, ChangeKind::kDemote})
+      later.emplace_back(ChangeMember{kind, node});
+    later.emplace_back(ChangeMember{ChangeKind::kReplace, node, "n5"});
+  }
+  std::vector<TwoChanges> all;
+  for (const MemberRole role : {MemberRole::kVoter, MemberRole::kLearner}) {
+    for (const ChangeMember& first : awaited) {
+      for (const std::optional<ChangeMember>& second : later) {
+        for (const char* asked : {"n1", "n2", "n3"}) {
+          all.push_back({role, first, second, asked, false});
+          if (first.kind == ChangeKind::kReplace) all.push_back({role, first, second, asked, true});
+        }
+      }
+    }
+  }
+  return all;
+}
+
+// Returns whether the leader's committed configuration is what the awaited change asks for.
+bool HasRequestedRoles(const Cluster& cluster, const TwoChanges& changes) {
+  const raft::Raft& raft = cluster.node("n1").raft();
+  const auto role_of = [&](const NodeId& node) {
+    const raft::ConfiguredMember* member =
+        raft.log().ConfigurationAt(raft.commit_index())->Find(node);
+    return member == nullptr ? std::nullopt : std::optional(member->role);
+  };
+  switch (changes.awaited.kind) {
+    case ChangeKind::kAdd:
+      return role_of("n4") == changes.awaited.role;
+    case ChangeKind::kRemove:
+      return !role_of("n3");
+    case ChangeKind::kReplace:
+      return !role_of("n3") && role_of("n4") == changes.old_role;
+    case ChangeKind::kPromote:
+      return role_of("n3") == MemberRole::kVoter;
+    case ChangeKind::kDemote:
+      return role_of("n3") == MemberRole::kLearner;
+  }
+  return false;
+}
+
+void LoseEntriesFor(const NodeId& node, Cluster* cluster) {
+  cluster->lose = [node](const PeerMessage& message) {
+    const auto* const append = In<raft::AppendEntries>(message);
+    return message.header.to.id == node && append != nullptr && !append->entries.empty();
+  };
+}
+
+Cluster::Setup WithN3As(MemberRole role, raft::Behavior behavior) {
+  Cluster::Setup setup;
+  setup.options.raft.behavior = behavior;
+  setup.options.request_timeout = Duration::Millis(3'000);
+  if (role == MemberRole::kLearner) setup.options.raft.learners = {"n3"};
+  return setup;
+}
+
+struct ReplyToWait {
+  bool says_complete = false;
+  bool was_complete = false;  // at some time between the request and the reply
+};
+
+ReplyToWait PlayChanges(const TwoChanges& changes, raft::Behavior behavior) {
+  Cluster cluster(WithN3As(changes.old_role, behavior));
+  cluster.Write("n1", "x", "0");
+  cluster.Advance(100);
+  if (!changes.new_node_is_down) cluster.Join("n4");
+  cluster.Join("n5");
+  LoseEntriesFor("n4", &cluster);
+  ReplyToWait reply;
+  cluster.on_output = [&](const Output&) {
+    reply.was_complete = reply.was_complete || HasRequestedRoles(cluster, changes);
+  };
+  const int64_t id = cluster.Send(
+      changes.asked, protocol::WriteRequest{.operation = changes.awaited, .wait = true});
+  cluster.Advance(5);
+  if (changes.later) cluster.Ask("n1", protocol::WriteRequest{*changes.later});
+  cluster.lose = nullptr;
+  EXPECT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(id) != nullptr; }));
+  const auto* const ok = std::get_if<protocol::ChangeMemberOk>(cluster.Answer(id));
+  EXPECT_NE(ok, nullptr) << Described(changes);
+  reply.says_complete = ok != nullptr && !ok->changing;
+  return reply;
+}
+
+TEST(AwaitedChange, IsReportedAsCompleteOnlyWithTheRequestedRoles) {
+  for (const TwoChanges& changes : AllPairsOfChanges()) {
+    const ReplyToWait reply = PlayChanges(changes, raft::Behavior::kNewest);
+    EXPECT_TRUE(reply.was_complete || !reply.says_complete) << Described(changes);
+    if (!changes.later) {
+      EXPECT_EQ(reply.says_complete, !changes.new_node_is_down) << Described(changes);
+    }
+  }
+}
+
+TEST(AwaitedChange, FollowsALaterChangeInRecordingsOfEarlierReleases) {
+  const ReplyToWait reply = PlayChanges({.awaited = {ChangeKind::kReplace, "n3", "n4"},
+                                         .later = ChangeMember{ChangeKind::kRemove, "n4"},
+                                         .asked = "n1"},
+                                        raft::Behavior::kRelease10);
+  EXPECT_TRUE(reply.says_complete && !reply.was_complete);
+}
+
+TEST(ReplacedMember, StaysUntilItsReplacementHasAllData) {
+  for (const MemberRole role : {MemberRole::kVoter, MemberRole::kLearner}) {
+    Cluster cluster(WithN3As(role, raft::Behavior::kNewest));
+    cluster.Write("n1", "x", "0");
+    cluster.Join("n4");
+    LoseEntriesFor("n4", &cluster);
+    cluster.Ask("n1", protocol::WriteRequest{ChangeMember{ChangeKind::kReplace, "n3", "n4"}});
+    cluster.Advance(5'000);
+    EXPECT_EQ(ValueOf(cluster.RywRead("n3", "x", 0)), "0");
+    cluster.lose = nullptr;
+    EXPECT_TRUE(
+        cluster.AdvanceUntil([&] { return cluster.node("n3").raft().removed_at() > Index(); }));
+    EXPECT_GT(cluster.node("n4").applied(), Index());
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing
