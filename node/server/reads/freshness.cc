@@ -86,7 +86,14 @@ void Freshness::Renew() {
     bound = std::min(bound.value_or(expected_), expected_);
   }
   if (!bound) return;
-  const Duration interval = std::max(Duration{bound->us / kRenewalsPerBound}, kShortestRenewal);
+  Duration interval{bound->us / kRenewalsPerBound};
+  // The leader's silence shows an outage only if the leader was asked. So ask as soon as the
+  // silence begins to count, and repeat the request in case it was lost.
+  if (unanswered_since_ != Time::Never() && node_.rules().probes_for_outage) {
+    const bool has_asked = last_asked_ && last_asked_->at >= unanswered_since_;
+    interval = has_asked ? std::min(interval, node_.retry_interval()) : Duration();
+  }
+  interval = std::max(interval, kShortestRenewal);
   const bool is_due = !last_asked_ || last_asked_->at + interval <= node_.now();
   if (is_kept && is_due) unanswered_since_ = std::min(unanswered_since_, node_.now());
   if (node_.leader().empty()) return;
@@ -122,6 +129,7 @@ bool Freshness::Confirmed(uint64_t read_id, Index read_index) {
 bool Freshness::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; }
 
 void Freshness::ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash) {
+  if (node_.rules().probes_for_outage) unanswered_since_ = Time::Never();
   const auto found = asked_.find(number);
   if (found == asked_.end() || found->second.read_index) return;
   unanswered_since_ = Time::Never();

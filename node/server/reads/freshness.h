@@ -43,7 +43,7 @@ class Freshness final : public FreshnessSource {
   // indexes often enough that further reads with this bound need not wait.
   void Expect(Duration bound);
 
-  // Call this if the state is too old for a read that has stale_if_error_ms. The node keeps
+  // Call this if a read that has stale_if_error_ms cannot be served yet. The node keeps
   // requesting a read index until it gets one, so that it can tell whether there is an outage.
   void DetectOutage();
   // Returns when the leader's silence starts to count as an outage. That is two maximum election

@@ -1,4 +1,6 @@
 // Reads with stale_if_error.
+#include <optional>
+#include <utility>
 #include <variant>
 
 #include "gtest/gtest.h"
@@ -155,6 +157,57 @@ TEST_F(Outage, ServesReadsThatPreferTheLeader) {
   cluster_.Advance(1'000);
   ExpectStale(cluster_.Ask("n2", read, outage_ms_));
   ExpectStale(cluster_.Ask("n2", read, 0));
+}
+
+TEST_F(Outage, IsNotClaimedByALaggingFollowerWhoseLeaderAnswers) {
+  StarveN2();
+  cluster_.Write("n1", "x", "1");
+  for (const int64_t bound_ms : {100, 3'000, 10'000, 60'000}) {
+    cluster_.Advance(bound_ms + 100);
+    for (const int64_t pause_ms : {0, 200, 700, 1'500, 6'000}) {
+      cluster_.Advance(pause_ms);
+      EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetWith(OrStale(kAnyAge, bound_ms)))), "1")
+          << "with a bound of " << bound_ms << " ms, after " << pause_ms << " ms";
+    }
+  }
+}
+
+TEST_F(Outage, IsNotClaimedBecauseOfOneLostRequest) {
+  bool is_first = true;
+  cluster_.lose = [&](const PeerMessage& message) {
+    return Asks<ReadIndexRequest>(message) && std::exchange(is_first, false);
+  };
+  RywReadRequest read = GetWith(OrStale(kAnyAge, 60'000));
+  read.bounds.if_behind = IfBehind::kFail;
+  read.max_wait = Duration();
+  cluster_.Send("n2", read);
+  cluster_.Advance(outage_ms_);
+  EXPECT_EQ(BoundsOf(cluster_.Ask("n2", read)), read.bounds);
+}
+
+TEST(OutageAtAFreshFollower, IsFoundByAReadThatPrefersTheLeader) {
+  const auto is_served = [](bool keeps_fresh, bool hears_leader, int64_t after_ms) {
+    Cluster cluster({.options = {.keep_fresh = keeps_fresh ? std::optional(Duration::Millis(4'000))
+                                                           : std::nullopt}});
+    cluster.Write("n1", "x", "0");
+    cluster.Advance(200);
+    RywReadRequest read =
+        GetWith({.max_staleness = Duration::Millis(60'000), .stale_if_error = kAnyAge});
+    cluster.Ask("n2", read);
+    cluster.lose = [&](const PeerMessage& message) {
+      return message.header.from.id == "n2" || (message.header.to.id == "n2" && !hears_leader);
+    };
+    cluster.Advance(after_ms);
+    read.prefer_follower = false;
+    return ValueOf(cluster.Ask("n2", read, 2'000)) == "0";
+  };
+  for (const bool keeps_fresh : {false, true}) {
+    for (const bool hears_leader : {false, true}) {
+      for (const int64_t after_ms : {0, 100, 400, 3'000})
+        EXPECT_TRUE(is_served(keeps_fresh, hears_leader, after_ms))
+            << keeps_fresh << hears_leader << after_ms;
+    }
+  }
 }
 
 class KeptFresh : public Outage {

@@ -3,6 +3,13 @@
 #include <algorithm>
 
 namespace tidemark::server {
+namespace {
+
+bool AcceptsStale(const OpenRead& read) {
+  return read.demand.bounds->stale_if_error && read.bound() > Duration();
+}
+
+}  // namespace
 
 StalenessBounds::StalenessBounds(const NodeView* node, Freshness* freshness, OpenReads* waiting)
     : node_(*node), freshness_(*freshness), by_freshness_(waiting->table()) {}
@@ -11,7 +18,7 @@ void StalenessBounds::Arrived(OpenRead* read) {
   const Duration bound = *read->bound();
   const Demand& demand = read->demand;
   read->fresh_as_of = freshness_.RequiredFreshness(bound);
-  const bool may_be_stale = demand.bounds->stale_if_error && bound > Duration();
+  const bool may_be_stale = AcceptsStale(*read);
   if (demand.prefer_follower || node_.leads() || may_be_stale) freshness_.Expect(bound);
   // Request a read index even if this read will not wait. Otherwise the node would never notice
   // that an outage has begun or ended.
@@ -31,7 +38,15 @@ bool StalenessBounds::AwaitFreshness(OpenRead* read) {
   if (!MayBeTooOld(*read) || !(read->demand.prefer_follower || node_.leads())) return false;
   by_freshness_.Set(read, read->fresh_as_of);
   freshness_.Want(read->fresh_as_of);
-  if (read->demand.bounds->stale_if_error && read->bound() > Duration()) freshness_.DetectOutage();
+  if (AcceptsStale(*read)) freshness_.DetectOutage();
+  return true;
+}
+
+bool StalenessBounds::AwaitOutage(const OpenRead& read) {
+  if (!AcceptsStale(read) || read.demand.prefer_follower || node_.leads()) return false;
+  if (!node_.rules().probes_for_outage) return false;
+  // A leader that answers the first forwarded request is not also asked for a read index.
+  if (node_.leader().empty() || node_.now() > read.arrived) freshness_.DetectOutage();
   return true;
 }
 

@@ -10,6 +10,7 @@
 #include "node/wire/peer/peer_codec.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/checks/blame.h"
+#include "verification/simulation/checks/outages.h"
 #include "verification/simulation/clients/programs.h"
 #include "verification/simulation/machines/connections.h"
 #include "verification/simulation/replicas/replicas.h"
@@ -32,13 +33,20 @@ class Simulation::MachinePorts final : public host::Ports {
 
   void BeforeStep(absl::Span<const server::Input> inputs) override {
     blame_.BeforeStep(inputs);
+    outages_.BeforeStep(*machine_->server, inputs);
     if (machine_->is_second_cluster) return;
     if (simulation_->programs_ != nullptr) machine_->before_step = FiguresOf(*machine_);
     if (simulation_->rewound_) return;
     simulation_->coverage_observer_.BeforeStep(*machine_, inputs);
     machine_->was_judged = simulation_->odd_states_ && machine_->server->raft().quarantined();
   }
-  void AfterStep(const server::Output& out) override { simulation_->Watch(machine_, out); }
+  void AfterStep(const server::Output& out) override {
+    const Time now = machine_->clock.Read(simulation_->now_us_);
+    const Duration timeout = simulation_->plan_.options.raft.election_timeout_max;
+    if (const auto wrong = outages_.AfterStep(*machine_->server, out, now, timeout))
+      simulation_->safety_checker_.Fail(wrong->check, wrong->text);
+    simulation_->Watch(machine_, out);
+  }
   void Emit(const server::Event& event) override {
     Recorder* const recorder = simulation_->recorder_;
     if (recorder == nullptr || machine_->host->rolled_back()) return;
@@ -60,6 +68,7 @@ class Simulation::MachinePorts final : public host::Ports {
   Simulation* const simulation_;
   Machine* const machine_;
   BlameCheck blame_;
+  OutageCheck outages_;
 };
 
 storage::Owner Simulation::OwnerOf(const Machine& machine) const {
