@@ -1,4 +1,5 @@
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
+load("//:tools/python_test.bzl", "python_test")
 
 # Transcripts and other test data are in packages of their own, one for each topic.
 TOPICS = [
@@ -33,6 +34,18 @@ filegroup(
     name = "transcripts_files",
     srcs = ["//testdata/%s:transcripts_files" % topic for topic in TOPICS],
     visibility = ["//tests/harness:__pkg__"],
+)
+
+PROGRAMS = [
+    "//harness:without_verification/harness",
+    "//node:without_serve/node",
+]
+
+# Replays the transcripts once more, by the rules of `serve`. The test lists the exceptions.
+python_test(
+    name = "serve_rules_test",
+    args = ["$(location %s)" % program for program in PROGRAMS],
+    data = PROGRAMS + [":transcripts_files"],
 )
 
 cc_test(
