@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
@@ -9,6 +11,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/random.h"
+#include "common/json/json.h"
 
 namespace tidemark::cluster {
 namespace {
@@ -35,6 +38,20 @@ void AppendAdvance(const std::string& name, int64_t msg_id, int64_t ms, std::str
 
 absl::Status BrokenClock(const std::string& name, std::string_view what, std::string_view line) {
   return absl::UnavailableError(Concat(name, " ", what, ": ", line));
+}
+
+// Returns the `next_ms` of an advance_ok, rounded up, or -1 if the node has no timer. Some nodes
+// say that with null, and others with the largest number that they have.
+int64_t NextMsIn(const Envelope& reply) {
+  constexpr double kNeverMs = 1e15;  // still fits into a Duration
+  auto ms = static_cast<double>(reply.Integer("next_ms").value_or(-1));
+  if (ms < 0 && reply.body.find("next_ms") != std::string_view::npos) {
+    const json::Json body = json::ParseJson(reply.body).value_or(json::Json());
+    const json::Json* const next = body.Find("next_ms");
+    if (next != nullptr && next->is_number())
+      ms = std::strtod(next->number_text().c_str(), nullptr);
+  }
+  return ms >= 0 && ms < kNeverMs ? static_cast<int64_t>(std::ceil(ms)) : -1;
 }
 
 }  // namespace
@@ -103,7 +120,15 @@ absl::StatusOr<bool> VirtualWorld::Step(Time limit) {
 
 absl::Status VirtualWorld::AdvanceDueNode() {
   for (auto& [name, node] : nodes_) {
-    if (DeadlineOf(node) <= now_) return Deliver(node, nullptr);
+    if (DeadlineOf(node) > now_) continue;
+    const std::pair before(node.now_ms, node.next_ms);
+    absl::Status status = Deliver(node, nullptr);
+    // A node that is still due is advanced again. Without progress, that would never end.
+    if (!status.ok() || DeadlineOf(node) > now_ || std::pair(node.now_ms, node.next_ms) > before)
+      return status;
+    return GiveUp(node, BrokenClock(name, "does not add the `ms` of `advance` to its clock",
+                                    Concat("its now_ms is ", node.now_ms, ", and should be ",
+                                           LocalMs(node.started_at, now_))));
   }
   TM_ASSERT(!"somebody is due");
   return absl::OkStatus();
@@ -172,7 +197,7 @@ absl::StatusOr<bool> VirtualWorld::TakeLine(Node& node, std::string_view line) {
   }
   follows_clock_ = true;
   node.now_ms = *now_ms;
-  node.next_ms = envelope->Integer("next_ms").value_or(-1);
+  node.next_ms = NextMsIn(*envelope);
   if (node.next_ms >= 0 && node.next_ms <= node.now_ms) {
     return BrokenClock(node.name, "names a deadline that is not in the future", line);
   }
