@@ -14,6 +14,7 @@
 #include "harness/transcript/match/assign.h"
 #include "harness/transcript/match/member_index.h"
 #include "harness/transcript/script/regex.h"
+#include "harness/transcript/script/spacing.h"
 
 namespace tidemark::transcript {
 
@@ -80,8 +81,11 @@ bool MatchesBytes(std::string_view expected, const Json& json, std::string_view 
   if (!may_have_patterns || !HasPattern(json)) return expected == actual;
   absl::StatusOr<Json> parsed = json::ParseJson(actual, json::kNestedLimits);
   if (!parsed.ok() || !SameJson(json, *parsed, captures)) return false;
-  if (parsed->Spaced() != actual) return mode == MatchMode::kBytesIfPossible;
-  return WithPatterns(json, *std::move(parsed), captures).Spaced() == expected;
+  if (!IsSpaced(actual)) return mode == MatchMode::kBytesIfPossible;
+  // Escapes such as \u00e9 do not count, because an update writes a line with patterns without
+  // them.
+  return IsSpaced(expected) &&
+         WithPatterns(json, *std::move(parsed), captures).Spaced() == json.Spaced();
 }
 
 // Implements WithPatterns for an `expected` object with the "..." wildcard. Keeps the wildcard, and

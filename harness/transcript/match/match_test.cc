@@ -60,6 +60,7 @@ TEST(Match, AnyIsAValueAndNoMore) {
   EXPECT_FALSE(AsBytes(R"({"a": "<any>", "c": 4})", R"({"a": 1, "c": 5})"));
   EXPECT_FALSE(AsBytes(R"({"a": "<any>", "c": 4})", R"({"a":1,"c":4})")) << "another spelling";
   EXPECT_FALSE(AsBytes(R"({"a": "<any>", "c": 4})", R"({"c": 4, "a": 1})")) << "another order";
+  EXPECT_FALSE(AsBytes(R"({"a":"<any>"})", R"({"a": 1})")) << "another spelling of the line";
   EXPECT_FALSE(AsJson(R"({"a": "<any> "})", R"({"a": 1})"));
 }
 
@@ -73,6 +74,18 @@ TEST(Match, PatternsCountInBothModes) {
   ExpectBoth(false, R"({"a": "<1..5>", "b": "</x+/>"})", R"({"a": 6, "b": "xx"})");
   ExpectBoth(true, R"(["$t", "$t"])", "[4, 4]");
   ExpectBoth(false, R"(["$t", "$t"])", "[4, 5]");
+}
+
+TEST(Match, AReleaseNumberMatchesAnotherOnlyInAStatusOk) {
+  const auto reply = [](const std::string& type, const std::string& version) {
+    return R"({"body": {"type": ")" + type + R"(", "version": ")" + version + "\"}}";
+  };
+  ExpectBoth(true, reply("status_ok", "1.2.3"), reply("status_ok", "10.0.0"));
+  ExpectBoth(false, reply("status_ok", "1.2.3"), reply("status_ok", "1.2"));
+  ExpectBoth(true, reply("read_ok", "1.2.3"), reply("read_ok", "1.2.3"));
+  ExpectBoth(false, reply("read_ok", "1.2.3"), reply("read_ok", "1.2.4"));
+  ExpectBoth(false, reply("<any>", "1.2.3"), reply("read_ok", "1.2.4"));
+  ExpectBoth(false, R"({"body": {"version": "1.2.3"}})", R"({"body": {"version": "1.2.4"}})");
 }
 
 TEST(Match, ALiteralPatternMatchesOnlyItself) {

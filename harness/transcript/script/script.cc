@@ -16,6 +16,7 @@
 #include "harness/transcript/script/directive.h"
 #include "harness/transcript/script/fill_in.h"
 #include "harness/transcript/script/pattern.h"
+#include "harness/transcript/script/spacing.h"
 #include "harness/transcript/script/templates.h"
 #include "harness/transcript/script/warnings.h"
 
@@ -177,8 +178,8 @@ class Parser {
     if (src != nullptr && !IsPattern(*src)) {
       if (absl::Status status = Mention({*src}); !status.ok()) return status;
     }
-    Captures ignored;
-    return CheckPatterns(never.json, &ignored);
+    Captures own = CapturesIn(never.json, captures_);  // a `never` defines none for later lines
+    return CheckPatterns(never.json, &own);
   }
   absl::Status Check(const AnyOrder&) { return absl::OkStatus(); }
   absl::Status Check(const Redact& redact) {
@@ -409,7 +410,7 @@ void ApplyRedactions(Script* script) {
     if (redacted == expected->json) continue;
     // If the line has non-standard spacing, keep its original text. Serializing it again would fix
     // the spacing, and hide a byte-for-byte mismatch.
-    expected->redacted = expected->json.Spaced() == line.text ? redacted.Spaced() : line.text;
+    expected->redacted = IsSpaced(line.text) ? redacted.Spaced() : line.text;
     expected->json = std::move(redacted);
   }
 }

@@ -1,0 +1,29 @@
+// Recognizes the spacing that the harness gives the lines that it writes.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_SPACING_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_SPACING_H_
+
+#include <cstddef>
+#include <string_view>
+
+namespace tidemark::transcript {
+
+// Returns whether the JSON `text` has a space after each colon and comma, and no other white space,
+// as Json::Spaced writes it. The contents of strings do not count, and neither do their escapes.
+inline bool IsSpaced(std::string_view text) {
+  bool in_string = false;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '"') {
+      in_string = !in_string;
+    } else if (in_string) {
+      if (c == '\\') ++i;
+    } else if (c == ':' || c == ',' ? text.substr(++i, 1) != " " : c <= ' ') {
+      return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_SPACING_H_
