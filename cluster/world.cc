@@ -322,6 +322,8 @@ void World::Route(const Node& node, std::string_view to, std::string_view line) 
   }
   if (!to_peer || show_peers_) {
     seen_.push_back(Line{Now(), node.name, std::string(to), std::string(line)});
+  } else if (on_unseen) {
+    on_unseen(line);
   }
 }
 

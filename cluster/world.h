@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -145,6 +146,7 @@ class World {
   // Whether the node's output is being dropped; see WorldOptions::mutes_early_words.
   bool Muted(const std::string& name) const { return muted_.contains(name); }
 
+  const WorldOptions& options() const { return options_; }
   Network& network() { return network_; }
 
   // Passes `line` (without a newline; it need not be JSON) to a node at once, bypassing the
@@ -171,6 +173,8 @@ class World {
   std::vector<Seen> TakeSeen();
   // If `show` is true, messages between nodes also appear in seen(), when they are sent.
   void set_show_peers(bool show) { show_peers_ = show; }
+  // Called with each message of a node that seen() leaves out, when it is sent. May be null.
+  std::function<void(std::string_view line)> on_unseen;
 
  protected:
   struct Node {

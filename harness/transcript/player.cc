@@ -200,6 +200,7 @@ class Player {
       const auto message = cluster::ParseEnvelope(script_.lines[request.line].text);
       play_.prohibitions().NoteSilence(request.name, message ? message->type() : "");
     }
+    std::ranges::copy(play_.unnumbered().Warnings(script_), std::back_inserter(played.warnings));
     std::ranges::copy(play_.prohibitions().Warnings(), std::back_inserter(played.warnings));
     std::ranges::copy(play_.faults().Finish(/*is_cut_short=*/false),
                       std::back_inserter(played.warnings));

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <utility>
 #include <variant>
 
 #include "common/base/concat.h"
 #include "common/json/nested_limits.h"
+#include "harness/transcript/lines.h"
 #include "harness/workload/read_back.h"
 
 namespace tidemark::transcript {
@@ -85,7 +87,9 @@ Time Checker::Send(const std::string& client, const std::string& node, const Jso
       Json::Object({{"src", Json::String(client)}, {"dest", Json::String(node)}, {"body", body}})
           .Spaced();
   const Time now = Now();
-  needs_no_line_.emplace(client, body.Find("msg_id")->AsInt64().value_or(0));
+  const size_t asking = std::min(play_.line(), script_.lines.size() - 1);
+  needs_no_line_[{client, body.Find("msg_id")->AsInt64().value_or(0)}] = {
+      script_.lines[asking].number, world_.faults().applied().size()};
   play_.conversation().Send(now, line, true);
   trace_.Add(now, world_.Running(node) ? now : Time::Never(), line);
   world_.Send(node, line).IgnoreError();  // a client just gets no reply from a dead node
@@ -102,8 +106,30 @@ bool Checker::Hear(const cluster::Line& line) {
   // A transcript need not list replies to the requests that this class sent. With a `check`
   // directive, it also need not list replies to unknown clients. A restarted node may send those
   // while it replays its log, which may even stem from an earlier cluster.
-  return needs_no_line_.contains({line.to, id->AsInt64().value_or(-1)}) ||
-         (script_.check && !script_clients_.contains(line.to));
+  const auto asked = needs_no_line_.find({line.to, id->AsInt64().value_or(-1)});
+  if (asked == needs_no_line_.end()) return script_.check && !script_clients_.contains(line.to);
+  if (script_.check) WarnOfSecondResult(*body, &asked->second);
+  return true;
+}
+
+// The history checker judges only a request's first reply, so a later reply that differs gets a
+// warning. A restart is an excuse, because a node may reply again while it replays its log.
+void Checker::WarnOfSecondResult(const Json& reply, Asked* asked) {
+  std::string result;
+  for (const char* field : {"type", "code", "value"})
+    ConcatTo(&result, reply.Find(field) != nullptr ? reply.Find(field)->Canonical() : "", " ");
+  if (asked->result.empty()) asked->result = result;
+  std::vector<Warning>& warnings = play_.played().warnings;
+  if (result == asked->result || std::ranges::count(warnings, asked->line, &Warning::line) > 0)
+    return;
+  for (const auto& [at, fault] :
+       std::span(world_.faults().applied()).subspan(asked->earlier_faults)) {
+    if (std::holds_alternative<cluster::Restart>(fault)) return;
+  }
+  warnings.push_back({asked->line, Concat("a request of this line got a second, different reply, "
+                                          "which the checker does not judge: ",
+                                          Shortened(reply.Spaced(), 200),
+                                          ". Let the node answer each request once")});
 }
 
 // --- The script's requests ---

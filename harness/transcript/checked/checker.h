@@ -47,6 +47,12 @@ class Checker final : private workload::Transport {
     Time wait_until;
   };
 
+  struct Asked {
+    int line = 0;               // the number of the line that sent the request
+    size_t earlier_faults = 0;  // how many faults had been injected by then
+    std::string result = {};    // of the first reply; empty until that reply has come
+  };
+
   cluster::World& world() override { return world_; }
   const std::vector<std::string>& names() const override { return names_; }
   const workload::Trace& trace() const override { return trace_; }
@@ -59,6 +65,7 @@ class Checker final : private workload::Transport {
   // Handles a message from a node. Returns true if the transcript need not list the message as an
   // expected line.
   bool Hear(const cluster::Line& line);
+  void WarnOfSecondResult(const json::Json& reply, Asked* asked);
   void AwaitReply(const LastRequest& last);
   bool MustRecover() const;
 
@@ -73,8 +80,8 @@ class Checker final : private workload::Transport {
   Elections elections_;
   std::set<std::string> script_clients_;
   int64_t last_client_ = 100;
-  // The (client, msg_id) of each request whose reply needs no expected line.
-  std::set<std::pair<std::string, int64_t>> needs_no_line_;
+  // The requests whose replies need no expected line, by client and msg_id.
+  std::map<std::pair<std::string, int64_t>, Asked> needs_no_line_;
   std::map<std::string, LastRequest> last_;  // by client
   std::set<std::string> awaited_;  // clients that have sent a request since the last AwaitReplies
 };

@@ -52,6 +52,8 @@ std::optional<FaultEffects::Kind> FaultEffects::KindToFollow(const cluster::Faul
 }
 
 absl::Status FaultEffects::Inject(const cluster::Fault& fault, const ScriptLine* line) {
+  if (const std::string why = line == nullptr ? "" : WhyMisleading(fault); !why.empty())
+    misleading_.push_back({line->number, why});
   const auto has_ended = [this](const Target& target) { return !InForce(target); };
   // First stop tracking expired faults: a `hold_entries` fault can end by itself after a read.
   EndWatches(has_ended);
@@ -148,6 +150,30 @@ void FaultEffects::EndWatches(const std::function<bool(const Target&)>& has_ende
   });
 }
 
+// Returns why the fault will not do what its line says, and how to fix that. Otherwise returns "".
+std::string FaultEffects::WhyMisleading(const cluster::Fault& fault) const {
+  if (const auto* restart = std::get_if<cluster::Restart>(&fault);
+      restart != nullptr && restart->wipe) {
+    const std::string place = kept_data_.PlaceOf(restart->node);
+    if (place.empty()) return "";
+    return Concat(R"(this "wipe" does not remove )", place, ", so ", restart->node,
+                  " may keep its data. Use the virtual clock, and store data only in DIR/",
+                  restart->node, R"( if the harness passes --data-dir DIR. Or remove "wipe")");
+  }
+  const auto* const partition = std::get_if<cluster::Partition>(&fault);
+  if (partition == nullptr) return "";
+  std::set<std::string> earlier;
+  for (const std::vector<std::string>& group : partition->groups) {
+    for (const std::string& node : group) {
+      if (!earlier.contains(node)) continue;
+      return Concat(node, R"( is in several groups of this "partition", and only the last one )",
+                    R"(counts. Name each node once, and cut single links with "drop")");
+    }
+    earlier.insert(group.begin(), group.end());
+  }
+  return "";
+}
+
 // Returns why the fault had no effect, and how to fix that. Returns "" if no warning is needed.
 std::string FaultEffects::WhyIdle(const Effect& effect, bool needs_message) const {
   if (effect.touched) return "";
@@ -194,7 +220,7 @@ std::vector<Warning> FaultEffects::Finish(bool is_cut_short) {
   const bool expects_silence = std::ranges::any_of(script_.lines, [](const ScriptLine& line) {
     return std::holds_alternative<Unanswered>(line.step);
   });
-  std::vector<Warning> warnings;
+  std::vector<Warning> warnings = misleading_;
   for (const Effect& effect : effects_) {
     // The kill may be what left a request unanswered, so do not warn.
     if (effect.kind == Kind::kKill && expects_silence) continue;

@@ -1,4 +1,5 @@
-// Tracks a transcript's injected faults, to warn about those that had no effect.
+// Tracks a transcript's injected faults, to warn about those that had no effect, or another effect
+// than their line says.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_FAULT_EFFECTS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_FAULT_EFFECTS_H_
 
@@ -14,6 +15,7 @@
 #include "absl/status/status.h"
 #include "cluster/fault.h"
 #include "cluster/world.h"
+#include "harness/transcript/play/kept_data.h"
 #include "harness/transcript/script/script.h"
 
 namespace tidemark::transcript {
@@ -21,7 +23,8 @@ namespace tidemark::transcript {
 class FaultEffects {
  public:
   // Both arguments must outlive this object.
-  FaultEffects(const Script& script, cluster::World* world) : script_(script), world_(*world) {}
+  FaultEffects(const Script& script, cluster::World* world)
+      : script_(script), world_(*world), kept_data_(script, *world) {}
 
   // Injects the fault. `line` is null if the fault has no transcript line of its own.
   absl::Status Inject(const cluster::Fault& fault, const ScriptLine* line);
@@ -69,10 +72,13 @@ class FaultEffects {
   uint64_t Count(const Target& target) const;
   uint64_t Bypasses(const Target& target) const;
   void EndWatches(const std::function<bool(const Target&)>& has_ended);
+  std::string WhyMisleading(const cluster::Fault& fault) const;
   std::string WhyIdle(const Effect& effect, bool needs_message) const;
 
   const Script& script_;
   cluster::World& world_;
+  const KeptData kept_data_;
+  std::vector<Warning> misleading_;
   std::vector<Effect> effects_;
   std::map<Target, std::vector<Watch>> watches_;
   size_t actions_ = 0;

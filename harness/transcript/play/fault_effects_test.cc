@@ -28,8 +28,10 @@ class FaultEffectsTest : public ReplayTest {
   static std::string To(const std::string& node, const std::string& body = R"("type": "rumour")") {
     const std::string line =
         Concat(R"({"src": "n1", "dest": ")", node, R"(", "body": {)", body, "}}");
-    return Concat(R"({"src": "c1", "dest": "n1", "body": {"type": "say", "line": )",
-                  json::Json::String(line).Spaced(), "}}");
+    const std::string say =
+        Concat(R"({"src": "c1", "dest": "n1", "body": {"type": "say", "line": )",
+               json::Json::String(line).Spaced(), "}}");
+    return Concat(R"({"raw": )", json::Json::String(say).Spaced(), R"(, "to": "n1"})");
   }
 
   Played PlayAfter(const std::string& start, const Lines& lines) const {

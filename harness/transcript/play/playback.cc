@@ -37,6 +37,7 @@ void Playback::Begin(const Start& start) {
   tracer_ = std::make_unique<Tracer>(*world_, options_.recording);
   cluster::Network::Observer* const recording = options_.recording;
   world_->network().set_observer(script_.check ? tracer_.get() : recording);
+  world_->on_unseen = [this](std::string_view line) { prohibitions_.NoteUnseen(line); };
 }
 
 bool Playback::NeedWorld() {
@@ -65,6 +66,7 @@ void Playback::Listen() {
       });
   for (size_t i = first_new; i < conversation_.waiting().size(); ++i) {
     CheckNever(conversation_.waiting()[i]);
+    unnumbered_.Hear(conversation_.waiting()[i]);
   }
   // If the transcript expects no output and the history checker judges all requests, any other
   // output is a mismatch. Report it at once: it may be a node's exit, and waiting for that node's

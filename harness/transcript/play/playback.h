@@ -14,6 +14,7 @@
 #include "harness/transcript/conversation.h"
 #include "harness/transcript/play/fault_effects.h"
 #include "harness/transcript/play/prohibitions.h"
+#include "harness/transcript/play/unnumbered_requests.h"
 #include "harness/transcript/player.h"
 #include "harness/transcript/tracer.h"
 
@@ -67,6 +68,7 @@ class Playback {
   // Call when sending a request whose reply the history checker does not judge. From then on,
   // Listen does not treat unknown output as an immediate mismatch, because it may be that reply.
   void NoteUncheckedRequest() { has_unchecked_request_ = true; }
+  const UnnumberedRequests& unnumbered() const { return unnumbered_; }
 
   // --- Captures ---
 
@@ -107,6 +109,7 @@ class Playback {
   std::unique_ptr<FaultEffects> faults_;
   Comparer comparer_;
   Prohibitions prohibitions_;
+  UnnumberedRequests unnumbered_;
   Conversation conversation_;
   Played played_;
   size_t line_ = 0;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "cluster/envelope.h"
+#include "cluster/service.h"
 #include "common/base/concat.h"
 #include "common/text/spelling.h"
 #include "harness/transcript/lines.h"
@@ -132,25 +133,31 @@ class Possibilities {
                   "\". Send one, or correct the type");
   }
 
-  // Returns whether a node could send the message forbidden at `line` other than as a reply to a
+  // Returns whether only `show` makes the messages to `dest` visible.
+  bool NeedsShow(const std::string& dest) const {
+    return script_.run.contains(dest) || services_.contains(dest) ||
+           (script_.check && cluster::IsServiceName(dest));
+  }
+
+  // Returns whether a node could send the message that `line` forbids, other than as a reply to a
   // request.
-  bool MayComeUnasked(size_t line) const {
-    const Json& forbidden = ForbiddenAt(script_, line);
+  bool MayComeUnasked(const Json& forbidden, size_t line) const {
     const std::string dest = LiteralIn(forbidden.Find("dest"));
-    const bool is_seen = script_.run.contains(dest) ? shows_peers_ : peers_.contains(dest);
+    const bool is_seen = NeedsShow(dest) ? shows_peers_ : peers_.contains(dest);
     if (is_seen && last_action_ > line) return true;
-    return !script_.run.contains(dest) &&
-           std::ranges::any_of(unnamed_inputs_, [&](const auto& input) {
-             return input.second > line &&
-                    SameJson(*forbidden.Find("src"), Json::String(input.first), nullptr);
-           });
+    return !NeedsShow(dest) && std::ranges::any_of(unnamed_inputs_, [&](const auto& input) {
+      return input.second > line &&
+             SameJson(*forbidden.Find("src"), Json::String(input.first), nullptr);
+    });
   }
 
  private:
   void Add(size_t line) {
     const Step& step = script_.lines[line].step;
-    if (const auto* start = std::get_if<Start>(&step))
+    if (const auto* start = std::get_if<Start>(&step)) {
       peers_.insert(start->nodes.begin(), start->nodes.end());
+      services_.insert(start->services.begin(), start->services.end());
+    }
     if (const auto* show = std::get_if<Show>(&step)) shows_peers_ |= show->raft;
     if (const auto* expected = std::get_if<Expected>(&step))
       types_.insert(LiteralIn(BodyField(expected->json, "type")));
@@ -172,6 +179,7 @@ class Possibilities {
   std::set<std::string> types_ = {"", "error"};  // possible reply types
   std::set<std::string> clients_;
   std::set<std::string> peers_;
+  std::set<std::string> services_;
   // For each node, the line of its last input that is not a request. Such input may trigger any
   // message.
   std::map<std::string, size_t> unnamed_inputs_;
@@ -192,23 +200,35 @@ void Prohibitions::Add(size_t line) {
   in_force_.push_back({line});
 }
 
-std::optional<size_t> Prohibitions::Check(const std::string& message) {
-  if (in_force_.empty()) return std::nullopt;
-  const std::vector<Json> parsed = ParseLines({message});
-  std::vector<std::string> keys = IndexKeysOf(parsed[0], /*only_exchange=*/false);
+std::optional<size_t> Prohibitions::FirstToForbid(const Json& message) const {
+  std::vector<std::string> keys = IndexKeysOf(message, /*only_exchange=*/false);
   keys.emplace_back();
   // Find the earliest matching directive; `keys` is not in line order.
   size_t first = in_force_.size();
   for (const std::string& key : keys) {
     if (!all_.contains(key)) continue;
-    for (const size_t place : all_[key]) {
+    for (const size_t place : all_.at(key)) {
       if (place > first) break;
       const Json& forbidden = ForbiddenAt(script_, in_force_[place].line);
       Captures captures = CapturesIn(forbidden, captures_);
-      if (SameJson(forbidden, parsed[0], &captures)) first = place;
+      if (SameJson(forbidden, message, &captures)) first = place;
     }
   }
-  if (first < in_force_.size()) return in_force_[first].line;
+  return first < in_force_.size() ? std::optional(first) : std::nullopt;
+}
+
+void Prohibitions::NoteUnseen(std::string_view message) {
+  if (in_force_.empty()) return;
+  const std::optional<size_t> place = FirstToForbid(ParseLines({message})[0]);
+  if (place && in_force_[*place].unseen.empty()) in_force_[*place].unseen = Shortened(message, 200);
+}
+
+std::optional<size_t> Prohibitions::Check(const std::string& message) {
+  if (in_force_.empty()) return std::nullopt;
+  const std::vector<Json> parsed = ParseLines({message});
+  if (const std::optional<size_t> place = FirstToForbid(parsed[0])) return in_force_[*place].line;
+  std::vector<std::string> keys = IndexKeysOf(parsed[0], /*only_exchange=*/true);
+  keys.emplace_back();
   for (const std::string& key : keys) {
     if (!doubtful_.contains(key)) continue;
     std::erase_if(doubtful_[key], [&](size_t place) {
@@ -257,16 +277,23 @@ std::vector<Warning> Prohibitions::Warnings() const {
     const Json& forbidden = ForbiddenAt(script_, prohibition.line);
     std::string why = possible.Mistake(forbidden);
     if (why.empty()) why = prohibition.misfit;
-    if (why.empty() && !prohibition.reached && !possible.MayComeUnasked(prohibition.line)) {
+    const Json filled = WithValues(forbidden, captures_);
+    if (why.empty() && !prohibition.reached && !possible.MayComeUnasked(filled, prohibition.line)) {
       why =
-          script_.run.contains(LiteralIn(forbidden.Find("dest")))
+          possible.NeedsShow(LiteralIn(filled.Find("dest")))
               ? R"(no such message between nodes is seen below it. Write {"show": "raft"} above it)"
               : "below it, this sender has nothing of that kind to say to this receiver. Check "
                 "both names, and write it above the requests that it is about";
     }
-    if (why.empty()) continue;
-    warnings.push_back(
-        {script_.lines[prohibition.line].number, Concat(R"(this "never" cannot fail: )", why)});
+    const int number = script_.lines[prohibition.line].number;
+    if (!prohibition.unseen.empty()) {
+      warnings.push_back(
+          {number, Concat(R"(this "never" does not see messages between nodes, and )",
+                          "has missed ", prohibition.unseen,
+                          R"(. Write {"show": "raft"} above it, or a client as "dest")")});
+    } else if (!why.empty()) {
+      warnings.push_back({number, Concat(R"(this "never" cannot fail: )", why)});
+    }
   }
   return warnings;
 }

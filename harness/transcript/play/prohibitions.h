@@ -26,6 +26,9 @@ class Prohibitions {
   void Add(size_t line);
   // Returns the line of the first directive that forbids the message, if there is one.
   std::optional<size_t> Check(const std::string& message);
+  // Call for each message between nodes that the transcript does not show. Such a message fails no
+  // directive, but causes a warning if a directive forbids it.
+  void NoteUnseen(std::string_view message);
 
   // Call at the end for each unanswered request. A `never` directive that forbids the request's
   // reply then counts as tested, since the node could have sent that reply.
@@ -40,11 +43,14 @@ class Prohibitions {
     // Why the `never` directive cannot match any real message, such as a misspelled field name.
     // Empty if no such mistake was found.
     std::string misfit = {};
+    std::string unseen = {};  // the first message of NoteUnseen that the directive forbids
   };
 
   // Maps a field value to the indexes in `in_force_` of directives that require that value.
   using Index = std::map<std::string, std::vector<size_t>>;
 
+  // Returns the index in `in_force_` of the first directive that forbids the message, if any.
+  std::optional<size_t> FirstToForbid(const json::Json& message) const;
   void Note(const json::Json& message, Prohibition* prohibition) const;
 
   const Script& script_;
