@@ -1,6 +1,7 @@
 #include "harness/check/log_order.h"
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 
 #include "harness/check/operation.h"
@@ -18,14 +19,16 @@ struct Placed {
   }
 };
 
-std::vector<Placed> InOrderOfLog(const std::vector<Operation>& operations) {
+std::vector<Placed> InOrderOfLog(const History& history) {
+  const std::vector<Operation>& operations = history.operations();
   std::vector<Placed> placed;
   placed.reserve(operations.size());
   for (uint32_t i = 0; i < operations.size(); ++i) {
     const Operation& op = operations[i];
-    if (HasOwnIndex(op)) {
+    if (HasOwnIndex(history, op)) {
       placed.push_back({op.index, i, false});
-    } else if (HasIndex(op) && (IsBatch(op) ? Ok(op) : IsRead(op) && ReportedValue(op))) {
+    } else if (HasIndex(op) &&
+               (HasSteps(op) ? Ok(op) : !IsListing(op) && ShowsState(history, op))) {
       placed.push_back({op.index, i, true});
     }
   }
@@ -35,14 +38,14 @@ std::vector<Placed> InOrderOfLog(const std::vector<Operation>& operations) {
 
 }  // namespace
 
-bool HasOwnIndex(const Operation& op) {
-  if (op.index == 0 || !IsUpdate(op)) return false;
-  if (op.outcome != Outcome::kFailed) return true;
-  return op.observed && op.function != Function::kTxn;
+bool HasOwnIndex(const History& history, const Operation& op) {
+  return op.index != 0 && IsUpdate(op) && op.outcome != Outcome::kFailed &&
+         !ChangedNothing(history, op);
 }
 
-LogOrder::LogOrder(const History& history, const Model& model) : history_(history), model_(model) {
-  const std::vector<Placed> placed = InOrderOfLog(history.operations());
+LogOrder::LogOrder(const History& history, const Model& model, const Unplaced& unplaced)
+    : history_(history), model_(model), unplaced_(unplaced) {
+  const std::vector<Placed> placed = InOrderOfLog(history);
   const Placed* update_before = nullptr;
   for (const Placed& here : placed) {
     if (!here.read) {
@@ -56,70 +59,83 @@ LogOrder::LogOrder(const History& history, const Model& model) : history_(histor
   }
 }
 
-uint32_t LogOrder::VersionAt(TextId key, uint64_t min, uint64_t index) {
-  uint32_t& now = Of(key).now;
-  now = Follow(now, min);
-  return Follow(now, index);
+std::span<const Version> LogOrder::From(TextId key, uint64_t index) {
+  const std::vector<Version>& versions = Of(key);
+  return {std::prev(std::ranges::upper_bound(versions, index, {}, &Version::index)),
+          versions.end()};
 }
 
-uint32_t LogOrder::Follow(uint32_t version, uint64_t index) const {
-  for (uint32_t next = versions_[version].next; next != kNone && versions_[next].index <= index;
-       next = versions_[version].next) {
-    version = next;
+std::optional<uint32_t> LogOrder::Explains(const Operation& op, const Version& held) const {
+  // An unplaced update matters only if it comes after an acknowledged write of `held`. That does
+  // not hold for a transaction, which may have kept a value that an unplaced update had written.
+  int64_t after = INT64_MIN;
+  if (held.operation != kNone) {
+    const Operation& writer = history_.operations()[held.operation];
+    if (Ok(writer) && !HasSteps(writer)) after = writer.invoked;
   }
-  return version;
+  const auto used = used_.find({op.key, ReportedValue(op).value_or(kMissing)});
+  return unplaced_.Explains(op, after, used == used_.end() ? 0 : used->second);
 }
 
 void LogOrder::Replay(uint32_t operation) {
   const Operation& op = history_.operations()[operation];
   if (HasSteps(op)) return ReplayTxn(operation, op);
-  const Version& held = versions_[Of(op.key).last];
-  const std::optional<State> left = model_.Apply(op, held.state);
-  if (!left) {
-    inconsistencies_.push_back({Inconsistency::Why::kState, operation, held.operation});
-    // The write's reply contradicts the log, but it was acknowledged, so check later operations as
-    // if the write had taken effect.
-    if (Ok(op) && WritesValue(op)) Set(op.key, model_.Of(op.key, op.value), operation);
-  } else if (*left != held.state) {
-    const uint32_t writer = held.operation;
-    Set(op.key, *left, operation);
+  std::vector<Version>& versions = Of(op.key);
+  const Version held = versions.back();
+  // No unplaced update lies between two replies at one index.
+  const bool has_room = shown_[op.key] != op.index;
+  if (Ok(op) || ReportedValue(op)) shown_[op.key] = op.index;
+  if (const std::optional<State> left = model_.Apply(op, held.state)) {
     // If a read revealed that the key expired, attribute the new version to the original writer.
     // The read may be stale, so its time does not tell when the key expired.
-    if (IsRead(op)) versions_.back().operation = writer;
+    const uint32_t writer = HasOwnIndex(history_, op) ? operation : held.operation;
+    // Nothing shows whether an unanswered cas came before or after the value expired.
+    const bool open = Indeterminate(op) && op.function == Function::kCas &&
+                      model_.MayHaveExpired(op.key, held.state, op);
+    if (*left != held.state) versions.push_back({op.index, open ? kUnknown : *left, writer});
+    return;
+  }
+  const std::optional<uint32_t> cause = has_room ? Explains(op, held) : std::nullopt;
+  inconsistencies_.push_back({Inconsistency::Why::kState, operation, held.operation, cause});
+  if (Ok(op) && WritesValue(op)) {
+    // The write's reply contradicts the log, but it was acknowledged, so check later operations as
+    // if the write had taken effect.
+    versions.push_back({op.index, model_.Of(op.key, op.value), operation});
+  } else if (const std::optional<TextId> reported = ReportedValue(op); reported && cause) {
+    // The reply shows that the unplaced update has taken effect by this index.
+    versions.push_back({op.index, model_.Of(op.key, *reported)});
+    ++used_[{op.key, *reported}];
   }
 }
 
 void LogOrder::ReplayTxn(uint32_t operation, const Operation& op) {
-  const auto held = [this](TextId key) { return versions_[Of(key).last].state; };
-  const std::optional<Model::Changes> changes = model_.ApplyTxn(op, held);
+  absl::flat_hash_set<TextId> in_doubt;
+  const auto held = [&](TextId key) {
+    return in_doubt.contains(key) ? kUnknown : Of(key).back().state;
+  };
+  std::optional<Model::Changes> changes = model_.ApplyTxn(op, held);
   if (!changes) {
-    inconsistencies_.push_back({Inconsistency::Why::kState, operation, kNone});
-    return;
+    // If unplaced updates explain the results, replay the transaction all the same. Otherwise later
+    // operations on its other keys would be blamed.
+    in_doubt = unplaced_.KeysInDoubt(op);
+    changes = model_.ApplyTxn(op, held);
+    inconsistencies_.push_back({Inconsistency::Why::kState, operation, kNone,
+                                changes ? unplaced_.Explains(op) : std::nullopt});
+    if (!changes) return;
+    for (const TxnStep& step : StepsOf(history_, op)) {
+      if (IsBatch(op) && in_doubt.contains(step.key))
+        Of(step.key).push_back({op.index, model_.Of(step.key, step.value)});
+    }
   }
+  const bool writes = HasOwnIndex(history_, op);
   for (const auto& [key, state] : *changes) {
-    const uint32_t writer = versions_[Of(key).last].operation;
-    Set(key, state, operation);
-    // Attribute an expiry that a batch read revealed to the original writer.
-    if (IsBatch(op)) versions_.back().operation = writer;
+    // Attribute an expiry that a read revealed to the original writer.
+    Of(key).push_back({op.index, state, writes ? operation : Of(key).back().operation});
   }
 }
 
-LogOrder::Key& LogOrder::Of(TextId key) {
-  auto [found, is_new] = keys_.try_emplace(key);
-  if (is_new) {
-    const uint32_t number = static_cast<uint32_t>(versions_.size());
-    versions_.push_back({});
-    found->second = {number, number};
-  }
-  return found->second;
-}
-
-void LogOrder::Set(TextId key, State state, uint32_t operation) {
-  Key& of_key = Of(key);
-  const uint32_t number = static_cast<uint32_t>(versions_.size());
-  versions_[of_key.last].next = number;
-  of_key.last = number;
-  versions_.push_back({history_.operations()[operation].index, state, operation, kNone});
+std::vector<Version>& LogOrder::Of(TextId key) {
+  return versions_.try_emplace(key, 1).first->second;
 }
 
 }  // namespace tidemark::check

@@ -4,11 +4,15 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <span>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "harness/check/history.h"
 #include "harness/check/state.h"
+#include "harness/check/unplaced.h"
 
 namespace tidemark::check {
 
@@ -18,8 +22,7 @@ constexpr uint32_t kNone = UINT32_MAX;
 struct Version {
   uint64_t index = 0;
   State state = kNothing;
-  uint32_t operation = kNone;  // the writer of this version; kNone: the initial state
-  uint32_t next = kNone;       // the number of the key's next version
+  uint32_t operation = kNone;  // the writer; kNone: the initial state, or an unplaced update
 };
 
 class LogOrder {
@@ -32,39 +35,38 @@ class LogOrder {
     // The operation that conflicts: the update with the same index (kSameIndex), or the writer of
     // the key's state (kState; may be kNone).
     uint32_t other;
+    std::optional<uint32_t> cause = {};  // an unplaced update that may explain the reply
   };
 
   // Replays the history's operations whose log index is known.
-  LogOrder(const History& history, const Model& model);
+  LogOrder(const History& history, const Model& model, const Unplaced& unplaced);
 
   const std::vector<Inconsistency>& inconsistencies() const { return inconsistencies_; }
-  const Version& version(uint32_t number) const { return versions_[number]; }
-  // Returns the number of the version of `key` at `index`.
-  // REQUIRES: `min` <= `index`, and for each key `min` does not decrease between calls.
-  uint32_t VersionAt(TextId key, uint64_t min, uint64_t index);
+  // Returns the version of `key` at `index`, followed by the key's later versions.
+  std::span<const Version> From(TextId key, uint64_t index);
+  // Returns an unplaced update that may have replaced `held` by what `op` found; nullopt if there
+  // is none.
+  // REQUIRES: `op` is not a txn or batch read.
+  std::optional<uint32_t> Explains(const Operation& op, const Version& held) const;
 
  private:
-  struct Key {
-    uint32_t now;  // the key's version from which VersionAt searches forward
-    uint32_t last;
-  };
-
-  // Walks forward from `version` to the key's last version at or before `index`.
-  uint32_t Follow(uint32_t version, uint64_t index) const;
   void Replay(uint32_t operation);
   void ReplayTxn(uint32_t operation, const Operation& op);
-  Key& Of(TextId key);
-  void Set(TextId key, State state, uint32_t operation);
+  std::vector<Version>& Of(TextId key);
 
   const History& history_;
   const Model& model_;
-  std::vector<Version> versions_;
-  absl::flat_hash_map<TextId, Key> keys_;
+  const Unplaced& unplaced_;
+  absl::flat_hash_map<TextId, std::vector<Version>> versions_;
+  // The index at which the last replayed reply has shown each key's state; initially 0.
+  absl::flat_hash_map<TextId, uint64_t> shown_;
+  // How often replies have shown that an unplaced update wrote each key and value.
+  absl::flat_hash_map<std::pair<TextId, TextId>, size_t> used_;
   std::vector<Inconsistency> inconsistencies_;
 };
 
-// Returns whether `op` is an update with its own log entry, whose index is known.
-bool HasOwnIndex(const Operation& op);
+// Returns whether `op` is an update that may have changed the state, and whose log index is known.
+bool HasOwnIndex(const History& history, const Operation& op);
 
 }  // namespace tidemark::check
 

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_HARNESS_CHECK_OPERATION_H_
 #define TIDEMARK_HARNESS_CHECK_OPERATION_H_
 
+#include <algorithm>
 #include <optional>
 #include <span>
 
@@ -65,6 +66,16 @@ inline bool IsExact(const TxnStep& step) {
 }
 inline bool SetsTtl(const TxnStep& step) {
   return step.kind == TxnStep::Kind::kSetTtl || step.kind == TxnStep::Kind::kSetTtlIfNone;
+}
+
+// Returns whether `op` is an update that looked at the state and left it as it was. Such an update
+// may have a log entry of its own, or name the index of the state that it saw. Either way it saw
+// the state at its index, as a read does.
+inline bool ChangedNothing(const History& history, const Operation& op) {
+  if (op.function != Function::kTxn) return IsUpdate(op) && ObservedFailure(op);
+  return Ok(op) && std::ranges::all_of(StepsOf(history, op), [](const TxnStep& step) {
+           return OnlyReads(step) || (IsExact(step) && step.value == kMissing);
+         });
 }
 
 // Returns whether `op` is a kind of operation that writes `op.value` to `op.key`.

@@ -34,8 +34,11 @@ class IndexChecker {
     for (size_t i = 0; i < operations.size(); ++i) {
       const Operation& op = operations[i];
       if (!HasIndex(op)) continue;
-      if (ShowsState(history_, op)) Read(i, op);
-      if (IsUpdate(op) && Ok(op)) Write(i, op);
+      if (ShowsState(history_, op) || ChangedNothing(history_, op)) {
+        Read(i, op);
+      } else if (IsUpdate(op) && Ok(op)) {
+        Write(i, op);
+      }
     }
     return std::move(findings_).Take();
   }

@@ -52,6 +52,8 @@ class Model {
   // Applies one transaction step to `*state`. Returns false if the step's result is impossible.
   bool Step(const TxnStep& step, bool reads_known, State* state) const;
 
+  // Returns whether `state` may have expired before `op` returned.
+  bool MayHaveExpired(TextId key, State state, const Operation& op) const;
   // Returns a key that is both appended to and may expire, which the model cannot check; nullopt if
   // there is none.
   std::optional<TextId> ExpiringList() const;
@@ -61,7 +63,6 @@ class Model {
   // Returns nullopt if `state` is no integer, or the sum overflows.
   std::optional<State> Add(State state, int64_t number) const;
   std::optional<State> ApplyUnexpired(const Operation& op, State state) const;
-  bool MayHaveExpired(TextId key, State state, const Operation& op) const;
   bool ReadsAs(TextId key, TextId value, State state) const;
   // Returns whether a read may return `value` in `state`. Some stores return [] for a missing key.
   bool Holds(TextId key, TextId value, State state) const;

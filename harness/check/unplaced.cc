@@ -1,5 +1,7 @@
 #include "harness/check/unplaced.h"
 
+#include <algorithm>
+
 #include "harness/check/operation.h"
 
 namespace tidemark::check {
@@ -8,66 +10,83 @@ Unplaced::Unplaced(const History& history, const Model& model) : history_(histor
   const std::vector<Operation>& operations = history.operations();
   for (uint32_t i = 0; i < operations.size(); ++i) {
     const Operation& op = operations[i];
-    if (Indeterminate(op) && IsUpdate(op) && op.index == 0) Add(i, op);
+    if (op.outcome != Outcome::kFailed && IsUpdate(op) && op.index == 0) Add(i, op);
   }
   if (changers_.empty()) return;
   // Also add indeterminate cas operations whose log index is known. Whether they succeeded depends
   // on the updates whose index is unknown.
   for (uint32_t i = 0; i < operations.size(); ++i) {
     const Operation& op = operations[i];
-    if (!Indeterminate(op) || op.function != Function::kCas) continue;
+    if (!Indeterminate(op) || op.function != Function::kCas || op.index == 0) continue;
     if (changers_.contains(op.key)) Add(i, op);
   }
 }
 
-std::optional<uint32_t> Unplaced::Explains(const Operation& op) const {
-  if (changers_.empty()) return std::nullopt;
+std::optional<uint32_t> Unplaced::Explains(const Operation& op, int64_t after, size_t used) const {
   if (HasSteps(op)) {
-    if (op.txn == 0) return std::nullopt;
-    for (const TxnStep& step : history_.txn(op.txn - 1)) {
-      if (const auto changer = Find(changers_, step.key, op.returned)) return changer;
+    for (const TxnStep& step : StepsOf(history_, op)) {
+      if (const std::optional<uint32_t> cause = ExplainsStep(op, step)) return cause;
     }
     return std::nullopt;
   }
-  if (const std::optional<TextId> reported = ReportedValue(op)) return MakerOf(op, *reported);
+  if (const std::optional<TextId> reported = ReportedValue(op)) {
+    return MakerOf(op, op.key, *reported, after, used);
+  }
   const bool one_state = op.function == Function::kCas && Ok(op) && !op.create_if_not_exists;
-  return one_state ? MakerOf(op, op.from) : Find(changers_, op.key, op.returned);
+  return one_state ? MakerOf(op, op.key, op.from, after, 0) : ChangerOf(op, op.key);
+}
+
+absl::flat_hash_set<TextId> Unplaced::KeysInDoubt(const Operation& op) const {
+  absl::flat_hash_set<TextId> keys;
+  for (const TxnStep& step : StepsOf(history_, op)) {
+    if (ExplainsStep(op, step)) keys.insert(step.key);
+  }
+  return keys;
 }
 
 void Unplaced::Add(uint32_t operation, const Operation& op) {
-  if (op.function == Function::kTxn) {
-    if (op.txn == 0) return;
-    for (const TxnStep& step : history_.txn(op.txn - 1)) AddStep(operation, step);
-    return;
+  for (const TxnStep& step : StepsOf(history_, op)) {
+    if (OnlyReads(step) || SetsTtl(step)) continue;
+    changers_.emplace(step.key, operation);
+    if (step.kind == TxnStep::Kind::kWrite) AddMaker(operation, step.key, step.value);
+    if (step.kind == TxnStep::Kind::kDelete) AddMaker(operation, step.key, kMissing);
   }
-  const TextId made = op.function == Function::kDelete ? kMissing : op.value;
-  makers_.emplace(std::pair(op.key, model_.Of(op.key, made)), operation);
-  if (history_.details(op).ttl != 0) makers_.emplace(std::pair(op.key, kNothing), operation);
+  if (op.function == Function::kTxn) return;
+  AddMaker(operation, op.key, op.function == Function::kDelete ? kMissing : op.value);
+  if (history_.details(op).ttl != 0) AddMaker(operation, op.key, kMissing);
   changers_.emplace(op.key, operation);
 }
 
-void Unplaced::AddStep(uint32_t operation, const TxnStep& step) {
-  if (OnlyReads(step) || SetsTtl(step)) return;
-  changers_.emplace(step.key, operation);
-  if (step.kind == TxnStep::Kind::kWrite || step.kind == TxnStep::Kind::kDelete) {
-    makers_.emplace(std::pair(step.key, model_.Of(step.key, step.value)), operation);
-  }
+void Unplaced::AddMaker(uint32_t operation, TextId key, TextId value) {
+  Makers& makers = makers_[{key, model_.Of(key, value)}];
+  if (makers.count++ == 0 || operation < makers.first) makers.first = operation;
+  makers.returned = std::max(makers.returned, history_.operations()[operation].returned);
 }
 
-std::optional<uint32_t> Unplaced::MakerOf(const Operation& op, TextId value) const {
-  const State state = model_.Of(op.key, value);
-  if (const auto maker = Find(makers_, std::pair(op.key, state), op.returned)) return maker;
+std::optional<uint32_t> Unplaced::ExplainsStep(const Operation& op, const TxnStep& step) const {
+  return step.kind == TxnStep::Kind::kGet ? MakerOf(op, step.key, step.value, INT64_MIN, 0)
+                                          : ChangerOf(op, step.key);
+}
+
+std::optional<uint32_t> Unplaced::MakerOf(const Operation& op, TextId key, TextId value,
+                                          int64_t after, size_t used) const {
+  if (const auto found = makers_.find({key, model_.Of(key, value)}); found != makers_.end()) {
+    const auto& [first, count, returned] = found->second;
+    if (count > used && returned >= after && BeganInTime(first, op)) return first;
+  }
   // The result of an append or add depends on all earlier updates, so any update of the key may
   // explain it.
-  return model_.IsComputed(op.key) ? Find(changers_, op.key, op.returned) : std::nullopt;
+  return model_.IsComputed(key) ? ChangerOf(op, key) : std::nullopt;
 }
 
-template <typename Map>
-std::optional<uint32_t> Unplaced::Find(const Map& map, const typename Map::key_type& key,
-                                       int64_t by) const {
-  auto found = map.find(key);
-  if (found == map.end() || history_.operations()[found->second].invoked > by) return std::nullopt;
+std::optional<uint32_t> Unplaced::ChangerOf(const Operation& op, TextId key) const {
+  const auto found = changers_.find(key);
+  if (found == changers_.end() || !BeganInTime(found->second, op)) return std::nullopt;
   return found->second;
+}
+
+bool Unplaced::BeganInTime(uint32_t update, const Operation& op) const {
+  return history_.operations()[update].invoked <= op.returned;
 }
 
 }  // namespace tidemark::check

@@ -4,11 +4,13 @@
 #include <functional>
 #include <optional>
 #include <queue>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/log_order.h"
@@ -42,21 +44,31 @@ std::string_view GuaranteeOf(const History& history, const Operation& op) {
   return HasSteps(op) ? "strict serializability" : "linearizability";
 }
 
+// What the checker does with a reply that an unplaced update may explain.
+enum class Doubts { kReport, kSkip };
+
 class WitnessChecker {
  public:
-  explicit WitnessChecker(const History& history)
-      : history_(history), model_(history), unplaced_(history, model_), log_(history, model_) {}
+  WitnessChecker(const History& history, Doubts doubts)
+      : history_(history),
+        doubts_(doubts),
+        model_(history),
+        unplaced_(history, model_),
+        log_(history, model_, unplaced_) {}
 
   std::vector<Violation> Run() {
     for (const LogOrder::Inconsistency& inconsistency : log_.inconsistencies())
       ReportInconsistency(inconsistency);
     const std::vector<Operation>& operations = history_.operations();
     for (uint32_t i = 0; i < operations.size(); ++i) {
-      if (!MayBeStale(history_, operations[i])) Sweep(i, operations[i]);
+      const Operation& op = operations[i];
+      if (!MayBeStale(history_, op)) {
+        Sweep(i, op);
+      } else if ((op.need != 0 || IsBatch(op)) && !HasIndex(op) && ShowsState(history_, op)) {
+        CheckNeed(i, op);
+      }
     }
-    // If any finding is inconclusive, return only the inconclusive ones. The update with an unknown
-    // log index that may explain one finding may explain the others too.
-    return std::move(unknown_.empty() ? findings_ : unknown_).Take();
+    return std::move(doubts_ == Doubts::kSkip || unknown_.empty() ? findings_ : unknown_).Take();
   }
 
  private:
@@ -71,11 +83,11 @@ class WitnessChecker {
     const bool follows = session.operation != kNone && Before(history_, session.operation, i);
     floor_ = follows && session.place.index > ended_.index ? session.place : ended_;
     Place place{0, i};
-    if (HasOwnIndex(op)) {
+    if (HasOwnIndex(history_, op)) {
       if (op.index <= floor_.index) ReportOrder(i, op);
       place.index = op.index;
     } else if (HasSteps(op)) {
-      if (ShowsState(history_, op) && HasIndex(op)) place.index = NamedPlace(i, op);
+      if ((Ok(op) || ObservedFailure(op)) && HasIndex(op)) place.index = NamedPlace(i, op);
     } else if (ReportedValue(op) || ObservedFailure(op)) {
       place.index = HasIndex(op) ? NamedPlace(i, op) : FirstPlace(i, op);
     }
@@ -89,20 +101,64 @@ class WitnessChecker {
     return op.index;
   }
 
-  // Returns the lowest log index, at or after `floor_`, at which the key holds what `op` found,
-  // which constrains later operations least. If there is none, reports `op` and returns `floor_`.
+  // Returns the lowest log index, at or after `floor_`, of a version that `op` may have found from
+  // `op.need` on, which constrains later operations least. If there is none, reports `op` and
+  // returns `floor_`.
   uint64_t FirstPlace(uint32_t i, const Operation& op) {
-    const uint32_t first = log_.VersionAt(op.key, ended_.index, floor_.index);
-    for (uint32_t at = first; at != kNone; at = log_.version(at).next) {
-      const Version& version = log_.version(at);
-      // Stop at an update that was invoked after `op` returned: `op` cannot have seen it.
-      if (at != first && Before(history_, i, version.operation)) break;
+    const uint64_t from = std::max(floor_.index, op.need);
+    const std::span<const Version> versions = log_.From(op.key, from);
+    for (const Version& version : versions) {
+      const bool is_later = version.index > from;
+      if (is_later && BeganAfter(version, i)) break;
       if (!model_.Apply(op, version.state)) continue;
-      if (at != first && !doubt_) doubt_ = unplaced_.Explains(op);
+      if (is_later && !doubt_) doubt_ = unplaced_.Explains(op);
+      if (doubts_ == Doubts::kSkip && std::exchange(doubt_, std::nullopt)) return floor_.index;
       return std::max(floor_.index, version.index);
     }
-    ReportNoPlace(i, op, log_.version(first));
+    ReportNoPlace(i, op, versions.front());
     return floor_.index;
+  }
+
+  // Returns whether the writer of `version` was invoked after operation `i` had returned, so that
+  // `i` cannot have seen this version or a later one.
+  bool BeganAfter(const Version& version, uint32_t i) const {
+    return version.operation != kNone && Before(history_, i, version.operation);
+  }
+
+  // Reports a read that may be stale and names no index, unless it fits the state at some index
+  // from `op.need` on. Tries the newest state first, because most reads are nearly up to date.
+  void CheckNeed(uint32_t i, const Operation& op) {
+    if (!IsBatch(op) && log_.Explains(op, log_.From(op.key, op.need).front())) return;
+    const absl::flat_hash_set<TextId> in_doubt = unplaced_.KeysInDoubt(op);
+    uint64_t index = IsBatch(op) ? UINT64_MAX : LastVisible(i, op.key);
+    for (const TxnStep& step : StepsOf(history_, op))
+      index = std::min(index, LastVisible(i, step.key));
+    while (true) {
+      uint64_t since = 0;  // the keys have not changed from here to `index`
+      const auto held = [&](TextId key) {
+        const Version& version = log_.From(key, index).front();
+        since = std::max(since, version.index);
+        return in_doubt.contains(key) ? kUnknown : version.state;
+      };
+      if (IsBatch(op) ? model_.ApplyTxn(op, held).has_value()
+                      : model_.Apply(op, held(op.key)).has_value())
+        return;
+      if (since <= op.need) break;
+      index = since - 1;
+    }
+    Report(i, op, std::nullopt, [&] {
+      return Compose(Describe(history_, i), " asked for index ", op.need,
+                     " or later, but cannot have had this result at any such index");
+    });
+  }
+
+  // Returns an upper bound on the log index at which operation `i` has read `key`.
+  uint64_t LastVisible(uint32_t i, TextId key) {
+    const uint64_t from = std::max(history_.operations()[i].need, ended_.index);
+    for (const Version& version : log_.From(key, from).subspan(1)) {
+      if (BeganAfter(version, i)) return version.index - 1;
+    }
+    return UINT64_MAX;
   }
 
   void ReportInconsistency(const LogOrder::Inconsistency& inconsistency) {
@@ -113,7 +169,7 @@ class WitnessChecker {
                        Describe(history_, inconsistency.other), " have the same place in the log");
       });
     } else {
-      ReportState(inconsistency.operation, op, [&] {
+      Report(inconsistency.operation, op, inconsistency.cause, [&] {
         return Compose(Describe(history_, inconsistency.operation),
                        " cannot have had this result at its place in the log",
                        Found(inconsistency.other));
@@ -129,7 +185,8 @@ class WitnessChecker {
     });
   }
   void ReportNoPlace(uint32_t i, const Operation& op, const Version& held) {
-    ReportState(i, op, [&] {
+    const std::optional<uint32_t> cause = unplaced_.Explains(op);
+    Report(i, op, cause ? cause : doubt_, [&] {
       return Compose(Describe(history_, i), " found a value that ", KeyText(history_, op.key),
                      " did not have at any time during the operation", Found(held.operation),
                      floor_.operation == kNone ? "" : "; it had begun after the end of ",
@@ -137,12 +194,7 @@ class WitnessChecker {
     });
   }
 
-  // Reports an operation that found a state which the log does not have at that position.
-  template <typename MakeText>
-  void ReportState(uint32_t i, const Operation& op, const MakeText& text) {
-    const std::optional<uint32_t> cause = unplaced_.Explains(op);
-    Report(i, op, cause && *cause != i ? cause : doubt_, text);
-  }
+  // Reports operation `i`. The finding is inconclusive if an unplaced update may be its `cause`.
   template <typename MakeText>
   void Report(uint32_t i, const Operation& op, std::optional<uint32_t> cause,
               const MakeText& text) {
@@ -163,6 +215,7 @@ class WitnessChecker {
   }
 
   const History& history_;
+  const Doubts doubts_;
   const Model model_;
   const Unplaced unplaced_;
   LogOrder log_;
@@ -195,13 +248,20 @@ std::optional<uint32_t> WithoutIndex(const History& history) {
 }  // namespace
 
 std::vector<Violation> CheckWitness(const History& history) {
+  std::vector<Violation> found;
   if (const std::optional<uint32_t> blind = WithoutIndex(history)) {
-    return {BlameFirst(
+    found = {BlameFirst(
         "unknown",
         Compose(Describe(history, *blind),
                 " was acknowledged without an index, so its place in the log is not known"))};
+  } else {
+    found = WitnessChecker(history, Doubts::kReport).Run();
   }
-  return WitnessChecker(history).Run();
+  if (found.empty() || found[0].check != "unknown") return found;
+  // The search that decides next ignores indexes and reads that may be stale. So look for
+  // violations that remain wherever the unplaced updates belong.
+  std::vector<Violation> certain = WitnessChecker(history, Doubts::kSkip).Run();
+  return certain.empty() ? found : certain;
 }
 
 }  // namespace tidemark::check

@@ -221,7 +221,9 @@ std::string TimeLines(const Run& run, const std::vector<size_t>& operations) {
     widest = std::max(widest, run.lanes[static_cast<size_t>(operation.lane)].name.size());
   }
   const auto column = [&](int64_t us) {
-    return static_cast<size_t>((us - first) * (kTimeline - 1) / (last - first));
+    // With integers, the product would overflow if the times are very far apart.
+    return static_cast<size_t>(static_cast<double>(us - first) * (kTimeline - 1) /
+                               static_cast<double>(last - first));
   };
   std::string text;
   for (size_t i : operations) {

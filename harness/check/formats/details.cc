@@ -70,15 +70,15 @@ void ParseVersions(JsonFields* fields, Operation* op, Details* details) {
     if (index) details->conditions.push_back({op->key, *index});
   }
   const bool refused = op->outcome == Outcome::kFailed && !details->conditions.empty();
+  const bool of_txn = op->function == Function::kTxn;
+  // Clear `observed` where it would wrongly imply that the key was missing.
+  if (op->function == Function::kWrite || (refused && !of_txn)) op->observed = false;
   if (!refused && !IsRead(*op)) return;
   const std::optional<uint64_t> index = Optional(fields, "mod_index");
   if (!index) return;
-  const bool of_txn = op->function == Function::kTxn;
   if (of_txn && !fields->Has("key")) fields->Wrong("key", "the key of \"mod_index\"", nullptr);
   details->found = {of_txn ? fields->Text("key") : op->key, *index};
-  // For a write refused by its condition, clear `observed`, which would wrongly imply that the key
-  // was missing.
-  if (refused) op->observed = false;
+  if (refused) op->observed = false;  // `found` says what the operation saw
 }
 
 void AppendItem(const History& history, Function function, const Item& item, std::string* out) {

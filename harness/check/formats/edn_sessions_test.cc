@@ -80,16 +80,22 @@ TEST(EdnSessions, TheFirstOfSeveralBadIndexesIsNamed) {
 }
 
 TEST(EdnSessions, AReadAtIndexZeroHasAnIndex) {
-  for (const char* right : {":as-of 0", ":need 3", ":need 3, :as-of nil"}) {
+  for (const char* right : {":as-of 0", ":need 2", ":need 2, :as-of nil"}) {
     EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", right)), IsEmpty()) << right;
   }
-  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", ":need 3, :as-of 0")),
+  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", ":need 2, :as-of 0")),
               ElementsAre("read-your-writes"));
-  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", ":need 3, :as-of 0, :error 20", "fail")),
+  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", ":need 2, :as-of 0, :error 20", "fail")),
               ElementsAre("read-your-writes"));
   // The empty state has no value.
   EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "1", ":as-of 0")), ElementsAre("read-your-writes"));
   EXPECT_THAT(BrokenBy(Events(1, "read", "2", ":as-of 0")), IsEmpty()) << "another workload";
+}
+
+TEST(EdnSessions, AReadWithoutAnIndexIsHeldToItsNeed) {
+  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "1", ":need 3")), IsEmpty());
+  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "1", ":need 4")), ElementsAre("read-your-writes"));
+  EXPECT_THAT(BrokenBy(Events(1, "ryw_read", "nil", ":need 3")), ElementsAre("read-your-writes"));
 }
 
 TEST(EdnSessions, IndexesOfOtherWorkloadsAreIgnored) {

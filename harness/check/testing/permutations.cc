@@ -1,5 +1,6 @@
 #include "harness/check/testing/permutations.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -40,7 +41,15 @@ class Permutations {
   bool Required(const Operation& op) const {
     return op.outcome != Outcome::kIndeterminate || (by_index_ && op.index != 0);
   }
-  static bool IsUpdate(const Operation& op) {
+  // An update that has changed nothing counts as a read.
+  bool IsUpdate(const Operation& op) const {
+    if (op.outcome == Outcome::kFailed) return false;
+    if (op.outcome == Outcome::kOk && op.txn != 0) {
+      return std::ranges::any_of(history_.txn(op.txn - 1), [](const TxnStep& step) {
+        if (step.kind == TxnStep::Kind::kDelete) return step.value != kMissing;
+        return step.kind != TxnStep::Kind::kRead && step.kind != TxnStep::Kind::kGet;
+      });
+    }
     return op.function != Function::kRead && op.function != Function::kBatchRead;
   }
 
@@ -56,9 +65,18 @@ class Permutations {
   bool IsNextInSession(size_t j, size_t i) const {
     return j < i && Op(j).session == Op(i).session && Op(j).returned == Op(i).invoked;
   }
+  // Returns whether an operation at `index` was done. No update can come before the others there.
+  bool IsReached(uint64_t index) const {
+    for (size_t i = 0; i < done_.size(); ++i) {
+      if (done_[i] && Op(i).index == index) return true;
+    }
+    return false;
+  }
   // Returns whether `i` may be done now, given whether `j` was done.
   bool IndexesAllow(size_t i, size_t j) const {
-    if (Op(i).index == 0 || Op(j).index == 0 || !IsUpdate(Op(j))) return true;
+    if (Op(j).index == 0) return true;
+    if (Op(i).index == 0) return !IsUpdate(Op(i)) || done_[j] || !IsReached(Op(j).index);
+    if (!IsUpdate(Op(j))) return done_[j] || !Required(Op(j)) || Op(j).index >= Op(i).index;
     const bool before = IsUpdate(Op(i)) ? Op(j).index < Op(i).index : Op(j).index <= Op(i).index;
     if (IsUpdate(Op(i)) && Op(j).index == Op(i).index) return false;
     return done_[j] == before;

@@ -59,8 +59,9 @@ class VersionChecker {
   void Take(uint32_t i, const Operation& op) {
     if (IsUpdate(op)) {
       if (Ok(op) && op.index != 0) {
-        CheckConditions(i, op);
-        CheckResults(i, op);
+        const uint64_t seen = ChangedNothing(history_, op) ? op.index : op.index - 1;
+        CheckConditions(i, op, seen);
+        CheckResults(i, op, seen);
       }
       if (op.outcome == Outcome::kFailed && history_.details(op).found) CheckRefusal(i, op);
       return;
@@ -122,9 +123,9 @@ class VersionChecker {
     }
   }
 
-  void CheckConditions(uint32_t i, const Operation& op) {
+  void CheckConditions(uint32_t i, const Operation& op, uint64_t seen) {
     for (const KeyIndex& condition : history_.details(op).conditions) {
-      const Fit fit = log_.See(i, condition.key, ObservationOf(condition), op.index - 1);
+      const Fit fit = log_.See(i, condition.key, ObservationOf(condition), seen);
       if (fit.kind == Fit::Kind::kExpiredEarly) {
         Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
       } else if (!fit.fits()) {
@@ -136,19 +137,19 @@ class VersionChecker {
 
   // Checks what a transaction's first step on each key implies about expiry. CheckWitness checks
   // the values.
-  void CheckResults(uint32_t i, const Operation& op) {
+  void CheckResults(uint32_t i, const Operation& op, uint64_t seen) {
     std::set<TextId> keys;
     for (const TxnStep& step : StepsOf(history_, op)) {
       if (OnlyReads(step) || !keys.insert(step.key).second || !IsExact(step)) continue;
       bool present = step.value != kMissing;
       if (step.kind == TxnStep::Kind::kAdd && IntegerIn(history_.Text(step.value)) == step.number) {
         const auto was = [&](TextId zero) {
-          return log_.Judge(i, step.key, {true, zero}, op.index - 1, op.index - 1).fits();
+          return log_.Judge(i, step.key, {true, zero}, seen, seen).fits();
         };
         if (std::ranges::any_of(zeros_, was)) continue;
         present = false;
       }
-      const Fit fit = log_.See(i, step.key, {present}, op.index - 1);
+      const Fit fit = log_.See(i, step.key, {present}, seen);
       if (fit.kind == Fit::Kind::kExpiredEarly) {
         Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
       } else if (!fit.fits() && fit.update->kind == Item::Kind::kExpire) {

@@ -1,0 +1,145 @@
+"""Compares the verdicts of `harness check` with a search through all orders, on tiny seeded histories."""
+import json
+import random
+import re
+import subprocess
+import unittest
+
+from brute_force import Shape, correct_histories, is_correct, with_another_result
+from harness_case import HarnessCase
+from rig.programs import HARNESS
+
+HANG = 600  # seconds
+SEEDS = range(300)
+OTHER_KEY = Shape(timeout=0.6, ttl=0.2, index_of_update=0.6, index_of_timeout=0.2, index_of_read=0.7, need=0.7)
+PLACED = {"all fields": Shape(), "some reads without an index or a need": Shape(index_of_read=0.5, need=0.7)}
+SHAPES = PLACED | {
+    "ttl": Shape(ttl=0.5, index_of_read=0.5),
+    "timeouts": Shape(timeout=0.4),
+    "updates without an index": Shape(index_of_update=0.7),
+    "everything": Shape(timeout=0.3, ttl=0.3, index_of_update=0.8, index_of_timeout=0.3, index_of_read=0.6, need=0.7),
+}
+
+
+def in_turn(*operations):
+    """Gives each operation a session of its own and the key x, unless it has others. Each ends before the next begins."""
+    history = []
+    for number, op in enumerate(operations):
+        usual = {"session": 100 + number, "outcome": "ok", "invoked": 10 * number}
+        usual |= {} if op["f"] in ("txn", "batch_read") else {"key": "x"}
+        usual |= {} if op.get("outcome") == "indeterminate" else {"returned": 10 * number + 5}
+        history.append(usual | op)
+    return history
+
+
+def write(value, **fields):
+    return {"f": "write", "value": value, **fields}
+
+
+def timed_out(value, **fields):
+    return write(value, outcome="indeterminate", **fields)
+
+
+def ryw_read(value, **fields):
+    return {"f": "ryw_read", "value": value, **fields}
+
+
+def batch_read(x, y, **fields):
+    return {"f": "batch_read", "items": [{"key": "x", "value": x}, {"key": "y", "value": y}], **fields}
+
+
+def txn(*steps, **fields):
+    return {"f": "txn", "txn": steps, **fields}
+
+
+class Verdicts(HarnessCase):
+    def passes(self, histories):
+        """Checks all histories with one command."""
+        for number, history in enumerate(histories):
+            (self.folder / str(number)).write_text("".join(json.dumps(op) + "\n" for op in history))
+        done = subprocess.run([HARNESS, "check", *map(str, range(len(histories)))], cwd=self.folder, capture_output=True,
+                              text=True, check=False, timeout=HANG)
+        verdicts = re.findall(r"^(ok|FAILED) ", done.stdout, re.MULTILINE)
+        self.assertEqual(len(verdicts), len(histories), done.stderr)
+        return [verdict == "ok" for verdict in verdicts]
+
+    def expect(self, passes, histories):
+        self.assertGreater(len(histories), 0)
+        wrong = [history for history, passed in zip(histories, self.passes(histories)) if passed != passes]
+        self.assertFalse(wrong, f"{len(wrong)} of {len(histories)} verdicts are wrong")
+
+    @staticmethod
+    def drawn(shape):
+        """For each seed: a correct history, the same with one result changed, and operations on another key."""
+        for seed in SEEDS:
+            rng = random.Random(seed)
+            correct, other = correct_histories(rng, shape, OTHER_KEY)
+            yield correct, with_another_result(rng, correct), other
+
+    def test_a_history_that_some_log_explains_passes(self):
+        for name, shape in SHAPES.items():
+            with self.subTest(name):
+                drawn = list(self.drawn(shape))
+                self.assertTrue(all(is_correct(correct) for correct, _, _ in drawn))
+                self.expect(True, [correct + other for correct, _, other in drawn])
+                self.expect(True, [changed for _, changed, _ in drawn if is_correct(changed)])
+
+    def test_a_history_that_no_log_explains_fails_if_its_updates_have_indexes(self):
+        for name, shape in PLACED.items():
+            with self.subTest(name):
+                self.expect(False, [changed for _, changed, _ in self.drawn(shape) if not is_correct(changed)])
+
+    def test_operations_on_another_key_never_make_a_wrong_history_pass(self):
+        for name, shape in SHAPES.items():
+            with self.subTest(name):
+                drawn = list(self.drawn(shape))
+                alone = self.passes([changed for _, changed, _ in drawn])
+                self.expect(False, [changed + other for (_, changed, other), ok in zip(drawn, alone) if not ok])
+
+    def test_an_update_without_an_index_excuses_only_the_reads_that_it_can_explain(self):
+        seen = [write(1, index=2), timed_out(2), ryw_read(2, index=4)]
+        of_y = [write(1, index=1), write(2, index=2), timed_out(3, key="y")]
+        by_txn = [write(1, key="y", index=1), timed_out(2), txn(["r", "x", 2], ["w", "y", 3], index=3)]
+        rows = [  # the first operations, a right last one, and a wrong last one
+            (seen, ryw_read(1, index=3), ryw_read(1, index=5)),
+            (seen, ryw_read(1, need=3), ryw_read(1, need=4)),
+            ([*seen, write(3, index=5)], ryw_read(2, index=3), ryw_read(2, index=7)),
+            ([*seen, write(3, index=5)], ryw_read(2, need=4), ryw_read(2, need=5)),
+            (seen[:2], ryw_read(2, index=3), ryw_read(2, index=2)),
+            ([write(1), write(2, index=2)], ryw_read(1, index=1), ryw_read(1, index=4)),
+            ([*seen[:2], ryw_read(1, index=4)], ryw_read(2, index=5), ryw_read(2, index=4)),
+            ([*of_y, batch_read(2, 3, index=3)], ryw_read(3, key="y", index=4), {"f": "ryw_read", "key": "y", "index": 4}),
+            (of_y, batch_read(2, 3, index=3), batch_read(1, 3, index=3)),
+            (of_y, batch_read(2, 3, need=2), batch_read(1, 3, need=2)),
+            (by_txn, ryw_read(3, key="y", index=3), ryw_read(1, key="y", index=3)),
+        ]
+        self.expect(True, [in_turn(*first, right) for first, right, _ in rows])
+        self.expect(False, [in_turn(*first, wrong) for first, _, wrong in rows])
+
+    def test_an_unanswered_cas_may_come_before_or_after_an_expiry(self):
+        cas = {"f": "cas", "value": 2, "outcome": "indeterminate", "index": 3}
+        first, creates = write(1, ttl=1, index=1), cas | {"from": 0, "create_if_not_exists": True}
+        self.expect(True, [in_turn(first, creates, ryw_read(1, index=3)), in_turn(first, creates, ryw_read(2, index=3)),
+                           in_turn(first, cas | {"from": 1}, {"f": "ryw_read", "index": 3})])
+
+    def test_a_violation_is_drawn_although_its_times_are_far_apart(self):
+        late = {"invoked": 3 * 10**18, "returned": 3 * 10**18 + 500}
+        self.expect(False, [in_turn(write(1, index=1), write(2, index=2, returned=late["invoked"] - 1),
+                                    ryw_read(1, index=2, **late))])
+
+    def test_an_operation_that_changed_nothing_may_name_the_index_that_it_saw(self):
+        refused = {"outcome": "failed", "observed": True}
+        unchanged = [txn(["r", "x", 1]), txn(["if_index", "x", 7], ["r", "x", 1]), txn(["delete", "y"]),
+                     txn(["set_ttl", "y", 5]), {"f": "cas", "from": 0, "value": 1, **refused},
+                     {"f": "delete", "key": "y", **refused}, {"f": "delete", "if_index": 3, **refused},
+                     write(2, if_index=0, **refused), write(2, **refused)]
+        first = write(1, index=7, session=1)
+        self.expect(True, [in_turn(first, op | {"index": index, "session": 1}, ryw_read(1, index=index, session=1))
+                           for op in unchanged for index in (7, 8)])
+        changed = [write(2), txn(["w", "y", 2]), txn(["delete", "x", 1]), {"f": "cas", "from": 1, "value": 2}]
+        self.expect(False, [in_turn(first, op | {"index": 7}) for op in changed])
+        self.expect(False, [in_turn(first, op | {"index": 6}) for op in unchanged[:6]])
+
+
+if __name__ == "__main__":
+    unittest.main()
