@@ -70,6 +70,7 @@ bundled_library(
         "//harness/check:checkers",
         "//harness/check/formats",
         "//harness/transcript",
+        "//harness/workload",
         "//third_party:absl",
     ],
 )

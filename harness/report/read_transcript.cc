@@ -227,7 +227,7 @@ class Reader {
     operation.outcome =
         event.kind == "error" ? Operation::Outcome::kFailed : Operation::Outcome::kOk;
     operation.answered = AnsweredText(body);
-    operation.index = IndexOf(body);
+    operation.index = IndexOf(body, std::get<1>(name), operation.writes);
     const auto server = nodes_.find(TextAt(body, "served_by"));
     if (server != nodes_.end()) operation.served_by = server->second;
   }

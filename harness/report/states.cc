@@ -32,6 +32,7 @@ void States::Infer(const Event& message, const json::Json& body) {
   if (!IsFromLeader(message.kind)) return;
   State& leader = last_[message.from];
   if (!leader.leads && leader.term == term) {
+    leader.lane = message.from;
     leader.leads = true;
     leader.at_us = message.sent_us;
     Add(leader);

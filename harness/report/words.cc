@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/concat.h"
+#include "harness/workload/clients.h"
 
 namespace tidemark::report {
 namespace {
@@ -19,6 +20,16 @@ std::string ValueAt(const Json& object, std::string_view key) {
 uint64_t SessionIndex(const Json& body) {
   const Json* const session = body.Find("session");
   return session == nullptr ? 0 : NumberAt(*session, "index");
+}
+
+// Returns the log index at which `node` says that it served a read itself; 0 if it does not say so.
+// A redirected reply may still carry the index of the lagging follower.
+uint64_t FollowersIndex(const Json& answer, const std::string& node) {
+  const workload::Call read = {.node = node, .replier = node, .reply = answer};
+  if (read.Text("served_by") != node || read.Redirected()) return 0;
+  // A transcript may have a pattern in place of the index that was proved.
+  if (answer.Find("proved_index") != nullptr && !read.Integer("proved_index")) return 0;
+  return std::max(NumberAt(answer, "follower_applied_index"), NumberAt(answer, "proved_index"));
 }
 
 }  // namespace
@@ -83,10 +94,10 @@ uint64_t NeedOf(const Json& request) {
   return std::max(NumberAt(request, "last_write_index"), SessionIndex(request));
 }
 
-uint64_t IndexOf(const Json& answer) {
+uint64_t IndexOf(const Json& answer, const std::string& node, bool writes) {
   const uint64_t of_page = TextAt(answer, "type") == "scan_ok" ? NumberAt(answer, "index") : 0;
-  return std::max({SessionIndex(answer), of_page, NumberAt(answer, "commit_index"),
-                   NumberAt(answer, "follower_applied_index")});
+  return std::max({SessionIndex(answer), of_page,
+                   writes ? NumberAt(answer, "commit_index") : FollowersIndex(answer, node)});
 }
 
 std::string Counted(uint64_t count, std::string_view thing) {

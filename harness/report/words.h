@@ -26,10 +26,11 @@ std::vector<std::string> KeysOf(const json::Json& body);
 // Returns whether a request of this type may change keys: write, cas, delete or txn.
 bool IsWrite(std::string_view type);
 
-// NeedOf returns the log index that a request demands. IndexOf returns the highest log index that a
-// reply reports. Both return 0 if there is none.
+// NeedOf returns the log index that a request demands. IndexOf returns the log index at which the
+// reply of `node` says that a write took effect, or that a read was served. Both return 0 if there
+// is none.
 uint64_t NeedOf(const json::Json& request);
-uint64_t IndexOf(const json::Json& answer);
+uint64_t IndexOf(const json::Json& answer, const std::string& node, bool writes);
 
 // Returns, for example, `1 key` or `2 keys`.
 std::string Counted(uint64_t count, std::string_view thing);

@@ -1,0 +1,72 @@
+"""`harness report` draws whatever messages a node sends, and accuses no read that `harness run` accepts."""
+import copy
+import json
+import re
+import unittest
+
+from harness_case import HarnessCase
+
+
+def message(src, dest, ms, **body):
+    return {"src": src, "dest": dest, "body": body, "us": ms * 1000}
+
+
+RUN = [
+    message("n1", "n2", 0, type="request_vote", term=1, ballot="vote"),
+    message("n2", "n1", 1, type="vote_reply", term=1, granted=True),
+    message("c1", "n1", 2, type="write", msg_id=1, key="x", value=1, session={}),
+    message("n1", "n2", 3, type="append_entries", term=1, prev_index=0, entries=[{"term": 1}], commit_index=0),
+    message("n2", "n1", 4, type="append_reply", term=1, match_index=1),
+    message("n1", "c1", 5, type="write_ok", in_reply_to=1, commit_index=1, session={"index": 1}),
+    message("n2", "n3", 6, type="commit_notice", term=2, committed_index=1),
+    message("n3", "n1", 7, type="install_snapshot", term=3, committed_index=1),
+    message("c1", "n2", 20, type="ryw_read", msg_id=2, key="x", last_write_index=1),
+    message("n2", "c1", 21, type="ryw_read_ok", in_reply_to=2, value=1, served_by="n2", follower_applied_index=1),
+]
+
+
+class Report(HarnessCase):
+    def save(self, lines):
+        self.file.write_text("".join(json.dumps(line) + "\n" for line in [{"start": ["n1", "n2", "n3"]}, *lines]))
+
+    def page(self, *words):
+        self.harness(0, "report", self.file.name, *words)
+        return json.loads(re.search(r'id="run">(.*?)</script>', (self.folder / "run.html").read_text(), re.DOTALL)[1])
+
+    def test_a_run_is_drawn_without_any_one_field(self):
+        places = [([number], field) for number, line in enumerate(RUN) for field in line["body"]]
+        places += [(range(len(RUN)), field) for field in sorted({field for _, field in places})]
+        for numbers, field in places:
+            with self.subTest(messages=numbers, field=field):
+                lines = copy.deepcopy(RUN)
+                for number in numbers:
+                    lines[number]["body"].pop(field, None)
+                self.save(lines)
+                self.assertLessEqual(set(self.page()["states"]["lane"]), {0, 1, 2})
+                self.assertLessEqual(set(self.page("--from-ms=10")["states"]["lane"]), {0, 1, 2})
+                self.harness(0, "report", self.file.name, "--svg")
+                self.harness(0, "report", self.file.name, "--text")
+
+    def test_a_read_is_stale_only_if_its_node_or_its_session_says_so(self):
+        behind = {"served_by": "n2", "follower_applied_index": 2}
+        for reply, stale in [
+            (behind, True),
+            (behind | {"proved_index": 2}, True),
+            (behind | {"commit_index": 3}, True),
+            ({"served_by": "n1", "session": {"index": 2}}, True),
+            (behind | {"session": {"index": 3}}, False),
+            (behind | {"proved_index": 3}, False),
+            (behind | {"proved_index": "<any>"}, False),
+            (behind | {"served_by": "n1"}, False),
+            (behind | {"reason": "redirected_to_leader"}, False),
+            ({"follower_applied_index": 2}, False),
+            ({"served_by": "n2", "commit_index": 2}, False),
+        ]:
+            with self.subTest(reply):
+                self.save([message("c1", "n2", 1, type="ryw_read", msg_id=1, key="x", last_write_index=3),
+                           message("n2", "c1", 2, type="ryw_read_ok", in_reply_to=1, value=1, **reply)])
+                self.assertEqual([problem["check"] for problem in self.page()["problems"]], ["read-your-writes"] * stale)
+
+
+if __name__ == "__main__":
+    unittest.main()
