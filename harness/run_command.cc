@@ -189,7 +189,8 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
       ->add_flag("--like-maelstrom", options.like_maelstrom,
                  "Instead of the usual tests, send lin-kv's requests as Maelstrom does, and report "
                  "output that Maelstrom would reject. The answers are not checked")
-      ->excludes("--only", "--keep-going", "--strict", "--fail-on-warning", "--junit");
+      ->excludes("--scenario", "--only", "--keep-going", "--strict", "--fail-on-warning",
+                 "--junit");
   command->callback([arguments, exit_status] { *exit_status = RunNodes(*arguments); });
 }
 

@@ -1,6 +1,8 @@
 #include "harness/run/client_pool.h"
 
 #include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <random>
 #include <utility>
 
@@ -15,9 +17,31 @@ using workload::Request;
 
 constexpr int64_t kKeysOfAPool = 10'000;
 
+std::atomic<int64_t> highest_msg_id = 0;
+
 }  // namespace
 
-int64_t FirstKey() { return int64_t{1 + std::random_device()() % 99'999} * kKeysOfAPool; }
+int64_t FirstKey() {
+  // Count from a random start. Two of a run's many clusters would often draw the same number.
+  static std::atomic<uint64_t> pools = std::random_device()();
+  return static_cast<int64_t>(1 + pools++ % 99'999) * kKeysOfAPool;
+}
+
+int64_t LastUsedMsgId() {
+  // The time puts the msg_ids above those of an earlier run. They have ten digits, so that none
+  // looks like the value of a probe, and they fit into 32 bits.
+  constexpr int64_t kBillion = 1'000'000'000;
+  const int64_t now_ms =
+      std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+  return std::max<int64_t>(kBillion + now_ms % kBillion, highest_msg_id);
+}
+
+void NoteUsedMsgIds(const workload::Result& result) {
+  int64_t highest = highest_msg_id;
+  for (const Call& call : result.calls)
+    highest = std::max(highest, call.request.Find("msg_id")->AsInt64().value_or(0));
+  highest_msg_id = highest;
+}
 
 ClientPool::ClientPool(Trial* trial, const Options& options, const Dialect& dialect)
     : trial_(*trial),

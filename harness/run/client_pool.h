@@ -31,6 +31,12 @@ struct Dialect {
 // find an earlier cluster's data, and must then use different keys.
 int64_t FirstKey();
 
+// A node that applies each request once remembers its clients' msg_ids, or the highest of each
+// client. So a cluster that may find an earlier cluster's data must use msg_ids above this number.
+int64_t LastUsedMsgId();
+// Keeps LastUsedMsgId above the msg_ids of a cluster that has ended.
+void NoteUsedMsgIds(const workload::Result& result);
+
 // Each client has a key that only that client writes, and no value is written twice. So a read's
 // value identifies the write that the read saw.
 class ClientPool {

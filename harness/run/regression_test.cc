@@ -33,7 +33,6 @@ class TestSearch {
   // far. Skips a long scenario, unless `even_if_long`.
   void Try(const Scenario& scenario, bool even_if_long = false) {
     if (!even_if_long && IsLong(scenario, runner_)) return;
-    const std::string text = runner_.TextOf(scenario);
     const std::vector<Scenario> copies(std::clamp<size_t>(runner_.jobs(), 2, 6), scenario);
     RegressionTest test;
     for (const PlayedScenario& played :
@@ -43,7 +42,8 @@ class TestSearch {
       const workload::Explanation explanation = Explain(played.outcome.result);
       const std::string note = Concat("What went wrong in one replay: ", explanation.headline,
                                       explanation.cause.empty() ? "" : " ", explanation.cause);
-      test.text = Concat(R"({"note": )", json::Json::String(note).Spaced(), "}\n", text);
+      test.text = Concat(R"({"note": )", json::Json::String(note).Spaced(), "}\n",
+                         runner_.TextOf(scenario));
     }
     if (test.failures > 0 && (!best_ || test.failures >= best_->failures)) best_ = std::move(test);
   }

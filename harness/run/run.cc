@@ -212,11 +212,12 @@ class Runner {
   // --only, ryw is never skipped.
   bool MaySkip(Workload workload) const {
     if (!options_.workloads.empty() || has_skipped_) return false;
-    if (options_.only.empty()) return workload == Workload::kLinKv;
-    return std::ranges::all_of(scenarios_, [workload](const Scenario& one) {
+    if (options_.only.empty() && workload == Workload::kRyw) return false;
+    return std::ranges::all_of(scenarios_, [this, workload](const Scenario& one) {
+      const bool asked_for = !one.built_in || !options_.only.empty();
       // For compatibility, the workload stays optional even if --only names one of these three
       // scenarios.
-      return one.workload != workload || one.name == "lost_reply" ||
+      return !asked_for || one.workload != workload || one.name == "lost_reply" ||
              one.name == "late_heartbeat_reply" || one.name == "new_leader_read";
     });
   }
@@ -283,14 +284,12 @@ class Runner {
   std::optional<Outcome> FindSharedFiles(WorkloadRun* test) {
     using Found = Schedule::Found;
     if (std::exchange(knows_files_, true)) return std::nullopt;
+    conditions_.shares_files = true;  // assume the worst until a second cluster shows otherwise
     Found found = Found::kYes;
     if (!WritesToNamedFolder(options_.command, began_)) {
       Schedule schedule = NewSchedule(test);
       found = schedule.LookFor(test->outcomes[0].result.calls[0].key());
-      if (found == Found::kNotStarted) {
-        conditions_.shares_files = true;  // unknown, so assume the worst
-        return schedule.Finish();
-      }
+      if (found == Found::kNotStarted) return schedule.Finish();
       // Only note the second cluster's failure. The first cluster survived the same requests, so
       // the cause may be files that it left behind.
       if (const std::string trouble = schedule.Finish().trouble; !trouble.empty()) {
@@ -426,9 +425,10 @@ class Runner {
   }
 
   Schedule NewSchedule(WorkloadRun* test) {
+    const bool may_share_files = !knows_files_ || conditions_.shares_files;
     return {options_,
             test->workload,
-            {NewFolder(), "", conditions_.own_folder},
+            {NewFolder(), "", conditions_.own_folder, may_share_files},
             &dialect_,
             &test->status};
   }

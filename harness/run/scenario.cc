@@ -215,14 +215,20 @@ class RequestAdapter {
   RequestAdapter(Workload workload, const Dialect& dialect, bool new_keys)
       : ryw_(workload == Workload::kRyw),
         dialect_(dialect),
-        first_key_(new_keys ? FirstKey() : 0) {}
+        first_key_(new_keys ? FirstKey() : 0),
+        last_used_id_(new_keys ? LastUsedMsgId() : 0) {}
 
   void Adapt(Json* body) {
     std::erase_if(body->mutable_members(), [this](const Json::Member& member) {
       if (member.first == "session") return !ryw_ || !dialect_.has_tokens;
       return member.first == "last_write_index" || (!ryw_ && member.first == "prefer_follower");
     });
+    // The first request gets a msg_id, because the harness numbers all others from the highest one.
+    if (last_used_id_ != 0 && ids_.empty() && body->Find("msg_id") == nullptr)
+      body->mutable_members().emplace_back("msg_id", Json());
     for (auto& [name, value] : body->mutable_members()) {
+      if (name == "msg_id" && last_used_id_ != 0)
+        value = Json::Number(last_used_id_ + NumberOf(value, &ids_));
       if (name == "type" && !ryw_ && value == Json::String("ryw_read"))
         value = Json::String("read");
       if (name == "key") value = Key(value);
@@ -253,6 +259,8 @@ class RequestAdapter {
   const bool ryw_;
   const Dialect& dialect_;
   const int64_t first_key_;
+  const int64_t last_used_id_;
+  Numbers ids_;
   Numbers keys_;
   Numbers values_;
 };

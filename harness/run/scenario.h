@@ -41,7 +41,7 @@ std::string ScenarioList();
 absl::StatusOr<std::string_view> ScenarioText(const std::string& name);
 
 // Returns the transcript `text`, rewritten for the workload, the node's supported features and the
-// latency option. With `new_keys`, it uses keys that earlier clusters did not.
+// latency option. With `new_keys`, it uses keys and msg_ids that earlier clusters did not.
 std::string Adapted(const std::string& text, Workload workload, const Dialect& dialect,
                     const Options& options, bool new_keys);
 

@@ -99,6 +99,7 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
                      TroubleOf(played, *script, play), play.dir, scenario.name};
   outcome.took = {(std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1)};
   outcome.exception = UncaughtException(outcome);
+  NoteUsedMsgIds(outcome.result);
   if (!played.mismatch && played.run.ok()) {
     std::error_code error;
     std::filesystem::remove_all(play.dir, error);  // free the space early: it may be on a RAM disk

@@ -20,7 +20,7 @@ namespace tidemark::run {
 struct Conditions {
   bool own_folder = true;
   size_t max_jobs = SIZE_MAX;
-  bool shares_files = false;  // if true, clusters run one at a time and use different keys
+  bool shares_files = false;  // if true, clusters run one at a time, with new keys and msg_ids
   // How long a cluster takes to start. Clusters start this far apart (at most 1 s), because
   // starting uses the most CPU.
   Duration init_time;

@@ -22,9 +22,10 @@ namespace tidemark::run {
 using workload::Trace;
 
 struct Place {
-  std::string scratch;     // an empty folder
-  std::string logs;        // if not empty, a node's stderr goes to `logs` + its name + ".log"
-  bool own_folder = true;  // nodes run in a folder below `scratch`
+  std::string scratch;           // an empty folder
+  std::string logs;              // if not empty, a node's stderr goes to `logs` + its name + ".log"
+  bool own_folder = true;        // nodes run in a folder below `scratch`
+  bool may_share_files = false;  // nodes may find the data of an earlier cluster
 };
 
 // Returns an error text that says why a line printed by `node` is not a valid message. Returns an

@@ -17,6 +17,13 @@ BRIEF = ["--hold=500ms", "--time-limit=0.3"]
 PATIENT = "--hold=60"  # for runs in which the harness never waits in vain
 FEW = "--jobs=2"  # the test of a failed run is then replayed twice instead of six times
 
+ONE_WRITE = """{{"start": ["n1"]}}
+{{"check": "{check}"}}
+{{"src": "c1", "dest": "n1", "body": {{"type": "write", "key": "x", "value": "new"}}}}
+{{"src": "c1", "dest": "n1", "body": {{"type": "{read}", "key": "x"}}}}
+{{"read_back": true}}
+"""
+
 SERVES_LIN_KV = """
     def handle(self, src, body):
         if body["type"] not in ("read", "cas"):
@@ -312,6 +319,22 @@ class Run(Case):
         node = self.variant(ON_DISK.replace("self.name", f"'{self.folder}/' + self.name") + WAITS_FOR_ITS_INDEX)
         self.verdict(0, node, *BRIEF, "--workload=ryw", "--nemesis=lag", "--nodes=2")
 
+    def test_clusters_that_share_their_data_never_repeat_a_msg_id(self) -> None:
+        node = self.variant(ON_DISK.replace("self.name", f"'{self.folder}/' + self.name") + f"""
+    def send(self, dest, body):
+        if body["type"] == "write_ok":
+            path = '{self.folder}/last-of-' + dest
+            assert body["in_reply_to"] > int(open(path).read() if os.path.exists(path) else 0), "an old msg_id"
+            with open(path + ".new", "w") as file:
+                print(body["in_reply_to"], file=file)
+            os.replace(path + ".new", path)
+        super().send(dest, body)""")
+        self.file("mine.jsonl", ONE_WRITE.format(check="ryw", read="ryw_read"))
+        for _ in range(2):  # the second run finds the data of the first
+            said = self.verdict(0, node, "--nodes=1", "--workload=ryw", "--scenario=mine.jsonl", "--only=mine.jsonl",
+                                "--scenario=./mine.jsonl", "--only=./mine.jsonl")
+            self.assertIn("2 scenarios passed", said)
+
     def test_clusters_that_cannot_run_together_are_played_alone(self) -> None:
         node = self.variant(f"""
     def handle(self, src, body):
@@ -428,6 +451,12 @@ class Scenarios(Case):
     def handle(self, src, body):
         super().handle(src, {**body, "type": body["type"].replace("ryw_read", "unknown")})""")
         self.assertRegex(self.verdict(3, node, "--only=lost_reply"), "(?s)^SKIPPED  ryw.*NOT TESTED  lin-kv")
+
+    def test_the_users_scenario_is_played_or_the_run_does_not_pass(self) -> None:
+        self.file("mine.jsonl", ONE_WRITE.format(check="lin-kv", read="read"))
+        flags = [*BRIEF, "--nodes=1", "--nemesis=none", "--scenario=mine.jsonl"]
+        self.assertRegex(self.verdict(3, self.variant("    pass"), *flags), "(?s)^PASSED  ryw.*NOT TESTED  lin-kv")
+        self.harness(2, "run", "--like-maelstrom", *flags)
 
     def test_only_a_scenario_with_cas_is_left_out_for_ryw(self) -> None:
         for line in self.harness(0, "run", "--list-scenarios").splitlines():
