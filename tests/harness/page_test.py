@@ -151,7 +151,8 @@ def busy_run():
         client, us = f"c{i % 12}", i * 1000
         if i == 2000:
             lines.append(sent(client, "n3", "ryw_read", us, msg_id=i, key="k", last_write_index=1000))
-            lines.append(sent("n3", client, "ryw_read_ok", us + 500, in_reply_to=i, value=999, follower_applied_index=999))
+            lines.append(sent("n3", client, "ryw_read_ok", us + 500, in_reply_to=i, value=999, served_by="n3",
+                              follower_applied_index=999))
         else:
             lines.append(sent(client, "n1", "write", us, msg_id=i, key="k", value=i))
             lines.append(sent("n1", client, "write_ok", us + 500, in_reply_to=i, commit_index=i))
