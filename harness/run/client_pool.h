@@ -32,9 +32,10 @@ struct Dialect {
 int64_t FirstKey();
 
 // A node that applies each request once remembers its clients' msg_ids, or the highest of each
-// client. So a cluster that may find an earlier cluster's data must use msg_ids above this number.
+// client. A scenario has fixed names for its clients. So if it may find an earlier cluster's
+// data, it must use msg_ids above this number.
 int64_t LastUsedMsgId();
-// Keeps LastUsedMsgId above the msg_ids of a cluster that has ended.
+// Keeps LastUsedMsgId above the msg_ids of a scenario that has ended.
 void NoteUsedMsgIds(const workload::Result& result);
 
 // Each client has a key that only that client writes, and no value is written twice. So a read's

@@ -40,7 +40,6 @@ Schedule::Schedule(const Options& options, Workload workload, const Place& place
       trial_(workload, &bed_),
       pool_(&trial_, options, *dialect),
       probes_(&trial_, pool_.ModelWrite()) {
-  if (place.may_share_files) trial_.clients().ReserveIds(LastUsedMsgId());
   trial_.on_progress = [this] {
     status_.Update(
         Concat(trial_.clients().calls().size(), " requests, ", trial_.served(), " served"));
@@ -284,7 +283,6 @@ Outcome Schedule::Finish() {
                      .scratch = scratch_,
                      .warnings = warnings_};
   outcome.exception = UncaughtException(outcome);
-  NoteUsedMsgIds(outcome.result);
   return outcome;
 }
 

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <csignal>
 #include <filesystem>
+#include <iterator>
 #include <optional>
 #include <system_error>
 #include <variant>
@@ -14,6 +15,7 @@
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
+#include "harness/run/client_pool.h"
 #include "harness/run/node_stderr.h"
 #include "harness/run/signals.h"
 #include "harness/workload/trial.h"
@@ -76,6 +78,7 @@ Testbed::Testbed(const Options& options, Place place)
     : options_(options),
       place_(std::move(place)),
       names_(NodeNames(options)),
+      first_client_(place_.may_share_files ? FirstKey() / 10 : 0),
       world_(WorldFor(options, place_)),
       random_(options.seed) {
   for (const std::string& name : names_) {
@@ -127,7 +130,9 @@ bool Testbed::AwaitsInit() const {
   });
 }
 
-std::string Testbed::NewClient() { return *clients_.insert(Concat("c", clients_.size())).first; }
+std::string Testbed::NewClient() {
+  return *clients_.insert(Concat("c", first_client_ + std::ssize(clients_))).first;
+}
 
 Time Testbed::Send(const std::string& client, const std::string& node, const Json& body) {
   const std::string line =

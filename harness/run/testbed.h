@@ -96,6 +96,9 @@ class Testbed final : public workload::Transport, private cluster::Network::Obse
   const Options& options_;
   const Place place_;
   const std::vector<std::string> names_;
+  // A node may remember its clients' requests. So if it may find an earlier cluster's data, the
+  // clients get new names.
+  const int64_t first_client_;
   cluster::RealWorld world_;
   Random random_;
   Trace trace_;
