@@ -15,6 +15,7 @@
 #include "common/json/json.h"
 #include "common/text/one_line.h"
 #include "harness/transcript/lines.h"
+#include "harness/transcript/script/spacing.h"
 #include "harness/transcript/update/changes.h"
 
 namespace tidemark::transcript {
@@ -86,7 +87,7 @@ std::string BestHint(const Script& script, const Played& played, const PlayOptio
   if (options.match == MatchMode::kBytes && mismatch.kind == Mismatch::Kind::kDiffers &&
       HasPattern(std::get<Expected>(script.lines[mismatch.line].step).json)) {
     const Json came = ParseLines({mismatch.actual})[0];
-    if (came.is_object() && came.Spaced() != mismatch.actual) {
+    if (came.is_object() && !IsSpaced(mismatch.actual)) {
       return "With a pattern, --match=bytes needs a reply with \": \" and \", \". "
              "Use --match=json.\n";
     }

@@ -20,7 +20,9 @@ Golden WithoutIdleFaults(Golden golden, const std::vector<transcript::Warning>& 
   bool is_cut = false;
   for (const transcript::ScriptLine& line : script.lines) {
     const auto* const fault = std::get_if<cluster::Fault>(&line.step);
-    const bool is_idle = fault != nullptr && warned.contains(line.number);
+    // A restart always has an effect, even if its wipe draws a warning.
+    const bool is_idle = fault != nullptr && warned.contains(line.number) &&
+                         !std::holds_alternative<cluster::Restart>(*fault);
     const bool is_partition = std::get_if<cluster::Partition>(fault) != nullptr;
     removed += is_idle ? 1 : 0;
     // Replace a removed partition with a `heal`, because a new partition also ends the previous
