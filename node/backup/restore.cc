@@ -210,13 +210,6 @@ absl::Status RemoveUnfinishedRestore(FileSystem* files, const std::string& dir,
   return lock.ok() ? files->Remove(DraftIn(node_dir)) : lock.status();
 }
 
-absl::Status CheckNoUnfinishedRestore(const FileSystem& files, const std::string& node_dir) {
-  return files.CheckMissing(
-      DraftIn(node_dir),
-      absl::FailedPreconditionError(
-          Concat(DraftIn(node_dir), " is part of a restore that is not finished: run it again")));
-}
-
 absl::StatusOr<std::optional<Restored>> FindRestored(FileSystem* files,
                                                      const std::string& node_dir) {
   const absl::StatusOr<bool> exists = files->Lookup(PathIn(node_dir));

@@ -45,9 +45,6 @@ absl::StatusOr<bool> HasClusterData(storage::FileSystem* files, const std::strin
 absl::Status RemoveUnfinishedRestore(storage::FileSystem* files, const std::string& dir,
                                      const NodeId& node);
 
-// Returns FailedPrecondition if a restore into `node_dir` was interrupted.
-absl::Status CheckNoUnfinishedRestore(const storage::FileSystem& files,
-                                      const std::string& node_dir);
 // Returns the backup in `node_dir` after verifying it, or nullopt if there is none.
 absl::StatusOr<std::optional<Restored>> FindRestored(storage::FileSystem* files,
                                                      const std::string& node_dir);

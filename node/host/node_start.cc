@@ -178,8 +178,6 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenDirectory(bool forces) {
   TM_ASSERT(!forces || options_.force_new_cluster);
   const Incarnation fresh(identities_.NextIdentity());
   if (options_.directory.empty()) return storage::NewMemoryStorage(fresh);
-  const absl::Status finished = backup::CheckNoUnfinishedRestore(*files_, NodeDirectory());
-  if (!finished.ok()) return CannotStart(finished);
   absl::StatusOr<storage::NodeStorage> opened =
       storage::OpenNodeStorage(files_, options_.directory, owner_, fresh, options_.storage);
   if (!opened.ok()) return CannotStart(opened.status());

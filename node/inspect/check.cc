@@ -15,6 +15,7 @@
 #include "node/storage/node_directory.h"
 #include "node/storage/snapshot/open_snapshots.h"
 #include "node/storage/snapshot/snapshot_load.h"
+#include "node/storage/wal/format.h"
 #include "node/storage/wal/record_replay.h"
 
 namespace tidemark::inspect {
@@ -137,6 +138,24 @@ void NoteStrays(const storage::FileSystem& file_system, const std::string& direc
   }
 }
 
+// Runs the checks that a start makes before it opens the node's directory. For the new directory of
+// an upgrade, checks the node that it is for, whose own directory may be missing.
+absl::Status CheckSurroundings(storage::FileSystem* file_system, std::string_view directory,
+                               const NodeReader& reader) {
+  while (directory.size() > 1 && directory.ends_with('/')) directory.remove_suffix(1);
+  if (directory.ends_with(storage::kUpgradingSuffix)) {
+    directory.remove_suffix(storage::kUpgradingSuffix.size());
+  }
+  absl::Status finished = storage::CheckFinished(*file_system, std::string(directory));
+  const std::optional<storage::Identity> identity = reader.Identity().value_or(std::nullopt);
+  if (!finished.ok() || !identity) return finished;
+  const std::string ending = Concat("/", storage::DirectoryName(identity->owner.id));
+  if (!directory.ends_with(ending) || directory == ending) return absl::OkStatus();
+  directory.remove_suffix(ending.size());
+  return storage::CheckDataDirLevel(file_system, std::string(directory), identity->owner.id)
+      .status();
+}
+
 }  // namespace
 
 CheckResult CheckNode(storage::FileSystem* file_system, const std::string& directory) {
@@ -146,6 +165,7 @@ CheckResult CheckNode(storage::FileSystem* file_system, const std::string& direc
     if (storage::IsInUse(reader.status())) result.verdict = Verdict::kInUse;
     return result;
   }
+  if (!Passed(CheckSurroundings(file_system, directory, *reader), &result)) return result;
   NoteStrays(*file_system, directory, &result);
   Passed(storage::CheckPrepared(file_system, directory), &result);
   const std::string restored = Concat(directory, "/", storage::kRestoredName);

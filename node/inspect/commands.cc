@@ -83,7 +83,8 @@ Commands::Commands(CLI::App* app)
     : check_(app->add_subcommand(
           "check",
           "check the data of stopped nodes without changing it, and print a line for each that is "
-          "intact; exit status 3 if one is damaged, 5 if one is running")),
+          "intact; exit status 3 if one is damaged or its restore or upgrade is unfinished, 5 if "
+          "one is running")),
       dump_(app->add_subcommand(
           "dump",
           "print the data of stopped nodes as lines of JSON: the node's "

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "common/base/concat.h"
 #include "common/process/names.h"
+#include "node/storage/node_directory.h"
 #include "node/storage/rolled_back.h"
 #include "node/storage/snapshot/snapshot_names.h"
 #include "node/storage/wal/format.h"
@@ -16,12 +17,19 @@
 namespace tidemark::inspect {
 namespace {
 
+// Returns whether `name` is one of the files that a node writes at or after its first start.
+bool IsOfStartedNode(const std::string& name) {
+  return name == "identity" || storage::SegmentNumber(name) || storage::ParseSnapshotName(name);
+}
+
 // Returns whether `name` is one of a node's files. Any one of them marks a node's directory,
 // because the lock file or the identity file may be missing.
 bool IsOfNode(const std::string& name) {
-  return name == "identity" || name == "lock" || storage::SegmentNumber(name) ||
-         storage::ParseSnapshotName(name);
+  return IsOfStartedNode(name) || name == "lock" || name == storage::kRestoredName ||
+         name == storage::kRestoringName;
 }
+
+bool IsOfUpgrade(const std::string& name) { return name.ends_with(storage::kUpgradingSuffix); }
 
 // Returns whether `name` has only the characters of a node's directory name. Returns false for a
 // very long name that was shortened with '~'.
@@ -46,20 +54,24 @@ absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file
                                                  const std::string& dir) {
   absl::StatusOr<std::vector<std::string>> names = file_system.List(dir);
   if (!names.ok()) return names.status();
-  if (std::any_of(names->begin(), names->end(), IsOfNode)) return FoundDirectories{{dir}, {}};
+  if (std::ranges::any_of(*names, IsOfStartedNode)) return FoundDirectories{{dir}, {}};
   FoundDirectories found;
   for (const std::string& name : *names) {
     if (name.ends_with(storage::kUpgradedSuffix)) {
+      // An unfinished upgrade still needs the old directories.
+      if (std::ranges::any_of(*names, IsOfUpgrade)) continue;
       found.notes.push_back(Concat(dir, "/", name, " was kept by `", NameOf(Program::kNode),
                                    " upgrade`, and no node uses it: delete it "
                                    "when you no longer need it"));
-    } else if (IsNodeDirectory(file_system, dir, name)) {
+    } else if (IsOfUpgrade(name) || IsNodeDirectory(file_system, dir, name)) {
       found.nodes.push_back(dir + "/" + name);
     } else if (name != "cluster.json") {  // the client writes this file in its --data-dir
       found.notes.push_back(StrayNote(file_system, dir, name));
     }
   }
   if (!found.nodes.empty()) return found;
+  // These names count last, because a stray file such as DIR/lock must not hide the nodes in DIR.
+  if (std::ranges::any_of(*names, IsOfNode)) return FoundDirectories{{dir}, {}};
   for (const std::string& name : *names) {
     const std::string inner = Concat(dir, "/", name);
     if (!file_system.List(inner).ok() || !IsNodeDirectory(file_system, inner, name)) continue;
@@ -84,7 +96,7 @@ std::string StrayNote(const storage::FileSystem& file_system, const std::string&
                   " may not be read: it was ignored, because a node's directory has no such "
                   "name");
   }
-  return Concat(path, " does not belong to a node: it was ignored, and no node needs it");
+  return Concat(path, " does not belong to a node: it was ignored");
 }
 
 std::optional<std::string> NameNote(const storage::FileSystem& file_system,

@@ -18,7 +18,7 @@ struct FoundDirectories {
 };
 
 // Returns `dir` itself if it is a node's directory, otherwise the nodes' directories in it.
-// NotFound if there are none.
+// The new directories of an unfinished upgrade count too. NotFound if there are none.
 absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file_system,
                                                  const std::string& dir);
 

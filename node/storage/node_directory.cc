@@ -12,10 +12,12 @@
 #include <system_error>
 
 #include "common/base/concat.h"
+#include "common/process/names.h"
 #include "common/text/shell_word.h"
 #include "node/kv/history.h"
 #include "node/kv/state_machine.h"
 #include "node/storage/snapshot/snapshot_names.h"
+#include "node/storage/wal/format.h"
 #include "node/storage/wal/identity.h"
 #include "node/storage/wal/read_log.h"
 #include "node/storage/wal/segment.h"
@@ -274,6 +276,20 @@ bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry
   const protocol::Session there = history.At(index);
   return there.term == entry.at.term.value() &&
          (!entry.stamp || there.stamp == entry.stamp.value());
+}
+
+absl::Status CheckFinished(const FileSystem& file_system, const std::string& node_dir) {
+  const std::string restoring = Concat(node_dir, "/", kRestoringName);
+  absl::Status restored = file_system.CheckMissing(
+      restoring, absl::FailedPreconditionError(Concat(
+                     restoring, " is part of a restore that is not finished: run it again")));
+  if (!restored.ok()) return restored;
+  const std::string upgrading = Concat(node_dir, kUpgradingSuffix);
+  return file_system.CheckMissing(
+      upgrading,
+      absl::FailedPreconditionError(Concat(
+          upgrading, " is part of an upgrade that is not finished. Run `", NameOf(Program::kNode),
+          " upgrade DIR` again, where DIR is the value of --data-dir")));
 }
 
 absl::Status CheckLeftovers(FileSystem* file_system, const std::string& node_dir) {

@@ -20,6 +20,11 @@ namespace tidemark::storage {
 inline constexpr std::string_view kRestoredName = "restored";
 inline constexpr std::string_view kRestoringName = "restored.new";
 
+// Returns FailedPrecondition if a restore or an upgrade of `node_dir` was interrupted. The
+// directory may then be empty or missing, and a node must not begin a cluster in it. Startup and
+// `node check` share this check. `node_dir` has no slash at its end.
+absl::Status CheckFinished(const FileSystem& file_system, const std::string& node_dir);
+
 // Checks a directory that has no identity file, without changing it. The file may be missing
 // because the first start was interrupted. Returns DataLoss if there are log records or snapshots,
 // since the identity file is written before those. Returns FailedPrecondition for an unsupported

@@ -7,7 +7,6 @@
 
 #include "absl/strings/cord.h"
 #include "common/base/concat.h"
-#include "common/process/names.h"
 #include "node/storage/early_apply.h"
 #include "node/storage/node_directory.h"
 #include "node/storage/snapshot/open_snapshots.h"
@@ -26,18 +25,6 @@ absl::Status CheckName(const std::string& dir, const NodeId& node_id) {
   return absl::InvalidArgumentError(Concat("a node that keeps its data in ", dir,
                                            " needs a name of 1 to ", kMaxNodeIdBytes,
                                            " bytes; this one has ", node_id.size()));
-}
-
-// Refuses to start during an unfinished upgrade. The node's directory may be missing between the
-// upgrade's two renames, and must not be recreated empty.
-absl::Status CheckNoUpgrade(const FileSystem& file_system, const std::string& node_dir) {
-  const std::string draft = Concat(node_dir, kUpgradingSuffix);
-  const absl::StatusOr<bool> exists = file_system.Lookup(draft);
-  if (!exists.value_or(false)) return exists.status();
-  return absl::FailedPreconditionError(
-      Concat(draft, " is part of an upgrade that is not finished. Run `", NameOf(Program::kNode),
-             " upgrade DIR` again, where DIR "
-             "is the value of --data-dir"));
 }
 
 std::string Joined(const std::vector<NodeId>& ids) {
@@ -123,7 +110,7 @@ absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::
                                             const Options& options) {
   if (absl::Status named = CheckName(dir, owner.node_id); !named.ok()) return named;
   const std::string node_dir = dir + "/" + DirectoryName(owner.node_id);
-  if (absl::Status none = CheckNoUpgrade(*file_system, node_dir); !none.ok()) return none;
+  if (absl::Status done = CheckFinished(*file_system, node_dir); !done.ok()) return done;
   absl::StatusOr<std::string> warning = CheckDataDirLevel(file_system, dir, owner.node_id);
   if (!warning.ok()) return warning.status();
   if (absl::Status made = file_system->MakeDirectories(node_dir); !made.ok()) return made;
