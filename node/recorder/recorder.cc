@@ -161,7 +161,9 @@ absl::Status Recorder::MakeRoom(uint64_t bytes) {
   for (const auto& [number, size] : others_) bytes += size;
   while (bytes > options_.max_bytes && !others_.empty()) {
     const auto oldest = others_.begin();
-    if (absl::Status removed = files_->Remove(PathOf(oldest->first)); !removed.ok()) return removed;
+    // The operator may have moved or deleted the file.
+    absl::Status removed = files_->Remove(PathOf(oldest->first));
+    if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
     bytes -= oldest->second;
     others_.erase(oldest);
   }

@@ -154,6 +154,21 @@ TEST_F(RecorderTest, TheOldestFilesMakeRoom) {
   EXPECT_LE(bytes, options_.max_bytes);
 }
 
+TEST_F(RecorderTest, TheRecordingGoesOnIfSomebodyHasRemovedAnOldFile) {
+  options_.max_bytes = 80'000;
+  Start();
+  for (int64_t us = 1; us <= 40; ++us) {
+    Step(us, std::string(5'000, '1'));
+    recorder_->Save();
+    if (us == 10) {
+      ASSERT_EQ(files_.Remove(folder_ + "n1.1"), absl::OkStatus());
+    }
+  }
+  EXPECT_EQ(recorder_->status(), absl::OkStatus());
+  const std::string last = FindFiles(files_, options_.path)->rbegin()->second;
+  EXPECT_THAT(Times(*Read(last.substr(folder_.size()))), ::testing::Contains(40));
+}
+
 // Both would write to the same files.
 TEST_F(RecorderTest, TwoNodesWithOnePathDoNotOverwriteEachOther) {
   options_.max_bytes = 80'000;
