@@ -1,4 +1,5 @@
 """Rights per prefix: every request and route with a restricted access token, at a node and at read replicas."""
+import itertools
 import json
 import re
 import signal
@@ -429,6 +430,21 @@ class Reloads(WithCluster, unittest.TestCase):
         self.node.put("shop/b", 2, self.tokens["write"])
         self.assertEqual(watch.next()["changes"][0]["key"], "shop/b")
         self.assertEqual(stream.next_but_keep_alives()["data"]["changes"][0]["key"], "shop/b")
+
+    def test_a_change_of_rights_ends_an_event_stream_only_if_it_narrows_them(self):
+        rising = ["read:flags/", "read", "read:*,write:shop/", "write", "admin"]
+        changes = [*((before, after, False) for before, after in itertools.combinations(rising, 2)),
+                   *((before, after, True) for after, before in itertools.pairwise(rising) if before != "write"),
+                   ("read", "write:flags/", True)]
+        for number, (before, after, ends) in enumerate(changes):
+            with self.subTest(before=before, after=after):
+                stream = Events(self.node, "prefix=flags/", self.add_token(f"changed{number}", before))
+                self.addCleanup(stream.close)
+                self.change(f"changed{number}", after, [])
+                self.add_token(f"later{number}", "read")  # waits for the reload
+                if not ends:
+                    self.node.put("flags/b", number, self.tokens["write"])
+                self.assertEqual(stream.next_but_keep_alives()["event"], "problem" if ends else "message")
 
     def test_a_replica_drops_the_copy_that_its_token_may_not_read_any_more(self):
         self.add_token("edge", SHOP)

@@ -96,18 +96,18 @@ class HttpConnection final : public net::ServedConnection, private Channel {
 
   void RecheckAccess() override {
     if (!open() || !handshake_done() || !owner()->options().authenticates()) return;
-    bool changed = false;
+    bool narrowed = false;
     if (holder_) {
       const net::Rights now = owner()->options().tokens->RightsOf(*holder_);
       const net::Rights former = std::exchange(holder_->rights, now);
-      changed = now.access() != former.access() || !now.ReadsAllOf(former);
+      narrowed = now.access() < former.access() || !now.ReadsAllOf(former);
     }
-    if (changed) holder_.reset();
+    if (narrowed) holder_.reset();
     const bool is_valid = transport().CertificateStillValid();
-    // A changed token matters only for a response in progress: the next request's token is checked
+    // Narrowed rights matter only for a response in progress: the next request's token is checked
     // anyway.
-    if (is_valid && !(changed && conversation_.is_answering())) return;
-    conversation_.Revoke({401, Revoked(), changed ? "invalid_token" : ""});
+    if (is_valid && !(narrowed && conversation_.is_answering())) return;
+    conversation_.Revoke({401, Revoked(), narrowed ? "invalid_token" : ""});
     Continue();
   }
 
