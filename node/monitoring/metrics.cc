@@ -42,7 +42,8 @@ void ExposeRaftState(const server::Server& server, Exposition* out) {
       .Add(!raft.leader().empty());
   const bool removed(raft.removed_at());
   out->Metric("tidemark_removed", "1 if this node was removed from its cluster.").Add(removed);
-  out->Metric("tidemark_diverged", "1 if its state may differ from that of the others.")
+  out->Metric("tidemark_diverged",
+              "1 if this node's state may differ from that of the other nodes.")
       .Add(!server.sound() && !removed);
   out->Metric("tidemark_last_index", "The last entry in the log.")
       .Add(raft.log().last_index().value());
@@ -121,7 +122,8 @@ void ExposeCertificates(const net::Security& security, Exposition* out) {
   out->Metric("tidemark_certificate_remaining_seconds",
               "The time until the first certificate or CA of a port expires.");
   add_first_of_each_port(&Certificate::remaining_seconds);
-  out->Metric("tidemark_certificate_lifetime_seconds", "The whole lifetime of that certificate.");
+  out->Metric("tidemark_certificate_lifetime_seconds",
+              "The whole lifetime of the certificate or CA of a port that expires first.");
   add_first_of_each_port(&Certificate::lifetime_seconds);
   std::erase_if(all, [](const Certificate& one) {
     return !net::NeedsRenewal(one.remaining_seconds, one.lifetime_seconds);
@@ -141,18 +143,21 @@ void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
   out->Add(reads.proved, {{"served", "proved"}});
   out->Add(reads.redirected, {{"served", "redirected"}});
   out->Add(reads.as_leader, {{"served", "as_leader"}});
-  out->Histogram("tidemark_session_read_wait_seconds", "How long these reads waited.",
-                 server::ReadCounters::kWaitBoundsUs, reads.waits,
-                 Duration{static_cast<int64_t>(reads.waited_us)});
-  out->Metric("tidemark_outage_reads_total", "Those that were served by stale_if_error_ms.")
+  out->Histogram("tidemark_session_read_wait_seconds",
+                 "How long served ryw_reads and scans waited.", server::ReadCounters::kWaitBoundsUs,
+                 reads.waits, Duration{static_cast<int64_t>(reads.waited_us)});
+  out->Metric("tidemark_outage_reads_total",
+              "Session reads that got old data because stale_if_error_ms allowed it.")
       .Add(reads.served_stale);
-  out->Metric("tidemark_session_reads_refused_total", "Those that were not served, by the reason.");
+  out->Metric("tidemark_session_reads_refused_total",
+              "Session reads that were refused, by the reason.");
   out->Add(reads.stale, {{"reason", "stale"}});
   out->Add(reads.behind, {{"reason", "behind"}});
   out->Add(reads.verdicts, {{"reason", "token"}});
   out->Metric(
          "tidemark_stale_reads_prevented_total",
-         "Reads that waited, were proved or redirected, and whose key had changed in that gap.")
+         "Session reads whose key had changed in entries that this node had not applied when they "
+         "arrived. Always 0 at a read replica.")
       .Add(reads.stale_reads_prevented);
 }
 
@@ -160,7 +165,8 @@ void ExposeLink(const server::LinkStatus& link, Exposition* out) {
   out->Metric("tidemark_link_backlog",
               "1 while the link from the leader or upstream has a backlog.")
       .Add(link.has_backlog);
-  out->Metric("tidemark_held_reads", "Reads that are held back until that link has room.")
+  out->Metric("tidemark_held_reads",
+              "Reads that are held back until the link from the leader or upstream has room.")
       .Add(link.held_reads);
 }
 
@@ -187,9 +193,10 @@ void ExposeInfo(const NodeId& name, ClusterId id, Exposition* out) {
 
 void ExposeKeys(const kv::Keyspace& state, Exposition* out) {
   out->Metric("tidemark_keys", "The keys in the state.").Add(state.data().size());
-  out->Metric("tidemark_expiring_keys", "Those that have a lifetime.").Add(state.expiring());
+  out->Metric("tidemark_expiring_keys", "The keys that have a lifetime.").Add(state.expiring());
   out->Metric("tidemark_state_bytes", "The size of all keys and values.").Add(state.bytes());
-  out->Metric("tidemark_data_bytes", "What they count towards the limit for the data.")
+  out->Metric("tidemark_data_bytes",
+              "The bytes that the keys and values here count towards the limit for the data.")
       .Add(state.data_bytes());
 }
 
@@ -200,11 +207,13 @@ void ExposeServer(const server::Server& server, Time now, Exposition* out) {
   ExposeLink(server.link_status(), out);
   const kv::StateMachine& state = server.machine();
   ExposeKeys(state, out);
-  out->Metric("tidemark_max_data_bytes", "That limit, or 0 if there is none.")
+  out->Metric("tidemark_max_data_bytes", "The cluster's limit for the data, or 0 if there is none.")
       .Add(state.max_data_bytes());
   out->Metric("tidemark_kept_read_bytes", "The values that are kept for retries of transactions.")
       .Add(state.writers().clients().read_bytes());
-  out->Metric("tidemark_max_kept_read_bytes", "The memory guard's limit for them, or 0.")
+  out->Metric("tidemark_max_kept_read_bytes",
+              "The memory guard's limit for the values that are kept for retries, or 0 if there is "
+              "none.")
       .Add(state.max_kept_read_bytes());
   out->Metric("tidemark_log_bytes", "The size of the entries in the log.")
       .Add(server.raft().log().bytes());
@@ -228,7 +237,7 @@ void ExposeClients(const net::ClientPort& clients, Exposition* out) {
   out->Metric("tidemark_requests_rejected_total", "Requests that were unreadable or lacked access.")
       .Add(counts.refused_lines.load());
   out->Metric("tidemark_connections", "The open connections of clients.").Add(counts.sockets());
-  out->Metric("tidemark_max_connections", "How many there may be now.")
+  out->Metric("tidemark_max_connections", "How many connections of clients may be open at present.")
       .Add(clients.connection_limit());
   out->Metric("tidemark_disconnects_total", "Clients that were disconnected, as for being slow.")
       .Add(counts.disconnected.load());
@@ -245,7 +254,8 @@ void ExposeMachine(const std::string& directory, const net::Security& security, 
   if (struct statvfs disk = {}; !directory.empty() && statvfs(directory.c_str(), &disk) == 0) {
     out->Metric("tidemark_disk_free_bytes", "The free space for the data directory.")
         .Add(uint64_t{disk.f_bavail} * disk.f_frsize);
-    out->Metric("tidemark_disk_size_bytes", "The size of its file system.")
+    out->Metric("tidemark_disk_size_bytes",
+                "The size of the file system that holds the data directory.")
         .Add(uint64_t{disk.f_blocks} * disk.f_frsize);
   }
   ExposeCertificates(security, out);

@@ -347,6 +347,8 @@ class Metrics(unittest.TestCase):
         _, for_nodes, for_replicas, _ = re.split(r"(?m)^#+ Metrics.*", MANUAL)
         self.assertEqual({*exposed(of_node), "disk_free_bytes", "disk_size_bytes"}, listed(for_nodes))
         self.assertEqual(exposed(of_replica) - exposed(of_node), listed(for_replicas))
+        # Grafana shows each description alone.
+        self.assertNotRegex(of_node + of_replica, r"(?m)^# HELP \S+ (Those|That|These|What they|How many there)\b")
         if not shutil.which("promtool"):
             self.skipTest("promtool is not installed")
         for text in of_node, of_replica:
