@@ -89,7 +89,7 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
                       "create a new cluster from the data of this node alone, if the majority of "
                       "cluster CLUSTER_ID is lost for ever or this directory is an old copy. The "
                       "command `check` prints the id. This happens once. Afterwards the flag only "
-                      "makes old nodes that return and reach this node refuse writes")
+                      "makes old nodes that return and reach this node refuse all reads and writes")
           ->type_name("CLUSTER_ID")
           ->expected(0, 1)
           ->check(CheckClusterId);
@@ -144,7 +144,8 @@ void DescribeTimes(CLI::App* app, NodeFlags* flags) {
       app->add_option(
              "--follower-wait-ms", flags->follower_wait_ms,
              "how long a ryw_read waits at a follower that is behind before it is forwarded "
-             "to the leader")
+             "to the leader. Without this flag, serve also waits for a reply of the leader that "
+             "shows the lag. Passing the flag, even with its default, turns that rule off")
           ->check(CLI::Range(int64_t{0}, kDayMs))
           ->capture_default_str();
   app->add_option("--request-timeout-ms", flags->request_timeout_ms,
