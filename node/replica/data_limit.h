@@ -1,5 +1,5 @@
-// Polls the upstream's status for the cluster's data size limit, which the stream of changes does
-// not carry.
+// Polls the upstream's status for the size of the cluster's data and its limit, which the stream of
+// changes does not carry.
 #ifndef TIDEMARK_NODE_REPLICA_DATA_LIMIT_H_
 #define TIDEMARK_NODE_REPLICA_DATA_LIMIT_H_
 
@@ -17,11 +17,13 @@ class DataLimit {
 
   // The cluster's data size limit as last reported, or zero if none is known.
   uint64_t max_bytes() const { return max_bytes_; }
+  // The size of the cluster's data as last reported, including keys that this replica lacks.
+  uint64_t data_bytes() const { return data_bytes_; }
   // Call this when the upstream or its control connection has changed. `feeder` may be null.
   void UpstreamChanged(const Upstream* feeder) {
     request_ = 0;
     next_ = port_.now() + kInterval;
-    if (feeder != nullptr && feeder->status()) max_bytes_ = feeder->status()->max_data_bytes;
+    if (feeder != nullptr && feeder->status()) Take(*feeder->status());
   }
   // Fetches the data size limit sooner. Call this after a log entry that changed no key, since that
   // entry may have set the limit.
@@ -36,8 +38,7 @@ class DataLimit {
   bool Handle(const protocol::Reply& reply) {
     if (request_ == 0 || reply.to.request != request_) return false;
     request_ = 0;
-    if (const auto* const ok = std::get_if<protocol::StatusOk>(&reply.body))
-      max_bytes_ = ok->max_data_bytes;
+    if (const auto* const ok = std::get_if<protocol::StatusOk>(&reply.body)) Take(*ok);
     return true;
   }
 
@@ -45,8 +46,14 @@ class DataLimit {
   static constexpr Duration kInterval = Duration::Millis(1'000);
   static constexpr Duration kShortestInterval = Duration::Millis(100);
 
+  void Take(const protocol::StatusOk& status) {
+    max_bytes_ = status.max_data_bytes;
+    data_bytes_ = status.data_bytes.value_or(0);
+  }
+
   OutputPort& port_;
   uint64_t max_bytes_ = 0;
+  uint64_t data_bytes_ = 0;
   // The id of the outstanding status request, or 0.
   int64_t request_ = 0;
   Time asked_at_;

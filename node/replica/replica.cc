@@ -133,7 +133,7 @@ void Replica::Report() {
   reporter_.Record(
       std::move(own), reads_.total(),
       std::accumulate(all.forward_reasons.begin(), all.forward_reasons.end(), uint64_t{0}));
-  if (feeder != nullptr) reporter_.Send(feeder, subscription_.limits().line);
+  if (feeder != nullptr) reporter_.Send(feeder, subscription_.limits()->line);
 }
 
 void Replica::Handle(UpstreamReply& reply) {
@@ -314,7 +314,10 @@ protocol::StatusOk Replica::Status(bool meta) const {
                             .uptime_ms = (store_.now() - started_).ToMillis(),
                             .learner = true};
   status.max_data_bytes = data_limit_.max_bytes();
-  if (meta || status.max_data_bytes != 0) status.data_bytes = store_.keyspace().data_bytes();
+  // The limit applies to all keys, so the size of one prefix would make the cluster look empty.
+  const uint64_t data_bytes =
+      options_.prefix.empty() ? store_.keyspace().data_bytes() : data_limit_.data_bytes();
+  if (meta || status.max_data_bytes != 0) status.data_bytes = data_bytes;
   if (!meta) return status;
   status.level = freshness_.level();
   status.knows_level = kKnownLevel;

@@ -79,6 +79,8 @@ class Replica final : private Subscription::Listener {
   const Copy* copy() const { return subscription_.copy(); }
   // The new copy of the data that is being loaded, or null.
   const Copy* loading() const { return subscription_.loading(); }
+  // The cluster's size limits, or null if the replica has no page of data.
+  const Limits* cluster_limits() const { return subscription_.limits(); }
   // Returns why the replica is not ready for reads with the staleness `bounds`, or nullopt if it is
   // ready. A max_staleness of zero only requires that there is no outage. Unless stale_if_error is
   // set, a forwarding connection that reaches no leader also makes the replica unready.

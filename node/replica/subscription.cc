@@ -214,6 +214,11 @@ void Subscription::MakeRoomForLoad() {
   DropServedCopy("the new copy needs its memory (--memory-guard)");
 }
 
+const Limits* Subscription::limits() const {
+  if (loads() && loading_->position()) return &loading_->limits();
+  return copy_ != nullptr ? &copy_->limits() : nullptr;
+}
+
 void Subscription::Publish() {
   store_.set_keyspace(copy_ != nullptr ? copy_.get() : &nothing_);
   store_.set_applied(Index(copy_ != nullptr ? copy_->position()->index : 0));

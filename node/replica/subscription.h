@@ -77,8 +77,8 @@ class Subscription {
   // Whether the replica has applied changes recently: within the last quarter of the time since it
   // subscribed. If not, a large page may be in transit, so the upstream may look slower than it is.
   bool HasJustAdvanced() const;
-  // The cluster's size limits. REQUIRES: receives().
-  const Limits& limits() const { return Target()->limits(); }
+  // The cluster's size limits, which come with the first page of a load. Null if there is no page.
+  const Limits* limits() const;
   // The log position of the copy to which incoming changes are applied. REQUIRES: receives() or
   // follows().
   const protocol::Session& position() const { return *Target()->position(); }
