@@ -11,7 +11,7 @@
 #include "common/base/status_text.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
-#include "common/text/whole_file.h"
+#include "common/tls/piped_files.h"
 #include "common/tls/problems.h"
 
 namespace tidemark::net {
@@ -65,29 +65,60 @@ int GivePassword(char* into, int room, int /*encrypts*/, void* data) {
   return static_cast<int>(password->copy(into, password->size()));
 }
 
-bool UseKey(const std::string& file, std::string password, SSL_CTX* context) {
+// `pem` must outlive the result.
+std::unique_ptr<BIO, Freed<BIO_free>> ReaderOf(const std::string& pem) {
+  BIO* const reader = BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size()));
+  if (reader == nullptr) throw std::bad_alloc();
+  return std::unique_ptr<BIO, Freed<BIO_free>>(reader);
+}
+
+// Returns why `file` could not be used, without repeating its name.
+std::string WhyUnusable(const std::string& file, const absl::Status& read) {
+  if (read.ok()) return TakeProblem();
+  return absl::StrReplaceAll(MessageOf(read), {{Concat("cannot read ", file, ": "), ""}});
+}
+
+// Like SSL_CTX_use_certificate_chain_file, but reads from memory.
+bool UseChain(const std::string& pem, SSL_CTX* context) {
+  using Certificate = std::unique_ptr<X509, Freed<X509_free>>;
   ERR_clear_error();
-  SSL_CTX_set_default_passwd_cb_userdata(context, &password);
-  const bool read = SSL_CTX_use_PrivateKey_file(context, file.c_str(), SSL_FILETYPE_PEM) == 1;
-  SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
-  return read && SSL_CTX_check_private_key(context) == 1;
+  const auto reader = ReaderOf(pem);
+  const Certificate own(PEM_read_bio_X509_AUX(reader.get(), nullptr, GivePassword, nullptr));
+  if (own == nullptr || SSL_CTX_use_certificate(context, own.get()) != 1) return false;
+  while (const Certificate above{PEM_read_bio_X509(reader.get(), nullptr, GivePassword, nullptr)}) {
+    // This is the macro SSL_CTX_add1_chain_cert, without its C-style cast.
+    if (SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, above.get()) != 1) return false;
+  }
+  // The end of the text is an error too.
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) return false;
+  ERR_clear_error();
+  return true;
+}
+
+bool UseKey(const std::string& pem, std::string password, SSL_CTX* context) {
+  ERR_clear_error();
+  const std::unique_ptr<EVP_PKEY, Freed<EVP_PKEY_free>> key(
+      PEM_read_bio_PrivateKey(ReaderOf(pem).get(), nullptr, GivePassword, &password));
+  return key != nullptr && SSL_CTX_use_PrivateKey(context, key.get()) == 1 &&
+         SSL_CTX_check_private_key(context) == 1;
 }
 
 absl::Status ReadKey(const TlsFiles& files, SSL_CTX* context) {
   absl::StatusOr<std::string> saved = "";
-  if (!files.key_password.empty()) saved = ReadWholeFile(files.key_password);
+  if (!files.key_password.empty()) saved = ReadFileOrKept(files.key_password);
   const absl::StatusOr<std::string> clean = saved.ok() ? CleanText(*saved) : saved;
   if (!clean.ok()) {
     return Unusable("password", files.key_password, MessageOf(clean.status()), "It has to be text");
   }
+  const absl::StatusOr<std::string> key = ReadFileOrKept(files.key);
   // Try the password both without and with its trailing spaces, which may be accidental or part of
   // the password.
   for (const std::string& text : {*clean, *saved}) {
-    if (UseKey(files.key, text.substr(0, text.find_first_of("\r\n")), context)) {
+    if (key.ok() && UseKey(*key, text.substr(0, text.find_first_of("\r\n")), context)) {
       return absl::OkStatus();
     }
   }
-  return Unusable("key", files.key, TakeProblem(),
+  return Unusable("key", files.key, WhyUnusable(files.key, key.status()),
                   Concat("It has to be that of ", files.certificate, ", in PEM, ",
                          files.key_password.empty()
                              ? "without a password unless a file with that is named"
@@ -103,13 +134,11 @@ absl::StatusOr<std::shared_ptr<const Trust>> Trust::Read(const std::string& file
   if (trust->store_ == nullptr) throw std::bad_alloc();
   // An intermediate CA in the file is trusted without its root.
   X509_STORE_set_flags(trust->store(), X509_V_FLAG_PARTIAL_CHAIN);
-  const absl::StatusOr<std::string> bytes = ReadWholeFile(file);
+  const absl::StatusOr<std::string> bytes = ReadFileOrKept(file);
   if (!bytes.ok()) return Unusable("CA", file, MessageOf(bytes.status()), kWhatACaFileHas);
   const std::string pem = PemOf(*bytes, &trust->skipped_);
-  const std::unique_ptr<BIO, Freed<BIO_free>> source(
-      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   trust->parts_.reset(
-      PEM_X509_INFO_read_bio(source.get(), nullptr, GivePassword, nullptr),
+      PEM_X509_INFO_read_bio(ReaderOf(pem).get(), nullptr, GivePassword, nullptr),
       [](STACK_OF(X509_INFO) * parts) { sk_X509_INFO_pop_free(parts, X509_INFO_free); });
   if (trust->parts_ == nullptr) return Unusable("CA", file, TakeProblem(), kWhatACaFileHas);
   for (int i = 0; i < sk_X509_INFO_num(trust->parts_.get()); ++i) {
@@ -215,9 +244,9 @@ absl::StatusOr<std::shared_ptr<const Identity>> Identity::Read(const TlsFiles& f
   own->file_ = files.certificate;
   own->holder_.reset(SSL_CTX_new(TLS_method()), Freed<SSL_CTX_free>());
   if (own->holder_ == nullptr) throw std::bad_alloc();
-  SSL_CTX_set_default_passwd_cb(own->holder_.get(), GivePassword);
-  if (SSL_CTX_use_certificate_chain_file(own->holder_.get(), files.certificate.c_str()) != 1) {
-    return Unusable("certificate", files.certificate, TakeProblem(),
+  const absl::StatusOr<std::string> pem = ReadFileOrKept(files.certificate);
+  if (!pem.ok() || !UseChain(*pem, own->holder_.get())) {
+    return Unusable("certificate", files.certificate, WhyUnusable(files.certificate, pem.status()),
                     "It has to be in PEM, and readable");
   }
   if (absl::Status read = ReadKey(files, own->holder_.get()); !read.ok()) return read;

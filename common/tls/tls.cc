@@ -22,6 +22,7 @@
 #include "common/tls/certificates.h"
 #include "common/tls/expiry.h"
 #include "common/tls/openssl.h"
+#include "common/tls/piped_files.h"
 #include "common/tls/problems.h"
 
 namespace tidemark::net {
@@ -457,6 +458,9 @@ Tls::Tls(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
 Tls::~Tls() = default;
 
 absl::StatusOr<std::unique_ptr<Tls>> Tls::Load(const TlsFiles& files, TlsUse use) {
+  for (const std::string& path : {files.ca, files.certificate, files.key, files.key_password}) {
+    KeepIfPiped(path);
+  }
   std::unique_ptr<Tls> tls(new Tls(std::make_shared<Shared>(files, std::move(use))));
   const Reloaded loaded = tls->Reload(/*always=*/true);
   if (!loaded.problems.empty()) return loaded.problems.back();

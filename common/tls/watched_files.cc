@@ -1,22 +1,17 @@
 #include "common/tls/watched_files.h"
 
-#include <sys/stat.h>
-
 #include "common/base/concat.h"
+#include "common/tls/piped_files.h"
 
 namespace tidemark::net {
 
 void WatchedFiles::Reload(bool always, absl::FunctionRef<absl::Status()> read, Reloaded* reloaded) {
-  // Stat the files before reading them, or a change in between would be missed. The ctime catches
-  // every change, even one of permissions only.
+  // Stat the files before reading them, or a change in between would be missed.
   std::string versions;
-  for (const std::string& path : paths_) {
-    struct stat file = {};
-    if (path.empty() || stat(path.c_str(), &file) != 0) continue;
-    ConcatTo(&versions, file.st_ino, ",", file.st_size, ",", file.st_mtim.tv_sec, ",",
-             file.st_mtim.tv_nsec, ",", file.st_ctim.tv_sec, ",", file.st_ctim.tv_nsec, ";");
-  }
-  if (!always && versions == read_versions_) return;
+  for (const std::string& path : paths_) ConcatTo(&versions, VersionOfFile(path), ";");
+  // Even `always` cannot read a pipe again, so report no reload if there are only pipes.
+  const bool has_regular_file = versions.size() > paths_.size();
+  if (!(always && has_regular_file) && versions == read_versions_) return;
   absl::Status status = read();
   if (!status.ok()) {
     // "failed" matches no real version, so each call retries, and reports the problem while it

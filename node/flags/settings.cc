@@ -258,6 +258,11 @@ std::optional<std::string> Settings::SourceOf(const std::string& flag) const {
   return option.count() > 0 ? std::optional(SourceOf(option)) : std::nullopt;
 }
 
+std::optional<std::string> Settings::GivenValueOf(const std::string& flag) const {
+  const CLI::Option& option = *app_->get_option(flag);
+  return option.count() > 0 ? std::optional(option.results().back()) : std::nullopt;
+}
+
 std::string Settings::Text() const {
   std::string text;
   for (const CLI::Option* option : std::as_const(*app_).get_options()) {

@@ -32,6 +32,8 @@ class Settings {
   // Returns where `flag`, such as "--id", was set: "the command line", an environment variable's
   // name, or the config file's path. Returns nullopt if the flag was not set.
   std::optional<std::string> SourceOf(const std::string& flag) const;
+  // Returns the value of `flag`, which takes one value, or nullopt if the flag was not set.
+  std::optional<std::string> GivenValueOf(const std::string& flag) const;
 
  private:
   void ParseInOurWords(std::vector<std::string> arguments);

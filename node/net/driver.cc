@@ -1,6 +1,7 @@
 #include "node/net/driver.h"
 
 #include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -63,9 +64,10 @@ void Driver::StopThreads() {
 
 host::ExitStatus Driver::Run() {
   absl::Status status = Start();
+  is_starting_ = false;
   // Notify systemd without waiting for a leader. Otherwise the first node would wait for the
   // others, which are started only after it is ready.
-  if (status.ok() && phase_ == Phase::kRunning) NotifySystemd("READY=1");
+  if (status.ok()) NotifySystemd("READY=1");
   while (status.ok() && phase_ != Phase::kStopped) {
     const bool signalled = Wait();
     status = CoreStatus();  // an I/O thread may have run a step
@@ -86,17 +88,22 @@ host::ExitStatus Driver::Run() {
 }
 
 absl::Status Driver::Start() {
+  while (threads_.size() <= side_.io_threads) threads_.push_back(std::make_unique<IoThread>());
+  threads_[0]->loop()->Post([this] { ExitIfStoppedWhileStarting(); });
   absl::StatusOr<std::unique_ptr<Security>> security = Security::Load(side_.id, side_.security);
   if (!security.ok()) return host::EndsWith(host::kExitUsage, security.status());
   security_ = *std::move(security);
-  while (threads_.size() <= side_.io_threads) threads_.push_back(std::make_unique<IoThread>());
   if (side_.memory) purger_.emplace(side_.memory);
   if (!side_.memory) limits_.set_free_memory(kUnguardedClientBytes);
   WarnOfLittleMemory(LeastSafeMemory(0));
-  absl::Status status = StartCore();
-  if (!absl::IsCancelled(status)) return status;
-  phase_ = Phase::kStopped;
-  return absl::OkStatus();
+  return StartCore();
+}
+
+void Driver::ExitIfStoppedWhileStarting() {
+  if (!is_starting_) return;
+  if (Signals::StopIsPending()) _exit(host::kExitOk);
+  threads_[0]->loop()->RunAfter(Duration::Millis(kShutdownPollMs),
+                                [this] { ExitIfStoppedWhileStarting(); });
 }
 
 bool Driver::SetLimits(const Limits& limits) {

@@ -7,6 +7,7 @@
 #ifndef TIDEMARK_NODE_NET_DRIVER_H_
 #define TIDEMARK_NODE_NET_DRIVER_H_
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -77,8 +78,7 @@ class Driver {
   // `signals` and `log` must outlive this object.
   Driver(ClientSide side, const Limits& limits, Signals* signals, logging::Log* log);
 
-  // Opens the ports and starts the node or replica. Returns Cancelled if a stop signal arrives
-  // meanwhile.
+  // Opens the ports and starts the node or replica.
   virtual absl::Status StartCore() = 0;
   // Runs one step on the queued inputs, and calls EndStep().
   virtual void Step() = 0;
@@ -137,6 +137,9 @@ class Driver {
 
  private:
   absl::Status Start();
+  // Runs repeatedly in an I/O thread, because a start can block for long on a pipe, a name lookup
+  // or the data. Exiting is safe, because no request has been handled yet.
+  void ExitIfStoppedWhileStarting();
   void WarnOfLittleMemory(uint64_t least);
   // Blocks until there is work. Returns whether a signal may have arrived.
   bool Wait();
@@ -160,6 +163,7 @@ class Driver {
   std::optional<PagePurger> purger_;
   std::optional<Limits> cluster_limits_;
   StepTimes step_times_;
+  std::atomic<bool> is_starting_ = true;
   Phase phase_ = Phase::kRunning;
   Time phase_deadline_ = Time::Never();
 

@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
 #include <future>
 #include <memory>
 #include <optional>
@@ -28,11 +27,7 @@ std::future<Found> StartLookUp(EventLoop* loop, const Address& address) {
   return found->get_future();
 }
 
-absl::StatusOr<Sockets> AwaitAndListen(const Address& address, std::future<Found> found,
-                                       Signals* signals) {
-  while (found.wait_for(std::chrono::milliseconds(20)) != std::future_status::ready) {
-    if (signals->Next() == Signals::Command::kStop) return absl::CancelledError();
-  }
+absl::StatusOr<Sockets> AwaitAndListen(const Address& address, std::future<Found> found) {
   absl::StatusOr<Sockets> sockets = ListenAtAll(address, found.get());
   if (!sockets.ok()) return host::EndsWith(host::kExitNetwork, sockets.status());
   return sockets;
@@ -106,16 +101,15 @@ void WarnOfOpenPorts(const ClientSide& options, const Ports& ports, const Warn& 
 }  // namespace
 
 absl::StatusOr<Ports> OpenPorts(const ClientSide& options, const NetworkOptions* node,
-                                const Security& security, EventLoop* loop, Signals* signals,
-                                const Warn& warn) {
+                                const Security& security, EventLoop* loop, const Warn& warn) {
   std::future<Found> for_clients = StartLookUp(loop, options.client_listen);
   std::future<Found> for_peers;
   if (node != nullptr) for_peers = StartLookUp(loop, node->peer_listen);
-  const auto clients = AwaitAndListen(options.client_listen, std::move(for_clients), signals);
+  const auto clients = AwaitAndListen(options.client_listen, std::move(for_clients));
   if (!clients.ok()) return clients.status();
   const absl::StatusOr<Sockets> peers =
       node == nullptr ? absl::StatusOr<Sockets>(Sockets())
-                      : AwaitAndListen(node->peer_listen, std::move(for_peers), signals);
+                      : AwaitAndListen(node->peer_listen, std::move(for_peers));
   if (!peers.ok()) return peers.status();
   const Endpoint& client = clients->front().endpoint;
   const Endpoint peer = peers->empty() ? Endpoint() : peers->front().endpoint;
@@ -125,7 +119,7 @@ absl::StatusOr<Ports> OpenPorts(const ClientSide& options, const NetworkOptions*
   CloseExposed([&](auto& one) { return security.CheckExposure(one, peer); }, warn, &ports.clients);
   CloseExposed([&](auto& one) { return security.CheckExposure(client, one); }, warn, &ports.peers);
   if (const std::optional<Address>& at = options.http_listen) {
-    const auto http = AwaitAndListen(*at, StartLookUp(loop, *at), signals);
+    const auto http = AwaitAndListen(*at, StartLookUp(loop, *at));
     if (!http.ok()) return http.status();
     const auto check = [&](const Endpoint& one) { return security.CheckExposure(one, peer); };
     const absl::Status exposed = check(http->front().endpoint);
@@ -135,7 +129,7 @@ absl::StatusOr<Ports> OpenPorts(const ClientSide& options, const NetworkOptions*
     WarnOfLoopbackName("--http-listen", *at, ports.http, warn);
   }
   if (const std::optional<Address>& at = options.monitor_listen) {
-    const auto monitor = AwaitAndListen(*at, StartLookUp(loop, *at), signals);
+    const auto monitor = AwaitAndListen(*at, StartLookUp(loop, *at));
     if (!monitor.ok()) return monitor.status();
     ports.monitor = *monitor;
     WarnOfLoopbackName("--monitor-listen", *at, ports.monitor, warn);

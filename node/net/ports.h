@@ -15,7 +15,6 @@ namespace tidemark::net {
 struct ClientSide;
 struct NetworkOptions;
 class Security;
-class Signals;
 
 // The listening sockets by purpose. A list is empty only if that port is not configured.
 struct Ports {
@@ -25,11 +24,10 @@ struct Ports {
   std::vector<ListeningSocket> monitor;
 };
 
-// Opens all ports. Returns Cancelled if a stop signal arrives during a DNS lookup; other errors
-// carry an exit status. `loop` runs in another thread. Both threads call `warn`, possibly after
-// this returns. `node` is null for a read replica, which has no peers.
+// Opens all ports. Errors carry an exit status. `loop` runs in another thread. Both threads call
+// `warn`, possibly after this returns. `node` is null for a read replica, which has no peers.
 absl::StatusOr<Ports> OpenPorts(const ClientSide& options, const NetworkOptions* node,
-                                const Security& security, EventLoop* loop, Signals* signals,
+                                const Security& security, EventLoop* loop,
                                 const std::function<void(std::string)>& warn);
 
 }  // namespace tidemark::net

@@ -33,9 +33,11 @@ int RunNode(const ServeFlags& flags) {
   if (std::string warning = Advertise(flags, &options); !warning.empty()) {
     log.Emit(Now(), {logging::Level::kWarning, std::move(warning)});
   }
+  Signals::ExitOnStop();  // the checks may read the logs of other nodes
   // Skip the bootstrap checks with --dev. They would take another node's data as a sign of a
   // missing volume, but these nodes share a directory.
   const absl::Status checked = flags.dev ? absl::OkStatus() : CheckBootstrap(&options, &log);
+  Signals::Block();
   if (!checked.ok()) return FailToStart(std::string(checked.message()), host::kExitStorage);
   options.peers.max_incoming =
       FitConnectionsToOpenFiles(options.io_threads, options.serves_http(), &options.clients, &log);
@@ -67,6 +69,7 @@ int RunServe(std::vector<std::string> arguments) {
   flags::Settings settings(&app, &flags.node.log);
   if (const std::optional<int> status = ParseFlags(&app, &settings, std::move(arguments)))
     return *status;
+  if (!settings.prints()) Signals::ExitOnStop();
   if (flags.dev) return RunDevCluster(flags, settings, RunNode);
   return settings.prints() ? PrintNodeConfig(flags, settings) : RunNode(flags);
 }

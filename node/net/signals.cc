@@ -5,16 +5,24 @@
 
 #include <cerrno>
 #include <csignal>
+#include <initializer_list>
 #include <system_error>
 
 namespace tidemark::net {
 namespace {
 
-int BlockAndOpen() {
+sigset_t SetOf(std::initializer_list<int> numbers) {
   sigset_t signals;
   sigemptyset(&signals);
-  for (const int signal : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, signal);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  for (const int number : numbers) sigaddset(&signals, number);
+  return signals;
+}
+
+sigset_t HandledSignals() { return SetOf({SIGTERM, SIGINT, SIGHUP}); }
+
+int BlockAndOpen() {
+  Signals::Block();
+  const sigset_t signals = HandledSignals();
   const int fd = signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC);
   if (fd < 0) throw std::system_error(errno, std::generic_category(), "no descriptor for signals");
   return fd;
@@ -29,6 +37,24 @@ std::optional<Signals::Command> Signals::Next() {
   signalfd_siginfo signal;
   if (read(fd_, &signal, sizeof signal) != sizeof signal) return std::nullopt;
   return signal.ssi_signo == SIGHUP ? Command::kReload : Command::kStop;
+}
+
+bool Signals::StopIsPending() {
+  sigset_t pending;
+  sigpending(&pending);
+  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+}
+
+void Signals::ExitOnStop() {
+  Block();
+  for (const int number : {SIGTERM, SIGINT}) std::signal(number, [](int) { _exit(0); });
+  const sigset_t stops = SetOf({SIGTERM, SIGINT});
+  pthread_sigmask(SIG_UNBLOCK, &stops, nullptr);
+}
+
+void Signals::Block() {
+  const sigset_t signals = HandledSignals();
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
 
 void Signals::ExitAfter(std::chrono::seconds time) {

@@ -26,6 +26,14 @@ class Signals {
   // Returns the next command, or nullopt if there is none.
   std::optional<Command> Next();
 
+  // Returns whether a stop signal waits for Next(). Any thread may call this.
+  static bool StopIsPending();
+
+  // For the start of a program: makes a stop signal end the process at once with status 0, until
+  // Block() or the constructor is called. A thread that must outlive that call may not be started
+  // meanwhile, because it would inherit the signal mask. SIGHUP stays pending.
+  static void ExitOnStop();
+  static void Block();
   // Ends the process with status 0 after this time, whatever its threads are waiting for.
   static void ExitAfter(std::chrono::seconds time);
 

@@ -87,6 +87,38 @@ class Dev(unittest.TestCase):
         wait_for(lambda: self.log.read_text().count("has loaded") >= 3)
         self.assertNotIn("does not feed", self.log.read_text())
 
+    def test_replicas_get_the_flags_that_were_given_from_any_source_and_no_defaults(self):
+        (self.dir / "config").write_text('max-connections = 77\n')
+        self.start("--in-memory", "--replicas=1", "--lazy-replicas=1", "--config=config", "--stale-if-error-ms=1h",
+                   variables={**FREE_PORTS, "TIDEMARK_LOG_FORMAT": "json"})
+        wait_for(lambda: self.log.read_text().count("has loaded") == 2)
+        self.assertEqual({line[0] for line in self.log.read_text().splitlines()}, {"{"})
+        urls = re.findall(r"^  r\d +\S+ +(\S+)", self.said, re.MULTILINE)
+        for url in urls:
+            self.assertIn("tidemark_max_connections 77\n", ask(f"{url}/metrics")[1])
+            wait_for(lambda url=url: ask(f"{url}/readyz")[0] == 200)
+        os.kill(self.pids[0], signal.SIGKILL)
+        wait_for(lambda: "Tidemark-Stale" in ask(f"{urls[0]}/readyz")[2])
+        self.assertEqual(ask(f"{urls[0]}/readyz")[0], 200)
+
+    def test_replicas_accept_each_tuning_flag_that_they_share_with_the_nodes(self):
+        def defaults(command):
+            text = subprocess.check_output([NODE, command, "--print-config"], text=True, env=ENVIRONMENT)
+            return dict(re.findall(r'^(?:# )?([a-z-]+) = "?([^"\s]*)', text, re.MULTILINE))
+
+        values = {"log-level": "info", "log-format": "text", "stale-if-error-ms": "any", "max-connections": "99",
+                  "http-hosts": "example", "insecure-network": "false", "request-timeout-ms": "2s", "memory-guard": "1GiB"}
+        of_nodes = defaults("serve") | values
+        shared = [name for name in defaults("replica") if of_nodes.get(name) and not name.endswith("-listen")]
+        self.start("--in-memory", "--replicas=1", *(f"--{name}={of_nodes[name]}" for name in shared))
+        wait_for(lambda: "has loaded" in self.log.read_text())
+
+    def test_it_starts_afresh_in_its_own_emptied_directory(self):
+        self.stop(self.start("--nodes=3", "--data-dir=data"))
+        subprocess.run("rm -r data/*", shell=True, cwd=self.dir, check=True)
+        self.start("--data-dir=data")
+        self.assertEqual(len(self.pids), 1)
+
     def test_the_data_stays_in_the_stated_directory_and_other_ports_do_no_harm(self):
         for flags, name in ([], "tidemark-dev"), (["--nodes=3"], "tidemark-dev-3"):
             process = self.start(*flags)

@@ -10,6 +10,7 @@
 #include "common/base/status_text.h"
 #include "common/text/one_line.h"
 #include "common/text/text_file.h"
+#include "common/tls/piped_files.h"
 #include "common/tls/sha256.h"
 
 namespace tidemark::net {
@@ -41,13 +42,14 @@ std::optional<std::string> FindStrayPrefix(const std::vector<std::string>& words
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Tokens>> Tokens::Load(const std::string& path) {
+  KeepIfPiped(path);
   std::unique_ptr<Tokens> tokens(new Tokens(path));
   if (absl::Status status = tokens->Reload(); !status.ok()) return status;
   return tokens;
 }
 
 absl::Status Tokens::Reload() {
-  const absl::StatusOr<std::string> text = ReadTextFile(path_);
+  const absl::StatusOr<std::string> text = ReadTextOrKept(path_);
   if (!text.ok()) return text.status();
   std::vector<std::string> warnings;
   absl::StatusOr<Table> parsed = Parse(*text, path_, &warnings);

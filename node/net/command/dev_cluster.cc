@@ -25,6 +25,7 @@
 #include "node/net/dev/dev_directory.h"
 #include "node/net/dev/dev_ports.h"
 #include "node/net/dev/node_processes.h"
+#include "node/net/security.h"
 #include "node/net/serve_command.h"
 
 namespace tidemark::net {
@@ -44,6 +45,22 @@ constexpr const char* kFlagsOfRealNodes[] = {"--id",
                                              "--peer-cert-name",
                                              "--advertise-client",
                                              "--advertise-peer"};
+
+// Flags with one value that the replicas of --dev get too, but only if they were given: a replica
+// has other defaults than a node.
+constexpr const char* kFlagsOfReplicasToo[] = {"--change-history-bytes",
+                                               "--follower-wait-ms",
+                                               "--http-max-connection-age-ms",
+                                               "--http-max-staleness-ms",
+                                               "--io-threads",
+                                               "--log-format",
+                                               "--log-level",
+                                               "--max-connections",
+                                               "--max-open-bytes",
+                                               "--max-waiting-changes",
+                                               "--memory-guard",
+                                               "--request-timeout-ms",
+                                               "--stale-if-error-ms"};
 
 Problem ProblemWithDevFlags(const ServeFlags& flags, const flags::Settings& settings) {
   for (const char* flag : kFlagsOfRealNodes) {
@@ -148,7 +165,8 @@ bool AwaitUpstream(const ServeFlags& node) {
   return true;
 }
 
-int RunDevReplica(const std::vector<ServeFlags>& nodes, size_t place, const DevAddresses& own) {
+int RunDevReplica(const std::vector<ServeFlags>& nodes, const flags::Settings& settings,
+                  size_t place, const DevAddresses& own) {
   if (!AwaitUpstream(nodes.front())) return host::kExitOk;
   // Clear the TIDEMARK_ variables: they, and any configuration file that they name, are meant for
   // the nodes.
@@ -167,6 +185,10 @@ int RunDevReplica(const std::vector<ServeFlags>& nodes, size_t place, const DevA
   const ClientFlags& clients = nodes.front().clients;
   if (clients.security.insecure_network) arguments.emplace_back("--insecure-network");
   for (const std::string& host : clients.http_hosts) arguments.push_back("--http-hosts=" + host);
+  for (const char* flag : kFlagsOfReplicasToo) {
+    if (const auto value = settings.GivenValueOf(flag))
+      arguments.insert(arguments.end(), {flag, *value});
+  }
   return RunReplica(std::move(arguments));
 }
 
@@ -243,6 +265,10 @@ int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
   // Validate the flags before forking, so that an error is reported once and creates no directory.
   NetworkOptions checked;
   if (problem = ToOptions(nodes.front(), &checked); !problem.empty()) return FailToStart(problem);
+  // This also reads any pipe for all nodes. Otherwise only the first node would get its contents.
+  if (const auto security = Security::Load(checked.id, checked.security); !security.ok()) {
+    return FailToStart(std::string(security.status().message()));
+  }
   if (directory) {
     if (const absl::Status used = directory->UseFor(nodes.size()); !used.ok())
       return FailWith(used);
@@ -253,7 +279,8 @@ int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
     processes.push_back({node.id, [&run_node, &node] { return run_node(node); }});
   }
   for (size_t i = 0; i < replicas.size(); ++i) {
-    processes.push_back({ReplicaName(i), [&, i] { return RunDevReplica(nodes, i, replicas[i]); }});
+    processes.push_back(
+        {ReplicaName(i), [&, i] { return RunDevReplica(nodes, settings, i, replicas[i]); }});
   }
   return RunNodeProcesses(processes, flags.node.log, [&](const std::vector<pid_t>& pids) {
     std::fputs(HowToConnect(nodes, replicas, pids, is_exposed).c_str(), stdout);

@@ -56,6 +56,7 @@ absl::Status CheckEmpty(const std::string& path) {
   absl::StatusOr<std::vector<std::string>> names = storage::PosixFileSystem()->List(path);
   if (!names.ok()) return names.status();
   std::erase(*names, "lost+found");
+  std::erase(*names, ".gitignore");  // UseFor() writes this file, and `rm -r DIR/*` leaves it
   // Accept a marker that a concurrent --dev has just created. Taking the lock will report the
   // conflict.
   if (names->empty() || IsDevDirectory(path)) return absl::OkStatus();

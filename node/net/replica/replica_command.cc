@@ -16,6 +16,7 @@
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
+#include "common/tls/piped_files.h"
 #include "common/tls/tls.h"
 #include "node/flags/node_flags.h"
 #include "node/flags/settings.h"
@@ -75,7 +76,9 @@ void DescribeReplicaLimits(CLI::App* app, ReplicaFlags* flags) {
   constexpr size_t kHuge = size_t{1} << 40;
   flags->follower_wait =
       number("--follower-wait-ms", &flags->follower_wait_ms, int64_t{0}, flags::kDayMs,
-             "the longest time that a read waits for the copy to catch up before it is forwarded");
+             "the longest time that a read waits for the copy to catch up before it is forwarded. "
+             "Without this flag, the replica also waits for a reply of its upstream that shows the "
+             "lag. Passing the flag, even with its default, turns that off");
   number("--request-timeout-ms", &flags->request_timeout_ms, int64_t{1}, flags::kDayMs,
          "after this time, a request that no upstream has answered gets an error");
   flags->max_open_bytes =
@@ -156,6 +159,7 @@ Problem ParseUpstreams(const ReplicaFlags& flags, ReplicaOptions* options) {
   if (!tls.certificate.empty() && tls.ca.empty())
     return "--cert needs --ca: a certificate is shown with TLS only";
   if (upstreams.token_file.empty()) return "";
+  KeepIfPiped(upstreams.token_file);
   const absl::Status token = ReadAccessToken(upstreams.token_file).status();
   return token.ok() ? "" : Concat("--token-file: ", std::string(token.message()));
 }
@@ -264,6 +268,7 @@ int RunReplica(std::vector<std::string> arguments) {
   CLI::Option* const max_staleness = app.get_option("--http-max-staleness-ms");
   if (flags.limits.lazy) max_staleness->default_str(Concat(kLazyMaxStalenessMs));
   if (settings.prints()) return PrintReplicaConfig(flags, settings);
+  Signals::ExitOnStop();
   ReplicaOptions options;
   if (const Problem problem = ToOptions(flags, &options); !problem.empty())
     return FailToStart(problem);

@@ -16,6 +16,9 @@ namespace {
 
 // How often a replica that is loading data rechecks its memory limit. A container can be resized.
 constexpr Duration kLimitCopiesInterval = Duration::Millis(1'000);
+// Until a replica knows the cluster's limits, it forwards requests of any possible length, and the
+// upstream judges them.
+constexpr Limits kLimitsBeforeFirstPage{.line = kMaxLimits.line};
 
 // Turns a replica event into a log message. Its subject ("upstream" or "copy") makes the rate
 // limiter keep the latest message about that state.
@@ -39,7 +42,7 @@ logging::Notice NoticeOf(replica::Event::Kind kind, std::string text) {
 }  // namespace
 
 ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, logging::Log* log)
-    : Driver(options, Limits(), signals, log),
+    : Driver(options, kLimitsBeforeFirstPage, signals, log),
       upstream_options_(options.upstreams),
       least_history_bytes_(options.replica.change_history_bytes),
       history_grows_(options.history_grows),
@@ -57,7 +60,7 @@ ReplicaDriver::~ReplicaDriver() { StopThreads(); }
 
 absl::Status ReplicaDriver::StartCore() {
   const absl::StatusOr<Ports> ports =
-      OpenPorts(side_, nullptr, *security_, threads_[0]->loop(), signals_, Warner());
+      OpenPorts(side_, nullptr, *security_, threads_[0]->loop(), Warner());
   if (!ports.ok()) return ports.status();
   log_->set_node(side_.id);
   Unpack(mailbox_.TakeAll());  // log the port warnings before the startup messages
@@ -143,9 +146,8 @@ void ReplicaDriver::ShareFreeMemory(Time now) {
 
 void ReplicaDriver::CarryOut(replica::Output* out) {
   deadline_ = out->deadline;
-  const replica::Copy* const copy = replica_.copy();
-  if (copy != nullptr && SetLimits(copy->limits()) && memory_guard_)
-    memory_guard_->UpdateCapacity();
+  const Limits* const limits = replica_.cluster_limits();
+  if (limits != nullptr && SetLimits(*limits) && memory_guard_) memory_guard_->UpdateCapacity();
   for (protocol::Reply& reply : out->replies) SendToClient(std::move(reply));
   clients_->HandOver();
   upstreams_->CarryOut(out);

@@ -14,6 +14,7 @@
 #include "common/text/one_line.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
+#include "common/tls/piped_files.h"
 #include "node/net/clients/compressed_reply.h"
 #include "protocol/error_phrases.h"
 #include "protocol/reply_codec.h"
@@ -60,7 +61,7 @@ std::string WithoutSpaces(std::string line) {
 }  // namespace
 
 absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
-  const absl::StatusOr<std::string> text = ReadTextFile(path);
+  const absl::StatusOr<std::string> text = ReadTextOrKept(path);
   if (!text.ok()) return text.status();
   const std::vector<TextLine> lines = TextLines(*text);
   const std::string_view token = lines.size() == 1 ? Trimmed(lines[0].text) : std::string_view();

@@ -25,6 +25,7 @@ struct UpstreamOptions {
 };
 
 // Returns the access token in the file at `path`. An error says what is wrong with the file.
+// A pipe needs an earlier call of KeepIfPiped.
 absl::StatusOr<std::string> ReadAccessToken(const std::string& path);
 
 class UpstreamPort {
