@@ -12,7 +12,10 @@ exports_files(
 )
 
 exports_files(
-    ["3293cd5b/cluster.tar.xz"],
+    [
+        "2ea0cca/cluster.tar.xz",
+        "3293cd5b/cluster.tar.xz",
+    ],
     visibility = ["//tests:__subpackages__"],
 )
 

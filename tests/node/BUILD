@@ -8,6 +8,10 @@ script_tests(
         "//node",
     ],
     special = {
+        "check_test": {
+            "data": ["//testdata/released:2ea0cca/cluster.tar.xz"],
+            "size": "medium",
+        },
         "credentials_test": {"data": [
             "//:tools/certs",
             "//:tools/token",

@@ -4,6 +4,7 @@ import json
 import re
 import shutil
 import subprocess
+import tarfile
 import unittest
 
 from loopback import TIMEOUT
@@ -48,13 +49,13 @@ class Check(Case):
             self.assertEqual(attempt(NODE, "check", f"{self.data}/{name}/").returncode, status, name)
         return checked.returncode == 0
 
-    def crash_points(self, *command):
+    def crash_points(self, *command, calls=CHANGING_CALLS):
         """Kills the command before each of its calls, and yields the files whenever they are in a new state."""
         if not shutil.which("strace"):
             self.skipTest("strace is not installed")
         before, trace = self.dir / "before", self.dir / "trace"
         shutil.copytree(self.data, before)
-        traced = attempt("strace", "-o", trace, "-e", f"trace={CHANGING_CALLS}", *command)
+        traced = attempt("strace", "-o", trace, "-e", f"trace={calls}", *command)
         self.assertEqual(traced.returncode, 0, traced)
         counts, seen = collections.Counter(), set()
         for call, arguments in re.findall(r"^(\w+)\((.*)", trace.read_text(), re.MULTILINE):
@@ -84,6 +85,16 @@ class Check(Case):
                     self.assert_check_agrees_with_starts(["n1"])
                 else:  # nothing tells this from a mistyped path
                     self.assertIn("contains none", run(NODE, "check", self.data, status=3).stderr)
+        self.assertEqual(started, {False, True})
+
+    def test_check_agrees_with_a_start_at_each_crash_point_of_an_upgrade(self):
+        with tarfile.open("testdata/released/2ea0cca/cluster.tar.xz") as archive:
+            archive.extraction_filter = getattr(tarfile, "data_filter", None)
+            archive.extractall(self.dir)
+        started = set()
+        for files in self.crash_points(NODE, "upgrade", self.data, calls="write,/^(mkdir|rename)(at2?)?$"):
+            with self.subTest(files):
+                started.add(self.assert_check_agrees_with_starts(["n1", "n2", "n3"]))
         self.assertEqual(started, {False, True})
 
     def test_check_fails_while_the_new_directory_of_an_upgrade_is_not_in_its_place(self):
