@@ -67,8 +67,8 @@ constexpr char kFooter[] =
     "Exit status: 0 if every command succeeded, which includes a read that finds no key. 1 if a\n"
     "command failed. 2 if the flags or a single command are malformed. 3 if the cluster does not\n"
     "start, or no node can be reached. 4 if the outcome is unknown or incomplete: for example, a\n"
-    "write may have happened, its session token could not be saved, or a change of the members\n"
-    "is still running. 8 if the system refuses memory or file descriptors. After several\n"
+    "write may have happened, its result or session token could not be saved, or a change of the\n"
+    "members is still running. 8 if the system refuses memory or file descriptors. After several\n"
     "commands, it is the highest of their statuses. `help lock` and `help backup` explain others.";
 
 [[noreturn]] void Refuse(const std::string& why) {
@@ -255,6 +255,13 @@ void CheckValues(int argc, const char* const* argv, size_t command_words) {
   if (!wrong.empty()) Refuse(wrong);
 }
 
+std::vector<Word> WordsOf(const std::vector<std::string>& command) {
+  std::vector<Word> words;
+  words.reserve(command.size());
+  for (const std::string& word : command) words.push_back({word});
+  return words;
+}
+
 // Returns the command line with trailing flags moved in front of the command.
 std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
   std::vector<std::string> line(argv, argv + argc);
@@ -269,17 +276,23 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
   }
   const std::vector<std::string> command = app.remaining();
   std::vector<Word> words;
-  words.reserve(command.size());
-  for (const std::string& word : command) words.push_back({word});
-  const std::vector<std::string> behind =
-      TakeTrailingOptions(&words, [&app](const std::string& name) -> std::optional<size_t> {
-        const CLI::Option* const option = app.get_option_no_throw(name);
-        // Do not move --help or --version, which would exit with status 0 without running the
-        // command.
-        const bool ends = option == app.get_help_ptr() || option == app.get_version_ptr();
-        if (option == nullptr || ends) return std::nullopt;
-        return option->get_items_expected_max() == 0 ? 0 : 1;
-      });
+  const auto take_flags_except = [&](std::string_view kept) {
+    words = WordsOf(command);
+    return TakeTrailingOptions(&words, [&](const std::string& name) -> std::optional<size_t> {
+      const CLI::Option* const option = app.get_option_no_throw(name);
+      // Do not move --help or --version, which would exit with status 0 without running the
+      // command.
+      const bool ends = option == app.get_help_ptr() || option == app.get_version_ptr();
+      if (option == nullptr || ends || name == kept) return std::nullopt;
+      return option->get_items_expected_max() == 0 ? 0 : 1;
+    });
+  };
+  // `watch` has a --key of its own. The word is the client's flag only if the command has no use
+  // for it, or if --cert follows the command too.
+  std::vector<std::string> behind = take_flags_except("--key");
+  const auto is_cert = [](const std::string& word) { return word.starts_with("--cert"); };
+  if (!ParseCommand(words).ok() || std::ranges::any_of(behind, is_cert))
+    behind = take_flags_except("");
   if (behind.empty()) return line;
   line.resize(line.size() - command.size());
   line.insert(line.end(), behind.begin(), behind.end());
@@ -307,10 +320,7 @@ void ConnectByDefault(const CLI::App& app, Flags* flags) {
 
 bool AsksForHelp(const std::vector<std::string>& command) {
   if (command.empty() || command.back() != "--help") return false;
-  std::vector<Word> words;
-  words.reserve(command.size());
-  for (const std::string& word : command) words.push_back({word});
-  const absl::StatusOr<Command> parsed = ParseCommand(std::move(words));
+  const absl::StatusOr<Command> parsed = ParseCommand(WordsOf(command));
   return parsed.ok() && std::holds_alternative<Help>(*parsed);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
@@ -155,7 +156,8 @@ std::optional<std::string> Arguments::TakeTextOption(std::string_view name, std:
 
 void Arguments::RefuseOtherOptions() {
   for (const Word& word : words_) {
-    if (!word.single && word.text.substr(0, 2) == "--") {
+    if (!word.single && word.text.starts_with("--") &&
+        absl::ascii_isalpha(static_cast<unsigned char>(word.text[2]))) {
       ReportError(Concat("unknown option ", word.text, HintAtOption(help_, word.text)));
     }
   }

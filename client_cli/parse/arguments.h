@@ -49,7 +49,8 @@ class Arguments {
   std::optional<std::chrono::milliseconds> TakeTimeOption(std::string_view name);  // such as 30s
   std::optional<client::Json> TakeKeyOption(std::string_view name);
   std::optional<std::string> TakeTextOption(std::string_view name, std::string_view what);
-  // Reports an error if a remaining unquoted argument begins with --.
+  // Reports an error if a remaining unquoted argument begins with -- and a letter. So a PEM or YAML
+  // text is no option.
   void RefuseOtherOptions();
   // Rejects an output path such as s3://bucket, which would silently become a local folder.
   void RefuseRemotePath(const std::string& path);

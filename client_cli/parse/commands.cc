@@ -58,6 +58,7 @@ absl::StatusOr<Command> ParseRead(Arguments& arguments) {
 
 absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
   RywRead read;
+  const Word first = arguments.empty() ? Word() : *arguments.Peek();
   read.prefer_follower = !arguments.TakeFlag("--leader");
   read.explain = arguments.TakeFlag("--explain");
   read.index = arguments.TakeNumberOption("--index", "an index", client::kMaxIndex);
@@ -72,7 +73,10 @@ absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
   read.meta = arguments.TakeFlag("--meta");
   read.max_staleness = arguments.TakeTimeOption("--max-staleness");
   read.if_behind = TakeIfBehind(&arguments);
-  arguments.RefuseOtherOptions();
+  // A first word that is none of these options is the key, unless another word could be the key.
+  if (arguments.size() != 1 || *arguments.Peek() != first || first.text == "--version") {
+    arguments.RefuseOtherOptions();
+  }
   read.key = arguments.Value("the key");
   return arguments.Finish(client::ReadRequest(std::move(read)));
 }
@@ -108,10 +112,12 @@ absl::StatusOr<Command> ParseLock(Arguments& arguments) {
 }
 
 absl::StatusOr<Command> ParseUse(Arguments& arguments) {
+  arguments.RefuseOtherOptions();
   return arguments.Finish(Use{arguments.Text("the node")});
 }
 
 absl::StatusOr<Command> ParseStatus(Arguments& arguments) {
+  arguments.RefuseOtherOptions();
   ShowStatus status;
   if (!arguments.empty()) status.node = arguments.Text("the node");
   return arguments.Finish(std::move(status));
@@ -173,6 +179,7 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
 }
 
 absl::StatusOr<Command> ParseTransfer(Arguments& arguments) {
+  arguments.RefuseOtherOptions();
   Transfer transfer;
   if (!arguments.empty()) transfer.to = arguments.Text("the node");
   return arguments.Finish(std::move(transfer));
@@ -215,6 +222,7 @@ absl::StatusOr<Command> ParseSession(Arguments& arguments) {
 }
 
 absl::StatusOr<Command> ParseKill(Arguments& arguments) {
+  arguments.RefuseOtherOptions();
   return arguments.Finish(Kill{arguments.Text("the node")});
 }
 
@@ -238,6 +246,7 @@ void AddToGroups(std::string_view text, std::vector<std::vector<std::string>>* g
 }
 
 absl::StatusOr<Command> ParsePartition(Arguments& arguments) {
+  arguments.RefuseOtherOptions();
   Partition partition;
   partition.groups.emplace_back();
   do {
@@ -272,10 +281,12 @@ absl::StatusOr<Command> ParseHold(Arguments& arguments) {
 absl::StatusOr<Command> ParseHeal(Arguments& arguments) { return arguments.Finish(Heal{}); }
 
 absl::StatusOr<Command> ParseRecord(Arguments& arguments) {
+  arguments.RefuseOtherOptions();
   return arguments.Finish(Record{arguments.Text("the file")});
 }
 
 absl::StatusOr<Command> ParseDiagram(Arguments& arguments) {
+  arguments.RefuseOtherOptions();
   return arguments.Finish(Diagram{arguments.empty() ? "session.html" : arguments.Text("the file")});
 }
 

@@ -16,13 +16,11 @@ namespace {
 
 bool LooksLikeOption(const Word& word) { return !word.single && word.text.starts_with("--"); }
 
-bool IsComplete(const std::vector<Word>& words) {
-  const absl::StatusOr<Command> command = ParseCommand(words);
-  if (!command.ok()) return false;
-  // `status` and `transfer` would misread a trailing option as their optional node argument.
-  const bool takes_any =
-      std::holds_alternative<ShowStatus>(*command) || std::holds_alternative<Transfer>(*command);
-  return !takes_any || !LooksLikeOption(words.back());
+std::string_view NameOfFirstWord(std::string_view text) {
+  constexpr char kSpaces[] = " \t";
+  text.remove_prefix(std::min(text.find_first_not_of(kSpaces), text.size()));
+  const CommandHelp* const help = FindCommand(text.substr(0, text.find_first_of(kSpaces)));
+  return help == nullptr ? "" : help->name;
 }
 
 // Whether words[at] is where the command expects a key. Keys may be untrusted, so a key like
@@ -79,6 +77,19 @@ std::string WarningAboutQuotes(const std::vector<Word>& words) {
   return "";
 }
 
+// `write KEY --file=FILE` writes that text. As an option, an untrusted value could read local
+// files.
+std::string WarningAboutFileOption(const Command& command, const std::vector<Word>& words) {
+  if (std::get_if<Write>(std::get_if<client::WriteRequest>(&command)) == nullptr) return "";
+  for (const Word& word : words) {
+    const std::string name = word.text.substr(0, word.text.find('='));
+    if (word.single || name == word.text || (name != "--file" && name != "--json-file")) continue;
+    return Concat(OneLine(word.text, 40), " is taken as text; to write a file's contents, type ",
+                  name, " FILE, without the =");
+  }
+  return "";
+}
+
 // Warns about pasted special characters or a final backslash in unquoted words.
 std::string WarningAboutLine(const std::vector<Word>& words) {
   for (const Word& word : words) {
@@ -113,7 +124,8 @@ std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
     if (end > words->size() || (end < words->size() && !LooksLikeOption((*words)[end]))) continue;
     // Stop removing options once the remaining words parse as a command. Within a long run of
     // options, skip this parse to avoid quadratic time.
-    if ((taken.empty() || !FollowsManyOptions(*words, at, values_of)) && IsComplete(*words)) break;
+    if ((taken.empty() || !FollowsManyOptions(*words, at, values_of)) && ParseCommand(*words).ok())
+      break;
     for (size_t i = end; i-- > at;) {
       taken.push_back(std::move((*words)[i].text));
       words->erase(words->begin() + static_cast<ptrdiff_t>(i));
@@ -125,7 +137,7 @@ std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
 
 Line ParseLine(std::string_view text, Mode mode) {
   absl::StatusOr<std::vector<Word>> words = SplitWords(text);
-  if (!words.ok()) return {words.status()};
+  if (!words.ok()) return {.command = words.status(), .name = NameOfFirstWord(text)};
   std::string warning = WarningAboutLine(*words);
   Line line = ParseLine(*std::move(words), mode);
   if (line.warning.empty()) line.warning = std::move(warning);
@@ -142,7 +154,8 @@ Line ParseLine(std::vector<Word> words, Mode mode) {
   if (!line.command.ok()) line.suggestion = SuggestionFor(words, mode);
   const CommandHelp* const help = words.empty() ? nullptr : FindCommand(words.front().text);
   if (help != nullptr) line.name = help->name;
-  line.warning = WarningAboutQuotes(words);
+  if (line.command.ok()) line.warning = WarningAboutFileOption(*line.command, words);
+  if (line.warning.empty()) line.warning = WarningAboutQuotes(words);
   for (const Word& word : words) {
     if (!word.single && word.text.ends_with(';')) line.with_semicolon = word.text;
   }

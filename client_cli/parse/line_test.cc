@@ -52,15 +52,14 @@ TEST(TakeTrailingOptions, ManyArgumentsThatResembleOptionsAreNoOptions) {
   for (int i = 0; i < 12; ++i) {
     bare += " r --json";
     quoted += " r '--connect'";
-    ConcatTo(&unknown, " --unknown=", i);
+    ConcatTo(&unknown, " r --unknown=", i);
     ConcatTo(&known, " --connect=", i);
   }
   using ::testing::ElementsAre;
   EXPECT_THAT(taken_from(Concat("txn", bare, " --raw")), ElementsAre("--raw"));
   EXPECT_THAT(taken_from(Concat("txn", quoted, " r --json --raw")), ElementsAre("--raw"));
-  // A partition takes any word for a node, but each word only once.
-  EXPECT_THAT(taken_from(Concat("partition", unknown, " --raw --raw")), ElementsAre("--raw"));
-  EXPECT_THAT(taken_from(Concat("partition", known)), ElementsAre());
+  EXPECT_THAT(taken_from(Concat("txn", unknown, " --raw")), ElementsAre("--raw"));
+  EXPECT_THAT(taken_from(Concat("mget", known)), ElementsAre());
 }
 
 }  // namespace

@@ -37,8 +37,15 @@ client::Operation TakeOperation(Arguments* arguments) {
 // Reads operations from a list such as [["r", "x", null], ["w", "y", 1]].
 std::vector<client::Operation> TakeOperations(Arguments* arguments) {
   std::vector<client::Operation> operations;
-  const absl::StatusOr<json::Json> list = json::ParseJson(arguments->Value("the list").text());
-  for (const json::Json& one : list->is_array() ? list->items() : std::vector<json::Json>()) {
+  // Parse the word's own text, because Value takes malformed JSON in single quotes for a string.
+  json::ParseError error;
+  const std::string text = arguments->Text("the list");
+  const absl::StatusOr<json::Json> list = json::ParseJson(text, {}, &error);
+  if (!list.ok()) {
+    arguments->ReportError(Concat(text, " is not JSON: ", error.what));
+    return operations;
+  }
+  for (const json::Json& one : list->items()) {
     const size_t size = one.is_array() ? one.items().size() : 0;
     const std::string f =
         size > 0 && one.items()[0].is_string() ? one.items()[0].string_value() : "";
