@@ -41,7 +41,7 @@ class LargeWrite {
     if (!ReadInSession()) return {.attempts = attempts_};
     endpoint_ = attempts_.reply->endpoint;
     attempts_ = {};
-    std::string whole = WriteOf(write_.value.text());
+    std::string whole = WriteOf(write_.value.text(), /*has_ttl=*/write_.ttl.has_value());
     const bool may_fit = whole.size() <= kMaxLimits.line;
     bool written = may_fit && Send(std::move(whole));
     if (!may_fit || Exceeds(attempts_, Limit::kLine)) written = SplitList() && WriteInParts();
@@ -56,6 +56,7 @@ class LargeWrite {
     return {
         false, true, attempts_,
         Concat(" (only ", done_, " of the list's ", items_.size(), " items are written",
+               write_.ttl ? ", without the TTL" : "",
                write_.if_index && !was_changed ? ": delete the key before you try again)" : ")")};
   }
 
@@ -74,6 +75,7 @@ class LargeWrite {
     has_sent_ = true;
     client::Call call{.body = std::move(body), .compact = true};
     if (write_.if_index) call.level = client::CallOf(client::Write{"", {}, 0}, session_).level;
+    if (write_.ttl && !items_.empty()) call.level = client::kBatchLevel;  // for `set_ttl`
     call.plan = caller_->PlanFor({endpoint_}, plan_.attempt_timeout);
     call.plan.is_write = true;
     attempts_ = caller_->Run(std::move(call)).attempts;
@@ -87,16 +89,15 @@ class LargeWrite {
     return attempts_.decided && !client::IsError(attempts_.reply->typed);
   }
 
-  std::string WriteOf(const std::string& value) const {
+  std::string WriteOf(const std::string& value, bool has_ttl = false) const {
     return Concat(R"({"type":"write","key":)", write_.key.text(), R"(,"value":)", value,
-                  write_.ttl ? Concat(R"(,"ttl_ms":)", write_.ttl->count()) : "",
+                  has_ttl ? Concat(R"(,"ttl_ms":)", write_.ttl->count()) : "",
                   write_.if_index ? R"(,"if_index":0)" : "", "}");
   }
 
-  // Splits a list value into `items_`. Returns false for other values, and for a list with a TTL,
-  // because appending the items would remove the TTL.
+  // Splits a list value into `items_`. Returns false for other values.
   bool SplitList() {
-    if (write_.ttl || !write_.value.text().starts_with('[')) return false;
+    if (!write_.value.text().starts_with('[')) return false;
     const absl::StatusOr<json::Json> list =
         json::ParseJson(write_.value.text(), json::kNestedLimits);
     if (!list.ok()) return false;
@@ -108,7 +109,7 @@ class LargeWrite {
     if (!WriteBeginning()) return false;
     size_t max_appends = kMaxAppends;
     bool guarded = true;
-    while (done_ < items_.size()) {
+    while (done_ < steps()) {
       size_t count = 0;
       if (Send(Appends(guarded, max_appends, &count))) {
         Advance(count);
@@ -156,16 +157,22 @@ class LargeWrite {
   // has changed the key.
   std::string Appends(bool guarded, size_t max_count, size_t* count) const {
     std::string ops = guarded ? ConditionOf(index_) : "";
-    ops += AppendOf(items_[done_]);
+    ops += OperationOf(done_);
     const size_t around = TxnOf(",").size();
-    for (*count = 1; guarded && *count < max_count && done_ + *count < items_.size(); ++*count) {
-      const std::string op = AppendOf(items_[done_ + *count]);
+    for (*count = 1; guarded && *count < max_count && done_ + *count < steps(); ++*count) {
+      const std::string op = OperationOf(done_ + *count);
       if (around + ops.size() + op.size() > max_bytes_) break;
       ConcatTo(&ops, ",", op);
     }
     return TxnOf(ops);
   }
 
+  // Each item is a step. The TTL is the last step, because an append removes a key's TTL.
+  size_t steps() const { return items_.size() + (write_.ttl ? 1 : 0); }
+  std::string OperationOf(size_t step) const {
+    if (step < items_.size()) return AppendOf(items_[step]);
+    return Concat(R"(["set_ttl",)", write_.key.text(), ",", write_.ttl->count(), "]");
+  }
   std::string ConditionOf(uint64_t index) const {
     return Concat(R"(["if_index",)", write_.key.text(), ",", index, "],");
   }
@@ -192,7 +199,7 @@ class LargeWrite {
   // When a request is rejected as too large, the next one is at least this many bytes smaller.
   size_t margin_ = 1;
   std::vector<std::string> items_;
-  size_t done_ = 0;     // how many of `items_` are written
+  size_t done_ = 0;     // how many of the steps are done
   uint64_t index_ = 0;  // the commit index of the last part written
 };
 

@@ -150,6 +150,15 @@ class NearLimits(unittest.TestCase):
                 node.send("POST", "/v1/txn", compact([["append", "l", [item] * (item % 9)]]))
             self.assert_moves(node, *limits)
 
+    def test_a_long_list_keeps_its_ttl(self):
+        for key, items in ("k", [1] * 450), ("k", [1] * 3000), ("k", ["x" * 900, "y" * 900]), ("k" * 400, ["x" * 530] * 3):
+            for flags in [], ["--if-missing"] * (len(key) == 1):
+                node = Node(self, "--max-line-bytes=1000")
+                node.client("import", *flags, given=json.dumps({"key": key, "value": items, "ttl_ms": 3_600_000}))
+                (row,) = node.rows()
+                self.assertEqual(row["value"], items)
+                self.assertGreater(row["ttl_ms"], 3_000_000)
+
     def test_an_item_that_leaves_no_room_for_a_condition(self):
         node, key = Node(self, "--max-line-bytes=1000"), "k" * 400
         for letter in "abc":
@@ -168,6 +177,8 @@ class NearLimits(unittest.TestCase):
         node.client("import", given=json.dumps({"key": "k", "value": ["x" * 100] * 30}), status=4)
         errors = node.errors
         self.assertIn(f"only {len(node.rows()[0]['value'])} of the list's 30 items", errors)
+        node.client("import", given=json.dumps({"key": "k", "value": ["x" * 100] * 30, "ttl_ms": 3_600_000}), status=4)
+        self.assertIn("items are written, without the TTL", node.errors)
 
 
 class Streams(unittest.TestCase):
