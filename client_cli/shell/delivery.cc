@@ -72,7 +72,7 @@ Delivery::Delivery(Caller* caller, client::SessionState* session, Reporter* repo
 
 ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest& write,
                              std::vector<size_t> endpoints, bool is_routed,
-                             std::optional<size_t> opens_at) {
+                             std::optional<size_t> opens_at, const RunCall& run) {
   since_ = caller_->Now();
   reads_ = Reads(write);
   if (kind_->is_plain()) return DeliverWithoutId(write, endpoints);
@@ -81,7 +81,7 @@ ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest
   call.plan.then_all = true;
   call.plan.is_routed = is_routed;
   call.opens_at = opens_at;
-  const client::CallResult result = caller_->Run(std::move(call));
+  const client::CallResult result = run ? run(std::move(call)) : caller_->Run(std::move(call));
   if (kind_->may_be_plain() && LacksOpen(result)) {
     kind_->ConfirmPlain();
     return DeliverWithoutId(write, endpoints);

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,6 +39,8 @@ class Reporter {
 // Sends the write of one command, and is destroyed with that command.
 class Delivery {
  public:
+  using RunCall = std::function<client::CallResult(client::Call)>;
+
   // `timeout` applies to the write, and again to the query for its outcome. All pointers must
   // outlive this object. Endpoints may be added to `words` meanwhile.
   Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
@@ -46,10 +49,11 @@ class Delivery {
 
   // Sends `write` to `endpoints` in order, and reports its outcome. `line` is what the user typed.
   // Returns kOk if the write took effect and any values that it read are known. For `is_routed` see
-  // client::AttemptsPlan, and for `opens_at` client::Call.
+  // client::AttemptsPlan, and for `opens_at` client::Call. If `run` is given, it runs the write's
+  // call.
   ExitStatus Deliver(const std::string& line, const client::WriteRequest& write,
                      std::vector<size_t> endpoints, bool is_routed = false,
-                     std::optional<size_t> opens_at = {});
+                     std::optional<size_t> opens_at = {}, const RunCall& run = nullptr);
 
   // The write's commit index, or 0 if no reply has given it.
   uint64_t commit_index() const { return commit_index_; }

@@ -143,6 +143,8 @@ std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awai
 }
 
 void MembersWait::ChooseNext(size_t answered, bool same) {
+  // A host name may have resolved to further addresses since the wait began.
+  if (std::ranges::count(endpoints_, answered) == 0) endpoints_.push_back(answered);
   const auto at = std::find(endpoints_.begin(), endpoints_.end(), answered);
   std::rotate(endpoints_.begin(), same ? at : at + 1, endpoints_.end());
 }

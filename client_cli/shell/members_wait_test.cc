@@ -68,6 +68,14 @@ TEST_F(MembersWaitTest, ItAsksUntilTheChangeIsComplete) {
   EXPECT_EQ(told_, Texts());
 }
 
+// A host name may resolve to further addresses after the wait has begun.
+TEST_F(MembersWaitTest, AnEndpointThatWasFoundLaterIsAskedFirstOnceItHasAnswered) {
+  nodes_.Play("n2", {Leaving(8, /*leader=*/""), Leaving(), Left()});
+  const client::ChangeMember remove = {client::ChangeMember::Kind::kRemove, "n3"};
+  EXPECT_EQ(wait_.Await({remove, 8}, {0}).end, End::kComplete);
+  EXPECT_EQ(nodes_.TakeSent().size(), 5u) << "the silent n1 gets only the first two requests";
+}
+
 TEST_F(MembersWaitTest, TheNodeSaysWhenAChangeIsComplete) {
   nodes_.Play("n1", {Leaving(), client::IsSilent{}, Leaving(),
                      Replies{700, R"({"type": "remove_member_ok", "commit_index": 8})"}, Left()});

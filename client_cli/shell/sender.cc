@@ -138,22 +138,29 @@ client::AttemptsResult Sender::Run(client::Call call) const {
   return caller_->Run(std::move(call)).attempts;
 }
 
-client::AttemptsResult Sender::RunAtMember(client::Call call) const {
+client::CallResult Sender::CallAtMember(client::Call call) const {
   std::vector<size_t> replicas;
   bool uncertain = false;
   while (true) {
-    client::AttemptsResult attempts = Run(call);
+    const size_t known = nodes().size();
+    client::CallResult result = caller_->Run(call);
+    client::AttemptsResult& attempts = result.attempts;
     attempts.uncertain = uncertain |= attempts.uncertain;
+    // A repeated write gets a new id, so it could take effect twice.
+    if (chosen_ || attempts.cancelled || (call.is_write && uncertain)) return result;
     const auto* const error = ReplyAs<protocol::Error>(attempts);
-    if (chosen_ || error == nullptr || error->code != protocol::ErrorCode::kNotSupported ||
-        !IsReadReplica(attempts.reply->endpoint)) {
-      return attempts;
+    // Without `then_all`, a call misses the further addresses to which a host name resolves.
+    const bool has_missed = !replicas.empty() && !attempts.reply && nodes().size() > known;
+    if (error != nullptr && error->code == protocol::ErrorCode::kNotSupported &&
+        IsReadReplica(attempts.reply->endpoint)) {
+      replicas.push_back(attempts.reply->endpoint);
+    } else if (!has_missed) {
+      return result;
     }
-    replicas.push_back(attempts.reply->endpoint);
     call.plan.then_all = call.plan.is_routed = false;
     call.plan.endpoints = Endpoints();
     for (const size_t replica : replicas) std::erase(call.plan.endpoints, replica);
-    if (call.plan.endpoints.empty() || caller_->Now() >= call.plan.deadline) return attempts;
+    if (call.plan.endpoints.empty() || caller_->Now() >= call.plan.deadline) return result;
   }
 }
 

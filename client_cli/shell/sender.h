@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/core.h"
@@ -72,7 +73,10 @@ class Sender {
   client::AttemptsResult Run(client::Call call) const;
   // Runs an administrative request. If a read replica rejects it, tries the other endpoints, unless
   // the user chose the replica with `use`.
-  client::AttemptsResult RunAtMember(client::Call call) const;
+  client::CallResult CallAtMember(client::Call call) const;
+  client::AttemptsResult RunAtMember(client::Call call) const {
+    return CallAtMember(std::move(call)).attempts;
+  }
   bool IsReadReplica(size_t endpoint) const;
   // Waits until the router has chosen a cluster. Call this before sending a write directly to the
   // node in use, bypassing the router. Otherwise the write might go to the wrong cluster.
