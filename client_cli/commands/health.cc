@@ -47,11 +47,11 @@ std::string WhyNoReports(const client::AttemptsResult& attempts,
 std::vector<Probe> MembersWithoutReports(const std::vector<Probe>& probes) {
   const Probe* const informed = NewestMembersView(probes);
   if (informed == nullptr)
-    return {{.name = "the members", .problem = "no endpoint has told who they are"}};
+    return {{.name = "the members", .problem = "no node has sent the list of members"}};
   std::vector<Probe> missing;
   for (const protocol::MemberState& member : informed->members->members) {
     const Probe* const probe = ProbeOf(member, probes);
-    const std::string problem = probe == nullptr ? "no endpoint leads to it" : probe->problem;
+    const std::string problem = probe == nullptr ? kMemberHasNoEndpoint : probe->problem;
     if (!problem.empty()) missing.push_back({.name = member.node, .problem = problem});
   }
   return missing;

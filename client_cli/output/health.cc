@@ -343,7 +343,7 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
       const Probe* const probe = ProbeOf(member, probes);
       Health::Node& node = health.nodes.emplace_back(
           probe != nullptr ? RowOf(*probe, member.role, informed)
-                           : Health::Node{"", member.role, "no endpoint leads to it"});
+                           : Health::Node{"", member.role, kMemberHasNoEndpoint});
       node.name = member.node;
       if (probe != nullptr) reported.insert(probe->name);
       const bool ready = node.problem.empty();

@@ -14,6 +14,10 @@
 
 namespace tidemark::cli {
 
+// The problem of a member that none of the endpoints belongs to.
+inline constexpr char kMemberHasNoEndpoint[] =
+    "the client has no address for this member; add one to --connect";
+
 // One endpoint's replies to the health queries.
 struct Probe {
   std::string name;  // the node's name, or the endpoint's address if that is unknown
