@@ -4,6 +4,7 @@
 #define TIDEMARK_CLIENT_CLI_CLUSTER_CONTROL_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -59,6 +60,14 @@ class ClusterControl {
 
   // Called when the cluster has accepted a membership change.
   virtual void MembersChange(const client::ChangeMember& /*change*/) {}
+  // The voters of a resumed cluster are unknown until SetVoters, and again after each change.
+  virtual bool LacksVoters() const { return false; }
+  virtual void SetVoters(const std::vector<std::string>& /*voters*/) {}
+
+  // With --data-dir, the index of a session with non-Tidemark nodes is kept for the next run. Such
+  // nodes issue no token, and cannot tell how far their log reaches.
+  virtual uint64_t KeptIndex() const { return 0; }
+  virtual absl::Status KeepIndex(uint64_t /*index*/) { return absl::OkStatus(); }
 
   // Returns the nodes whose data was wiped, and that are not yet known to have rejoined the
   // cluster.

@@ -95,6 +95,7 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   options.any_program = !flags_.node.empty();
   options.resumed = resumed;
   options.node_program = flags_.node;
+  options.has_session_file = session_file_.is_used();
   options.fail_on_missing = flags_.fail_on_missing;
   options.stale_if_error = flags_.stale_if_error;
   options.commands_from_stdin = HasCommandsOnStdin(flags_);
@@ -112,9 +113,15 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   Shell shell(options, &session_, cluster, &caller_);
   if (options.mode != Mode::kRemote) {
     shell.AwaitLeader();
+    if (shell.has_plain_nodes() && !session_.seen()) session_.SetIndex(cluster->KeptIndex());
     if (options.terminal) shell.SuggestFirstSteps();
   }
   const int status = flags_.command.empty() ? RunInput(&shell) : RunCommand(&shell);
+  if (shell.has_plain_nodes()) Warn(cluster->KeepIndex(session_.index()));
+  // Lost output gives kFailed, unless a command has changed a cluster that outlives the client.
+  std::fflush(stdout);
+  const bool lasts = options.mode == Mode::kRemote || options.mode == Mode::kKept;
+  if (!StdoutHasReader() && shell.has_changed() && lasts) return std::max<int>(status, kUnknown);
   if (status != kOk || session_kept_) return status;
   // The session could not be saved. If a command has changed the cluster, do not return kFailed,
   // which would tell a script that a retry is safe.
@@ -131,7 +138,7 @@ int Conversation::RunCommand(Shell* shell) {
   std::vector<Word> words;
   for (const std::string& word : flags_.command) words.push_back({word});
   shell->Execute(std::move(words));
-  KeepSession();
+  FinishCommand(*shell);
   return pump_.ending_signal() ? kSignalled + *pump_.ending_signal() : shell->status();
 }
 
@@ -165,13 +172,20 @@ void Conversation::Converse(LineSource* input, Shell* shell) {
     if (next.kind == Input::Kind::kEnd) return;
     if (next.kind == Input::Kind::kLine) {
       Warn(session_file_.Load(&session_));  // other clients may have advanced the session
-      const bool goes_on = shell->Execute(next.line, input);
-      KeepSession();
+      const bool goes_on = shell->Execute(next.line, input, next.is_cut);
+      FinishCommand(*shell);
       const bool failed = shell->status() != kOk || !session_kept_;
       if (!goes_on || (failed && flags_.stop_on_error && !interactive_)) return;
     }
-    if (std::ferror(stdout) != 0) return;  // the reader of our output is gone
+    if (interactive_) std::clearerr(stdout);  // Ctrl-C may have interrupted a write
+    if (!StdoutHasReader()) return;
   }
+}
+
+void Conversation::FinishCommand(const Shell& shell) {
+  KeepSession();
+  // If the watchdog has interrupted the command's output, the signal is still unread.
+  if (shell.status() != kOk || !StdoutHasReader() || std::ferror(stderr) != 0) pump_.TakeSignal();
 }
 
 void Conversation::KeepSession() {

@@ -40,6 +40,7 @@ class Conversation {
   // Saves the session to the session file. If the run's last save fails, the exit status is not
   // kOk.
   void KeepSession();
+  void FinishCommand(const Shell& shell);
 
   const Flags& flags_;
   const bool interactive_;

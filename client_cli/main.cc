@@ -14,6 +14,7 @@
 #include "client_cli/lock/lock_command.h"
 #include "client_cli/parse/help.h"
 #include "client_cli/remote/remote_session.h"
+#include "client_cli/terminal/output_watchdog.h"
 #include "common/process/interrupt.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
@@ -44,12 +45,17 @@ int main(int argc, char** argv) {
     } else if (IsBackupCheck(flags->command)) {
       status = RunBackupCheck(*flags);
     } else if (flags->connect.empty()) {
+      StartOutputWatchdog();
       status = RunLocalSession(*flags);
     } else {
+      if (!IsLock(flags->command)) StartOutputWatchdog();  // `lock` forks, and starts its own
       status = IsLock(flags->command) ? RunUnderLock(*flags) : RunRemoteSession(*flags);
       const bool has_failed = status == kFailed || status == kUnreachable;
       if (flags->connects_by_default && has_failed) AdviseIfNoNodeListens();
     }
   }
-  return tidemark::DieIfInterrupted(tidemark::FinishStdout(name, status));
+  // After a signal, do not report lost output, because stderr may be blocked too.
+  if (status < kSignalled) status = tidemark::FinishStdout(name, status);
+  std::fflush(stdout);
+  return tidemark::DieIfInterrupted(status);
 }

@@ -31,6 +31,10 @@ bool IsDevice(const std::string& path) {
   return std::filesystem::is_character_file(path, error);
 }
 
+bool HasOnlyAnIndex(const client::SessionState& session) {
+  return session.index() > 0 && !session.seen();
+}
+
 // Returns nullopt if the file has an empty line, which marks a session that was reset. Returns
 // NotFound if the file is missing or empty.
 absl::StatusOr<std::optional<Seen>> ReadSession(const std::string& path) {
@@ -124,7 +128,7 @@ absl::Status SessionFile::Begin(client::SessionState* session) {
 }
 
 absl::Status SessionFile::Load(client::SessionState* session) {
-  if (path_.empty()) return absl::OkStatus();
+  if (path_.empty() || HasOnlyAnIndex(*session)) return absl::OkStatus();
   const absl::StatusOr<std::optional<Seen>> there = ReadSession(path_);
   // If the file was deleted, keep the session. Save recreates the file.
   if (absl::IsNotFound(there.status())) {
@@ -143,7 +147,8 @@ absl::Status SessionFile::Load(client::SessionState* session) {
 }
 
 absl::Status SessionFile::Save(client::SessionState* session) {
-  if (path_.empty() || session->seen() == known_) return absl::OkStatus();
+  if (path_.empty() || HasOnlyAnIndex(*session) || session->seen() == known_)
+    return absl::OkStatus();
   const FileLock lock(path_);
   if (!lock.holds()) return CannotWrite(path_);
   absl::StatusOr<std::optional<Seen>> there = ReadSession(path_);

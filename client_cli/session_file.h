@@ -11,10 +11,14 @@
 
 namespace tidemark::cli {
 
+// The file cannot hold an index without a token, because older clients would refuse such a file. So
+// Load and Save do nothing while a session has only an index.
 class SessionFile {
  public:
   // If `path` is empty or a device such as /dev/null, the session is not saved.
   explicit SessionFile(std::string path);
+
+  bool is_used() const { return !path_.empty(); }
 
   // Loads the file's tokens into `session`, and fails if the file is not writable. Call this first.
   absl::Status Begin(client::SessionState* session);

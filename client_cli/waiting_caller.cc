@@ -15,14 +15,13 @@ client::CallResult WaitingCaller::Await(uint64_t call) {
     if (std::optional<client::CallResult> result = calls_->TakeResult(call)) {
       return *std::move(result);
     }
-    if (slow_call_ ? HasEnded(*slow_call_) : std::exchange(interrupted_, false)) {
+    if (slow_call_ && HasEnded(*slow_call_)) {
       calls_->Cancel(call);
       continue;
     }
-    switch (pump_->Wait(-1, slow_at)) {
+    switch (Wait(-1, slow_at)) {
       case Pump::Woken::kInterrupted:
       case Pump::Woken::kEnding:
-        interrupted_ = slow_call_.has_value();
         calls_->Cancel(call);
         break;
       case Pump::Woken::kDeadline:
@@ -40,7 +39,7 @@ client::CallResult WaitingCaller::Await(uint64_t call) {
 bool WaitingCaller::WaitForEnd(uint64_t call, const Limit& limit) {
   calls_->Work();  // collect a reply that has already arrived, even if `limit` has passed
   while (!HasEnded(call) && Now() < limit()) {
-    const Pump::Woken woken = pump_->Wait(-1, limit());
+    const Pump::Woken woken = Wait(-1, limit());
     if (woken == Pump::Woken::kInterrupted || woken == Pump::Woken::kEnding) return false;
   }
   return true;
@@ -57,13 +56,19 @@ client::CallResult WaitingCaller::AwaitUntil(uint64_t call, const Limit& limit) 
 
 bool WaitingCaller::IsStillSlowAt(Time time) {
   const uint64_t call = slow_call_.value();
-  interrupted_ = interrupted_ || !WaitForEnd(call, [time] { return time; });
-  return !interrupted_ && !HasEnded(call);
+  const bool has_waited = WaitForEnd(call, [time] { return time; });
+  return has_waited && !interrupted_ && !HasEnded(call);
+}
+
+Pump::Woken WaitingCaller::Wait(int fd, Time time) {
+  const Pump::Woken woken = interrupted_ ? Pump::Woken::kInterrupted : pump_->Wait(fd, time);
+  interrupted_ = woken == Pump::Woken::kInterrupted || woken == Pump::Woken::kEnding;
+  return woken;
 }
 
 bool WaitingCaller::WaitFor(int fd, Time time) {
   while (true) {
-    switch (pump_->Wait(fd, time)) {
+    switch (Wait(fd, time)) {
       case Pump::Woken::kInterrupted:
       case Pump::Woken::kEnding:
         return false;

@@ -49,6 +49,10 @@ class WaitingCaller final : public Caller {
   // slow-call callback.
   bool IsStillSlowAt(Time time);
 
+  // After Ctrl-C, every wait ends at once, so that one Ctrl-C ends a command of many calls. Call
+  // this function before the next command.
+  void ClearInterrupt() { interrupted_ = false; }
+
   // Adds an endpoint for a new node.
   void AddNode() { calls_->AddNode(); }
 
@@ -91,6 +95,7 @@ class WaitingCaller final : public Caller {
   }
 
  private:
+  Pump::Woken Wait(int fd, Time time);
   bool WaitFor(int fd, Time time);
   void ReportSlow(uint64_t call);
 
@@ -98,7 +103,6 @@ class WaitingCaller final : public Caller {
   Pump* const pump_;
   OnSlowCall on_slow_;
   std::optional<uint64_t> slow_call_;  // set while on_slow_ runs
-  // Whether a signal arrived while the `on_slow_` callback ran. If so, Await cancels the slow call.
   bool interrupted_ = false;
 };
 

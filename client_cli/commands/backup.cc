@@ -20,6 +20,7 @@
 #include "client_cli/output/progress_bar.h"
 #include "client_cli/shell/pages.h"
 #include "client_cli/terminal/input.h"
+#include "client_cli/terminal/output_watchdog.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/base/time.h"
@@ -85,6 +86,7 @@ void FinishRotation(const RotateBackups& command, const protocol::BackupOk& back
   const bool is_bare = out->format() == OutputFormat::kBare;
   if (is_bare) out->PrintNote(text);
   out->Print(is_bare ? *path : text, std::move(members));
+  if (!StdoutHasReader()) out->RaiseExitStatus(kFailedAfterBackup);
   WarnOfKeptBackups(others, *out);
   if (!command.metrics_file.empty()) {
     const absl::Status written =
@@ -134,10 +136,11 @@ std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
   std::optional<FurtherPieces> further;
   std::optional<ProgressBar> bar;
   protocol::BackupOk last;
-  while (file.status().ok() && !pieces.complete()) {
+  bool interrupted = false;
+  while (file.status().ok() && (interrupted || !pieces.complete())) {
     // Check for Ctrl-C here. Fetch notices it only while waiting, and never waits if writing the
     // file is slower than the network.
-    if (further && !sender.caller()->PauseUntil(sender.Now())) {
+    if (interrupted || (further && !sender.caller()->PauseUntil(sender.Now()))) {
       bar.reset();
       replies->ReportFailure("interrupted", Concat("interrupted; ", kNoBackup), std::nullopt);
       out->RaiseExitStatus(kFailed);
@@ -169,7 +172,7 @@ std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
       out->Fail("bad_backup", bytes.status());
       return std::nullopt;
     }
-    file.Write(*bytes);
+    interrupted = absl::IsCancelled(WriteInterruptibly(&file, *bytes));
     if (!further) {
       bar.emplace(options.watched, piece->bytes);
       further.emplace(sender.caller(), attempts.reply->endpoint, piece->bytes, bytes->size(),

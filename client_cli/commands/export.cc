@@ -24,6 +24,7 @@
 #include "client_cli/output/progress_bar.h"
 #include "client_cli/shell/pages.h"
 #include "client_cli/terminal/input.h"
+#include "client_cli/terminal/output_watchdog.h"
 #include "client_cli/waiting_caller.h"
 #include "common/base/concat.h"
 #include "common/text/atomic_file.h"
@@ -63,18 +64,19 @@ void ImportFrom(int fd, const ShellOptions& options, WaitingCaller* caller, Impo
       importer->Stop("interrupted", "interrupted");
       break;
     }
-    const ssize_t got = fd == STDIN_FILENO ? ReadStdinNow(bytes.data(), bytes.size())
-                                           : read(fd, bytes.data(), bytes.size());
+    const ssize_t got = ReadNow(fd, bytes.data(), bytes.size());
+    const bool is_cut = IsCutByTerminal(fd, bytes.data(), got);
     if (got == 0) {
       stream.End(take);
       break;
     }
-    if (got > 0) {
+    if (got > 0 && !is_cut) {
       stream.Take({bytes.data(), static_cast<size_t>(got)}, take);
       done += static_cast<uint64_t>(got);
       bar.Show(done, SoManyKeys(importer->imported() + importer->kept()), caller->Now());
-    } else if (errno != EINTR && errno != EAGAIN) {
-      const std::string why = Concat("cannot read it: ", std::strerror(errno));
+    } else if (is_cut || (errno != EINTR && errno != EAGAIN)) {
+      const std::string why =
+          Concat("cannot read it: ", is_cut ? kLineIsCut : std::strerror(errno));
       importer->Finish();
       importer->Stop("cannot_read", why);
     }
@@ -109,17 +111,19 @@ void RunExport(const Export& command, const ShellOptions& options, const Sender&
   ProgressBar bar(shows_bar, total);
   const SlowCallScope quiet = sender.caller()->ExpectSlowCalls();
   uint64_t count = 0;
+  absl::Status written;
   const auto write = [&](const ScanPage& page, client::Scan* /*next*/) {
     std::string lines;
     for (const protocol::PageItem& item : page.ok.page.items)
       ConcatTo(&lines, ToKeyLine(item), "\n");
-    file.Write(lines);
+    written = WriteInterruptibly(&file, lines);
     count += page.ok.page.items.size();
     bar.Show(count, SoManyKeys(count), sender.Now());
-    return file.status().ok();
+    return written.ok();
   };
   if (!ForEachPage(scan, /*counts=*/false, write, sender, session, replies, &bar)) return;
   bar.Erase();
+  if (absl::IsCancelled(written)) return out->Fail("interrupted", written);
   file.Complete();
   if (!file.status().ok()) return out->Fail("cannot_write", file.status());
   if (command.file.empty() || SharesStderr(path)) return;

@@ -46,7 +46,7 @@ void RunKill(const Kill& kill, const NodeKind& kind, const NodeFinder& finder, S
   const std::optional<size_t> endpoint = finder.FindByNameOrRole(kill.node);
   if (!endpoint) return;
   const std::string node = sender->nodes()[*endpoint];
-  UpdateWiped(kind, sender->caller(), cluster);
+  UpdateVoters(kind, sender->caller(), cluster);
   const absl::StatusOr<std::string> killed = cluster->Kill(node);
   if (!killed.ok()) return out->Fail("not_running", killed.status());
   const std::string text = Concat("killed ", node, sender->MoveOn(), *killed);
@@ -67,7 +67,7 @@ void RunRestart(const Restart& restart, const NodeKind& kind, const NodeFinder& 
     return out->Fail("not_possible", Concat(other, " is not running, and \"", restart.node,
                                             "\" now means ", node, ": name the node to restart"));
   }
-  UpdateWiped(kind, sender->caller(), cluster);
+  UpdateVoters(kind, sender->caller(), cluster);
   const absl::StatusOr<std::string> restarted = cluster->Restart(node, restart.wipe);
   if (!restarted.ok()) {
     const std::string text = Concat(MessageOf(restarted.status()), sender->MoveOn());

@@ -33,10 +33,13 @@ absl::StatusOr<std::string> ReadValue(const std::string& path, WaitingCaller* ca
   };
   std::string text;
   std::vector<char> bytes(size_t{1} << 16);
+  bool is_cut = false;
   while (text.size() <= kMaxLimits.line) {
     if (!caller->AwaitReadable(fd)) return absl::CancelledError("interrupted");
-    const ssize_t got = fd == STDIN_FILENO ? ReadStdinNow(bytes.data(), bytes.size())
-                                           : read(fd, bytes.data(), bytes.size());
+    const ssize_t got = ReadNow(fd, bytes.data(), bytes.size());
+    // Read on after a cut line, or the user's shell would run the rest of the pasted text.
+    is_cut |= IsCutByTerminal(fd, bytes.data(), got);
+    if (got == 0 && is_cut) return absl::OutOfRangeError(kLineIsCut);
     if (got == 0) return text;
     if (got > 0) {
       text.append(bytes.data(), static_cast<size_t>(got));

@@ -53,20 +53,31 @@ void TakeOverSession(const client::Seen& other, const Sender& sender, client::Se
                {{"taken", json::Json::Bool(taken)}});
 }
 
+void SetIndex(uint64_t index, const ShellOptions& options, const Sender& sender,
+              client::SessionState* session, Printer* out) {
+  if (options.has_session_file && index > 0) {
+    const std::string text = Concat(
+        "a session file keeps only tokens, so the next run may not know this index: give it to "
+        "that run's read, as in `get KEY --last-write-index ",
+        index, "`");
+    if (options.one_command) return out->Fail("not_possible", text);
+    out->Hint(Concat(out->Where(), "warning: ", text));
+  }
+  session->SetIndex(index);
+  PrintSession(sender, *session, out);
+}
+
 }  // namespace
 
 void RunShowSession(const Sender& sender, const client::SessionState& session, Printer* out) {
   PrintSession(sender, session, out);
 }
 
-void RunSetSession(const SetSession& command, const Sender& sender, client::SessionState* session,
-                   Printer* out) {
+void RunSetSession(const SetSession& command, const ShellOptions& options, const Sender& sender,
+                   client::SessionState* session, Printer* out) {
   std::visit(
       Overloaded{[&](const client::Seen& other) { TakeOverSession(other, sender, session, out); },
-                 [&](uint64_t index) {
-                   session->SetIndex(index);
-                   PrintSession(sender, *session, out);
-                 }},
+                 [&](uint64_t index) { SetIndex(index, options, sender, session, out); }},
       command.to);
 }
 

@@ -6,13 +6,14 @@
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
 #include "client_cli/shell/node_finder.h"
+#include "client_cli/shell/options.h"
 #include "client_cli/shell/sender.h"
 
 namespace tidemark::cli {
 
 void RunShowSession(const Sender& sender, const client::SessionState& session, Printer* out);
-void RunSetSession(const SetSession& command, const Sender& sender, client::SessionState* session,
-                   Printer* out);
+void RunSetSession(const SetSession& command, const ShellOptions& options, const Sender& sender,
+                   client::SessionState* session, Printer* out);
 void RunResetSession(const Sender& sender, client::SessionState* session, Printer* out);
 void RunUse(const Use& use, const NodeFinder& finder, Sender* sender, Printer* out);
 

@@ -6,6 +6,7 @@
 
 #include "client_cli/local/node_log.h"
 #include "client_cli/terminal/bare_system.h"
+#include "client_cli/terminal/output_watchdog.h"
 #include "cluster/node_program.h"
 #include "cluster/temp_dir.h"
 #include "common/base/concat.h"
@@ -83,7 +84,11 @@ absl::Status DrawSession(std::string_view session, const std::string& node,
         Concat("the harness ", exit.ToString(), words.empty() ? "" : ": ", words));
   }
   const absl::StatusOr<std::string> page = ReadWholeFile(drawn);
-  return page.ok() ? WriteFileAtomically(path, *page) : page.status();
+  if (!page.ok()) return page.status();
+  AtomicFile file(path, 0644);
+  if (absl::Status written = WriteInterruptibly(&file, *page); !written.ok()) return written;
+  file.Complete();
+  return file.status();
 }
 
 }  // namespace tidemark::cli

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <system_error>
 
 #include "client/reply.h"
@@ -51,6 +52,8 @@ absl::StatusOr<KeptCluster> KeptCluster::Open(const std::string& dir, std::optio
   }
   kept.founders_ = founders.value_or(kDefaultNodes);
   kept.joined_.clear();
+  // Nodes of another program may have files of any name. Without any, their logs begin anew.
+  if (std::distance(std::filesystem::directory_iterator(dir, error), {}) <= 1) kept.index_ = 0;
   for (const std::string& node : NodeNames(kept.founders_)) {
     if (absl::Status unused = kept.CheckUnused(node); !unused.ok()) return unused;
   }
@@ -94,6 +97,7 @@ absl::Status KeptCluster::Load() {
     return wrong;
   }
   founders_ = static_cast<int>(founders);
+  index_ = client::UintOf(*json, "last_write_index").value_or(0);
   for (const json::Json& node : joined->items()) {
     if (!node.is_string() || !cluster::CheckNodeName(node.string_value()).ok()) return wrong;
     joined_.push_back(node.string_value());
@@ -106,6 +110,7 @@ absl::Status KeptCluster::Save() const {
   json::ObjectWriter writer(&text);
   writer.Integer("founders", founders_);
   writer.Strings("joined", joined_);
+  if (index_ > 0) writer.Integer("last_write_index", static_cast<int64_t>(index_));
   writer.Close();
   return WriteFileAtomically(file(), text + "\n");
 }

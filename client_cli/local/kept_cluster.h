@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_KEPT_CLUSTER_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_KEPT_CLUSTER_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -28,6 +29,11 @@ class KeptCluster {
   const std::vector<std::string>& joined() const { return joined_; }
   // Records a node added after bootstrap. Call this before starting the node. Errors: as for Open.
   absl::Status Join(const std::string& node);
+  // See ClusterControl::KeptIndex. Errors: I/O errors.
+  uint64_t index() const { return index_; }
+  absl::Status KeepIndex(uint64_t index) {
+    return std::exchange(index_, index) == index ? absl::OkStatus() : Save();
+  }
 
  private:
   explicit KeptCluster(std::string dir) : dir_(std::move(dir)) {}
@@ -42,6 +48,7 @@ class KeptCluster {
   bool is_new_ = true;
   int founders_ = 0;
   std::vector<std::string> joined_;
+  uint64_t index_ = 0;
 };
 
 }  // namespace tidemark::cli

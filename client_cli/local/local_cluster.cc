@@ -20,8 +20,9 @@ LocalCluster::LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTran
       transcript_(transcript),
       kept_(kept),
       program_(std::move(program)),
-      log_dir_(std::move(log_dir)),
-      voters_(this->nodes().begin(), this->nodes().end()) {}
+      log_dir_(std::move(log_dir)) {
+  if (!IsResumed()) SetVoters(this->nodes());
+}
 
 absl::StatusOr<std::string> LocalCluster::Kill(const std::string& node) {
   if (!local_nodes_->Kill(node).ok()) {
@@ -67,6 +68,7 @@ absl::Status LocalCluster::Draw(const std::string& path) {
 }
 
 void LocalCluster::MembersChange(const client::ChangeMember& change) {
+  if (IsResumed()) return voters_.clear();  // `removed_` lacks the removals of earlier runs
   using Kind = client::ChangeMember::Kind;
   const auto gets_vote = [this](const std::string& node) {
     if (removed_.contains(node)) {

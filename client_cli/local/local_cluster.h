@@ -37,6 +37,14 @@ class LocalCluster final : public ClusterControl {
   absl::Status Record(const std::string& path) override { return transcript_->RecordTo(path); }
   absl::Status Draw(const std::string& path) override;
   void MembersChange(const client::ChangeMember& change) override;
+  bool LacksVoters() const override { return IsResumed() && voters_.empty(); }
+  void SetVoters(const std::vector<std::string>& voters) override {
+    voters_ = {voters.begin(), voters.end()};
+  }
+  uint64_t KeptIndex() const override { return kept_ == nullptr ? 0 : kept_->index(); }
+  absl::Status KeepIndex(uint64_t index) override {
+    return kept_ == nullptr ? absl::OkStatus() : kept_->KeepIndex(index);
+  }
   std::vector<std::string> wiped() const override { return {wiped_.begin(), wiped_.end()}; }
   void CountsAgain(const std::string& node) override { wiped_.erase(node); }
 
@@ -50,6 +58,7 @@ class LocalCluster final : public ClusterControl {
   std::string UnansweredRequests() const override { return local_nodes_->Unanswered(); }
 
  private:
+  bool IsResumed() const { return kept_ != nullptr && !kept_->is_new(); }
   std::string DescribeExit(const cluster::Exit& exit) const;
   absl::Status WhyItFailed(const std::string& node, const absl::Status& status) const;
   std::string WhatWipingDid() const;
@@ -66,6 +75,7 @@ class LocalCluster final : public ClusterControl {
   const std::string program_;
   const std::string log_dir_;
   // The voters once all accepted membership changes complete, except the nodes in `removed_`.
+  // Empty if they are unknown, and then no message says that a majority is missing.
   std::set<std::string> voters_;
   std::set<std::string> wiped_;
   // The nodes removed from the cluster, which can rejoin only after `restart --wipe`. The value is

@@ -39,6 +39,8 @@ class Keeper {
 
   // Waits for a signal. Returns nullopt on timeout, when a child has ended, or after Wake.
   std::optional<CaughtSignal> Wait(int timeout_ms) const;
+  // Is readable while a signal to the top `lock` process has not been returned by Wait.
+  int signals_fd() const { return from_relay_; }
   // Wake and Exit may be called from any thread.
   static void Wake();
   [[noreturn]] void Exit(LockExit exit) const;

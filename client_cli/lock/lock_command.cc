@@ -23,6 +23,7 @@
 #include "client_cli/parse/line.h"
 #include "client_cli/remote/remote_session.h"
 #include "client_cli/session_file.h"
+#include "client_cli/terminal/output_watchdog.h"
 #include "common/base/concat.h"
 #include "common/base/mutex.h"
 #include "common/base/status_text.h"
@@ -75,6 +76,7 @@ class WaitMonitor {
   LockExit ExitBySignal() const { return {kSignalled + signal_, signal_}; }
 
   void Run(const Keeper& keeper, const std::string& name) {
+    StartOutputWatchdog(keeper.signals_fd());
     const Clock::time_point begun = Clock::now();
     std::string said;
     while (!stops_ && signal_ == 0) {
@@ -144,6 +146,7 @@ LockExit HoldAndRun(const LockAndRun& command, client::Session session, const Pr
 
 LockExit ConnectAndRun(const Flags& flags, const LockAndRun& command, const Printer& out,
                        const Keeper& keeper) {
+  StartOutputWatchdog(keeper.signals_fd());
   WaitMonitor monitor(keeper, command.name);
   const absl::StatusOr<client::Options> options = ClientOptionsOf(flags);
   if (!options.ok()) return {CannotStart(MessageOf(options.status()), kUsage)};

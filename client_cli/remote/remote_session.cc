@@ -64,6 +64,7 @@ bool NeedsNames(const std::vector<std::string>& command) {
 
 void ReleaseDeletedValues(WaitingCaller* caller) {
   caller->set_on_slow(nullptr);  // the Shell that this callback uses is already destroyed
+  caller->ClearInterrupt();
   const Duration timeout = Duration::Millis(client::kReleaseTimeout.count());
   client::Call call = client::ReleaseCall();
   call.plan = {.endpoints = {},

@@ -14,8 +14,9 @@ namespace tidemark::cli {
 
 client::Call StatusCall(size_t endpoint, const Caller& caller, Duration timeout);
 
-// Tells `cluster` which of the wiped nodes have become members again.
-void UpdateWiped(const NodeKind& kind, WaitingCaller* caller, ClusterControl* cluster);
+// Tells `cluster` its voters if it lacks them, and which of the wiped nodes have become members
+// again.
+void UpdateVoters(const NodeKind& kind, WaitingCaller* caller, ClusterControl* cluster);
 
 }  // namespace tidemark::cli
 

@@ -22,6 +22,7 @@ struct ShellOptions {
   bool resumed = false;          // the cluster has data from an earlier run
   bool fail_on_missing = false;  // a read that finds no key fails
   std::optional<std::chrono::milliseconds> stale_if_error;  // the value of --stale-if-error-ms
+  bool has_session_file = false;
   bool commands_from_stdin = false;
   bool terminal = false;     // an interactive session without --json
   bool has_prompt = false;   // there is a prompt, which shows the current node

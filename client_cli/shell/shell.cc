@@ -113,11 +113,16 @@ Shell::Shell(ShellOptions options, client::SessionState* session, ClusterControl
   });
 }
 
-bool Shell::Execute(std::string_view line, const LineSource* input) {
+bool Shell::Execute(std::string_view line, const LineSource* input, bool is_cut) {
   PrintNodeEvents();
   out_.NextLine();
   cluster_->Type(line);
-  return Execute(ParseLine(line, mode()), line, input);
+  Line parsed = ParseLine(line, mode());
+  if (is_cut) {
+    parsed = {.command = absl::OutOfRangeError(Concat("nothing was done, because ", kLineIsCut)),
+              .name = parsed.name};
+  }
+  return Execute(parsed, line, input);
 }
 
 bool Shell::Execute(std::vector<Word> words) {
@@ -127,6 +132,7 @@ bool Shell::Execute(std::vector<Word> words) {
 }
 
 bool Shell::Execute(const Line& line, std::string_view typed, const LineSource* input) {
+  caller_->ClearInterrupt();
   if (line.raw) out_.set_format(OutputFormat::kBare, /*raw=*/true);
   if (line.json) out_.set_format(OutputFormat::kJson);
   const bool traces = options_.trace || line.trace;
@@ -201,7 +207,7 @@ void Shell::Dispatch(const Line& line, std::string_view typed, const LineSource*
 
       // commands/session.h
       [&](const ShowSession&) { RunShowSession(sender_, *session_, &out_); },
-      [&](const SetSession& c) { RunSetSession(c, sender_, session_, &out_); },
+      [&](const SetSession& c) { RunSetSession(c, options_, sender_, session_, &out_); },
       [&](const ResetSession&) { RunResetSession(sender_, session_, &out_); },
       [&](const Use& c) { RunUse(c, finder_, &sender_, &out_); },
 
@@ -264,6 +270,7 @@ std::string Shell::Prompt() const {
 
 std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {
   if (!startup_.is_caught_up() || kind_.is_plain()) return std::nullopt;
+  caller_->ClearInterrupt();
   return KeysToComplete(prefix, options_, sender_, session_);
 }
 

@@ -41,8 +41,8 @@ class Shell final : public Host {
   void SuggestFirstSteps() const { startup_.SuggestFirstSteps(); }
 
   // Runs one input line and prints its result. Returns false after `exit`. A read is pipelined with
-  // the following reads in `input`, so those lines must be run next.
-  bool Execute(std::string_view line, const LineSource* input);
+  // the following reads in `input`, so those lines must be run next. A line that `is_cut` fails.
+  bool Execute(std::string_view line, const LineSource* input, bool is_cut = false);
   // Runs a command that is already split into words.
   bool Execute(std::vector<Word> words);
 
@@ -50,6 +50,7 @@ class Shell final : public Host {
   ExitStatus status() const { return out_.status(); }
   // Whether a command has changed something in the cluster.
   bool has_changed() const { return out_.has_changed(); }
+  bool has_plain_nodes() const { return kind_.is_plain(); }
 
   std::string Prompt() const override;
   std::vector<std::string> TakeNodeEvents() override;

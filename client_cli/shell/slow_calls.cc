@@ -60,7 +60,7 @@ std::string SlowCalls::WhatItWaitsFor(const client::AttemptsResult& attempts) co
     const bool commits = status->commit_index == status->last_index;
     text = commits ? "it leads" : "it leads and is waiting for a majority";
   }
-  UpdateWiped(kind_, caller_, cluster_);
+  UpdateVoters(kind_, caller_, cluster_);
   return text + cluster_->WhatIsWrong();
 }
 

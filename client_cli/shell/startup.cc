@@ -40,6 +40,7 @@ bool ShowsAnotherProgram(const client::AttemptsResult& attempts) {
 void Startup::AwaitLeader() {
   if (options_.any_program) kind_->AllowPlain();
   if (options_.resumed) {
+    if (options_.any_program) ProbeNodes();  // CatchUp's request may crash another program
     if (const absl::Status done = CatchUp(); !done.ok()) out_.PrintNote(MessageOf(done));
     return;
   }
@@ -110,7 +111,7 @@ void Startup::ReportUnansweredStart(const client::AttemptsResult& attempts) {
 }
 
 absl::Status Startup::CatchUp() {
-  if (caught_up_) return absl::OkStatus();
+  if (caught_up_ || kind_->is_plain()) return absl::OkStatus();
   client::Call call = sender_->CallFor(kReadOfNoKey);
   call.session = session_;
   call.plan.repeat = true;

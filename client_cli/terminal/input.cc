@@ -1,6 +1,7 @@
 #include "client_cli/terminal/input.h"
 
 #include <fcntl.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -16,15 +17,24 @@ bool IsStdin(const std::string& file) {
   return file.empty() || DescriptorNamed(file, STDIN_FILENO) == STDIN_FILENO;
 }
 
-ssize_t ReadStdinNow(char* bytes, size_t size) {
+ssize_t ReadNow(int fd, char* bytes, size_t size) {
   // Set O_NONBLOCK only for this read, since it also affects stdout and the user's shell.
-  const int flags = fcntl(STDIN_FILENO, F_GETFL);
-  fcntl(STDIN_FILENO, F_SETFL, flags | O_NONBLOCK);
-  const ssize_t got = read(STDIN_FILENO, bytes, size);
+  const int flags = fcntl(fd, F_GETFL);
+  fcntl(fd, F_SETFL, flags | O_NONBLOCK);
+  const ssize_t got = read(fd, bytes, size);
   const int error = errno;
-  fcntl(STDIN_FILENO, F_SETFL, flags);
+  fcntl(fd, F_SETFL, flags);
   errno = error;
   return got;
+}
+
+bool IsCutByTerminal(int fd, const char* bytes, ssize_t got) {
+  if (got <= 0) return false;
+  // A line that Ctrl-D has ended has no newline.
+  const size_t length = static_cast<size_t>(got) + (bytes[got - 1] == '\n' ? 0 : 1);
+  termios modes = {};
+  return length >= kTerminalLineBytes && tcgetattr(fd, &modes) == 0 &&
+         (modes.c_lflag & ICANON) != 0;
 }
 
 Input PlainInput::Next(Host* /*host*/) {
@@ -32,6 +42,7 @@ Input PlainInput::Next(Host* /*host*/) {
     if (!lines_.empty()) {
       Input input = {Input::Kind::kLine, std::move(lines_.front())};
       lines_.pop_front();
+      input.is_cut = lines_.empty() && std::exchange(is_cut_, false);
       return input;
     }
     if (ended_) return {};
@@ -43,7 +54,8 @@ Input PlainInput::Next(Host* /*host*/) {
 
 void PlainInput::Read() {
   char bytes[size_t{1} << 16];
-  const ssize_t got = ReadStdinNow(bytes, sizeof bytes);
+  const ssize_t got = ReadNow(STDIN_FILENO, bytes, sizeof bytes);
+  is_cut_ |= IsCutByTerminal(STDIN_FILENO, bytes, got);
   const TextStream::Handler add = [this](const TextLine& line) { Add(line); };
   if (got > 0) {
     stream_.Take({bytes, static_cast<size_t>(got)}, add);

@@ -20,6 +20,7 @@ struct Input {
   enum class Kind { kLine, kDropped, kEnd };  // kDropped: discarded, as by Ctrl-C
   Kind kind = Kind::kEnd;
   std::string line;
+  bool is_cut = false;  // see IsCutByTerminal
 };
 
 // What a LineSource needs from the shell while it waits for a line.
@@ -51,9 +52,16 @@ class LineSource {
 // Whether a file that the user has named is stdin. An empty name means stdin too.
 bool IsStdin(const std::string& file);
 
-// Like read() on stdin, but fails with EAGAIN instead of blocking. Ctrl-C can discard input that
-// poll() has reported, and a blocked read would miss the signal.
-ssize_t ReadStdinNow(char* bytes, size_t size);
+// Like read(), but fails with EAGAIN instead of blocking. Ctrl-C can discard input that poll() has
+// reported, and a blocked read would miss the signal.
+ssize_t ReadNow(int fd, char* bytes, size_t size);
+
+// Linux's limit for a terminal's line, with the newline. The rest of a line is silently dropped.
+inline constexpr size_t kTerminalLineBytes = 4096;
+inline constexpr char kLineIsCut[] =
+    "the terminal cuts a line of this length: use a file or a pipe";
+// Whether a read from `fd`, with the result `got`, has returned a line that reaches this limit.
+bool IsCutByTerminal(int fd, const char* bytes, ssize_t got);
 
 // Reads lines from a pipe or a file on stdin, without a prompt.
 class PlainInput final : public LineSource {
@@ -77,6 +85,7 @@ class PlainInput final : public LineSource {
   std::deque<std::string> lines_;  // includes empty lines, so that line numbers stay correct
   size_t count_ = 0;               // how many lines were ever added to `lines_`
   bool ended_ = false;             // nothing follows `lines_`
+  bool is_cut_ = false;            // a terminal has cut the newest line
   std::string failure_;
 };
 

@@ -30,8 +30,15 @@ constexpr std::pair<const char*, const char*> kEmacsBindings[] = {
 
 void BindDefaults(EditLine* edit, const char* complete, bool is_vi) {
   el_set(edit, EL_BIND, "^I", complete, nullptr);
-  if (is_vi) return;  // a bound escape sequence would keep Escape from leaving insert mode
-  for (const auto& [key, action] : kEmacsBindings) el_set(edit, EL_BIND, key, action, nullptr);
+  for (const auto& [key, action] : kEmacsBindings) {
+    if (!is_vi) {
+      el_set(edit, EL_BIND, key, action, nullptr);
+    } else if (key[0] == '\033') {
+      // Bind a sequence only in command mode, or Escape would not leave insert mode. From insert
+      // mode, the sequence arrives there without its ESC. An unbound one would run as vi commands.
+      for (const char* keys : {key, key + 1}) el_set(edit, EL_BIND, "-a", keys, action, nullptr);
+    }
+  }
 }
 
 std::string EditrcPath() {

@@ -14,9 +14,6 @@
 namespace tidemark::cli {
 namespace {
 
-// Linux's limit for a terminal line. It silently truncates longer lines, but keeps the newline.
-constexpr size_t kTerminalLineBytes = 4096;
-
 void ShowNow(std::string_view text) {
   std::fwrite(text.data(), 1, text.size(), stdout);
   std::fflush(stdout);
@@ -53,13 +50,13 @@ Input PlainPrompt::Next(Host* host) {
 // Reads stdin once. A terminal returns at most one line per read().
 std::optional<Input> PlainPrompt::Read() {
   char bytes[kTerminalLineBytes];
-  const ssize_t got = ReadStdinNow(bytes, sizeof bytes);
+  const ssize_t got = ReadNow(STDIN_FILENO, bytes, sizeof bytes);
   if (got < 0 && (errno == EINTR || errno == EAGAIN)) return std::nullopt;
   if (got <= 0) {
     ShowNow("\n");
     return Input{};
   }
-  if (static_cast<size_t>(got) == sizeof bytes) {
+  if (IsCutByTerminal(STDIN_FILENO, bytes, got)) {
     ShowNow(Concat("nothing was done, because the terminal cuts a line of this length: ",
                    IsBareSystem() ? "pipe the command to the client instead\n"
                                   : "install libedit, or use `write KEY --file FILE`\n"));

@@ -37,6 +37,9 @@ class Pump {
   // SIGCONT gives kResumed. After the first kEnding, every call returns kEnding.
   Woken Wait(int fd, Time deadline);
 
+  // Takes a signal that has arrived, as Wait does. Returns nullopt if there is none.
+  std::optional<Woken> TakeSignal();
+
   // Sets the buffer for what the user types during a command. With nullptr, that input stays in the
   // terminal until the next line is read.
   void set_type_ahead(TypeAhead* type_ahead) { type_ahead_ = type_ahead; }
@@ -48,8 +51,6 @@ class Pump {
   std::optional<int> ending_signal() const { return ending_signal_; }
 
  private:
-  std::optional<Woken> TakeSignal();
-
   Background* const background_;
   Signals* const signals_;
   const bool interrupt_ends_;

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <system_error>
 
+#include "client_cli/terminal/output_watchdog.h"
 #include "common/base/assert.h"
 #include "common/process/interrupt.h"
 
@@ -48,6 +49,9 @@ std::optional<int> Signals::Take() {
   return last_number_;
 }
 
-void Signals::NoteEnd() const { NoteEndingSignal(last_number_, last_code_); }
+void Signals::NoteEnd() const {
+  NoteEndingSignal(last_number_, last_code_);
+  if (last_number_ != SIGCONT) AlertOutputWatchdog();
+}
 
 }  // namespace tidemark::cli

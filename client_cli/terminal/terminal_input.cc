@@ -56,6 +56,11 @@ bool IsSearching(EditLine* edit) {
   return line.find(L"\nbck") != line.npos || line.find(L"\nfwd") != line.npos;
 }
 
+bool HasViKeys(EditLine* edit) {
+  const char* editor = "";
+  return el_get(edit, EL_EDITOR, &editor) == 0 && std::string_view(editor) == "vi";
+}
+
 unsigned char ShowChoices(const std::vector<std::string>& choices) {
   constexpr size_t kMax = 200;
   std::string line = "\n";
@@ -251,7 +256,9 @@ bool TerminalInput::TakeEscape() {
   // During a history search, send an extra ESC first. The search consumes one ESC, so the rest of
   // the sequence would otherwise be inserted as text.
   const bool searching = IsSearching(edit_.get());
-  if (searching && keys().size() == 1) {  // the Escape key itself
+  // With vi keys, an ESC before a sequence is the Escape key, and not Alt.
+  const bool precedes_sequence = keys().starts_with("\033\033[") || keys().starts_with("\033\033O");
+  if ((searching && keys().size() == 1) || (precedes_sequence && HasViKeys(edit_.get()))) {
     escape_ = "\033";
     ++keys_taken_;
     return true;
@@ -276,7 +283,7 @@ bool TerminalInput::ReadKeys() {
   // Compact the buffer only occasionally, or a long paste would take quadratic time.
   if (keys_taken_ > keys_.size() / 2) keys_.erase(0, std::exchange(keys_taken_, 0));
   char bytes[4096];
-  const ssize_t got = ReadStdinNow(bytes, sizeof bytes);
+  const ssize_t got = ReadNow(STDIN_FILENO, bytes, sizeof bytes);
   if (got > 0) keys_.append(bytes, static_cast<size_t>(got));
   return got > 0 || (got < 0 && (errno == EINTR || errno == EAGAIN));
 }

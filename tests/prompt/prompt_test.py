@@ -1,5 +1,6 @@
 """Types at the prompt on a pseudo-terminal, with the keys of several terminals."""
 
+import itertools
 import os
 import pathlib
 import re
@@ -58,6 +59,16 @@ class Prompt(unittest.TestCase):
             self.start(HOME=str(home), NO_COLOR="1")
             self.assertIn("read KEY", self.complete("help rea", "d"))
             self.writes(keys, "ab")
+
+    def test_with_vi_keys_a_sequence_moves_the_cursor_and_is_never_run_as_commands(self) -> None:
+        home = temporary_folder(self)
+        (home / ".editrc").write_text("bind -v\n")
+        self.start(HOME=str(home), NO_COLOR="1")
+        for key, escapes in itertools.product([*WORD_LEFT[:-1], *WORD_RIGHT[:-1], *HOME[:-1], *END[:-1], *LEFT], ["", "\x1b"]):
+            self.writes(f"write k abcdef{LEFT[0] * 3}{escapes}{key}", "abcdef")
+            self.writes(f"write k abcdef{escapes}{key}", "abcdef")
+        self.writes(f"write k abcdef\x1b{LEFT[0]}x", "abcdf")
+        self.writes(f"write k abcdef\x1b{LEFT[0]}\x1b[3~", "abcdf")
 
     def test_editing_keys(self) -> None:
         for term in "xterm-256color", "rxvt", "screen", "linux":
