@@ -372,6 +372,7 @@ bool Data::NextParts(Slice* slice) {
       copy_->given_hash += HashWithVersion(HashText(order, item->text()), version);
     }
   }
+  TM_ASSERT(copy_->versions.empty());
   // Compare the recomputed hash with the incrementally updated one, to detect memory corruption.
   AssertIntact(copy_->given_hash == copy_->hash);
   return true;
@@ -556,6 +557,9 @@ void Data::BeginTable() {
 }
 
 void Data::EndTable() {
+  // An item may have got a new TTL after it was copied. Forget its original version, or another
+  // item that later gets the same address would be copied with that version.
+  for (const auto& [order, item] : copy_->items) copy_->versions.erase(item);
   Discard(&copy_->aside[copy_->table]);
   copy_->items.clear();
   copy_->given = 0;

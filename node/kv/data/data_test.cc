@@ -133,6 +133,86 @@ TEST(DataTest, CopyIsAPointInTimeView) {
   EXPECT_GT(whole, 120);
 }
 
+// Writes, renews and deletes long and short values. The keys share a few hash tables and one memory
+// pool, as in a large store. So slices end within a table, and deletions leave enough gaps for
+// defragmentation.
+class Renewer {
+ public:
+  using Versions = std::map<std::string, std::pair<std::string, KeyVersion>>;
+
+  explicit Renewer(uint64_t seed) : random_(seed) {
+    for (int number = 0; keys_.size() < 300; ++number) {
+      const std::string key = std::to_string(number);
+      if (HashText(0, key) >> 56 == 0) keys_.push_back(key);
+    }
+  }
+
+  // Returns how many steps of defragmentation were done during the copy.
+  int CopyWhileChanging() {
+    for (const std::string& key : keys_) Put(key);
+    const Versions frozen = model_;
+    Versions copied;
+    int steps = 0;
+    data_.BeginCopy();
+    const uint64_t changes = Below(60);
+    for (bool all = false; !all;) {
+      std::vector<StatePart> parts;
+      Slice slice(Below(8'000), &parts);
+      all = data_.NextParts(&slice);
+      for (const StatePart& part : parts) {
+        const auto& one = std::get<KeyPart>(part);
+        copied[std::string(one.key)] = {std::string(one.value), one.version};
+      }
+      for (uint64_t n = 0; n < changes; ++n) Change(keys_[Below(keys_.size())]);
+      if (Below(3) > 0 || !data_.untidy()) continue;
+      const size_t pooled = data_.pooled_bytes();
+      data_.Defragment();
+      steps += data_.pooled_bytes() != pooled ? 1 : 0;
+    }
+    data_.EndCopy();
+    EXPECT_TRUE(copied == frozen);
+    return steps;
+  }
+
+ private:
+  uint64_t Below(uint64_t n) { return random_.Next() % n; }
+
+  void Put(const std::string& key) {
+    const uint64_t bytes = Below(4) == 0 ? Item::kLongText - 2 + Below(4) : 1 + Below(6'000);
+    const KeyVersion version{++index_, Below(2), 0};
+    model_[key] = {std::string(bytes, static_cast<char>('1' + Below(9))), version};
+    data_.Put(key, model_[key].first, version);
+  }
+  void Change(const std::string& key) {
+    const uint64_t what = Below(4);
+    if (what == 0) return Put(key);
+    if (model_.count(key) == 0) return;
+    if (what == 1) {
+      model_.erase(key);
+      EXPECT_TRUE(data_.Erase(key));
+      return;
+    }
+    model_[key].second = {++index_, 1 + Below(1'000), 0};
+    data_.SetExpiring(*data_.ItemOf(key), model_[key].second);
+  }
+
+  Random random_;
+  std::vector<std::string> keys_;
+  uint64_t index_ = 0;
+  Data data_;
+  Versions model_;
+};
+
+TEST(DataTest, CopyKeepsTheVersionsOfValuesThatAreRenewedMeanwhile) {
+  int steps = 0;
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    Renewer renewer(seed);
+    for (int copies = 0; copies < 4; ++copies) steps += renewer.CopyWhileChanging();
+  }
+  EXPECT_GT(steps, 20);
+}
+
 TEST(DataTest, ASliceIsOfAboutTheSizeThatIsAskedFor) {
   Data data;
   for (int i = 0; i < 5000; ++i) data.Put("key" + std::to_string(i), std::string(100, '1'));
