@@ -36,6 +36,7 @@ Rules::Rules(const Options& options)
       bounds_log_for_absent_peer(Since(kRelease09, options) && options.raft.log_on_disk),
       ticks_around_term(Since(kRelease04, options)),
       checks_state_on_connect(Since(kRelease05, options)),
-      timeout_names_cause(Since(kRelease09, options)) {}
+      timeout_names_cause(Since(kRelease09, options)),
+      appends_in_order(Since(kRelease15, options) && options.reads_in_order) {}
 
 }  // namespace tidemark::server

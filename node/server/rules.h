@@ -93,6 +93,10 @@ struct Rules {
   const bool checks_state_on_connect;
   // The error for a timeout says what the request was waiting for.
   const bool timeout_names_cause;
+  // Only on stdin: a node that is the only voter appends writes in the order of their arrival.
+  // Without this rule, a short write overtakes a long one that waits for log space, and a write
+  // with a client's id overtakes one that waits for this node's registration as a writer.
+  const bool appends_in_order;
 };
 
 }  // namespace tidemark::server

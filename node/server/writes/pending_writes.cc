@@ -146,10 +146,12 @@ void PendingWrites::ProposeOrForward(Pending* write) {
 // replicates and commits the entry.
 void PendingWrites::ProposeOwn(Pending* write) {
   TM_ASSERT(node_.leads());
+  if (QueueBehindEarlier(*write)) return;
   if (!log_.CanAppend(write->payload)) {
     const std::optional<Obstacle> obstacle = log_.ObstacleTo(write->payload);
     if (obstacle && MayRefuse(*write, *obstacle)) return Refuse(write, *obstacle);
     waiting_for_room_.insert(write->number);
+    if (KeepsOrder()) has_queued_ = true;
     const bool polls = obstacle == Obstacle::kTail || log_.AwaitsRemoval(write->payload);
     if (polls) pending_.ScheduleRetry(write, node_.NextRetry());
     return;
@@ -249,6 +251,7 @@ void PendingWrites::PassDeadlines() {
   // Retry the writer's registration even if no write waits for it, because one will probably come.
   if (writer_.deadline() <= node_.now()) ProposeOpening();
   while (Pending* const write = pending_.TakeDue(node_.now())) Retry(write);
+  RetryQueued();
 }
 
 // Sends the write again, unless this follower's log already has it. Then only the retry timer
@@ -327,7 +330,19 @@ void PendingWrites::ForwardNext() {
   }
 }
 
+bool PendingWrites::QueueBehindEarlier(const Pending& write) {
+  const auto has_earlier = [&write](const std::set<uint64_t>& waiting) {
+    return !waiting.empty() && *waiting.begin() < write.number;
+  };
+  const bool is_behind = has_earlier(waiting_for_room_) || has_earlier(without_id_);
+  if (!is_behind || !KeepsOrder()) return false;
+  waiting_for_room_.insert(write.number);
+  has_queued_ = true;
+  return true;
+}
+
 void PendingWrites::RetryAppending() {
+  has_queued_ = false;
   if (!node_.leads()) return;
   ProposeOpening();
   for (const uint64_t number : std::exchange(waiting_for_room_, {}))
@@ -410,7 +425,9 @@ void PendingWrites::OpenAhead() {
 }
 
 void PendingWrites::Persisted(uint64_t sequence) {
-  if (writer_.Persisted(sequence)) ProposeOpening();
+  if (!writer_.Persisted(sequence)) return;
+  ProposeOpening();
+  RetryQueued();
 }
 
 void PendingWrites::ProposeOpening() {

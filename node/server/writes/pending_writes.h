@@ -62,8 +62,12 @@ class PendingWrites {
   void Suspend();
   // The leader or the term has changed, or there is no leader any more.
   void LeaderChanged();
-  // Call this after entries were applied, because a membership change may be complete.
-  void Advanced() { changes_.Advanced(); }
+  // Call this after entries were applied, because a membership change may be complete, and writes
+  // may have waited for these entries.
+  void Advanced() {
+    changes_.Advanced();
+    RetryQueued();
+  }
   // Forwards the queued writes that now fit under the limit on forwarded bytes.
   void ForwardNext();
   // All records up to those of step `sequence` are on disk.
@@ -128,6 +132,14 @@ class PendingWrites {
   void ProposeOrForward(Pending* write);
   void Retry(Pending* write);
   void ProposeOwn(Pending* write);
+  bool KeepsOrder() const { return node_.rules().appends_in_order && node_.raft().alone(); }
+  // Returns true, and queues `write`, if an earlier write must be appended first.
+  bool QueueBehindEarlier(const Pending& write);
+  // Retries the writes that wait in order. Call this when the first waiting write may have failed,
+  // or may have become ready to be appended.
+  void RetryQueued() {
+    if (has_queued_) RetryAppending();
+  }
   void SetMayBeInALog(Pending* write);
   std::optional<Obstacle> KnownObstacle() const;
   static bool MayRefuse(const Pending& write, Obstacle obstacle);
@@ -166,6 +178,7 @@ class PendingWrites {
   // Writes that this leader cannot append yet. They wait, for example, for log space, for this
   // term's first entry to be committed, or for a leadership transfer to end.
   std::set<uint64_t> waiting_for_room_;
+  bool has_queued_ = false;  // true if one of these writes began to wait while KeepsOrder()
   // The numbers of the writes with each id, in ascending order. A client may send the same id
   // several times, with the same command or with another one.
   absl::flat_hash_map<protocol::WriteName, absl::InlinedVector<uint64_t, 1>> by_id_;

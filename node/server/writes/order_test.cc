@@ -1,0 +1,97 @@
+// Tests that a single node on stdin appends writes in their order, even if some have to wait.
+#include <cstdint>
+#include <string>
+#include <variant>
+
+#include "gtest/gtest.h"
+#include "node/server/testing/cluster.h"
+#include "node/server/testing/sessions.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server {
+namespace {
+
+class WritesInOrder : public ::testing::Test {
+ protected:
+  static Options OnStdin(raft::Behavior behavior = raft::Behavior::kNewest) {
+    Options options;
+    options.reads_in_order = true;
+    options.raft.behavior = behavior;
+    return options;
+  }
+
+  // Sends a write that has to wait for log space, and returns its msg_id.
+  static int64_t SendLongWrite(testing::Cluster* cluster) {
+    cluster->Write("n1", "x", "0");
+    cluster->DeliverTogether("n1", {Room{.sequence = UINT32_MAX, .bytes = kLittle}});
+    return cluster->Send("n1", Write(std::string(2 * kLittle, '1')));
+  }
+  static protocol::RequestBody Write(const std::string& value) {
+    return protocol::WriteRequest{protocol::Write{"x", value}, {}};
+  }
+  static bool IsDone(const protocol::ReplyBody* reply) {
+    return reply != nullptr && !std::holds_alternative<protocol::Error>(*reply);
+  }
+
+  static constexpr uint64_t kLittle = 50'000;
+  testing::Cluster cluster_{{.node_ids = {"n1"}, .options = OnStdin()}};
+};
+
+TEST_F(WritesInOrder, AShortWriteWaitsBehindALongOne) {
+  const int64_t first = SendLongWrite(&cluster_);
+  const int64_t second = cluster_.Send("n1", Write("2"));
+  cluster_.Advance(1'000);
+  EXPECT_EQ(cluster_.Answer(second), nullptr);
+  cluster_.DeliverTogether("n1", {Room{.sequence = UINT32_MAX, .bytes = 10 * kLittle}});
+  EXPECT_TRUE(IsDone(cluster_.Answer(first)));
+  EXPECT_EQ(testing::ValueOf(cluster_.Read("n1", "x")), "2");
+}
+
+TEST_F(WritesInOrder, ADeleteGoesOnWhenAFullDiskRefusesTheWriteBeforeIt) {
+  const int64_t first = SendLongWrite(&cluster_);
+  const int64_t second = cluster_.Send("n1", protocol::WriteRequest{protocol::Delete{"x"}, {}});
+  cluster_.DeliverTogether("n1", {Room{.sequence = UINT32_MAX, .bytes = kLittle, .full = true}});
+  ASSERT_NE(cluster_.Answer(first), nullptr);
+  EXPECT_EQ(testing::AsError(*cluster_.Answer(first)).reason, protocol::Reason::kNoRoom);
+  EXPECT_TRUE(IsDone(cluster_.Answer(second)));
+}
+
+TEST_F(WritesInOrder, AWriteGoesOnWhenTheWriteBeforeItTimesOut) {
+  const int64_t first = SendLongWrite(&cluster_);
+  cluster_.Advance(5'000);
+  const int64_t second = cluster_.Send("n1", Write("2"));
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(first) != nullptr; }));
+  EXPECT_FALSE(IsDone(cluster_.Answer(first)));
+  EXPECT_TRUE(IsDone(cluster_.Answer(second)));
+}
+
+// No time passes, as on the virtual clock.
+TEST_F(WritesInOrder, AMemberIsAddedAgainAsSoonAsItsRemovalIsComplete) {
+  using Kind = protocol::ChangeMember::Kind;
+  for (const bool writes : {false, true}) {
+    Options options = OnStdin();
+    options.raft.learners = {"n2"};
+    testing::Cluster cluster({.node_ids = {"n1", "n2"}, .options = options});
+    cluster.Write("n1", "x", "0");
+    cluster.Hang("n1");
+    int64_t last = 0;
+    for (const Kind kind : {Kind::kRemove, Kind::kAdd}) {
+      last = cluster.Send("n1", protocol::WriteRequest{protocol::ChangeMember{kind, "n2"}, {}});
+    }
+    if (writes) last = cluster.Send("n1", Write("1"));
+    cluster.Resume("n1");
+    EXPECT_TRUE(IsDone(cluster.Answer(last))) << writes;
+  }
+}
+
+TEST_F(WritesInOrder, IsNoRuleForServeOrForAnOlderRecording) {
+  for (const Options& options : {Options(), OnStdin(raft::Behavior::kRelease10)}) {
+    testing::Cluster cluster({.node_ids = {"n1"}, .options = options});
+    const int64_t first = SendLongWrite(&cluster);
+    EXPECT_NE(testing::IndexOf(cluster.Write("n1", "x", "2")), 0u);
+    EXPECT_EQ(cluster.Answer(first), nullptr);
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::server
