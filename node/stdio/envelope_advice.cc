@@ -6,11 +6,13 @@
 #include "common/json/json.h"
 #include "common/json/scan.h"
 #include "common/text/one_line.h"
+#include "node/wire/gateway.h"
 
 namespace tidemark::stdio {
 namespace {
 
-// Longer requests are not quoted in the advice, because the log would truncate them.
+// Longer requests are not quoted in the advice, because the log would truncate them. Neither
+// are requests that may contain an access token.
 constexpr size_t kMaxShownRequest = 1'000;
 
 std::string_view StringMember(const json::JsonView& object, std::string_view name) {
@@ -19,7 +21,7 @@ std::string_view StringMember(const json::JsonView& object, std::string_view nam
 }
 
 std::string ShownBody(std::string_view line) {
-  if (line.size() > kMaxShownRequest) return "YOUR_REQUEST";
+  if (line.size() > kMaxShownRequest || wire::WithoutSecrets(line) != line) return "YOUR_REQUEST";
   const json::Json message = json::ParseJson(line).value_or(json::Json::Object());
   const json::Json* const inner = message.Find("body");
   json::Json body = inner != nullptr ? *inner : message;

@@ -42,5 +42,10 @@ TEST(EnvelopeAdvice, DoesNotRepeatALongRequest) {
               Optional(EndsWith("YOUR_REQUEST}")));
 }
 
+TEST(EnvelopeAdvice, DoesNotRepeatAnAccessToken) {
+  EXPECT_THAT(AdviseEnvelope(R"({"type": "auth", "token": "a.5be1c09a66fe2c4294be54a9"})", "n1"),
+              Optional(EndsWith("YOUR_REQUEST}")));
+}
+
 }  // namespace
 }  // namespace tidemark::stdio

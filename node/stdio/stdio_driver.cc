@@ -116,6 +116,7 @@ host::ExitStatus StdioDriver::Loop() {
 void StdioDriver::WaitForInput() {
   while (!stopped_) {
     Flush();
+    if (stopped_) return;
     pollfd fds[] = {{in_fd_, POLLIN, 0}, {node_ == nullptr ? -1 : node_->wake_fd(), POLLIN, 0}};
     const bool woken = poll(fds, 2, WaitMs()) > 0;
     TakeFromDisk();
@@ -156,8 +157,12 @@ void StdioDriver::TakeLine(const TextLine& line) {
     return Log(logging::Level::kWarning, Concat("refused a message: ", line.problem), kRefused);
   }
   // Ignore a byte order mark only on the first line. On later lines it is reported as an error.
-  const std::string_view text = line.number == 1 ? line.text : line.with_marks;
-  wire::Incoming incoming = wire::Decode(text, line.truncated, gateway_);
+  std::string_view text = line.number == 1 ? line.text : line.with_marks;
+  // A long line may have been read whole just to find its type (see LimitFor).
+  const bool is_too_long =
+      text.size() > gateway_.max_line_bytes && !wire::IsPeerMessage(wire::TypeIn(text));
+  if (is_too_long) text = text.substr(0, gateway_.max_line_bytes);
+  wire::Incoming incoming = wire::Decode(text, line.truncated || is_too_long, gateway_);
   if (auto* const refused = std::get_if<wire::Refused>(&incoming.message);
       refused != nullptr && !refused->from) {
     const NodeId self = node_ == nullptr ? "" : node_->server().node_id();
@@ -229,7 +234,8 @@ bool StdioDriver::HoldsMany() const {
 
 size_t StdioDriver::LimitFor(std::string_view beginning) const {
   if (node_ == nullptr) return 0;
-  if (!node_->server().raft().IsPeer(wire::SenderIn(beginning))) return 0;
+  const std::string type = wire::TypeIn(beginning);
+  if (!type.empty() && !wire::IsPeerMessage(type)) return 0;
   // Use the cluster's limits if the node has received them, and otherwise its own. Until then, peer
   // messages are short.
   const raft::Configuration* configuration = node_->server().raft().log().configuration();
@@ -245,7 +251,7 @@ bool StdioDriver::Misdirected(const std::string& dest, const protocol::ClientRef
 
 void StdioDriver::RefuseMisdirected(const std::string& dest, const protocol::ClientRef* from) {
   const std::string text = wire::Misdirected(node_->server().node_id(), dest);
-  Log(logging::Level::kWarning, text, kMisdirected);
+  Log(logging::Level::kWarning, wire::WithoutSecrets(text), kMisdirected);
   if (from != nullptr) {
     Refuse(dest, *from, {.code = protocol::ErrorCode::kMalformed, .text = text});
   } else {
@@ -298,6 +304,8 @@ void StdioDriver::StartNode(const protocol::InitRequest& init) {
   node_->Begin(Now());
   AfterStep();
   if (!stopped_) LetLevelRise();
+  // A single node wins its election and applies its log before it takes its first request.
+  while (!stopped_ && Alone() && node_->disk_busy()) AwaitDisk();
 }
 
 void StdioDriver::AnswerInit(bool now_or_never) {
@@ -413,6 +421,7 @@ void StdioDriver::TakeFromDisk() {
 
 void StdioDriver::AwaitDisk() {
   Flush();
+  if (stopped_) return;
   pollfd disk{node_->wake_fd(), POLLIN, 0};
   if (!node_->disk_ready()) poll(&disk, 1, WaitMs());
   TakeFromDisk();
@@ -426,7 +435,7 @@ void StdioDriver::AdvanceTo(Time target) {
     std::vector<server::Input> inputs;
     inputs.emplace_back(server::DeadlinePassed{});
     Step(&inputs);
-    TM_ASSERT(deadline_ > due);
+    TM_ASSERT(stopped_ || deadline_ > due);
   }
   virtual_now_ = target;
   log_->PassDeadline(virtual_now_);

@@ -64,8 +64,10 @@ class StdioDriver : private host::FrontEnd {
   // Unreachable: wire::Decode refuses `auth` on stdin.
   void Take(const std::string& dest, protocol::AuthRequest& auth);
   void Take(const std::string& dest, wire::Refused& refused);
-  // Returns the higher length limit for a line that starts with `beginning`, or 0 unless a peer
-  // sent it. Peer messages may exceed the limit for clients, because they wrap clients' values.
+  // Returns the higher length limit for a line that starts with `beginning`, or 0 if the line
+  // cannot be a peer message. Peer messages may exceed the limit for clients, because they wrap
+  // clients' values. The sender is no guide, because a leader may have joined without this node's
+  // knowledge.
   size_t LimitFor(std::string_view beginning) const;
   bool HoldsMany() const;
   // If `dest` is another node, refuses the message and returns true. `from` is null for a peer

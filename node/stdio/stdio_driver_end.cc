@@ -34,8 +34,7 @@ host::ExitStatus StdioDriver::EndOfInput(LineReader::State state) {
 bool StdioDriver::Alone() const { return node_->server().raft().alone(); }
 
 // Lets a cluster with data from an older release raise its feature level (protocol version). stdin
-// has no handshake, so assume that all members run this release. A single node raises the level
-// before its first request.
+// has no handshake, so assume that all members run this release.
 void StdioDriver::LetLevelRise() {
   const raft::Raft& raft = node_->server().raft();
   const raft::Level newest = options_.server.raft.newest_level;
@@ -47,7 +46,6 @@ void StdioDriver::LetLevelRise() {
         server::PeerConnected{{member.node, member.peer_address, member.client_address, newest}});
   }
   StepPending();
-  while (!stopped_ && Alone() && node_->disk_busy()) AwaitDisk();
 }
 
 void StdioDriver::FinishWrites() {

@@ -1,5 +1,6 @@
 #include "node/wire/gateway.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -113,8 +114,10 @@ template <typename Value>
 [[gnu::cold]] Incoming Refuse(const Value& message, std::string_view line, protocol::Error error,
                               const GatewayOptions& options) {
   TM_ASSERT(!error.text.empty());
-  std::string log = Concat("refused a message: ", Escaped(error.text, 1000),
-                           "; it begins: ", Escaped(line, kExcerptBytes));
+  // Look beyond the excerpt, to recognize an access token that begins at the excerpt's end.
+  const std::string beginning = WithoutSecrets(line.substr(0, 2 * kExcerptBytes));
+  std::string log = Concat("refused a message: ", Escaped(WithoutSecrets(error.text), 1000),
+                           "; it begins: ", Escaped(beginning, kExcerptBytes));
   KeepReleasedWords(&error.text);
   return {StringIn(message, "dest"),
           {},
@@ -252,8 +255,8 @@ size_t BytesInWords(std::string_view line, const BrokenScan& broken) {
   return to_the_end ? line.size() : broken.offset;
 }
 
-// Builds the error for malformed JSON without reparsing the line. Only a line whose `src` is a
-// peer's name can be above the size limit here.
+// Builds the error for malformed JSON without reparsing the line. Only a line with the type of a
+// peer message can be above the size limit here.
 protocol::Error MalformedLate(const BrokenScan& broken, size_t size,
                               const GatewayOptions& options) {
   if (size > options.max_line_bytes) {
@@ -294,12 +297,35 @@ Incoming Decode(std::string_view line, bool truncated, const GatewayOptions& opt
   return DecodeUncertain(line, broken.number_end, options);
 }
 
-std::string SenderIn(std::string_view beginning) {
-  constexpr size_t kEnvelope = 4'096;
+std::string TypeIn(std::string_view beginning) {
   BrokenScan broken;
-  const std::optional<JsonScan> scan =
-      ScanJson(beginning.substr(0, kEnvelope), kNestedLimits.max_depth, &broken);
-  return StringIn(scan ? scan->root() : broken.read->root(), "src");
+  const std::optional<JsonScan> scan = ScanJson(beginning, kNestedLimits.max_depth, &broken);
+  const JsonView* const body = (scan ? scan->root() : broken.read->root()).Find("body");
+  return body == nullptr ? "" : StringIn(*body, "type");
+}
+
+// A refused line may have no readable type or field names, so a token's secret is recognized by its
+// shape: a word with a digit, which is either long or was shortened for an error's text.
+std::string WithoutSecrets(std::string_view text) {
+  constexpr std::string_view kBreaks = " \"',.:[]{}";
+  constexpr size_t kLongWord = 21;  // longer than any 64-bit number
+  const auto end_of_word = [&](size_t at) {
+    return std::min(text.find_first_of(kBreaks, at), text.size());
+  };
+  std::string masked(text);
+  for (size_t begin = 0; begin < text.size(); begin = end_of_word(begin) + 1) {
+    const std::string_view word = text.substr(begin, end_of_word(begin) - begin);
+    const bool has_digit = word.find_first_of("0123456789") != std::string_view::npos;
+    const bool was_shortened = text.substr(begin + word.size()).starts_with("...");
+    if (!has_digit || (word.size() < kLongWord && !was_shortened)) continue;
+    // A stray character may have split the token, so also mask the words that are that close.
+    const size_t from = begin < 2 ? 0 : text.find_last_of(kBreaks, begin - 2) + 1;
+    const size_t to = end_of_word(begin + word.size() + 1);
+    for (size_t i = from; i < to; ++i) {
+      if (kBreaks.find(text[i]) == std::string_view::npos) masked[i] = '*';
+    }
+  }
+  return masked;
 }
 
 std::string Misdirected(std::string_view node, std::string_view dest) {

@@ -49,9 +49,13 @@ Incoming Decode(std::string_view line, bool truncated, const GatewayOptions& opt
 // Returns whether the line has nothing but white space.
 bool IsBlank(std::string_view line);
 
-// Returns the `src` of a line that starts with `beginning`, or an empty string if it is unreadable.
-// `src` precedes the body, so only the first 4 KiB are parsed.
-std::string SenderIn(std::string_view beginning);
+// Returns the `type` in the body of a line that starts with `beginning`. Returns an empty string if
+// the type is unreadable, or is not complete in `beginning`.
+std::string TypeIn(std::string_view beginning);
+
+// Returns `text` with asterisks in place of anything that may be an access token. Use this before
+// logging bytes from a client, and before shortening them.
+std::string WithoutSecrets(std::string_view text);
 
 // A line from a client's own connection. It may lack `src` and `dest`, or be a bare body. Messages
 // between nodes, `init` and `advance` are refused there.

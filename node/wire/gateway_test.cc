@@ -265,6 +265,65 @@ TEST(Log, IsOnePrintableLineThatShowsHowTheMessageBegan) {
   EXPECT_EQ(Refusal("").log, "refused a message: the line is empty; it begins: ");
 }
 
+// As `node token` makes a secret, and as an operator might.
+constexpr std::string_view kAccessSecrets[] = {
+    "5be1c09a66fe2c4294be54a9ce54df8f78199f013f4744f2ee20a466d1342543",
+    "q3Zk+Vd8xN/mB2rTy7LcW0pHs-Ge5UaJ_o9FiXv4KwE="};
+
+void ExpectNoPieceInLog(std::string_view secret, const std::string& line) {
+  constexpr size_t kPiece = 6;
+  for (const GatewayOptions& options : {kOfOneClient, GatewayOptions()}) {
+    const std::string log = Refusal(line, /*truncated=*/false, options).log;
+    for (size_t at = 0; at + kPiece <= secret.size(); ++at) {
+      ASSERT_EQ(log.find(secret.substr(at, kPiece)), std::string::npos) << line << "\n" << log;
+    }
+  }
+}
+
+TEST(Log, HasNoAccessTokenOfALineThatIsWrongAtAnyByte) {
+  for (const std::string_view secret : kAccessSecrets) {
+    const std::string auth = Concat(R"({"type":"auth","token":"shop.)", secret, R"(","msg_id":1})");
+    for (const std::string& line :
+         {auth, Concat(R"({"src":"c1","dest":"n1","body":)", auth, "}")}) {
+      for (size_t at = 0; at < line.size(); ++at) {
+        ExpectNoPieceInLog(secret, line.substr(0, at) + line.substr(at + 1));
+        for (const char wrong : "\"\\ ,:{]x0\t\xff"s) {
+          ExpectNoPieceInLog(secret, line.substr(0, at) + wrong + line.substr(at));
+          ExpectNoPieceInLog(secret, line.substr(0, at) + wrong + line.substr(at + 1));
+        }
+      }
+    }
+  }
+}
+
+// The log's excerpt and the error's text each show only a beginning.
+TEST(Log, HasNoAccessTokenWhereverTheTextIsShortened) {
+  const std::string_view secret = kAccessSecrets[0];
+  for (size_t size = 1; size < 130; ++size) {
+    const std::string token = Concat("\"shop.", secret, "\"");
+    const std::string before = Concat("\"", std::string(size, 'x'), "\"");
+    ExpectNoPieceInLog(secret, Concat(R"({"type":)", before, R"(,"token":)", token, "}"));
+    ExpectNoPieceInLog(secret,
+                       Concat(R"({"type":"auth","msg_id":1,"token":[)", before, ",", token, "]}"));
+  }
+}
+
+TEST(Log, ShowsAllOfALineButItsAccessToken) {
+  const std::string line = Concat(R"({"type": "auth", "token": "shop.)", kAccessSecrets[0], "\"}");
+  EXPECT_EQ(
+      Refusal(line, /*truncated=*/false, kOfOneClient).log,
+      Concat("refused a message: ", Refusal(line, false, kOfOneClient).error.text,
+             R"(; it begins: {"type": "auth", "token": "****.)", std::string(64, '*'), "\"}"));
+}
+
+TEST(TypeInALine, IsEmptyUntilItIsComplete) {
+  const std::string line = R"({"body":{"key":{"type":"x"},"type":"append_entries"},"src":"n2"})";
+  const size_t complete = line.find(R"(},"src")");
+  for (size_t size = 0; size <= line.size(); ++size) {
+    EXPECT_EQ(TypeIn(line.substr(0, size)), size < complete ? "" : "append_entries") << size;
+  }
+}
+
 TEST(Envelope, IsRefusedWithAShortText) {
   const std::string name(100'000, 'n');
   const Refused refused =
