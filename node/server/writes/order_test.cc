@@ -65,23 +65,20 @@ TEST_F(WritesInOrder, AWriteGoesOnWhenTheWriteBeforeItTimesOut) {
   EXPECT_TRUE(IsDone(cluster_.Answer(second)));
 }
 
-// No time passes, as on the virtual clock.
-TEST_F(WritesInOrder, AMemberIsAddedAgainAsSoonAsItsRemovalIsComplete) {
+TEST_F(WritesInOrder, AChangeThatWaitsForARemovalHoldsNoWriteBack) {
   using Kind = protocol::ChangeMember::Kind;
-  for (const bool writes : {false, true}) {
-    Options options = OnStdin();
-    options.raft.learners = {"n2"};
-    testing::Cluster cluster({.node_ids = {"n1", "n2"}, .options = options});
-    cluster.Write("n1", "x", "0");
-    cluster.Hang("n1");
-    int64_t last = 0;
-    for (const Kind kind : {Kind::kRemove, Kind::kAdd}) {
-      last = cluster.Send("n1", protocol::WriteRequest{protocol::ChangeMember{kind, "n2"}, {}});
-    }
-    if (writes) last = cluster.Send("n1", Write("1"));
-    cluster.Resume("n1");
-    EXPECT_TRUE(IsDone(cluster.Answer(last))) << writes;
+  Options options = OnStdin();
+  options.raft.learners = {"n2"};
+  testing::Cluster cluster({.node_ids = {"n1", "n2"}, .options = options});
+  cluster.Write("n1", "x", "0");
+  int64_t change = 0;
+  for (const Kind kind : {Kind::kRemove, Kind::kAdd}) {
+    change = cluster.Send("n1", protocol::WriteRequest{protocol::ChangeMember{kind, "n2"}, {}});
   }
+  EXPECT_TRUE(IsDone(cluster.Answer(cluster.Send("n1", Write("1")))));
+  EXPECT_EQ(cluster.Answer(change), nullptr);
+  cluster.Advance(1'000);
+  EXPECT_TRUE(IsDone(cluster.Answer(change)));
 }
 
 TEST_F(WritesInOrder, IsNoRuleForServeOrForAnOlderRecording) {

@@ -151,7 +151,6 @@ void PendingWrites::ProposeOwn(Pending* write) {
     const std::optional<Obstacle> obstacle = log_.ObstacleTo(write->payload);
     if (obstacle && MayRefuse(*write, *obstacle)) return Refuse(write, *obstacle);
     waiting_for_room_.insert(write->number);
-    if (KeepsOrder()) has_queued_ = true;
     const bool polls = obstacle == Obstacle::kTail || log_.AwaitsRemoval(write->payload);
     if (polls) pending_.ScheduleRetry(write, node_.NextRetry());
     return;
@@ -331,11 +330,16 @@ void PendingWrites::ForwardNext() {
 }
 
 bool PendingWrites::QueueBehindEarlier(const Pending& write) {
-  const auto has_earlier = [&write](const std::set<uint64_t>& waiting) {
-    return !waiting.empty() && *waiting.begin() < write.number;
+  if ((waiting_for_room_.empty() && without_id_.empty()) || !KeepsOrder()) return false;
+  // A change of the members that polls for a removal holds nothing back. The removal needs a
+  // heartbeat, and a virtual clock may never advance that far.
+  const auto holds_back = [this](uint64_t number) {
+    return pending_.Find(number)->retry_at == Time::Never();
   };
-  const bool is_behind = has_earlier(waiting_for_room_) || has_earlier(without_id_);
-  if (!is_behind || !KeepsOrder()) return false;
+  const auto has_earlier = [&](const std::set<uint64_t>& waiting) {
+    return std::any_of(waiting.begin(), waiting.lower_bound(write.number), holds_back);
+  };
+  if (!has_earlier(waiting_for_room_) && !has_earlier(without_id_)) return false;
   waiting_for_room_.insert(write.number);
   has_queued_ = true;
   return true;
