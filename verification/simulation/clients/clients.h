@@ -195,6 +195,8 @@ class Clients {
   // Turns some calls into those of level 3, and lets some reads be stale during an outage.
   void DrawLevel3(Call* call) const;
   void DrawTxnOps(Random* random, Call* call) const;
+  // Turns some writes into writes of long values, or into renewals of their lifetimes.
+  void DrawLongValues(Call* call) const;
   static protocol::Txn StoreTxnOf(const Call& call);
   // Returns the time for which the history promises that such a lifetime lasts.
   int64_t RecordedTtl(uint64_t ttl_ms) const;

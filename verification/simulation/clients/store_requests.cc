@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <iterator>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "common/base/concat.h"
+#include "node/kv/data/item_pools.h"
+#include "node/kv/hash.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/clients/clients.h"
 
@@ -50,6 +54,20 @@ protocol::ReadBounds DrawBounds(Random* random) {
   return bounds;
 }
 
+// Returns the keys of long values. They share one of the store's hash tables, as the keys of a
+// large store do, so that a slice of a snapshot can end within that table.
+const std::vector<std::string>& KeysOfLongValues() {
+  static const auto* const kKeys = [] {
+    auto* const keys = new std::vector<std::string>();
+    for (int number = 0; keys->size() < 12; ++number) {
+      std::string key = Concat("\"s/", number, "\"");
+      if (kv::HashText(0, key) >> (64 - kv::kTableBits) == 0) keys->push_back(std::move(key));
+    }
+    return keys;
+  }();
+  return *kKeys;
+}
+
 }  // namespace
 
 std::string Clients::DrawStoreKey(Random* random) const {
@@ -69,6 +87,7 @@ bool Clients::DrawStore(Call* call, std::optional<bool> reads) {
     DrawStoreWrite(&random, call);
   }
   DrawLevel3(call);
+  DrawLongValues(call);
   return true;
 }
 
@@ -209,6 +228,37 @@ void Clients::DrawTxnOps(Random* random, Call* call) const {
   // The number in its last operation identifies the call.
   extras.ops.push_back({ChancePercent(random, 70) ? Op::kAdd : Op::kWrite, DrawStoreKey(random),
                         Concat(call->ordinal)});
+}
+
+// A long value gets its new lifetime in place, even while a snapshot needs the former one. This is
+// drawn only if the workload is, so that the seeds of mutants and of seed_test.sh stay as they are.
+void Clients::DrawLongValues(Call* call) const {
+  // With this number the seeds of known_seeds_test.cc have no long values.
+  constexpr uint64_t kOfLongValues = 749;
+  const bool may =
+      settings_.workload == Workload::kDrawn && plan_.large_permille > 0 && !plan_.slow;
+  if (!may || !Writes(call->function)) return;
+  if (Chance(settings_.seed, kOfLongValues, 0).Between(0, 1) == 0) return;
+  Random random = Chance(settings_.seed, kOfLongValues, uint64_t{call->ordinal} + 1);
+  if (ChancePercent(&random, 40)) return;
+  using Op = protocol::TxnOp::Kind;
+  const std::vector<std::string>& keys = KeysOfLongValues();
+  Extras& extras = *call->extras;
+  extras = {.jumped_us = extras.jumped_us};
+  if (ChancePercent(&random, 30)) {
+    // A record must fit into a segment.
+    const auto longest = static_cast<int64_t>(plan_.segment_bytes / 4);
+    call->function = Function::kWrite;
+    call->key = keys[static_cast<size_t>(random.Between(0, std::ssize(keys) - 1))];
+    call->large = static_cast<size_t>(random.Between(longest / 2, longest));
+    return;
+  }
+  call->function = Function::kTxn;
+  for (const std::string& key : keys) {
+    if (ChancePercent(&random, 50))
+      extras.ops.push_back({Op::kSetTtl, key, Concat(random.Between(1, 30'000))});
+  }
+  extras.ops.push_back({Op::kWrite, call->key, Concat(call->ordinal)});
 }
 
 // One of level 2 changes its key twice, and perhaps another one.
