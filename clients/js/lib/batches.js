@@ -176,7 +176,8 @@ class Batches {
   /** @param {Group["kind"]} kind @param {Read[]} reads */
   #ask(kind, reads) {
     const { maxStalenessMs, staleIfErrorMs } = reads[0].how;
-    const how = { session: sessionOf(kind, reads), maxStalenessMs, staleIfErrorMs, hasFallback: true };
+    const isAborted = () => reads.some((read) => read.how.signal?.aborted);
+    const how = { session: sessionOf(kind, reads), maxStalenessMs, staleIfErrorMs, hasFallback: true, isAborted };
     const query = { meta: reads.some((read) => read.how.withMeta), if_behind: kind === "highest" ? "fail" : undefined };
     return this.#send(reads.map(({ key }) => key), how, query);
   }

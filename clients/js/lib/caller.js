@@ -5,7 +5,7 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const { Access } = require("./access.js");
 const { Attempts } = require("./attempts.js");
 const { Endpoint } = require("./endpoint.js");
-const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, refusal } = require("./errors.js");
+const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, Unavailable, refusal } = require("./errors.js");
 const { Dial } = require("./fallbacks.js");
 const { Findings } = require("./findings.js");
 const { parse } = require("./json.js");
@@ -32,6 +32,7 @@ const { Trust } = require("./trust.js");
  * @property {AbortSignal} [signal] never set for users' writes, because the session would not record that an aborted
  *   write may have been applied
  * @property {boolean} [hasFallback] give up after a failed or slow try, because the caller has a fallback
+ * @property {() => boolean} [isAborted] whether the application has aborted a read of this batch, which goes on
  * @property {number} [deadline] the call's original deadline, if the call began with an earlier request
  * @property {boolean} [inBackground] the request does not keep the process alive
  * @property {boolean} [hasSoftBound] omit the staleness bound at a lazy replica, which lags on purpose to expose the
@@ -48,6 +49,9 @@ const { Trust } = require("./trust.js");
  *
  * @typedef {import("./attempts.js").Outcome} Outcome
  * @typedef {import("./tries.js").Try & {result: import("./tries.js").Result}} Ended
+ *
+ * The request for a client id, with the latest deadline of the writes that wait for that id.
+ * @typedef {{deadline: number, found: Findings, ended?: Promise<void>}} Opening
  *
  * @typedef {object} Writer a client id and its sequence numbers, with which the cluster deduplicates writes
  * @property {number} client
@@ -139,7 +143,7 @@ class Caller {
   #writer;
   /** The client id in use before close(). The cluster may still hold its write results. @type {Writer | undefined} */
   #closedWriter;
-  /** @type {Promise<void> | undefined} */
+  /** @type {Opening | undefined} */
   #opening;
   #wasUnusable = false;
 
@@ -283,10 +287,43 @@ class Caller {
     return token;
   }
 
-  /** @param {number} deadline */
-  async #open(deadline) {
+  /**
+   * Waits for a client id. Each id costs a log entry and space in the cluster, so concurrent first writes share one
+   * request, which goes on until the last of their deadlines.
+   * @param {number} deadline
+   */
+  async #awaitId(deadline) {
+    if (!this.#opening) {
+      const found = Object.assign(new Findings(), { why: `${this.route.endpoint}: no answer in time` });
+      this.#opening = { deadline, found };
+      this.#opening.ended = this.#open(this.#opening).finally(() => (this.#opening = undefined));
+    }
+    const opening = this.#opening;
+    opening.deadline = Math.max(opening.deadline, deadline);
+    let timer;
+    await new Promise((resolve, reject) => {
+      // The write with the last deadline gets the request's own error, unless a later write joins first.
+      const giveUp = () => {
+        if (deadline < opening.deadline) reject(opening.found.error("unavailable"));
+        else timer = setTimeout(giveUp, 10).unref();
+      };
+      timer = setTimeout(giveUp, Math.max(deadline - performance.now(), 0)).unref();
+      opening.ended?.then(resolve, reject);
+    }).finally(() => clearTimeout(timer));
+  }
+
+  /** @param {Opening} opening @returns {Promise<void>} */
+  async #open(opening) {
     const request = { method: "POST", target: "/v1/clients", body: "{}", opens: true, reopens: this.#wasUnusable };
-    const { body } = await this.#try(request, {}, deadline);
+    const { deadline, found } = opening;
+    let body;
+    try {
+      ({ body } = await this.#try(request, {}, deadline, found));
+    } catch (error) {
+      const hasTimedOut = error instanceof Unavailable && performance.now() >= deadline - this.#timeoutMs / 5;
+      if (hasTimedOut && deadline < opening.deadline) return this.#open(opening);
+      throw error;
+    }
     if (!Number.isInteger(body?.client) || !/^\w+$/.test(body.key ?? "")) {
       throw new NoEffect("the answer to POST /v1/clients is not a node's");
     }
@@ -298,10 +335,7 @@ class Caller {
     for (;;) {
       const writer = request.writer ?? this.#writer;
       if (!writer) {
-        // Each client id costs a log entry and space in the cluster, so concurrent first writes share one request for
-        // an id. If that request fails, the waiting writes ask again, with their own deadlines.
-        if (this.#opening) await this.#opening.catch(() => {});
-        else await (this.#opening = this.#open(deadline).finally(() => (this.#opening = undefined)));
+        await this.#awaitId(deadline);
         continue;
       }
       const seq = ++writer.last;
@@ -326,7 +360,7 @@ class Caller {
    * Sends the request, and retries until a node gives a final answer, `Attempts` gives up, or the deadline passes.
    * @param {Request} request @param {Headers} own @param {number} deadline @returns {Promise<Reply>}
    */
-  async #try(request, own, deadline) {
+  async #try(request, own, deadline, found = new Findings()) {
     const { waitsMs = 0, hasFallback = false, signal } = request;
     const routing = this.#routing;
     const patienceMs = this.#timeoutOf(request) / 5;
@@ -341,7 +375,6 @@ class Caller {
     const isUrgent = Boolean(request.urgentMs);
     const attempts = new Attempts(routing.router, { kind, deadline, patienceMs, waitsMs, hasFallback, isUrgent },
       Math.random);
-    const found = new Findings();
     const tries = new Tries(routing, attempts, request);
     try {
       while (!attempts.isOver(now)) {
@@ -374,8 +407,11 @@ class Caller {
       signal?.throwIfAborted();
       const last = tries.open.find((one) => one.attempt === attempts.latest);
       if (last) [found.why, found.problem] = [`${last.endpoint.name}: no answer in time`, undefined];
+      if (request.isAborted?.()) tries.noteAbort(patienceMs);
       if (!found.outcome) tries.giveUp();
     } finally {
+      // An abort with a TidemarkError is the package's own, and says nothing about the endpoint.
+      if (signal?.aborted && !waitsMs && !(signal.reason instanceof TidemarkError)) tries.noteAbort(patienceMs);
       tries.close();
     }
     if (found.compacted) Object.assign(found.compacted, { _isPartial: attempts.mayFindChanges(now) });

@@ -6,7 +6,7 @@ const { deletePrefix } = require("./delete_prefix.js");
 const { callerFromEnvironment } = require("./environment.js");
 const { NoEffect } = require("./errors.js");
 const { Follower } = require("./follower.js");
-const { stringify } = require("./json.js");
+const { stringify, stringifyTxn } = require("./json.js");
 const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
 const { Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, text } = require("./reads.js");
@@ -65,6 +65,14 @@ function versionOf(key, expected) {
   if (expected.key !== key) throw new TypeError("expected must be what read() has returned for this key");
   if (!/^\d/.test(expected.version)) throw new TypeError("expected has no version");
   return expected.version;
+}
+
+/** Refuses a bare TTL in place of the options, which would be ignored. @template T @param {T} options */
+function withNamedTtl(options) {
+  if (["number", "bigint", "string"].includes(typeof options)) {
+    throw new TypeError(`the options must be an object: for a TTL, write { ttlMs: ${options} }`);
+  }
+  return options;
 }
 
 /** @param {string} name @param {import("../index.js").LockOptions} options */
@@ -126,7 +134,7 @@ class Client {
 
   /** @param {string} key @param {unknown} value @param {import("../index.js").PutOptions} [options] */
   async put(key, value, options = {}) {
-    const { ttlMs, session, ...rest } = options;
+    const { ttlMs, session, ...rest } = withNamedTtl(options);
     noOthers(rest, "ifVersion", "ifAbsent");
     const target = keyTarget(key, { ttl_ms: ttlMs });
     const request = { method: "PUT", target, body: stringify(value), condition: conditionOf(options) };
@@ -145,7 +153,8 @@ class Client {
    * @param {string} key @param {import("../index.js").Expected} expected @param {unknown} value
    * @param {import("../index.js").WriteOptions} [options]
    */
-  async compareAndSet(key, expected, value, { ttlMs, session, ...rest } = {}) {
+  async compareAndSet(key, expected, value, options = {}) {
+    const { ttlMs, session, ...rest } = withNamedTtl(options);
     noOthers(rest);
     return this.put(key, value, { ifVersion: versionOf(key, expected), ttlMs, session });
   }
@@ -160,7 +169,8 @@ class Client {
   }
 
   /** @param {string} key @param {number | bigint} [by] @param {import("../index.js").WriteOptions} [options] */
-  async increment(key, by = 1, { ttlMs, ...rest } = {}) {
+  async increment(key, by = 1, options = {}) {
+    const { ttlMs, ...rest } = withNamedTtl(options);
     // A number beyond 2^53-1 may already have been rounded.
     if (typeof by !== "bigint" && !Number.isSafeInteger(by)) {
       throw new TypeError("the amount of increment() must be an integer, and a bigint if it is beyond 2^53-1");
@@ -202,7 +212,8 @@ class Client {
    * @param {string} key @param {(value: any) => unknown} change
    * @param {import("../index.js").UpdateOptions} [options]
    */
-  async update(key, change, { ttlMs, session: given, signal, ...rest } = {}) {
+  async update(key, change, options = {}) {
+    const { ttlMs, session: given, signal, ...rest } = withNamedTtl(options);
     noOthers(rest);
     if (typeof change !== "function") throw new TypeError("update() needs a function that returns the new value");
     const session = chosen(given);
@@ -222,7 +233,7 @@ class Client {
   /** @param {readonly unknown[]} operations @param {{session?: unknown}} [options] */
   async txn(operations, { session, ...rest } = {}) {
     noOthers(rest);
-    const request = { method: "POST", target: "/v1/txn", body: stringify({ txn: operations }) };
+    const request = { method: "POST", target: "/v1/txn", body: stringifyTxn(operations) };
     return (await this.#write(request, session)).body.txn;
   }
 
@@ -236,12 +247,13 @@ class Client {
 
   /** @param {string} [prefix] @param {import("../index.js").ScanOptions} [options] */
   scan(prefix, { start, end, after, limit, reverse, keysOnly, pageSize = 1000, ...rest } = {}) {
-    if (limit !== undefined && !(limit >= 0)) throw new RangeError("limit must not be negative");
+    if (limit !== undefined && !(limit >= 0)) throw new RangeError("limit must be a number that is not negative");
     if (!(pageSize >= 1)) throw new RangeError("pageSize must be at least 1");
     const isRange = start !== undefined || end !== undefined;
     const range = isRange ? { prefix: prefix || undefined, start, end } : { prefix: prefix ?? "" };
     for (const [name, value] of Object.entries({ ...range, after })) if (value !== undefined) text(value, name);
-    return this.#reads.scan({ ...range, after, reverse, keys_only: keysOnly, limit: pageSize }, howOf(rest), limit);
+    const query = { ...range, after, reverse, keys_only: keysOnly, limit: pageSize };
+    return this.#reads.scan(query, howOf(rest), limit ?? Infinity);
   }
 
   /** @param {string} [prefix] @param {import("../index.js").ChangesOptions} [options] */

@@ -2,7 +2,7 @@
 // The signed cookie that carries a user's session token. The Python package has the same format.
 
 const { unescape } = require("node:querystring");
-const { noOthers } = require("./reads.js");
+const { noOthers, numberOf } = require("./reads.js");
 const { Session } = require("./session.js");
 const { secretsOf, signToken, verifyToken } = require("./signing.js");
 
@@ -42,7 +42,7 @@ class Cookie {
 
   /** @param {import("../web.js").CookieOptions} options */
   constructor({
-    secret, cookieName = "tidemark", domain, secure, sameSite = "Lax", maxAgeMs = 365 * 86_400_000, onLost,
+    secret, cookieName = "tidemark", domain, secure, sameSite = "Lax", maxAgeMs: givenMs, onLost,
     assumeNew = false, loginCookies = LOGIN_COOKIES, ...rest
   } = /** @type {any} */ ({})) {
     noOthers(rest);
@@ -53,6 +53,7 @@ class Cookie {
     if (!/^(lax|strict|none)$/i.test(sameSite)) throw new TypeError('sameSite must be "Lax", "Strict" or "None"');
     if (typeof assumeNew !== "boolean") throw new TypeError("assumeNew must be true or false");
     if (!Array.isArray(loginCookies)) throw new TypeError("loginCookies must be an array of names");
+    const maxAgeMs = numberOf(givenMs ?? 365 * 86_400_000, "maxAgeMs");
     this.name = cookieName;
     this.#options = { domain, secure, sameSite, maxAgeMs, onLost, assumeNew, loginCookies };
   }

@@ -4,6 +4,7 @@
 const net = require("node:net");
 const { connect: connectTls } = require("node:tls");
 const { Connection } = require("./connection.js");
+const { Silence } = require("./evidence.js");
 const { Dial } = require("./fallbacks.js");
 const { Resolver } = require("./resolver.js");
 const { Slots } = require("./slots.js");
@@ -35,6 +36,8 @@ class Endpoint {
   address;
   /** The counts of failed reads and of failed writes. */
   failures = [0, 0];
+  /** For reads and for writes. */
+  silences = [new Silence(), new Silence()];
   /** The count of address switches (`Fallbacks.turn`) when a call last checked the endpoint's cluster. */
   checkedTurn = 0;
   /** Until this time, the client assumes that the endpoint does not support the route /v1/key. */

@@ -121,4 +121,28 @@ function sortedBy(items, keyOf) {
   }).map(({ item }) => item);
 }
 
-module.exports = { Backoff, Evidence, MARGIN_MS, STALE_HANDICAP_MS, sortedBy };
+/** Adds up how long aborted tries have waited at an endpoint since its last answer. */
+class Silence {
+  #ms = 0;
+  #countedUntil = -Infinity;
+
+  /** @param {number} now */
+  end(now) {
+    this.#ms = 0;
+    this.#countedUntil = now;
+  }
+
+  /**
+   * Returns whether the endpoint counts as hung. Concurrent tries count once, and one try is never enough.
+   * @param {number} began @param {number} patienceMs @param {number} now
+   */
+  add(began, patienceMs, now) {
+    this.#ms += Math.min(now - Math.max(began, this.#countedUntil), patienceMs / 2);
+    this.#countedUntil = now;
+    if (this.#ms < patienceMs) return false;
+    this.end(now);
+    return true;
+  }
+}
+
+module.exports = { Backoff, Evidence, MARGIN_MS, STALE_HANDICAP_MS, Silence, sortedBy };

@@ -8,7 +8,7 @@ const { Compacted, HistoryLost, NoEffect, Unavailable } = require("./errors.js")
 const { stringify } = require("./json.js");
 const { Outage } = require("./outage.js");
 const { Pace } = require("./pace.js");
-const { checkOnStale, noOthers, text } = require("./reads.js");
+const { checkOnStale, noOthers, numberOf, text } = require("./reads.js");
 const { Session, chosen, currentSession, parseToken } = require("./session.js");
 
 /**
@@ -105,7 +105,7 @@ class Follower {
   async wait({ timeoutMs = 10_000, session: given, ...rest } = {}) {
     noOthers(rest);
     const session = chosen(given);
-    for (const deadline = performance.now() + timeoutMs; ; await sleep(5)) {
+    for (const deadline = performance.now() + numberOf(timeoutMs ?? 0, "timeoutMs"); ; await sleep(5)) {
       if (this.#forwardsAll()) return true;
       const copy = this.#fresh();
       // Do not wait for an older token from another term, because only a read at a node can validate it.

@@ -1,7 +1,9 @@
 "use strict";
 // A response of node:http that is held back, and looks to the application as if it had been sent.
 
+const { Stream } = require("node:stream");
 const { setImmediate } = require("node:timers");
+const { currentSession } = require("./session.js");
 
 const HIGH_WATER_BYTES = 16_384; // the default if the response has no writableHighWaterMark
 
@@ -15,6 +17,7 @@ class HeldResponse {
   isHeld = false;
   bytes = 0;
   #res;
+  #session;
   /** @type {[string, any[]][]} */
   #calls = [];
   /** @type {(() => unknown)[]} */
@@ -31,9 +34,10 @@ class HeldResponse {
    */
   #listeners = [];
 
-  /** @param {any} res */
-  constructor(res) {
+  /** @param {any} res @param {import("./session.js").Session} session the request's session */
+  constructor(res, session) {
     this.#res = res;
+    this.#session = session;
     const { on } = res;
     res.on = (/** @type {string} */ event, /** @type {Function} */ listener) => {
       const result = on.call(res, event, listener);
@@ -65,8 +69,7 @@ class HeldResponse {
       res.statusCode = this.#statusCode = all[0] | 0;
     }
     this.#calls.push([name, all]);
-    // Fake `writableEnded` but not `finished`, which would let a server that shuts down close the connection.
-    if (name === "end") this.#pretend(res, "writableEnded", true);
+    if (name === "end") this.#pretendEnded();
     if (name !== "write") return res;
     this.bytes += Buffer.byteLength(all[0], typeof all[1] === "string" ? /** @type {any} */ (all[1]) : undefined);
     this.#owesDrain = this.bytes >= (res.writableHighWaterMark || HIGH_WATER_BYTES);
@@ -87,6 +90,7 @@ class HeldResponse {
     const res = this.#res;
     const ofSocket = res.socket && !res.stream ? [[res.socket, "destroy"], [res.socket, "end"]] : [];
     for (const [target, name] of [[res, "destroy"], ...ofSocket]) {
+      if (!target[name]) continue; // an adapter for AWS Lambda has only a stand-in for a socket
       const close = target[name].bind(target);
       this.#pretend(target, name, (/** @type {unknown[]} */ ...all) => {
         const isBroken = target !== res && ((name === "destroy" && all[0]) || !target.writable);
@@ -129,10 +133,24 @@ class HeldResponse {
     return !this.#res.rawListeners("drain").includes(listener);
   }
 
-  /** Overrides a property until `release`. @param {object} target @param {string} name @param {unknown} value */
+  /**
+   * Fakes `writableEnded` but not `finished`, which would let a server that shuts down close the connection. An adapter
+   * for AWS Lambda sends whatever it has once it sees `writableEnded`, so there only the request's own code sees it.
+   */
+  #pretendEnded() {
+    const isAdapted = this.#res.socket && !(this.#res.socket instanceof Stream);
+    this.#override(this.#res, "writableEnded", { get: () => !isAdapted || currentSession() === this.#session });
+  }
+
+  /** @param {object} target @param {string} name @param {unknown} value */
   #pretend(target, name, value) {
+    this.#override(target, name, { value, writable: true });
+  }
+
+  /** Overrides a property until `release`. @param {object} target @param {string} name @param {object} property */
+  #override(target, name, property) {
     const own = Object.getOwnPropertyDescriptor(target, name);
-    Object.defineProperty(target, name, { value, configurable: true, writable: true });
+    Object.defineProperty(target, name, { ...property, configurable: true });
     this.#undos.push(() => (own ? Object.defineProperty(target, name, own) : Reflect.deleteProperty(target, name)));
   }
 }

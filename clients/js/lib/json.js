@@ -77,4 +77,14 @@ function stringify(whole, { isLenient = false } = {}) {
   return text.replace(MARKED, "$1");
 }
 
-module.exports = { parse, stringify };
+/** Refuses a key or a written value that an array would turn into null. @param {readonly any[]} operations */
+function stringifyTxn(operations) {
+  for (const [name, key, value] of Array.isArray(operations) ? operations.filter(Array.isArray) : []) {
+    for (const one of name === "w" || name === "append" ? [key, value] : [key]) {
+      if (["undefined", "function", "symbol"].includes(typeof one)) throw new TypeError(`JSON has no ${typeof one}`);
+    }
+  }
+  return stringify({ txn: operations });
+}
+
+module.exports = { parse, stringify, stringifyTxn };

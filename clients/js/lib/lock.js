@@ -4,8 +4,8 @@
 const { randomUUID } = require("node:crypto");
 const { hostname } = require("node:os");
 const { msSince, now } = require("./clock.js");
-const { ConditionFailed, LockLost, MayHaveHappened, TidemarkError, Unavailable } = require("./errors.js");
-const { stringify } = require("./json.js");
+const { ConditionFailed, HistoryLost, LockLost, MayHaveHappened, TidemarkError, Unavailable } = require("./errors.js");
+const { stringify, stringifyTxn } = require("./json.js");
 const { entryOf, keyTarget, noOthers } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
 
@@ -127,7 +127,7 @@ class Lock {
     try {
       for (let index = this.modIndex; ; ++overtaken, ++this.#overtakenTxns) {
         this.#requireHeld();
-        const body = stringify({ txn: [...operations, ["if_index", this.name, index]] });
+        const body = stringifyTxn([...operations, ["if_index", this.name, index]]);
         try {
           const request = { method: "POST", target: "/v1/txn", body, writes: true, deadline };
           return (await this.#caller.call(request, session)).body.txn.slice(0, -1);
@@ -234,7 +234,9 @@ class Lock {
       if (token) this.#holder._advance([], token);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      if (!(error instanceof ConditionFailed)) {
+      if (error instanceof HistoryLost) {
+        this._lose(error.message, error);
+      } else if (!(error instanceof ConditionFailed)) {
         this._abandon();
         const what = `the lock ${stringify(this.name)} was not released, and will expire`;
         process.emitWarning(`${what}: ${error.message}`, "TidemarkWarning");

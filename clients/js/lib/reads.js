@@ -12,7 +12,7 @@ const { StreamReads } = require("./stream_reads.js");
  * @typedef {import("./session.js").Session} Session
  * @typedef {import("../index.js").Entry} Entry
  * @typedef {import("../index.js").ReadOptions & {session: Session} & Details} How
- * @typedef {{inBackground?: boolean, hasFallback?: boolean, withMeta?: boolean, hasSoftBound?: boolean}} Details
+ * @typedef {Pick<Request, "inBackground" | "hasFallback" | "hasSoftBound" | "isAborted"> & {withMeta?: boolean}} Details
  * @typedef {import("./caller.js").Request} Request
  * @typedef {import("./session.js").Token} Token
  * @typedef {Record<string, string | number | boolean | undefined>} Query
@@ -34,6 +34,16 @@ function text(value, name) {
  */
 function noOthers(options, ...known) {
   for (const name of Object.keys(options)) if (!known.includes(name)) throw new TypeError(`there is no option ${name}`);
+}
+
+/**
+ * Returns an option's number, which may be written as a string, as in an environment variable.
+ * @param {unknown} value @param {string} name
+ */
+function numberOf(value, name) {
+  const number = typeof value === "string" && value.trim() ? Number(value) : value;
+  if (typeof number !== "number" || Number.isNaN(number)) throw new TypeError(`${name} must be a number`);
+  return Math.min(number, Number.MAX_SAFE_INTEGER);
 }
 
 /** @param {unknown} ms */
@@ -87,6 +97,16 @@ function entryOf(key, value, headers, ttlMs) {
 /** @param {any} item from a scan or a batch read @param {{body: any, mark?: object}} reply @returns {Entry} */
 function entryOfItem({ key, value, mod_index: modIndex, mod_stamp: stamp, ttl_ms: ttlMs }, { body, mark }) {
   return { key, value, version: `${modIndex}-${stamp}`, modIndex, ttlMs, servedBy: body.served_by, ...mark };
+}
+
+/**
+ * Removes the items up to the key `last`. A node sends some again if the key at which the last page ended was deleted.
+ * @param {{items: any[], count: number}} page @param {unknown} last @param {boolean} isReversed
+ */
+function dropRepeated(page, last, isReversed) {
+  page.items = page.items.filter(({ key }) => typeof key !== "string" || typeof last !== "string" ||
+    Buffer.compare(Buffer.from(key), Buffer.from(last)) === (isReversed ? -1 : 1));
+  page.count = page.items.length;
 }
 
 class Reads {
@@ -168,9 +188,11 @@ class Reads {
    * @param {Query} query @param {How} how @param {number} [limit]
    */
   async *pages(query, how, limit = Infinity) {
-    for (let more = true; more && limit > 0;) {
+    for (let more = true, last; more && limit > 0;) {
       if (query.limit) query = { ...query, limit: Math.min(Number(query.limit), limit) };
       const reply = await this.#inStream.run(how, (own) => this.page("/v1/keys", query, own));
+      if (query.cursor && reply.body.items) dropRepeated(reply.body, last, Boolean(query.reverse));
+      last = reply.body.items?.at(-1)?.key ?? last;
       yield reply;
       const { next, cursor, count } = reply.body;
       more = reply.body.more;
@@ -261,11 +283,11 @@ class Reads {
 
   /** @param {Request} request @param {How} how */
   #call({ method, target, body, deadline, waitsMs, hasPosition }, how) {
-    const { session, signal, inBackground, hasFallback, hasSoftBound, staleIfErrorMs } = how;
+    const { session, signal, inBackground, hasFallback, hasSoftBound, staleIfErrorMs, isAborted } = how;
     // List the properties explicitly, because object spread is many times slower here.
     return this.#caller.call({
       method, target, body, deadline, waitsMs, hasPosition, signal, inBackground, hasFallback, hasSoftBound,
-      staleIfErrorMs,
+      staleIfErrorMs, isAborted,
     }, session);
   }
 
@@ -299,4 +321,4 @@ class Reads {
   }
 }
 
-module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, text };
+module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, numberOf, text };

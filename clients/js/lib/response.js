@@ -100,7 +100,7 @@ function watchEnd(res, ended) {
  */
 function holdResponse(res, exchange, isHttps) {
   const { session } = exchange;
-  const held = new HeldResponse(res);
+  const held = new HeldResponse(res, session);
   let hasBegun = false;
   let isWaiting = false;
   let isFinished = false;

@@ -261,6 +261,17 @@ class Router {
   }
 
   /**
+   * Records that aborted calls have waited too long at this endpoint. Such calls end before they try another endpoint,
+   * and "ordered" does not probe later endpoints. So the client switches even if all other endpoints have failed too.
+   * @param {number} at @param {number} began @param {number} now
+   */
+  hung(at, began, now) {
+    this.failed(at, began, "slow", now);
+    if (at !== this.home || began < this.#movedAt || this.#isNearest) return;
+    this.#move(this.#own().reduce((best, one) => (one.silentAt < best.silentAt ? one : best)), "failed", now);
+  }
+
+  /**
    * Records that this endpoint served a call after another endpoint had failed it.
    * @param {number} at @param {number} now
    */

@@ -4,7 +4,7 @@
 const crypto = require("node:crypto");
 const { deletePrefix } = require("./delete_prefix.js");
 const { ConditionFailed, HistoryLost } = require("./errors.js");
-const { noOthers } = require("./reads.js");
+const { noOthers, numberOf } = require("./reads.js");
 const { Session } = require("./session.js");
 const { decode, encode, encodeCompact, encodeShort, encoderOf } = require("./stored_session.js");
 
@@ -56,10 +56,12 @@ function unlessConditionFailed(error) {
 }
 
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
-function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact = false, ...rest } = {}) {
+function sessionKeys(db, { prefix = "sessions/", ttlMs: givenMs, compact = false, ...rest } = {}) {
   noOthers(rest);
   if (typeof compact !== "boolean") throw new TypeError("compact must be true or false");
-  if (typeof ttlMs === "function") throw new TypeError("ttlMs must be a number; a session can set its cookie.maxAge");
+  if (typeof givenMs === "function") throw new TypeError("ttlMs must be a number; a session can set its cookie.maxAge");
+  const ttlMs = numberOf(givenMs ?? DEFAULT_TTL_MS, "ttlMs");
+  if (ttlMs <= 0) throw new RangeError("ttlMs must be greater than 0");
   const ownEncoder = compact ? encodeCompact : encode;
 
   /** Returns a session's key. The id is hashed, so that listing keys reveals no session ids. @param {string} sid */

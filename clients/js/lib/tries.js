@@ -205,6 +205,7 @@ class Tries {
     const { attempt, endpoint } = one;
     const attempts = this.#attempts;
     const slow = this.open.at(-1);
+    this.#silenceOf(endpoint).end(performance.now());
     if (outcome === "served") {
       endpoint.resolver.fallbacks.served();
       for (const other of this.open) {
@@ -232,6 +233,25 @@ class Tries {
     this.#fallBackIfOverdue(performance.now());
     const wasSent = this.close();
     this.#renew(this.#routing.change((now) => this.#attempts.abandon(wasSent, now)));
+  }
+
+  /**
+   * Leaves an endpoint that hangs, even if the application aborts each call before its try is overdue.
+   * @param {number} patienceMs
+   */
+  noteAbort(patienceMs) {
+    for (const one of [...this.open].reverse()) {
+      const { endpoint, attempt: { at, began } } = one;
+      if (!this.#silenceOf(endpoint).add(began, patienceMs, performance.now())) continue;
+      this.#routing.change((now) => this.#routing.router.hung(at, began, now));
+      this.#fallBack(one);
+      this.#renew([at]);
+    }
+  }
+
+  /** @param {Endpoint} endpoint */
+  #silenceOf({ silences }) {
+    return silences[Number(Boolean(this.#request.writes || this.#request.opens))];
   }
 
   /** Cancels all tries in flight. Returns whether any of them may have reached a node. */

@@ -4,12 +4,12 @@ import contextlib
 from collections.abc import AsyncIterator, Callable, Generator, Iterable, Sequence
 from typing import Any
 
-from ._base import BaseClient, BaseHeldLock, BaseMirror
+from ._base import BaseClient, BaseHeldLock, BaseLocking, BaseMirror
 from ._calls import Duration, MaxAge, max_age_seconds
 from ._lock import Lease
 from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
-from ._steps import run_async
+from ._steps import T, run_async
 
 
 class AsyncScan(AsyncIterator[Entry]):
@@ -77,6 +77,23 @@ class AsyncHeldLock(BaseHeldLock):
     async def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until the lock is lost or released, or the timeout is over, and returns `lost`."""
         return await run_async(self._lease.wait_lost(timeout))
+
+
+class _AsyncLocking(BaseLocking, contextlib.AbstractAsyncContextManager[AsyncHeldLock]):
+    """Holds a lock, as a context manager or as a decorator."""
+
+    def __init__(self, block: Any) -> None:
+        self._block = block
+
+    async def __aenter__(self) -> AsyncHeldLock:
+        self._use()
+        return await self._block.__aenter__()
+
+    async def __aexit__(self, *error: object) -> bool | None:
+        return await self._block.__aexit__(*error)
+
+    def __call__(self, function: T) -> T:
+        return self._block(function)
 
 
 class AsyncClient(BaseClient):
@@ -177,10 +194,14 @@ class AsyncClient(BaseClient):
         max_age = max_age_seconds(stale_if_error)
         return AsyncMirror(self, self._follower(prefix, max_staleness), assume_new, max_age)
 
-    @contextlib.asynccontextmanager
-    async def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
-                   session: Session | None = None) -> AsyncIterator[AsyncHeldLock]:
+    def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
+             session: Session | None = None) -> _AsyncLocking:
         """Acquires the lock, and renews it until the block ends. Raises LockLost on exit if it may have been lost."""
+        return _AsyncLocking(self._hold(name, ttl, timeout, session))
+
+    @contextlib.asynccontextmanager
+    async def _hold(self, name: str, ttl: Duration, timeout: Duration | None,
+                    session: Session | None) -> AsyncIterator[AsyncHeldLock]:
         lease = Lease(self._operations, self._locks.get(), name, ttl)
         try:
             await run_async(lease.acquire(timeout, chosen(session)))

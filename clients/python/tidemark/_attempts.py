@@ -67,7 +67,7 @@ class Attempts:
         `is_urgent` is for rare requests that must not wait behind a queue, such as a lock's renewal.
         """
         self._is_urgent = is_urgent
-        self._router, self._kind, self._deadline, self._waits, self._random = router, kind, deadline, waits, random
+        self._router, self.kind, self._deadline, self._waits, self._random = router, kind, deadline, waits, random
         self._patience = self._first_patience = patience
         self.last_round_at = deadline - _LAST_ROUND * patience
         self.open: list[Attempt] = []  # the tries in flight, oldest first
@@ -77,7 +77,7 @@ class Attempts:
     def verdict(self) -> Verdict:
         if self._is_served:
             return "served"
-        if self._kind == "write" and (self._may_have_effect or self.open):
+        if self.kind == "write" and (self._may_have_effect or self.open):
             return "unknown"
         return "refused" if self._is_refused or self._denying else "lacks" if self._lacking else "unavailable"
 
@@ -167,7 +167,7 @@ class Attempts:
         if self._is_refused:
             # Before reporting the refusal, wait for the open tries that began earlier, because a slow endpoint may be
             # about to serve the call. A write waits for all of its open tries.
-            self._is_over = not any(self._kind == "write" or other.began < one.began for other in self.open)
+            self._is_over = not any(self.kind == "write" or other.began < one.began for other in self.open)
             self.next_at = self._witnesses_until()
         elif outcome == "again":
             self._again, self.next_at = one.at, now
@@ -202,9 +202,9 @@ class Attempts:
 
         Returns infinity in three cases: the call is a write, no try is open, or an open try began before the refusal.
         """
-        if self._kind == "write" or not self.open or self.open[0].began < self._denied_at:
+        if self.kind == "write" or not self.open or self.open[0].began < self._denied_at:
             return math.inf
-        is_awaited = any(self._router.has_accepted(one.at, self._kind) for one in self.open)
+        is_awaited = any(self._router.has_accepted(one.at, self.kind) for one in self.open)
         return max(self._denied_at + (_AWAIT_WITNESS if is_awaited else 0), *(one.overdue_at for one in self.open))
 
     def _is_first_hedge(self) -> bool:
@@ -219,7 +219,7 @@ class Attempts:
     def _note(self, one: Attempt, outcome: Outcome, now: float) -> None:
         if outcome in ("broken", "untrusted"):
             self._blame(one, "broken", now)
-            is_awaited = self._router.has_accepted(one.at, self._kind) and now < self._denied_at + _AWAIT_WITNESS
+            is_awaited = self._router.has_accepted(one.at, self.kind) and now < self._denied_at + _AWAIT_WITNESS
             if self._denying and not is_awaited:
                 self._unreachable |= {one.at}
         if outcome in ("busy", "denied", "outside") and all(other.at != one.at for other in self._suspects):
@@ -235,14 +235,14 @@ class Attempts:
             # If an endpoint that has accepted our access token before now denies access, that is normally final. But
             # ask a second endpoint if the keys are "outside" the allowed prefixes. The first may be a replica whose own
             # token covers fewer keys than ours.
-            needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self._kind)
-            self._is_refused |= self._router.denied(one.at, self._kind, is_second, now) and not needs_witness
+            needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self.kind)
+            self._is_refused |= self._router.denied(one.at, self.kind, is_second, now) and not needs_witness
             self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)
 
     def _served_by(self, winner: Attempt, now: float) -> list[int]:
         self._is_served = self._is_over = True
-        self._router.accepted(winner.at, self._kind)
-        if now > winner.began + self._waits + self._first_patience and self._kind == "read":
+        self._router.accepted(winner.at, self.kind)
+        if now > winner.began + self._waits + self._first_patience and self.kind == "read":
             self._router.found_queue(now)
         if self.is_untroubled:
             return []
@@ -263,10 +263,10 @@ class Attempts:
         self._router.failed(one.at, one.began, how, now)
 
     def _candidates(self, now: float) -> list[int]:
-        if not self._denying or (self._kind == "write" and self._may_have_effect):
+        if not self._denying or (self.kind == "write" and self._may_have_effect):
             return [at for at in self._router.order(now) if at not in self._denying]
         unwanted = self._denying | self._unreachable | {one.at for one in self.open}
-        return [at for at in self._router.witnesses(self._kind, now) if at not in unwanted]
+        return [at for at in self._router.witnesses(self.kind, now) if at not in unwanted]
 
     def _pause(self, outcome: Outcome, retry_after: float, now: float) -> float:
         """Returns how many seconds to pause before the next try.

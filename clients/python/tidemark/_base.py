@@ -73,6 +73,17 @@ class BaseClient:
         self._operations.close()
 
 
+class BaseLocking:
+    """The result of `lock`, which serves one `with` block, or any number of calls of a decorated function."""
+
+    _is_used = False
+
+    def _use(self) -> None:
+        if self._is_used:
+            raise RuntimeError("the result of lock() serves only one `with` block: call lock() again for each block")
+        self._is_used = True
+
+
 class BaseHeldLock:
     def __init__(self, lease: Lease, session: Session | None) -> None:
         self._lease, self._session = lease, session

@@ -1,6 +1,8 @@
 """Runs one client call: attaches its session token and write id, and retries it across the endpoints."""
 
+import concurrent.futures
 import contextlib
+import copy
 import dataclasses
 import datetime
 import decimal
@@ -32,7 +34,7 @@ from ._fallbacks import Dial
 from ._http import WRONG_PORT, Broken, Endpoint, Headers, Response
 from ._routing import Route, Routing
 from ._session import Session, Token
-from ._steps import Pause, PerProcess, Steps, Task, may_start_threads, run
+from ._steps import Pause, PerProcess, Steps, Task, Wait, may_start_threads, run
 from ._tries import Tries, Try
 from ._trust import Trust
 from ._waiting import Semaphore
@@ -53,6 +55,7 @@ _KEY_ROUTE_RETRY_SECONDS = 60  # when to try /v1/key again on an old node, which
 # to drop them after this delay, unless a later write has already done so.
 _FORGET_AFTER_SECONDS = 0.1
 _FORGET_SECONDS = 2
+_MAX_TIMEOUT_MS = 2 ** 30  # twelve days; `poll` refuses much longer waits
 # A lookup table is faster than calling `quote`.
 _PERCENT_ENCODED = [urllib.parse.quote(bytes([byte]), safe="") for byte in range(256)]
 _JSON = json.JSONDecoder()
@@ -155,13 +158,23 @@ class _Findings:
         return MayHaveHappened(f"the write may have taken effect; {cause_in(self._causes(why))}", problem)
 
 
+@dataclasses.dataclass
+class _Opening:
+    """One write's request for a client id, for which other writes wait."""
+
+    deadline: float
+    found: _Findings
+    ended: concurrent.futures.Future[None] = dataclasses.field(default_factory=concurrent.futures.Future)
+    refusal: Error | None = None  # an error that is not a timeout, and so holds for the waiting writes too
+
+
 class _Ids:
     def __init__(self) -> None:
         self.writer: Writer | None = None
         # The write id generator used before close(). It is kept so that the client can still ask the cluster to drop
         # the stored results of those writes.
         self.closed_writer: Writer | None = None
-        self.opening_until = 0.0
+        self.opening: _Opening | None = None
         self.was_unusable = False
 
 
@@ -175,7 +188,7 @@ def milliseconds(duration: Duration, name: str) -> int:
     seconds = duration.total_seconds() if isinstance(duration, datetime.timedelta) else duration
     if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not 0 <= seconds < math.inf:
         raise ValueError(f"{name} must be a number of seconds or a timedelta, and not negative; it is {duration!r}")
-    return math.ceil(round(seconds * 1000, 6))
+    return math.ceil(round(min(seconds, 1e18) * 1000, 6))
 
 
 def max_age_seconds(stale_if_error: MaxAge) -> float | None:
@@ -249,7 +262,7 @@ class Caller:
         entries = [Endpoint(text, trust.is_given, trust, max_connections) for text in texts]
         self._is_default = texts == [LOCAL]
         self._access = access
-        self._timeout = milliseconds(timeout, "timeout") / 1000
+        self._timeout = min(milliseconds(timeout, "timeout"), _MAX_TIMEOUT_MS) / 1000
         self._routing = PerProcess(lambda: Routing(entries, route == "nearest", _now))
         # Each process needs its own client id. With a shared id, it could get the result of another process's write.
         self._ids = PerProcess(_Ids)
@@ -378,26 +391,46 @@ class Caller:
 
     def _writer(self, ids: _Ids, deadline: float) -> Steps[Writer]:
         # Each client id costs a log entry and a slot in the cluster, so concurrent first writes share one id request.
+        began, found = time.monotonic(), _Findings()
+        found.why = f"{self.route.endpoint}: no answer in time"
         while (writer := ids.writer) is None:
-            if time.monotonic() < min(ids.opening_until, deadline):
-                yield Pause(0.002)
+            opening, now = ids.opening, time.monotonic()
+            if now >= deadline:
+                raise found.error("unavailable")
+            if not opening or now >= opening.deadline:
+                yield from self._open(ids, _Opening(deadline, copy.copy(found)))
                 continue
-            ids.opening_until = deadline
-            try:
-                request = Request("POST", "/v1/clients", b"{}", opens=True, reopens=ids.was_unusable)
-                body = (yield from self._try(request, {}, deadline)).body
-                name = f"{body.get('client')}:{body.get('key')}" if isinstance(body, dict) else ""
-                if not re.fullmatch(r"[0-9]+:[0-9a-f]+", name):
-                    raise NoEffect("the answer to POST /v1/clients is not a node's")
-                ids.writer = ids.writer or Writer(body["client"], body["key"])
-            finally:
-                ids.opening_until = 0
+            found = opening.found
+            yield Wait(opening.ended, min(deadline, opening.deadline) - now)
+            if opening.refusal:
+                raise copy.copy(opening.refusal)
+            if not ids.writer:
+                # Let the newest write ask next. It has the most time left, so the other writes are woken rarely.
+                now = time.monotonic()
+                yield Pause(max(min((now - began) / 20, deadline - now), 0))
         return writer
+
+    def _open(self, ids: _Ids, opening: _Opening) -> Steps[None]:
+        ids.opening = opening
+        try:
+            request = Request("POST", "/v1/clients", b"{}", opens=True, reopens=ids.was_unusable)
+            body = (yield from self._try(request, {}, opening.deadline, opening.found)).body
+            name = f"{body.get('client')}:{body.get('key')}" if isinstance(body, dict) else ""
+            if not re.fullmatch(r"[0-9]+:[0-9a-f]+", name):
+                raise NoEffect("the answer to POST /v1/clients is not a node's")
+            ids.writer = ids.writer or Writer(body["client"], body["key"])
+        except Error as error:
+            if not isinstance(error, Unavailable) or time.monotonic() < opening.deadline - self._timeout / 5:
+                opening.refusal = error
+            raise
+        finally:
+            opening.deadline = -math.inf
+            opening.ended.set_result(None)
 
     def _write(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
         ids = self._ids.get()
         while True:
-            writer = request.writer or (yield from self._writer(ids, deadline))
+            writer = request.writer or ids.writer or (yield from self._writer(ids, deadline))
             seq, once = writer.begin()
             has_succeeded = has_deleted = False
             try:
@@ -414,7 +447,8 @@ class Caller:
                 if has_deleted:
                     self._forget_deletions_soon(writer, not threading.current_thread().daemon)
 
-    def _try(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
+    def _try(self, request: Request, headers: dict[str, str], deadline: float,
+             found: _Findings | None = None) -> Steps[Reply]:
         """Retries the request until it has a final result or the deadline passes."""
         routing, patience, now = self._routing.get(), min(self._timeout, request.timeout) / 5, time.monotonic()
         kind: Kind = "write" if request.writes else "open" if request.opens else "read"
@@ -424,7 +458,7 @@ class Caller:
             now = time.monotonic()
         headers = self._access.header | headers | (request.condition or {})
         attempts = Attempts(router, kind, deadline, patience, request.waits, random.random, request.is_urgent)
-        found, tries = _Findings(), Tries(routing, attempts, request.writes)
+        found, tries = found or _Findings(), Tries(routing, attempts, request.writes)
         # Permits limit the concurrent requests to an endpoint. A long poll takes no permit, because idle watchers
         # would otherwise starve all other requests.
         needs_permit = not request.waits and not request.is_urgent
@@ -456,6 +490,10 @@ class Caller:
                 tries.give_up()
             if last:
                 found.why, found.problem = f"{last.endpoint.name}: {last.failure}", None
+        except GeneratorExit:
+            if not request.waits:
+                tries.note_cancellation(patience)
+            raise
         finally:
             tries.close()
         if found.compacted:

@@ -116,7 +116,11 @@ class Cookie:
             raise TypeError("login_cookies must be a list of names, not one string")
         if inspect.iscoroutinefunction(on_lost):
             raise TypeError("on_lost must be a plain function; it can start a task")
-        self.name, self.domain, self.same_site, self.max_age = cookie_name, domain, same_site, int(max_age)
+        try:
+            self.max_age = int(max_age)
+        except (TypeError, ValueError, OverflowError) as error:
+            raise type(error)(f"max_age must be a number of seconds, not {max_age!r}") from None
+        self.name, self.domain, self.same_site = cookie_name, domain, same_site
         self._secure, self._on_lost, self._assume_new = secure, on_lost, assume_new
         self._login_cookies = {prefix + name for name in login_cookies for prefix in ("", "__Host-", "__Secure-")}
         self._has_warned = self._has_warned_of_late_write = False

@@ -99,3 +99,20 @@ class Evidence:
             self.silent_at, self.answered_at = now, -math.inf
         else:
             self.silent_at, self.answered_at, self.is_replica = -math.inf, now, answer.is_replica
+
+
+class Silence:
+    """Adds up how long cancelled tries have waited at an endpoint since its last answer."""
+
+    _seconds, _counted_until = 0.0, -math.inf
+
+    def end(self, now: float) -> None:
+        self._seconds, self._counted_until = 0, now
+
+    def add(self, began: float, patience: float, now: float) -> bool:
+        """Returns whether the endpoint counts as hung. Concurrent tries count once, and one try is never enough."""
+        self._seconds += min(now - max(began, self._counted_until), patience / 2)
+        self._counted_until = now
+        if is_hung := self._seconds >= patience:
+            self.end(now)
+        return is_hung

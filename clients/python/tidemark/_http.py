@@ -15,6 +15,7 @@ import urllib.parse
 from collections.abc import Callable
 from typing import NamedTuple
 
+from ._evidence import Silence
 from ._fallbacks import Address, Dial
 from ._resolver import Resolver
 from ._steps import Ready, Steps, T, is_ready
@@ -218,6 +219,7 @@ class Endpoint:
         self._idle = collections.deque[tuple[float, _Connection]](maxlen=self._max_connections)
         self.permits = Semaphore(self._max_connections)
         self.failures = [0, 0]  # counts of failed reads and of failed writes
+        self.silences = Silence(), Silence()  # for reads and for writes
         self.lacks_key_route_until = 0.0
         self.checked_turn = 0  # the value of `Fallbacks.turn` when a call last checked the endpoint's cluster
 

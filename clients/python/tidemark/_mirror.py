@@ -13,7 +13,7 @@ from typing import Any
 
 from ._calls import Reply
 from ._errors import Compacted, Error, HistoryLost, Unavailable
-from ._operations import Operations, Scanner, SoftBound, text
+from ._operations import Operations, Scanner, SoftBound, number, text
 from ._pace import Pace
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps, T, Wait, may_start_threads, run
@@ -173,7 +173,7 @@ class Follower:
         return items
 
     def wait(self, timeout: float, session: Session) -> Steps[bool]:
-        local, deadline = self.start(), time.monotonic() + timeout
+        local, deadline = self.start(), time.monotonic() + number(timeout, "timeout")
         while True:
             if not self.closed and (self._forwards_all or not local.is_followed):
                 return True  # this process keeps no copy, so there is nothing to wait for

@@ -9,6 +9,7 @@ import inspect
 import json
 import logging
 import math
+import numbers
 import re
 import time
 import urllib.parse
@@ -87,6 +88,14 @@ def text(value: str, name: str) -> str:
     if isinstance(value, str):
         return value
     raise TypeError(f"{name} must be a string, not {type(value).__name__}; keys of other types need txn()")
+
+
+def number(value: float, name: str) -> float:
+    if not isinstance(value, numbers.Real):
+        raise TypeError(f"{name} must be a number, not {value!r}")
+    if value != value:  # noqa: PLR0124 (math.isnan fails for a huge integer)
+        raise ValueError(f"{name} must be a number, not NaN")
+    return value
 
 
 def _target(path: str, **query: Any) -> str:
@@ -341,9 +350,12 @@ class Operations:
             entry = entry_of(key, (yield from self.read(key, 0, session)))
             read_at = time.monotonic()
             # Copy `default`, so that a function that mutates its argument gets the same default on each attempt.
-            value = function(entry.value if entry else _copy_of(default))
+            old = entry.value if entry else _copy_of(default)
+            before, value = repr(old), function(old)
             if inspect.isawaitable(value):
                 value = yield Await(value)
+            if value is None and repr(old) != before:
+                raise TypeError("the function of update() changed its argument and returned None: return the new value")
             passed = time.monotonic() - read_at
             remaining = None if entry is None or entry.ttl is None else max(entry.ttl - passed, 0.001)
             try:
@@ -376,13 +388,15 @@ class Operations:
                     break
                 try:
                     results = yield from self.txn([("delete", key) for key in batch], session)
+                    deleted += sum(len(result) > 2 for result in results)
                 except NoEffect as error:
                     # The reply contains the deleted values, so it may be too large. In that case, halve the batch.
-                    if error.reason != "too_large" or len(batch) == 1:
+                    if error.reason != "too_large" and error.status != 413:
                         raise
-                    size = len(batch) // 2
-                    continue
-                deleted += sum(len(result) > 2 for result in results)
+                    if len(batch) > 1:
+                        size = len(batch) // 2
+                        continue
+                    deleted += yield from self.delete(batch[0], None, session)  # this reply lacks the value
                 del keys[:len(batch)]
                 size = min(size + size // 8 + 1, _PAGE_SIZE)
         except NoEffect as error:
@@ -428,8 +442,9 @@ class Scanner:
         for name, value in {"prefix": prefix, "start": start, "end": end, "after": after}.items():
             if value is not None:
                 text(value, name)
-        if limit is not None and limit < 0:
+        if limit is not None and number(limit, "limit") < 0:
             raise ValueError("limit must not be negative")
+        number(page_size, "page_size")
         if not prefix:
             prefix = "" if start is None and end is None else None
         self.since: str | None = None
@@ -487,6 +502,9 @@ class Watcher:
         self._stop, self._client_stop = Stop(), operations.stop
         # Whether a node has answered. Until one has, an outage raises an error: the endpoints may be wrong.
         self._has_answer = False
+        # After a cancelled poll, the next poll does not wait. Otherwise a caller who cancels each long poll would never
+        # get a newer position, and the node would discard the changes after the old one.
+        self._was_cancelled = False
 
     def close(self) -> None:
         self._stop.set()
@@ -513,8 +531,11 @@ class Watcher:
         has_warned = False
         while not self._ready:
             try:
-                yield from self._poll(POLL_SECONDS if self._has_answer else 0)
-                has_warned = False
+                yield from self._poll(POLL_SECONDS if self._has_answer and not self._was_cancelled else 0)
+                has_warned = self._was_cancelled = False
+            except GeneratorExit:
+                self._was_cancelled = True
+                raise
             except Unavailable as error:
                 if not self._has_answer:
                     raise

@@ -210,6 +210,16 @@ class Router:
             if how == "slow" and at != self.home:
                 self._left_silence(now)
 
+    def hung(self, at: int, began: float, now: float) -> None:
+        """Records that cancelled calls have waited too long at endpoint `at`.
+
+        Such calls end before they try another endpoint, and "ordered" does not probe later endpoints. So the client
+        switches even if all other endpoints have failed too.
+        """
+        self.failed(at, began, "slow", now)
+        if at == self.home and began >= self._moved_at and not self._is_nearest:
+            self._move(min(self._own(), key=lambda one: one.silent_at), "failed", now)
+
     def rescued(self, at: int, now: float) -> None:
         """Switches to endpoint `at`, which served a call after a failure, if the current endpoint is not ready."""
         if at in self._all and not self._all[self.home].is_ready and not self.foreign(at):

@@ -6,7 +6,7 @@ import inspect
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, ParamSpec
 
-from ._base import BaseClient, BaseHeldLock, BaseMirror
+from ._base import BaseClient, BaseHeldLock, BaseLocking, BaseMirror
 from ._calls import Duration, MaxAge, max_age_seconds
 from ._lock import Lease
 from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
@@ -78,13 +78,14 @@ class HeldLock(BaseHeldLock):
         return run(self._lease.wait_lost(timeout))
 
 
-class _Locking(contextlib.AbstractContextManager[HeldLock]):
+class _Locking(BaseLocking, contextlib.AbstractContextManager[HeldLock]):
     """Holds a lock, as a context manager or as a decorator (but not of async functions or generators)."""
 
     def __init__(self, make: Callable[[], contextlib.AbstractContextManager[HeldLock]]) -> None:
         self._make, self._block = make, make()
 
     def __enter__(self) -> HeldLock:
+        self._use()
         return self._block.__enter__()
 
     def __exit__(self, *error: Any) -> bool | None:  # noqa: PYI036 (it passes them on)

@@ -184,6 +184,7 @@ class Tries:
 
     def ended(self, one: Try, outcome: Outcome, may_have_effect: bool, retry_after: float, now: float) -> None:
         routing, attempts = self._routing, self.attempts
+        one.endpoint.silences[attempts.kind != "read"].end(now)
         if not one.endpoint.address:
             routing.follow_names()
         elif one.endpoint.resolver.asked_at >= one.attempt.began:
@@ -223,6 +224,18 @@ class Tries:
         for at in failed:
             self._routing.renew(at, self._writes)
         self._drop()
+
+    def note_cancellation(self, patience: float) -> None:
+        """Leaves an endpoint that hangs, even if the application cancels each call before its try is overdue."""
+        routing, now = self._routing, self._routing.clock()
+        for one in reversed(self.open):
+            at, began = one.attempt.at, one.attempt.began
+            with routing.changing() as router:
+                if is_hung := one.endpoint.silences[self.attempts.kind != "read"].add(began, patience, now):
+                    router.hung(at, began, now)
+            if is_hung:
+                routing.fall_back(one.endpoint, began)
+                routing.renew(at, self._writes)
 
     def close(self) -> None:
         if self.open:

@@ -67,7 +67,9 @@ def within(seconds: float, steps: Steps[T]) -> Steps[T]:
             except StopIteration as end:
                 return end.value
             answer = yield step._replace(seconds=min(step.seconds, left))
-    raise Unavailable(f"no node has answered within {seconds:g} seconds")
+        # Closing `steps` would look like the application's cancellation, which counts against the endpoint.
+        steps.throw(error := Unavailable(f"no node has answered within {seconds:g} seconds"))
+    raise error
 
 
 class Stopped(Exception):

@@ -7,6 +7,7 @@ SESSION_ENGINE = "tidemark.django"
 
 import asyncio
 import contextlib
+import copy
 import functools
 import hashlib
 import importlib
@@ -192,6 +193,9 @@ class SessionStore(base.SessionBase):
         self._stored: _Stored | None = None  # the stored session as last read or written
         # Whether a login may have replaced the session id. If so, the middleware does not resend the old id.
         self._may_be_replaced = False
+        # The mutable values that another request's values have replaced, but that the view may still hold and change.
+        # Each name maps to (this request's value, a copy of that value, the replacement).
+        self._detached: dict[Any, tuple[Any, Any, Any]] = {}
 
     @staticmethod
     def _key(session_key: str) -> str:
@@ -236,6 +240,7 @@ class SessionStore(base.SessionBase):
 
     def clear(self) -> None:
         super().clear()
+        self._detached = {}
         self._stored = None  # makes the next save overwrite everything, including entries this request has not seen
 
     def exists(self, session_key: str | None) -> bool:
@@ -259,6 +264,7 @@ class SessionStore(base.SessionBase):
         raise RuntimeError("no session could be created, probably because the session store is unavailable")
 
     def save(self, must_create: bool = False) -> None:
+        self._reattach()
         data = self._get_session(no_load=must_create) if self.session_key else None
         if data is None or self.session_key is None:
             self.create()
@@ -295,12 +301,29 @@ class SessionStore(base.SessionBase):
         """Reapplies this request's changes on top of `present`, the session as other requests have saved it."""
         data, serializer = self._session, self.serializer()
         # Include the names in both forms, because serialization may change them: JSON turns 1 into "1".
-        own = serializer.loads(serializer.dumps(dict(data))) | data
+        stored_forms = serializer.loads(serializer.dumps(dict(data)))
         merged = {name: one for name, one in self.decode(present[2]["data"]).items() if name not in changes}
-        merged |= {name: one for name, one in own.items() if name in changes}
+        merged |= {name: one for name, one in (stored_forms | data).items() if name in changes}
+        self._keep_objects(merged, stored_forms)
         data.clear()
         data.update(merged)
         self._stored = present
+
+    def _keep_objects(self, merged: dict[str, Any], stored_forms: dict[str, Any]) -> None:
+        """Puts this request's lists and dicts into `merged` in place of equal copies, as the view may change them."""
+        for name, own in self._session.items():
+            if isinstance(own, _IMMUTABLE) or merged.get(name) is own:
+                continue
+            if name in merged and _is_same(merged[name], stored_forms.get(name)):
+                merged[name] = own
+            else:
+                self._detached.setdefault(name, (own, copy.deepcopy(own), merged.get(name)))
+
+    def _reattach(self) -> None:
+        """Takes back each replaced value that the view has changed since, as Django's own engines would save it."""
+        for name, (own, before, replacement) in list(self._detached.items()):
+            if dict.get(self._session, name) is replacement and not _is_same(own, before):
+                self._session[name] = self._detached.pop(name)[0]
 
     def _update(self, stored: _Stored, changes: set[Any]) -> None:
         while True:

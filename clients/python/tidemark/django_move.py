@@ -219,6 +219,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         return bool(self._exists_old(session_key))
 
     def save(self, must_create: bool = False) -> None:
+        self._reattach()
         data = self._get_session(no_load=must_create) if self.session_key else None
         if data is None or not self.session_key:
             self.create()
@@ -250,7 +251,9 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         marker = self._marker(session_key)
         if not _is_final(marker) and (present := self._load_old(session_key)) is not None:
             kept = {} if before is None else {name: one for name, one in present.items() if name not in changes}
-            self._write_old(session_key, kept | {name: one for name, one in data.items() if name in changes})
+            merged = kept | {name: one for name, one in data.items() if name in changes}
+            self._keep_objects(merged, before or {})
+            self._write_old(session_key, merged)
             if self._stop_copies(session_key, marker, is_changed=bool(changes) or before is None):
                 return
         if (stored := self._fetch(self._key(session_key), max_staleness=0)) is None:
