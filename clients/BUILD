@@ -104,6 +104,11 @@ SEPARATE = [
         ["python/tests/django_test.py"],
     ),
     (
+        "django_views_test",
+        ["django"],
+        ["python/tests/django_views_test.py"],
+    ),
+    (
         "django_move_test",
         [
             "django",
@@ -163,6 +168,7 @@ SEPARATE = [
         [
             "js/tests/all_sessions.test.js",
             "js/tests/express.test.js",
+            "js/tests/lambda.test.js",
             "js/tests/middleware.test.js",
             "js/tests/store.test.js",
             "js/tests/visitors.test.js",
@@ -339,6 +345,17 @@ python_test(
         ),
     ]
 ]
+
+python_test(
+    name = "parity_test",
+    src = "testing/parity_test.py",
+    data = DATA + ["//client/testing:parity_user"],
+    needs = [],
+    tags = [
+        "external",  # a part may have been skipped
+        "slow",
+    ],
+)
 
 python_test(
     name = "watches_test",

@@ -51,7 +51,7 @@ const { Trust } = require("./trust.js");
  * @typedef {import("./tries.js").Try & {result: import("./tries.js").Result}} Ended
  *
  * The request for a client id, with the latest deadline of the writes that wait for that id.
- * @typedef {{deadline: number, found: Findings, ended?: Promise<void>}} Opening
+ * @typedef {{deadline: number, found: Findings, waiters: Set<(error: unknown) => void>}} Opening
  *
  * @typedef {object} Writer a client id and its sequence numbers, with which the cluster deduplicates writes
  * @property {number} client
@@ -292,24 +292,31 @@ class Caller {
    * request, which goes on until the last of their deadlines.
    * @param {number} deadline
    */
-  async #awaitId(deadline) {
-    if (!this.#opening) {
-      const found = Object.assign(new Findings(), { why: `${this.route.endpoint}: no answer in time` });
-      this.#opening = { deadline, found };
-      this.#opening.ended = this.#open(this.#opening).finally(() => (this.#opening = undefined));
-    }
-    const opening = this.#opening;
+  #awaitId(deadline) {
+    const opening = (this.#opening ??= { deadline, found: new Findings(), waiters: new Set() });
     opening.deadline = Math.max(opening.deadline, deadline);
-    let timer;
-    await new Promise((resolve, reject) => {
-      // The write with the last deadline gets the request's own error, unless a later write joins first.
+    if (!opening.waiters.size) {
+      opening.found.why = `${this.route.endpoint}: no answer in time`;
+      this.#open(opening).catch((error) => error).then((error) => {
+        this.#opening = undefined;
+        for (const finish of opening.waiters) finish(error);
+      });
+    }
+    return new Promise((resolve, reject) => {
+      /** @param {unknown} error */
+      const finish = (error) => {
+        clearTimeout(timer);
+        opening.waiters.delete(finish);
+        return error ? reject(error) : resolve(undefined);
+      };
+      // The write with the last deadline awaits the request's own error, unless a later write joins first.
       const giveUp = () => {
-        if (deadline < opening.deadline) reject(opening.found.error("unavailable"));
+        if (deadline < opening.deadline) finish(opening.found.error("unavailable"));
         else timer = setTimeout(giveUp, 10).unref();
       };
-      timer = setTimeout(giveUp, Math.max(deadline - performance.now(), 0)).unref();
-      opening.ended?.then(resolve, reject);
-    }).finally(() => clearTimeout(timer));
+      let timer = setTimeout(giveUp, Math.max(deadline - performance.now(), 0)).unref();
+      opening.waiters.add(finish);
+    });
   }
 
   /** @param {Opening} opening @returns {Promise<void>} */

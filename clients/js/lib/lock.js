@@ -265,13 +265,16 @@ class Lock {
   async #writeIfOwn(write, how) {
     /** @param {Request} request */
     const call = (request) => this.#caller.call({ ...request, ...how, urgentMs: this.#ttlMs }, this.#session);
+    const read = () => call({ method: "GET", target: keyTarget(this.name, { max_staleness_ms: 0 }) });
     for (let etag = this.#etag; ;) {
       try {
         return await call({ ...write, writes: true, condition: { "If-Match": etag } });
       } catch (error) {
+        // The read rejects with HistoryLost if a retry of the write has met another cluster.
+        if (error instanceof MayHaveHappened && /^token_|^outcome_forgotten/.test(error.reason ?? "")) await read();
         if (!(error instanceof ConditionFailed)) throw error;
         // Reread the key. A renewal whose reply was lost may have changed its version, while the lock is still held.
-        const { body, headers } = await call({ method: "GET", target: keyTarget(this.name, { max_staleness_ms: 0 }) });
+        const { body, headers } = await read();
         if (body !== this.#value || headers.etag === etag) throw error;
         etag = headers.etag;
       }

@@ -12,7 +12,8 @@ const { StreamReads } = require("./stream_reads.js");
  * @typedef {import("./session.js").Session} Session
  * @typedef {import("../index.js").Entry} Entry
  * @typedef {import("../index.js").ReadOptions & {session: Session} & Details} How
- * @typedef {Pick<Request, "inBackground" | "hasFallback" | "hasSoftBound" | "isAborted"> & {withMeta?: boolean}} Details
+ * @typedef {Pick<Request, "inBackground" | "hasFallback" | "hasSoftBound" | "isAborted"> &
+ *   {withMeta?: boolean}} Details
  * @typedef {import("./caller.js").Request} Request
  * @typedef {import("./session.js").Token} Token
  * @typedef {Record<string, string | number | boolean | undefined>} Query

@@ -212,3 +212,15 @@ test("each page that deletePrefix scans is linearizable", async (t) => {
   const scans = proxy.seen.filter(({ method }) => method === "GET");
   assert.deepEqual(scans.map(({ url }) => new URLSearchParams(url).get("max_staleness_ms")), ["0", "0"]);
 });
+
+test("a transaction refuses a key or a written value that JSON lacks", async (t) => {
+  const { db, key } = await fixture(t);
+  await db.put(key, []);
+  await db.lock(`${key}/lock`, { ttlMs: 100_000 }, async (held) => {
+    const wrong = [["w", key, undefined], ["append", key, undefined], ["w", key, () => 1], ["w", undefined, 1]];
+    for (const operation of wrong) {
+      for (const runner of [db, held]) await assert.rejects(runner.txn([["r", key, null], operation]), TypeError);
+    }
+  });
+  assert.deepEqual(await db.txn([["r", key, undefined]]), [["r", key, []]]);
+});

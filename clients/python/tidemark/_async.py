@@ -82,8 +82,8 @@ class AsyncHeldLock(BaseHeldLock):
 class _AsyncLocking(BaseLocking, contextlib.AbstractAsyncContextManager[AsyncHeldLock]):
     """Holds a lock, as a context manager or as a decorator."""
 
-    def __init__(self, block: Any) -> None:
-        self._block = block
+    def __init__(self, make: Callable[[], Any]) -> None:
+        self._make, self._block = make, make()
 
     async def __aenter__(self) -> AsyncHeldLock:
         self._use()
@@ -93,7 +93,7 @@ class _AsyncLocking(BaseLocking, contextlib.AbstractAsyncContextManager[AsyncHel
         return await self._block.__aexit__(*error)
 
     def __call__(self, function: T) -> T:
-        return self._block(function)
+        return self._make()(function)
 
 
 class AsyncClient(BaseClient):
@@ -197,7 +197,7 @@ class AsyncClient(BaseClient):
     def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
              session: Session | None = None) -> _AsyncLocking:
         """Acquires the lock, and renews it until the block ends. Raises LockLost on exit if it may have been lost."""
-        return _AsyncLocking(self._hold(name, ttl, timeout, session))
+        return _AsyncLocking(lambda: self._hold(name, ttl, timeout, session))
 
     @contextlib.asynccontextmanager
     async def _hold(self, name: str, ttl: Duration, timeout: Duration | None,

@@ -11,6 +11,7 @@ import math
 import random
 import re
 import ssl
+import sys
 import threading
 import time
 import urllib.parse
@@ -259,7 +260,7 @@ class Caller:
             raise ValueError(f"max_connections must be a positive integer, not {max_connections!r}")
         if route not in ROUTES:
             raise ValueError(f'route must be "ordered" or "nearest", not {route!r}')
-        entries = [Endpoint(text, trust.is_given, trust, max_connections) for text in texts]
+        entries = [Endpoint(text, trust.is_given, trust, min(max_connections, sys.maxsize)) for text in texts]
         self._is_default = texts == [LOCAL]
         self._access = access
         self._timeout = min(milliseconds(timeout, "timeout"), _MAX_TIMEOUT_MS) / 1000
@@ -293,7 +294,8 @@ class Caller:
                     token = yield from self._probe(token, deadline)
                 text = token.text if token else "new" if session._is_new and not request.writes else None
                 headers = {"Tidemark-Session": text} if text else {}
-                reply = yield from (self._write if request.writes else self._try)(request, headers, deadline)
+                reply = yield from (self._write(request, headers, deadline) if request.writes
+                                    else self._try(request, headers, deadline))
             except HistoryLost as error:
                 if request.has_position and session._on_lost and not is_probed:
                     is_probed = True

@@ -331,10 +331,15 @@ class Lease:
     def _write_if_ours(self, request: Callable[[str], Request], session: Session, deadline: float) -> Steps[bool]:
         while True:
             if self._version:
-                with contextlib.suppress(ConditionFailed):
+                try:
                     bounded = dataclasses.replace(request(self._version), timeout=deadline - _now(), is_urgent=True)
                     return (yield from self._write(bounded, session)).found
-                self._version = None
+                except ConditionFailed:
+                    self._version = None
+                except MayHaveHappened as error:
+                    if str(error.reason).startswith(("token_", "outcome_forgotten")):
+                        yield from self._look(session, deadline)  # raises HistoryLost if a retry met another cluster
+                    raise
             if self._in_doubt:
                 yield from self._look(session, deadline)
             if not self._version:
