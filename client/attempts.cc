@@ -146,6 +146,11 @@ void Attempts::OnSent(size_t endpoint) {
   ++result_.sent;
 }
 
+void Attempts::OnWithdrawn(size_t endpoint) {
+  Find(endpoint)->sent = false;
+  result_.uncertain |= plan_.is_write;
+}
+
 bool Attempts::MayHaveEffect() const {
   const auto sent = [](const Asked& one) { return one.sent; };
   return plan_.is_write && (result_.uncertain || std::any_of(asked_.begin(), asked_.end(), sent));

@@ -105,6 +105,8 @@ class Attempts {
   std::optional<size_t> Next(Time now);
   // Reports that the request was sent to an endpoint that Next returned.
   void OnSent(size_t endpoint);
+  // Reports that the client has closed the connection of a sent request, and will send it again.
+  void OnWithdrawn(size_t endpoint);
   void OnReply(Reply reply, Time now);
   // Reports that an endpoint will not answer. After kDenied or kTooOld, the endpoint is not
   // retried.

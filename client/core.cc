@@ -193,6 +193,7 @@ void ClientCore::Schedule(Running* call, Time due) {
 }
 
 void ClientCore::Ask(Running* call, size_t endpoint, Time now) {
+  ReplaceIfFailing(*call, endpoint, now);
   const uint64_t number = ++last_request_;
   requests_[number] = {call->number, endpoint, now};
   call->requests.push_back(number);
@@ -211,13 +212,15 @@ void ClientCore::Connect(size_t endpoint) {
   output_.to_connect.push_back(endpoint);
 }
 
-// Sends a request, or holds it until the node's status is known. If the node is too old for the
-// request, the attempt fails, and the caller must call Advance.
+// Sends a request, or holds it until the node's status is known or the connection is replaced. If
+// the node is too old for the request, the attempt fails, and the caller must call Advance.
 void ClientCore::Send(uint64_t number, Time now) {
   Request& request = requests_.at(number);
   TM_ASSERT(!request.sent);
   TM_ASSERT(!request.unsettled);
   Running& call = calls_.at(request.call);
+  const bool is_closing = endpoints_.at(request.endpoint).is_closing;
+  if (is_closing || (call.write && draining_.contains(request.endpoint))) return;
   if (KeepsToCluster(call, request.endpoint)) {
     if (MustIdentify(call, request.endpoint, now)) return Hold(number, request.endpoint);
     // Ask which node this connection leads to. Behind a load balancer, calls and probes to the same
@@ -315,6 +318,7 @@ void ClientCore::EndAttempts(Running* call, Time now, bool cancelled) {
   TM_ASSERT(call->attempts);
   AttemptsResult result = call->attempts->Finish(now, cancelled);
   NoteEnd(*call, now);
+  if (!result.decided) NoteSilence(*call, now);
   if (call->stage == Stage::kJudges) return TakeJudgement(call, std::move(result), now);
   if (call->stage == Stage::kGetsClientId) return TakeClientId(call, std::move(result), now);
   const bool needs_client_id = IsClientIdForgotten(result) || IsClientIdShared(result);
@@ -334,15 +338,26 @@ void ClientCore::TakeClientId(Running* call, AttemptsResult result, Time now) {
   ForgetRequests(call);
   const auto* const opened =
       result.reply ? std::get_if<protocol::OpenOk>(&result.reply->typed.body) : nullptr;
-  if (opened == nullptr || opened->client == 0) return Finish(call, std::move(result), now);
+  if (opened == nullptr || opened->client == 0) {
+    // A waiting write with almost no time left shares this result, which names the cause.
+    while (!result.cancelled && !await_client_id_.empty()) {
+      Running& waiter = calls_.at(*await_client_id_.begin());
+      const AttemptsPlan& plan = waiter.call.plan;
+      if (!plan.is_routed || plan.deadline - now > (plan.deadline - waiter.begun_at) / 20) break;
+      await_client_id_.erase(waiter.number);
+      Finish(&waiter, result, now);
+    }
+    return Finish(call, std::move(result), now);
+  }
   writer_.Open(opened->client, opened->key);
   if (!call->call.opens_at) BeginWith(result.reply->endpoint, &call->call.plan);
   BeginWrite(call, now);
 }
 
-// Resumes the writes that wait for a client id. If there is no id and no call is getting one, the
-// first waiting write requests it.
+// Resumes the writes that wait for a new connection or for a client id. If there is no id and no
+// call is getting one, the first waiting write requests it.
 void ClientCore::ContinueWrites(Time now) {
+  CloseDrained(now);
   while (!await_client_id_.empty() && (writer_.is_open() || !gets_client_id_)) {
     const uint64_t next = await_client_id_.extract(await_client_id_.begin()).value();
     BeginWrite(&calls_.at(next), now);

@@ -237,8 +237,13 @@ class ClientCore {
     // A call has failed on this connection, so a later routed call closes the connection if it is
     // idle. Behind a load balancer, a new connection may reach a healthier node.
     bool has_failed = false;
-    // The client is closing this idle connection. New requests wait for the next connection.
+    // The client is closing this connection. Its requests wait for the next connection.
     bool is_closing = false;
+    Time heard_at = {};  // when the connection was made, or last delivered a message
+    // Since when requests fail on this connection, and none is served. Never, if none has failed.
+    Time failing_since = Time::Never();
+    bool fails_only_writes = false;  // as in an outage, during which reads need no new connection
+    Time replaceable_at = {};
   };
   // A write whose call has ended with an unknown outcome.
   struct UnsettledWrite {
@@ -255,6 +260,13 @@ class ClientCore {
   bool KeepsToCluster(const Running& call, size_t endpoint) const;
   bool IsForeign(const Running& call, size_t endpoint) const;
   bool MustIdentify(const Running& call, size_t endpoint, Time now) const;
+
+  void NoteSilence(const Running& call, Time now);
+  void NoteService(const Request& request, const protocol::Reply& reply, Time now);
+  void ReplaceIfFailing(const Running& call, size_t endpoint, Time now);
+  void CloseDrained(Time now);
+  void Close(size_t endpoint);
+  void Reconnect(size_t endpoint);
 
   void Launch(Running* call, Time now);
   void Connect(size_t endpoint);
@@ -297,6 +309,8 @@ class ClientCore {
   std::unique_ptr<Routing> routing_;
   std::set<uint64_t> await_route_;
   Time closes_idle_at_;
+  // The endpoints whose connections are about to be replaced, and so take no further writes.
+  std::set<size_t> draining_;
   Writer writer_;
   std::map<uint64_t, Running> calls_;
   std::set<std::pair<Time, uint64_t>> schedule_;

@@ -36,6 +36,9 @@ void ClientCore::On(const Connected& event, Time now) {
   TM_ASSERT(endpoint.state == LinkState::kConnecting);
   endpoint.state = LinkState::kConnected;
   endpoint.has_failed = false;
+  endpoint.heard_at = now;
+  endpoint.failing_since = Time::Never();
+  endpoint.fails_only_writes = false;
   // The node's feature level is unknown on a new connection, so Send cannot drop a request as
   // unsupported. The loop below relies on that, because it iterates over `endpoint.requests`.
   TM_ASSERT(!endpoint.knows_level);
@@ -53,10 +56,8 @@ void ClientCore::On(const Disconnected& event, Time now) {
   endpoint.cluster = {};
   endpoint.node.clear();
   const std::string complaint = std::exchange(endpoint.complaint, {});
-  if (std::exchange(endpoint.is_closing, false)) {
-    if (!endpoint.requests.empty()) Connect(event.endpoint);
-    return;
-  }
+  draining_.erase(event.endpoint);
+  if (std::exchange(endpoint.is_closing, false)) return Reconnect(event.endpoint);
   const std::string& detail = complaint.empty() ? event.detail : complaint;
   const auto not_sent = event.denied ? Problem::Kind::kDenied : Problem::Kind::kUnreachable;
   for (const uint64_t number : std::exchange(endpoint.requests, {})) {
@@ -79,6 +80,7 @@ void ClientCore::On(const Disconnected& event, Time now) {
 void ClientCore::On(const LineReceived& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
   if (endpoint.state != LinkState::kConnected) return;
+  endpoint.heard_at = now;
   const std::optional<std::string> shorter = WithoutOperations(event.line);
   std::optional<json::Json> body = BodyOfMessage(shorter ? *shorter : event.line);
   if (!body) return DisconnectStranger(event);
@@ -101,6 +103,7 @@ void ClientCore::On(const LineReceived& event, Time now) {
   const bool judges = !request.unsettled && calls_.at(request.call).stage == Stage::kJudges;
   if (judges && HasSeenTheState(*typed) && !typed->session) return DisconnectStranger(event);
   ForgetRequest(*number);
+  NoteService(request, *typed, now);
   Reply reply{event.endpoint, *std::move(body), *std::move(typed), std::move(original)};
   if (request.unsettled) return TakeLateReply(*request.unsettled, std::move(reply), now);
   Running& call = calls_.at(request.call);

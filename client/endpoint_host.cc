@@ -194,6 +194,15 @@ void Host::Connect(size_t link) {
   LookUp();
 }
 
+// The client replaces a connection that returns only errors. The wait for service must go on
+// counting, or the client would never try the other IP family.
+void Host::Disconnect(size_t link) {
+  const bool has_answered = !unanswered_.contains(link);
+  auto waited = context_->unserved.extract(link);
+  links_.at(link)->Disconnect();
+  if (has_answered) context_->unserved.insert(std::move(waited));
+}
+
 void Host::Send(size_t link, const std::string& body) {
   if (std::exchange(is_outdated_, false)) Confirm();
   if (confirms_ && !IsProbeLink(link)) {

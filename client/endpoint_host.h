@@ -52,7 +52,7 @@ class Host {
   // probe connection. The host name is normally looked up first. A probe connection skips the
   // look-up if its previous attempt succeeded and the cached address has not expired.
   void Connect(size_t link);
-  void Disconnect(size_t link) { links_.at(link)->Disconnect(); }
+  void Disconnect(size_t link);
   void Send(size_t link, const std::string& body);
 
  private:

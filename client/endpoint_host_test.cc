@@ -359,6 +359,15 @@ TEST_F(TwoIpFamilies, AreSeparatedForGoodIfNoRequestIsServed) {
   EXPECT_EQ(ConnectToOneOf(one_node_, 1), 2u);
 }
 
+TEST_F(TwoIpFamilies, AreSeparatedNoLaterBecauseAConnectionWithErrorsWasReplaced) {
+  ASSERT_EQ(ConnectToOneOf(one_node_), 1u);
+  NodeSays(R"("type": "error", "code": 11, "text": "removed")");
+  EXPECT_EQ(EndpointsAfter(750), 1u);
+  host_->Disconnect(0);
+  ASSERT_EQ(ConnectToOneOf(one_node_), 1u);
+  EXPECT_EQ(EndpointsAfter(750), 2u);
+}
+
 TEST_F(TwoIpFamilies, AreSeparatedSoThatTheNewEndpointGetsTheUnusedAddress) {
   FailAtOneOf(one_node_);
   ASSERT_EQ(ConnectToOneOf(one_node_), 2u);

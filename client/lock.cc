@@ -410,9 +410,16 @@ std::string LockHolder::Release() {
   const Time deadline =
       net::Now() + (fencing_token_ == 0 ? kLastLookTime : std::max(ttl_, kOneSecond));
   CancelUnsettled(deadline);
-  const Outcome deleted = SendIfOurs(/*deletes=*/true, deadline);
+  Outcome deleted = SendIfOurs(/*deletes=*/true, deadline);
   if (std::holds_alternative<Failure>(deleted) || !unsettled_.empty()) {
     session_.client_->locks()->Abandon(value_.text());
+  }
+  // If a retry of the deletion has met another cluster, only a read shows the loss.
+  if (fencing_token_ != 0 && std::holds_alternative<Failure>(deleted) && in_doubt_ &&
+      net::Now() < deadline) {
+    if (Outcome looked = Look(deadline); std::holds_alternative<Failure>(looked)) {
+      deleted = std::move(looked);
+    }
   }
   const MutexLock lock(mutex_);
   if (const auto* failure = std::get_if<Failure>(&deleted)) {

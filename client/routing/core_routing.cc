@@ -60,13 +60,10 @@ void ClientCore::NoteEnd(const Running& call, Time now) {
 void ClientCore::CloseIdleConnections(Time now) {
   closes_idle_at_ = now + Duration::Millis(1'000);
   for (size_t i = 0; i < endpoints_.size(); ++i) {
-    Endpoint& endpoint = endpoints_[i];
+    const Endpoint& endpoint = endpoints_[i];
     if (endpoint.state != LinkState::kConnected || !endpoint.requests.empty()) continue;
     const bool is_unused = i != routing_->router().home() && now >= endpoint.used_at + kMaxIdle;
-    if (!is_unused && !endpoint.has_failed) continue;
-    endpoint.state = LinkState::kDisconnecting;
-    endpoint.is_closing = true;
-    output_.to_disconnect.push_back(i);
+    if (is_unused || endpoint.has_failed) Close(i);
   }
 }
 

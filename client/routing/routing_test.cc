@@ -52,14 +52,17 @@ class RoutedCalls : public ::testing::Test {
     events_.clear();
     links_.clear();
     connects_ = 0;
+    left_behind_.reset();
+    results_.clear();
     core_.emplace(nodes_.size(), false);
     core_->UseRouting(route, seed);
   }
   uint64_t Start(Call call, int64_t timeout_ms = 12'000) {
-    call.plan = {.deadline = After(timeout_ms),
+    call.plan = {.endpoints = {0},
+                 .deadline = After(timeout_ms),
                  .attempt_timeout = Duration::Millis(2'000),
                  .repeat = repeats_,
-                 .is_routed = true};
+                 .is_routed = is_routed_};
     const uint64_t number = core_->Start(std::move(call), now_);
     CarryOut();
     return number;
@@ -70,7 +73,8 @@ class RoutedCalls : public ::testing::Test {
   }
   Call ReadCall(const ReadRequest& read = RywRead{"x"}) { return CallOf(read, &session_); }
   AttemptsResult Get(int64_t timeout_ms = 12'000) { return Await(Start(ReadCall(), timeout_ms)); }
-  AttemptsResult Put() { return Await(Start(CallOf(WriteRequest(Write{"x", 1}), &session_))); }
+  Call WriteCall() { return CallOf(WriteRequest(Write{"x", 1}), &session_); }
+  AttemptsResult Put() { return Await(Start(WriteCall())); }
   static bool IsOk(const AttemptsResult& result) {
     return result.decided && !IsError(result.reply->typed);
   }
@@ -122,6 +126,7 @@ class RoutedCalls : public ::testing::Test {
     for (const size_t link : output.to_connect) {
       const ModelNode& node = nodes_.at(EndpointOf(link));
       ++connects_;
+      if (link == 0) left_behind_.reset();
       events_.insert({After(node.round_trip_ms), node.is_down || node.denies
                                                      ? Event(Disconnected{link, "", node.denies})
                                                      : Event(Connected{link})});
@@ -131,7 +136,7 @@ class RoutedCalls : public ::testing::Test {
   }
   void Answer(const ClientCore::Message& message) {
     const size_t link = message.endpoint;
-    ModelNode& node = nodes_.at(EndpointOf(link));
+    ModelNode& node = link == 0 && left_behind_ ? *left_behind_ : nodes_.at(EndpointOf(link));
     ++(IsProbeLink(link) ? node.probes : node.calls);
     if ((node.is_down || node.denies) && links_.erase(link) > 0) {
       events_.insert({now_, Disconnected{link}});
@@ -169,7 +174,10 @@ class RoutedCalls : public ::testing::Test {
   static constexpr Client::Route kOrdered = Client::Route::kOrdered;
   static constexpr Client::Route kNearest = Client::Route::kNearest;
   std::vector<ModelNode> nodes_;
+  // Simulates a load balancer. If set, the open connection to endpoint 0 leads to this node.
+  std::optional<ModelNode> left_behind_;
   bool repeats_ = true;
+  bool is_routed_ = true;
   SessionState session_;
   std::optional<ClientCore> core_;
   std::multimap<Time, Event> events_;
@@ -436,6 +444,118 @@ TEST_F(RoutedCalls, TheClientReconnectsToALoadBalancerAfterACallGetsNoAnswer) {
   repeats_ = false;
   EXPECT_TRUE(IsOk(Get()));
   EXPECT_EQ(connects_, 2);
+}
+
+// --- A bad connection to a load balancer ---
+
+class BehindALoadBalancer : public RoutedCalls {
+ protected:
+  void LeaveBehind(const ModelNode& node) {
+    Begin(kOrdered, {{.round_trip_ms = 10}});
+    ASSERT_TRUE(IsOk(Put()));
+    left_behind_ = node;
+  }
+  // Starts a call every 30 ms, so that the connection is never idle. Returns the calls' results.
+  std::vector<AttemptsResult> Overlap(int64_t ms, bool writes, int64_t timeout_ms) {
+    std::vector<uint64_t> calls;
+    for (const Time end = After(ms); now_ < end; Pass(30)) {
+      calls.push_back(Start(writes ? WriteCall() : ReadCall(), timeout_ms));
+    }
+    std::vector<AttemptsResult> results;
+    results.reserve(calls.size());
+    for (const uint64_t call : calls) results.push_back(Await(call));
+    return results;
+  }
+
+  const ModelNode removed_{.round_trip_ms = 100, .error = kUnavailableNow};
+  const ModelNode silent_{.is_silent = true};
+};
+
+TEST_F(BehindALoadBalancer, TheCallAfterAFailedOneGetsANewConnection) {
+  for (const ModelNode& node : {removed_, silent_}) {
+    for (const bool writes : {false, true}) {
+      for (const bool repeats : {false, true}) {
+        SCOPED_TRACE(Concat(node.error, writes ? " write" : " read", repeats ? " repeats" : ""));
+        repeats_ = repeats;
+        LeaveBehind(node);
+        EXPECT_FALSE(Await(Start(writes ? WriteCall() : ReadCall(), 2'000)).decided);
+        EXPECT_TRUE(IsOk(writes ? Put() : Get()));
+        EXPECT_EQ(connects_, 2);
+      }
+    }
+  }
+}
+
+TEST_F(BehindALoadBalancer, OneCallLeavesARemovedNode) {
+  LeaveBehind(removed_);
+  EXPECT_TRUE(IsOk(Put()));
+}
+
+TEST_F(BehindALoadBalancer, WritesLeaveANodeThatServesOnlyReads) {
+  repeats_ = false;
+  LeaveBehind({.write_error = kUnavailableNow});
+  EXPECT_FALSE(Put().decided);
+  EXPECT_TRUE(IsOk(Get()));
+  EXPECT_EQ(connects_, 1);
+  EXPECT_TRUE(IsOk(Put()));
+}
+
+TEST_F(BehindALoadBalancer, AConnectionThatIsNeverIdleIsReplaced) {
+  for (const ModelNode& node : {removed_, silent_}) {
+    for (const bool writes : {false, true}) {
+      SCOPED_TRACE(Concat(node.error, writes ? " write" : " read"));
+      LeaveBehind(node);
+      Call poll = ReadCall();
+      poll.wait = Duration::Millis(60'000);
+      const uint64_t watch = Start(std::move(poll));
+      const std::vector<AttemptsResult> results = Overlap(6'000, writes, 3'000);
+      EXPECT_TRUE(std::all_of(results.begin() + 20, results.end(), IsOk));
+      EXPECT_TRUE(IsOk(Await(watch)));
+      EXPECT_EQ(connects_, 2);
+    }
+  }
+}
+
+TEST_F(BehindALoadBalancer, AWriteOnAReplacedSilentConnectionMayHaveHappened) {
+  LeaveBehind(silent_);
+  nodes_[0] = removed_;
+  const uint64_t read = Start(ReadCall(), 3'000);
+  const uint64_t write = Start(WriteCall(), 4'000);
+  Await(read);
+  Get(500);
+  EXPECT_TRUE(Await(write).uncertain);
+  EXPECT_GT(nodes_[0].calls, 1);
+}
+
+TEST_F(BehindALoadBalancer, AnOutageCostsFewConnectionsAndLeavesNoWriteInDoubt) {
+  LeaveBehind(removed_);
+  nodes_[0] = removed_;
+  // Only an attempt that is still open at the deadline may leave its write in doubt.
+  for (const AttemptsResult& result : Overlap(30'000, /*writes=*/true, 3'800)) {
+    const bool was_open = !result.problems.empty();
+    EXPECT_TRUE(!result.uncertain || was_open);
+  }
+  EXPECT_GT(connects_, 5);
+  EXPECT_LE(connects_, 1 + 34 / 2);
+}
+
+TEST_F(BehindALoadBalancer, ACallThatTimesOutBehindASlowOneLeavesTheConnectionOpen) {
+  LeaveBehind({.round_trip_ms = 8'000});
+  const uint64_t slow = Start(ReadCall());
+  for (int i = 0; i < 5; ++i) EXPECT_FALSE(Get(1'000).decided);
+  EXPECT_TRUE(IsOk(Await(slow)));
+  EXPECT_EQ(connects_, 1);
+}
+
+TEST_F(BehindALoadBalancer, ThePromptAwaitsALateReplyUntilAFurtherCommandFails) {
+  is_routed_ = repeats_ = false;
+  for (const bool writes : {false, true}) {
+    LeaveBehind(silent_);
+    EXPECT_TRUE(Put().uncertain);
+    EXPECT_FALSE((writes ? Put() : Get()).decided);
+    EXPECT_EQ(connects_, 1);
+    EXPECT_TRUE(IsOk(Get()));
+  }
 }
 
 // --- One cluster ---

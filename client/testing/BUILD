@@ -49,6 +49,14 @@ cc_binary(
 )
 
 cc_binary(
+    name = "parity_user",
+    testonly = True,
+    srcs = ["parity_user.cc"],
+    visibility = ["//clients:__pkg__"],
+    deps = ["//client"],
+)
+
+cc_binary(
     name = "router_user",
     testonly = True,
     srcs = ["router_user.cc"],
