@@ -33,10 +33,16 @@ cc_binary(
 bundled_library(
     name = "main",
     srcs = [
+        "allocator.cc",
         "main.cc",
+        "stdio_command.cc",
         "//node/backup:commands.cc",
     ],
-    hdrs = ["operator_commands.h"],
+    hdrs = [
+        "allocator.h",
+        "operator_commands.h",
+        "stdio_command.h",
+    ],
     deps = [
         "//common/base",
         "//common/process",
