@@ -289,7 +289,9 @@ class Raft {
   friend struct StateView;
   Raft(const Raft&) = default;
 
-  // Defined in raft.cc.
+  // --- The algorithm of the paper (figure 2) -----------------------------------------------------
+
+  // Terms, roles and messages, for all nodes: raft.cc.
   bool Knows(const Header& header, const Body* body) const;
   bool RefusesRemoved(const Header& header, const Body* body) const;
   bool InstallsSnapshot() const { return installing_.has_value(); }
@@ -321,15 +323,7 @@ class Raft {
   void ReportLeader(const NodeId& leader);
   Member MemberFor(const NodeId& id) const;
 
-  // Defined in terms.cc.
-  bool BelievesTerm(const Header& header, const Body& body);
-  bool MayRaiseTerm(const Header& header, const Body& body) const;
-  void RefuseTerm(const Header& header, Term term, RefusedTerm::Why why);
-  void SendUnlisted(const Header& header);
-  void HandleUnlisted(Time now, const Header& header, const Unlisted& unlisted);
-  void BecomeNewIncarnation(Time now);
-
-  // Defined in election.cc.
+  // Elections (§5.2), with PreVote (dissertation §9.6): election.cc.
   void PassElectionDeadline(Time now);
   void StartElection(Time now);
   void AskWhetherRemoved(Time now);
@@ -350,27 +344,75 @@ class Raft {
   void HandleVote(Time now, const Header& header, const Vote& vote);
   void CastVote(const Member& candidate);
 
-  // Defined in bootstrap.cc.
-  const NodeId& Founder() const;
-  bool IsFounder() const { return Founder() == identity_.self.id; }
-  void AskForBootstrap();
-  bool HasALeader() const;
-  void ReportMissingVotes(Time now);
-  void HandleRequestBootstrap(Time now, const Header& header, const RequestBootstrap& request);
-  bool AgreesToBootstrap(const Header& header, const RequestBootstrap& request);
-  void HandleBootstrapWanted(Time now, const Header& header, const BootstrapWanted& wanted);
-  void ForgetBootstrapVote(const NodeId& voter);
-  ConfiguredMember Described(const Member& member) const;
-  void CountBootstrapVotes(Time now);
+  // A follower receives entries (§5.3): replication.cc.
+  bool AcceptLeader(Time now, const Header& header, Term term);
+  void HandleAppendEntries(Time now, const Header& header, AppendEntries& append);
+  void HandleCommitNotice(Time now, const Header& header, const CommitNotice& notice);
+  Conflict ConflictAt(LogPosition prev) const;
+  void SkipCompacted(AppendEntries* append) const;
+  std::optional<Index> AppendNewEntries(const Header& header, AppendEntries& append);
+  bool RefusesEntry(const Header& header, const Entry& entry, HistoryHash hash);
+  bool ContradictsCommitted(const LogPosition& theirs, HistoryHash hash) const;
+  bool DiffersInCommitted(Index last, const RecentTerms& theirs) const;
+  void HandleContradiction(const NodeId& leader, Index index);
+  void HandleRollback(Time now, const Header& header, const Rollback& rollback);
+  void RefuteRollback(const Header& header, const Rollback& rollback);
+  void TruncateFrom(Index index);
+  void AppendToLog(EntryRef entry);
+  void CommitUpTo(Index index);
 
-  // Defined in levels.cc.
-  bool AllowsKind(const Entry& entry) const;
-  Level LevelKnownBy(const Member& node) const;
-  bool KnowsLevel(const Member& node) const;
-  Level LevelOfAll(const Configuration& configuration) const;
-  void RaiseLevel();
+  // A leader's term, heartbeats and CheckQuorum (dissertation §6.2): leader.cc.
+  void BecomeLeader(Time now);
+  void BeginLeading(Time now, Entry first);
+  EntryRef AppendOwn(Entry entry);
+  Progress* FindPeer(const NodeId& id);
+  const Progress* FindPeer(const NodeId& id) const;
+  bool Follows(Time now, const Progress& peer) const;
+  const Progress* CountedPeer(const Member& voter) const;
+  void UpdateIncarnation(Time now, const Member& peer);
+  void BeginRound(Time now);
+  void BeginHeartbeat(Time now);
+  Time QuorumDeadline() const;
+  void PassLeaderDeadlines(Time now);
+  Index HeldByOthers(Time now) const;
+  void WatchOwnDisk(Time now);
+  // Returns the progress of `voter`: `own` for this node, the result of `reached` for a peer that
+  // counts (see CountedPeer), and otherwise zero.
+  template <typename T>
+  T ReachedBy(const Member& voter, T own, T (Progress::*reached)() const) const {
+    if (voter == self()) return own;
+    const Progress* peer = CountedPeer(voter);
+    return peer != nullptr ? (peer->*reached)() : T();
+  }
 
-  // Defined in membership.cc.
+  // A leader sends entries and snapshots (§5.3, §7): sending.cc.
+  bool IsAskedToCatchUp(const Progress& peer) const;
+  void SendAppends();
+  void SendAppendsTo(Progress* peer, bool must_send);
+  void SendRollback(const Progress& peer);
+  void SendAppend(Progress* peer, bool with_entries);
+  void SendCommitNotice(Progress* peer);
+  void SendHeartbeat(const Progress& peer);
+  void SendSnapshot(Progress* peer, bool must_send);
+  bool IsTransferObsolete(const Progress& peer) const;
+  void BeginTransferTo(Progress* peer);
+  void SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece);
+
+  // A leader counts replies, and commits (§5.3, §5.4.2): answers.cc.
+  Progress* AnsweringPeer(Time now, const Header& header, Term term, const RoundEcho& echo);
+  void CountAnswer(Time now, const RoundEcho& echo, Index has, Progress* peer);
+  void HandleNewerTerm(Time now, const NewerTerm& newer);
+  void HandleAppendReply(Time now, const Header& header, const AppendReply& reply);
+  void HandleAppended(Time now, const RoundEcho& echo, const Appended& appended, Progress* peer);
+  void HandleConflict(Time now, const RoundEcho& echo, const Conflict& conflict, Progress* peer);
+  void HandlePeerRollback(const Conflict& conflict, Progress* peer);
+  void ReportSnapshotSent(const Progress& peer, Index match_index);
+  void HandleInstallReply(Time now, const Header& header, const InstallReply& reply);
+  void AdvanceCommit(Time now);
+
+  // --- Extensions from the paper and the dissertation --------------------------------------------
+
+  // Membership changes (§6): membership.cc.
   bool MayChangeConfiguration() const;
   void ContinueChange();
   void FinishJointConfiguration();
@@ -397,106 +439,7 @@ class Raft {
   void NoticeRemoval();
   void ObeyRemoval(Index index);
 
-  // Defined in leader.cc.
-  void BecomeLeader(Time now);
-  void BeginLeading(Time now, Entry first);
-  EntryRef AppendOwn(Entry entry);
-  Progress* FindPeer(const NodeId& id);
-  const Progress* FindPeer(const NodeId& id) const;
-  bool Follows(Time now, const Progress& peer) const;
-  const Progress* CountedPeer(const Member& voter) const;
-  void UpdateIncarnation(Time now, const Member& peer);
-  void BeginRound(Time now);
-  void BeginHeartbeat(Time now);
-  Time QuorumDeadline() const;
-  void PassLeaderDeadlines(Time now);
-  Index HeldByOthers(Time now) const;
-  void WatchOwnDisk(Time now);
-  // Returns the progress of `voter`: `own` for this node, the result of `reached` for a peer that
-  // counts (see CountedPeer), and otherwise zero.
-  template <typename T>
-  T ReachedBy(const Member& voter, T own, T (Progress::*reached)() const) const {
-    if (voter == self()) return own;
-    const Progress* peer = CountedPeer(voter);
-    return peer != nullptr ? (peer->*reached)() : T();
-  }
-
-  // Defined in pings.cc.
-  void AdaptTimeout(Time now);
-  bool AffectsTimeouts(const Member& peer) const;
-  Duration AckTimeoutFor(Time now, const Progress& peer) const;
-  void PlanPings(Time now);
-  void SendPing(const Progress& peer);
-  void HandlePing(Time now, const Header& header, const Ping& ping);
-  void HandlePong(Time now, const Header& header, const Pong& pong);
-  void ReportTimeouts(Time now);
-
-  // Defined in answers.cc.
-  Progress* AnsweringPeer(Time now, const Header& header, Term term, const RoundEcho& echo);
-  void CountAnswer(Time now, const RoundEcho& echo, Index has, Progress* peer);
-  void HandleNewerTerm(Time now, const NewerTerm& newer);
-  void HandleAppendReply(Time now, const Header& header, const AppendReply& reply);
-  void HandleAppended(Time now, const RoundEcho& echo, const Appended& appended, Progress* peer);
-  void HandleConflict(Time now, const RoundEcho& echo, const Conflict& conflict, Progress* peer);
-  void HandlePeerRollback(const Conflict& conflict, Progress* peer);
-  void ReportSnapshotSent(const Progress& peer, Index match_index);
-  void HandleInstallReply(Time now, const Header& header, const InstallReply& reply);
-  void AdvanceCommit(Time now);
-
-  // Defined in reads.cc.
-  uint64_t ConfirmedRound() const;
-  void BeginReadRound(Time now);
-  Time ReadRoundDeadline() const;
-  bool ConfirmsLeadership(const Member& sender, const FollowerState& state) const;
-  void ConfirmReads(Time now);
-
-  // Defined in transfer.cc.
-  const Progress* ChooseSuccessor(Time now, const NodeId& to) const;
-  void LeaveFullDisk(Time now);
-  void SendTimeoutNow();
-  void EndTransfer();
-  void HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& timeout);
-
-  // Defined in sending.cc.
-  bool IsAskedToCatchUp(const Progress& peer) const;
-  void SendAppends();
-  void SendAppendsTo(Progress* peer, bool must_send);
-  void SendRollback(const Progress& peer);
-  void SendAppend(Progress* peer, bool with_entries);
-  void SendCommitNotice(Progress* peer);
-  void SendHeartbeat(const Progress& peer);
-  void SendSnapshot(Progress* peer, bool must_send);
-  bool IsTransferObsolete(const Progress& peer) const;
-  void BeginTransferTo(Progress* peer);
-  void SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece);
-
-  // Mostly defined in log_reads.cc.
-  bool ReadsDisk() const { return options_.log_on_disk && !log_unreadable_; }
-  // Returns the index after which entries can still be sent. A peer that lacks the entry at this
-  // index needs a snapshot.
-  Index SendableBase() const { return ReadsDisk() ? readable_base_ : log_.base().index; }
-  const EntryRef* FindEntry(Progress* peer, Index index) const;
-  void ReadLogFor(Progress* peer);
-  void AdvanceReadableBase();
-
-  // Defined in replication.cc.
-  bool AcceptLeader(Time now, const Header& header, Term term);
-  void HandleAppendEntries(Time now, const Header& header, AppendEntries& append);
-  void HandleCommitNotice(Time now, const Header& header, const CommitNotice& notice);
-  Conflict ConflictAt(LogPosition prev) const;
-  void SkipCompacted(AppendEntries* append) const;
-  std::optional<Index> AppendNewEntries(const Header& header, AppendEntries& append);
-  bool RefusesEntry(const Header& header, const Entry& entry, HistoryHash hash);
-  bool ContradictsCommitted(const LogPosition& theirs, HistoryHash hash) const;
-  bool DiffersInCommitted(Index last, const RecentTerms& theirs) const;
-  void HandleContradiction(const NodeId& leader, Index index);
-  void HandleRollback(Time now, const Header& header, const Rollback& rollback);
-  void RefuteRollback(const Header& header, const Rollback& rollback);
-  void TruncateFrom(Index index);
-  void AppendToLog(EntryRef entry);
-  void CommitUpTo(Index index);
-
-  // Defined in installing.cc.
+  // A follower receives a snapshot (§7): installing.cc.
   void HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot& install);
   bool AcceptSender(Time now, const Header& header, const LeaderMessage& message);
   bool Expects(const LeaderMessage& message, const Snapshot& snapshot);
@@ -507,7 +450,7 @@ class Raft {
   void Replace(const Snapshot& snapshot, const TermHashes& hashes);
   void EndInstallation(const Snapshot& snapshot);
 
-  // Defined in compaction.cc.
+  // Log compaction (§7): compaction.cc.
   void CompactLog();
   Index Releasable() const;
   Index LastWithoutReserve() const;
@@ -519,6 +462,71 @@ class Raft {
   bool IsLoading(const Progress& peer) const;
   bool IsCatchingUp(const Progress& peer) const;
   void UpdateKeptSnapshots();
+
+  // ReadIndex (dissertation §6.4): reads.cc.
+  uint64_t ConfirmedRound() const;
+  void BeginReadRound(Time now);
+  Time ReadRoundDeadline() const;
+  bool ConfirmsLeadership(const Member& sender, const FollowerState& state) const;
+  void ConfirmReads(Time now);
+
+  // Leadership transfer (dissertation §3.10): transfer.cc.
+  const Progress* ChooseSuccessor(Time now, const NodeId& to) const;
+  void LeaveFullDisk(Time now);
+  void SendTimeoutNow();
+  void EndTransfer();
+  void HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& timeout);
+
+  // --- Tidemark's additions (docs/internals/consensus.md) ----------------------------------------
+
+  // The first election of a cluster: bootstrap.cc.
+  const NodeId& Founder() const;
+  bool IsFounder() const { return Founder() == identity_.self.id; }
+  void AskForBootstrap();
+  bool HasALeader() const;
+  void ReportMissingVotes(Time now);
+  void HandleRequestBootstrap(Time now, const Header& header, const RequestBootstrap& request);
+  bool AgreesToBootstrap(const Header& header, const RequestBootstrap& request);
+  void HandleBootstrapWanted(Time now, const Header& header, const BootstrapWanted& wanted);
+  void ForgetBootstrapVote(const NodeId& voter);
+  ConfiguredMember Described(const Member& member) const;
+  void CountBootstrapVotes(Time now);
+
+  // Terms that a node refuses to adopt: terms.cc.
+  bool BelievesTerm(const Header& header, const Body& body);
+  bool MayRaiseTerm(const Header& header, const Body& body) const;
+  void RefuseTerm(const Header& header, Term term, RefusedTerm::Why why);
+  void SendUnlisted(const Header& header);
+  void HandleUnlisted(Time now, const Header& header, const Unlisted& unlisted);
+  void BecomeNewIncarnation(Time now);
+
+  // Feature levels, for rolling upgrades: levels.cc.
+  bool AllowsKind(const Entry& entry) const;
+  Level LevelKnownBy(const Member& node) const;
+  bool KnowsLevel(const Member& node) const;
+  Level LevelOfAll(const Configuration& configuration) const;
+  void RaiseLevel();
+
+  // Timeouts that adapt to the network: pings.cc.
+  void AdaptTimeout(Time now);
+  bool AffectsTimeouts(const Member& peer) const;
+  Duration AckTimeoutFor(Time now, const Progress& peer) const;
+  void PlanPings(Time now);
+  void SendPing(const Progress& peer);
+  void HandlePing(Time now, const Header& header, const Ping& ping);
+  void HandlePong(Time now, const Header& header, const Pong& pong);
+  void ReportTimeouts(Time now);
+
+  // Entries that are read back from disk for a peer: log_reads.cc.
+  bool ReadsDisk() const { return options_.log_on_disk && !log_unreadable_; }
+  // Returns the index after which entries can still be sent. A peer that lacks the entry at this
+  // index needs a snapshot.
+  Index SendableBase() const { return ReadsDisk() ? readable_base_ : log_.base().index; }
+  const EntryRef* FindEntry(Progress* peer, Index index) const;
+  void ReadLogFor(Progress* peer);
+  void AdvanceReadableBase();
+
+  // --- Data --------------------------------------------------------------------------------------
 
   Identity identity_;
   const Options options_;

@@ -54,8 +54,8 @@ struct ThreadNumber {
   size_t count = 1;  // the number of I/O threads
 };
 
-// One I/O thread's client connections. Use it only from that thread, unless a method says
-// otherwise.
+// One I/O thread's client connections. Unless a method says otherwise, use it only from that
+// thread, or from the log's thread while it stands in for that one (StepScheduler::StepInPlaceOf).
 class ClientConnections {
  public:
   // All pointers must outlive this object.
