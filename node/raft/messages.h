@@ -172,8 +172,9 @@ struct NewerTerm {
   bool operator==(const NewerTerm&) const = default;
 };
 
-// Tells a non-voter with an empty log that the leader ignores its higher term. The receiver resets
-// its term and takes a new identity.
+// Tells a non-voter with an empty log that the leader ignores its higher term, because the
+// configuration does not name that incarnation as a voter. The receiver resets its term and takes a
+// new identity.
 struct Unlisted {
   Term term;  // the leader's term
   bool operator==(const Unlisted&) const = default;

@@ -258,7 +258,7 @@ void Subscription::Take(const protocol::Error& error) {
   // Mark the upstream as slow if it compacted unsent changes while this replica was loading, or
   // lagging because of the link. A reload over the same link would fall behind too.
   if (compacted && receives() && (loads() || lag_.IsDueToLink())) upstreams_.MarkFeederAsSlow();
-  // A timeout or cancellation may only mean that this process was paused, so retry the same
+  // A timeout or cancellation may merely mean that this process was paused, so retry the same
   // upstream after those.
   const bool has_ended = error.reason == Reason::kTimedOut || error.reason == Reason::kCancelled;
   Upstreams::Then then = has_ended ? Upstreams::Then::kRetry : Upstreams::Then::kNext;

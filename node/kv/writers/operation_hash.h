@@ -8,8 +8,9 @@
 
 namespace tidemark::kv {
 
-// Equal operations have equal hashes in every process. Different operations collide with a
-// probability of 2⁻⁶⁴.
+// Equal operations have equal hashes in every process. Different operations can collide, and
+// similar ones do so far more often than 64 bits suggest. The hash is replicated state, so it
+// cannot be changed.
 uint64_t HashOperation(const protocol::Operation& operation);
 
 }  // namespace tidemark::kv

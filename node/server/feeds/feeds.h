@@ -54,8 +54,8 @@ class Feeds {
   // Sends the pages and replies that are due. Call it in each step, after the state has changed.
   // Returns whether it has requested anything from the FreshnessSource.
   bool Advance();
-  // Fails all open requests, so that the subscribers switch to another upstream. The error text is
-  // this node's name followed by `why`.
+  // Fails all open requests, with an error whose text is this node's name followed by `why`. The
+  // subscribers first retry this upstream, and then switch to another.
   void EndAll(const std::string& why);
   void EndAllWith(const protocol::Error& error);
 

@@ -54,8 +54,9 @@ struct OpenedSnapshots {
 };
 
 // Opens the snapshot store with `newest`, the result of ReadNewestSnapshot. Removes incomplete and
-// older snapshots, so the caller must first check that the log continues `newest`. The caller must
-// hold the node's lock, and `file_system` must outlive the store.
+// older snapshots, so the caller must first check that the log continues `newest`: otherwise the
+// log may need an older snapshot. The caller must hold the node's lock, and `file_system` must
+// outlive the store.
 absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system, const std::string& directory,
                                               LoadedSnapshot newest);
 // Reads the newest snapshot and opens the store, for a directory without a log.
