@@ -244,6 +244,13 @@ class VirtualClock(PromiseCase):
                 self.new(template)
                 self.check_fresh_file(NODES[0], "--match=bytes")
 
+    def test_an_update_leaves_the_merged_run_of_a_compact_node_as_it_is(self):
+        node = "plain", "compact"
+        self.merge(node, "write x 1; use n2; get x")
+        text = self.file.read_text()
+        self.succeeds("the update works", self.replay(command(node), "--update", STRICT))
+        self.assertEqual(self.file.read_text(), text)
+
     def test_the_promises_hold_for_random_files_edits_nodes_and_bugs(self):
         deck = random.Random(SEED)
         nodes = shuffled_cycle(deck, NODES)

@@ -14,6 +14,7 @@
 #include "harness/recording/open_status.h"
 #include "harness/transcript/script/fill_in.h"
 #include "harness/transcript/script/pattern.h"
+#include "harness/transcript/update/rewrite.h"
 
 namespace tidemark::recording {
 namespace {
@@ -177,9 +178,16 @@ absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::Pl
   if (!script.ok()) return script.status();
   const transcript::Played played = transcript::Play(*script, options);
   if (!played.run.ok()) return played.run;
-  if (!played.mismatch) return WithoutIdleFaults(*std::move(best), played.warnings);
-  return absl::UnavailableError(Concat(
-      "the nodes do not answer in the same way twice in virtual time: ", played.mismatch->actual));
+  if (played.mismatch) {
+    return absl::UnavailableError(
+        Concat("the nodes do not answer in the same way twice in virtual time: ",
+               played.mismatch->actual));
+  }
+  // Give the replies the node's own spacing, which the first update would otherwise do.
+  best->text = transcript::Rewrite(*script, played.blocks, transcript::MatchMode::kBytesIfPossible,
+                                   played.captures)
+                   .text;
+  return WithoutIdleFaults(*std::move(best), played.warnings);
 }
 
 }  // namespace tidemark::recording
