@@ -7,7 +7,9 @@
 
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
+#include "harness/transcript/lines.h"
 #include "harness/transcript/match/assign.h"
+#include "harness/transcript/match/pairing.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -30,6 +32,17 @@ std::string LastAsked(const Exchanges& exchanges) {
   return node;
 }
 
+// Returns whether the replay may wait at this step. An input waits only with `in_turn`.
+bool MayWait(const Step& step) {
+  if (const auto* const advance = std::get_if<AdvanceMs>(&step)) return advance->ms > 0;
+  if (const auto* const fault = std::get_if<cluster::Fault>(&step))
+    return std::holds_alternative<cluster::Restart>(*fault);
+  return !std::holds_alternative<Silent>(step) && !std::holds_alternative<Input>(step) &&
+         !std::holds_alternative<Unanswered>(step) && !std::holds_alternative<Never>(step) &&
+         !std::holds_alternative<Redact>(step) && !std::holds_alternative<InTurn>(step) &&
+         !std::holds_alternative<Show>(step) && !std::holds_alternative<AnyOrder>(step);
+}
+
 }  // namespace
 
 GoldenSteps::GoldenSteps(Playback* playback)
@@ -37,9 +50,12 @@ GoldenSteps::GoldenSteps(Playback* playback)
       script_(playback->script()),
       options_(playback->options()),
       conversation_(playback->conversation()),
-      in_turn_(script_.check.has_value()),
-      wait_(options_.wait) {
+      in_turn_(script_.check.has_value()) {
   if (options_.tolerant) own_replies_.emplace(script_);
+  if (options_.tolerant && options_.real_clock) requests_ = PairReplies(script_).requests;
+  for (size_t i = 0; i < script_.lines.size(); ++i) {
+    if (MayWait(script_.lines[i].step)) last_wait_ = i;
+  }
 }
 
 // --- Inputs ---
@@ -77,6 +93,7 @@ void GoldenSteps::AwaitTurn(const std::string& client, const std::string& bytes)
       raced_line = play_.current().number;
     return;
   }
+  if (is_open()) last_wait_ = std::max(last_wait_, play_.line());
   const Time limit = play_.world().Now() + (options_.real_clock ? options_.wait : kMaxTurnWait);
   while (!play_.stopped() && is_open() && play_.world().Now() < limit) play_.TakeStep(limit);
   // When updating a transcript, record the replies now, so that they precede the next request.
@@ -123,7 +140,7 @@ void GoldenSteps::CompareGroup(const std::vector<size_t>& group) {
   if (own_replies_) own_replies_->Await(lines);
   std::vector<Arrival> taken, others;
   while (taken.size() < lines.size()) {
-    std::optional<Arrival> next = Next(&others);
+    std::optional<Arrival> next = Next(lines[taken.size()], &others);
     // If unrelated replies arrived before the first awaited reply, record them before this group of
     // expected lines.
     if (taken.empty()) {
@@ -135,6 +152,7 @@ void GoldenSteps::CompareGroup(const std::vector<size_t>& group) {
   }
   const std::vector<size_t> partners = PairUp(lines, taken);
   auto next_partner = partners.begin();
+  std::vector<size_t> displaced;
   for (const size_t line : group) {
     if (play_.stopped()) return;
     play_.block().expected.push_back(line);
@@ -145,11 +163,15 @@ void GoldenSteps::CompareGroup(const std::vector<size_t>& group) {
       continue;
     }
     const Arrival& one = taken[partner];
-    if (!play_.comparer().Same(line, one.text)) Differ(Mismatch::Kind::kDiffers, line, one);
+    if (!play_.comparer().Same(line, one.text)) {
+      Differ(Mismatch::Kind::kDiffers, line, one);
+      if (options_.tolerant && options_.real_clock && !one.request) displaced.push_back(line);
+    }
     play_.block().actual.push_back(own_replies_ ? own_replies_->Take(one)
                                                 : Actual{one.text, one.line});
   }
   for (const Arrival& other : others) Unexpected(other);
+  for (const size_t line : displaced) AwaitOwnMessage(line);
 }
 
 // Returns whether the expected line must wait for a message. During an update, returns false if the
@@ -175,10 +197,7 @@ std::vector<size_t> GoldenSteps::PairUp(const std::vector<size_t>& group,
 // Waits for and returns the oldest output not yet compared, or nullopt if none comes. During an
 // update, replies to unrelated requests do not count, and any that arrived earlier are moved to
 // `others`.
-std::optional<Arrival> GoldenSteps::Next(std::vector<Arrival>* others) {
-  cluster::World& world = play_.world();
-  play_.Listen();
-  const Time limit = world.Now() + wait_;
+std::optional<Arrival> GoldenSteps::Next(size_t line, std::vector<Arrival>* others) {
   const std::deque<Arrival>& waiting = conversation_.waiting();
   size_t skipped = 0;
   const auto has_come = [&] {
@@ -186,22 +205,51 @@ std::optional<Arrival> GoldenSteps::Next(std::vector<Arrival>* others) {
       ++skipped;
     return skipped < waiting.size();
   };
-  while (!has_come()) {
-    if (!world.AnyRuns() || world.Now() >= limit || play_.stopped()) return std::nullopt;
-    if (play_.Check(world.Poll(limit - world.Now()))) play_.Listen();
-  }
+  if (!AwaitFor(line, has_come)) return std::nullopt;
   for (; skipped > 0; --skipped) others->push_back(conversation_.Take().value_or(Arrival()));
   return conversation_.Take();
 }
 
-void GoldenSteps::Missing(size_t line) {
-  // While updating a transcript with the real clock, a missing message is not an error. More
-  // messages may be missing, so wait only a tenth of the usual time for each later message.
-  if (options_.tolerant && options_.real_clock) {
-    wait_ = options_.wait / 10;
-    return;
+// Call if `line` has consumed a message that may be new, such as one to a faked peer. The line's
+// own message may still be under way, and would otherwise be recorded below the next step.
+void GoldenSteps::AwaitOwnMessage(size_t line) {
+  const json::Json& expected = std::get<Expected>(script_.lines[line].step).json;
+  const auto is_own = [&](const auto& message) {
+    return SameExchange(expected, ParseLines({message.text})[0]);
+  };
+  const std::vector<Actual>& taken = play_.block().actual;
+  if (std::any_of(taken.rbegin(), taken.rend(), is_own)) return;
+  size_t next = 0;
+  AwaitFor(line, [&] {
+    const std::deque<Arrival>& waiting = conversation_.waiting();
+    while (next < waiting.size() && !is_own(waiting[next])) ++next;
+    return next < waiting.size();
+  });
+}
+
+// Lets time pass for the expected `line` until `has_come` returns true. Returns false on a timeout.
+//
+// An update with the real clock goes on after a timeout. Many more messages may be missing, so
+// later lines wait only a tenth as long. A reply keeps its full time, since a slow reply would
+// otherwise move down, unless the nodes have left many lines waiting.
+bool GoldenSteps::AwaitFor(size_t line, const std::function<bool()>& has_come) {
+  constexpr int kManyTimeouts = 10;
+  cluster::World& world = play_.world();
+  play_.Listen();
+  const bool waits_fully = timeouts_ < (requests_.contains(line) ? kManyTimeouts : 1);
+  const Time limit = world.Now() + (waits_fully ? options_.wait : options_.wait / 10);
+  while (!has_come()) {
+    if (!world.AnyRuns() || world.Now() >= limit || play_.stopped()) {
+      if (options_.tolerant && options_.real_clock && waits_fully) ++timeouts_;
+      return false;
+    }
+    if (play_.Check(world.Poll(limit - world.Now()))) play_.Listen();
   }
-  if (options_.tolerant && options_.skips_missing_lines) return;
+  return true;
+}
+
+void GoldenSteps::Missing(size_t line) {
+  if (options_.tolerant && (options_.real_clock || options_.skips_missing_lines)) return;
   const json::Json* src = std::get<Expected>(script_.lines[line].step).json.Find("src");
   std::string node = src != nullptr && src->is_string() ? src->string_value() : "";
   node = play_.comparer().NodeNamed(node).value_or(node);
@@ -280,9 +328,12 @@ void GoldenSteps::CheckAnswers() {
 }
 
 // Warns if no time has passed since an `unanswered` request was sent, because then its reply had no
-// chance to arrive. Does not warn in a one-node cluster, which could reply at once.
+// chance to arrive. Does not warn in a one-node cluster, which could reply at once. The real clock
+// always advances a little, so there only the transcript's own waits count.
 void GoldenSteps::WarnIfSilenceIsCertain(size_t line, const Request& request) {
-  if (request.lost || script_.run.size() == 1 || request.sent < play_.world().Now()) return;
+  const bool time_passed =
+      options_.real_clock ? request.line < last_wait_ : request.sent < play_.world().Now();
+  if (request.lost || script_.run.size() == 1 || time_passed) return;
   play_.played().warnings.push_back(
       {script_.lines[line].number,
        "no time passes after the request in line $0, so an answer that needs another node cannot "

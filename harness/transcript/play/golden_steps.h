@@ -4,6 +4,7 @@
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_GOLDEN_STEPS_H_
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -56,7 +57,9 @@ class GoldenSteps {
   void CompareGroup(const std::vector<size_t>& group);
   std::vector<size_t> PairUp(const std::vector<size_t>& group, const std::vector<Arrival>& taken);
   bool NeedsMessage(size_t line);
-  std::optional<Arrival> Next(std::vector<Arrival>* others);
+  std::optional<Arrival> Next(size_t line, std::vector<Arrival>* others);
+  void AwaitOwnMessage(size_t line);
+  bool AwaitFor(size_t line, const std::function<bool()>& has_come);
   void Unexpected(const Arrival& arrival);
   void Missing(size_t line);
   void Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival);
@@ -72,7 +75,11 @@ class GoldenSteps {
   Sent sent_;
   bool after_request_ = false;
   bool in_turn_;
-  Duration wait_;              // how long to wait for an expected line
+  // These two are set only during an update with the real clock.
+  std::map<size_t, size_t> requests_;  // Pairing::requests
+  int timeouts_ = 0;                   // how many lines have waited for the full time in vain
+  // The last line that may let time pass. An input counts once it has waited for its turn.
+  size_t last_wait_ = 0;
   std::vector<size_t> group_;  // the expected lines of the current `any_order` group so far
   // For each client, its last request. Requests that the history checker judges are not recorded
   // here.
