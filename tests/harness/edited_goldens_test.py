@@ -160,6 +160,40 @@ class UnusedCaptures(GoldenCase):
         for other in {**half_renamed[2], "src": "c2"}, ask("ryw_read", 4, key="y", last_write_index="$index"):
             self.replay(0, [*self.BEGIN, *self.case(1), *half_renamed[:2], other], *STRICT_UPDATE)
 
+    def test_a_capture_stays_if_another_client_reads_with_the_writers_older_index_and_misses_the_write(self):
+        def handed_over(msg_id, captured):
+            write, acknowledgement, read = self.case(msg_id, captured)
+            return [write, acknowledgement, {**read, "src": "c2", "dest": "n2"},
+                    {**reply("n2", in_reply_to=msg_id + 1, value=msg_id), "dest": "c2"}]
+
+        lines = [THREE, *handed_over(1, "$index"), *handed_over(3, "$index_2")]
+        for edited in lines, lines[:-1]:
+            self.assert_stays(edited, '"[$]index_2" is used nowhere else')
+            self.assertRegex(self.harness(0, "replay", "--update", "t"), "used nowhere else")
+
+    def test_a_capture_stays_if_the_update_changes_the_value_of_a_read(self):
+        self.assert_stays([*self.BEGIN, *self.case(1, "$index_1")[:2], *self.case(3, "$index_2", "$index_2"), reply(value=1)],
+                          '"[$]index_1" is used nowhere else')
+
+    def test_a_note_keeps_the_capture_that_an_update_replaces(self):
+        write, acknowledgement, read = self.case(1)
+        self.replay(0, [ONE, write, acknowledgement, {"note": read}], *STRICT_UPDATE)
+        self.assertIsInstance(self.lines()[2]["body"]["commit_index"], int)
+        self.assertEqual(self.lines()[3], {"note": read})
+
+    def test_a_read_that_is_stale_only_after_the_first_run_is_not_recorded(self):
+        node = self.node(VARIANT % """def reply(self, request, **body):
+        if body["type"] == "ryw_read_ok":
+            with open("runs", "a") as runs:
+                body["value"] = 1 if runs.tell() else 3
+                runs.write(".")
+        super().reply(request, **body)""")
+        lines = [*self.BEGIN, *self.case(1, "$index_1")[:2], *self.case(3, "$index_2", "$index_2"), reply(value=3)]
+        for clock in (), REAL_TIME:
+            (self.folder / "runs").write_text("")
+            self.replay(1, lines, *STRICT_UPDATE, *clock, node)
+            self.assertEqual(self.lines(), lines)
+
     def test_a_capture_that_the_update_leaves_unused_is_replaced_at_once_with_a_warning(self):
         lines = [ONE, ask("echo", 1, echo=1), reply(echo="$same"), ask("echo", 2, echo=2), reply(echo="$same")]
         self.assertIn('with the change, "$same" is used nowhere else', self.replay(0, lines, "--update"))

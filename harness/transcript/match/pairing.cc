@@ -2,12 +2,10 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 
-#include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "harness/transcript/match/match.h"
 
@@ -53,7 +51,7 @@ class ReplyPairer {
     const auto pair_lines = [&] {
       if (lines.empty()) return;
       for (; !lines.empty(); lines.pop_back()) {
-        const auto reply = cluster::ParseEnvelope(script_.lines[lines.back()].text);
+        const auto reply = EnvelopeOfLine(script_.lines[lines.back()]);
         if (!reply || script_.run.contains(reply->dest) || paired_[lines.back()]) continue;
         (this->*pair)(lines.back(),
                       {reply->dest, reply->Integer("in_reply_to"), std::string(reply->type())});
@@ -97,7 +95,8 @@ class ReplyPairer {
       TakeLatest(line, &directly_above_);
     } else if (!key.id) {
       const json::Json& body = *std::get<Expected>(script_.lines[line].step).json.Find("body");
-      if (IsOpen(body) || body.Find("in_reply_to") != nullptr) TakeFitting(line, key);
+      if (IsAny(body) || IsOpen(body) || body.Find("in_reply_to") != nullptr)
+        TakeFitting(line, key);
     } else if (!TakeLatest(line, &directly_above_) &&  // by position, if a msg_id was edited
                !unknown_ids_.contains("") && !unknown_ids_.contains(key.client) &&
                !sent_.contains({key.client, key.id, ""})) {
@@ -141,6 +140,14 @@ std::vector<const ScriptLine*> ReplyLines(const Script& script) {
 }
 
 }  // namespace
+
+std::optional<cluster::Envelope> EnvelopeOfLine(const ScriptLine& line) {
+  const auto* const expected = std::get_if<Expected>(&line.step);
+  const json::Json* const body = expected == nullptr ? nullptr : expected->json.Find("body");
+  if (body == nullptr || !IsAny(*body)) return cluster::ParseEnvelope(line.text);
+  return cluster::Envelope{expected->json.Find("src")->string_value(),
+                           expected->json.Find("dest")->string_value(), "{}"};
+}
 
 Pairing PairReplies(const Script& script) { return ReplyPairer(script).Pair(); }
 

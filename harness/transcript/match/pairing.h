@@ -4,12 +4,17 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
+#include "cluster/envelope.h"
 #include "harness/transcript/script/script.h"
 
 namespace tidemark::transcript {
+
+// Returns the line's message, with an empty body in place of `"body": "<any>"`.
+std::optional<cluster::Envelope> EnvelopeOfLine(const ScriptLine& line);
 
 // Links expected replies to their requests. All numbers are indexes into the script's lines.
 struct Pairing {

@@ -18,6 +18,7 @@
 #include "harness/transcript/files.h"
 #include "harness/transcript/hints.h"
 #include "harness/transcript/judge.h"
+#include "harness/transcript/lines.h"
 #include "harness/transcript/match/pairing.h"
 #include "harness/transcript/update/changes.h"
 #include "harness/transcript/update/line_diff.h"
@@ -40,12 +41,19 @@ class Updater {
     absl::StatusOr<Settled> settled = Settle(before, options_.play, options_.confirmations);
     if (!settled.ok())
       return {Verdict::kMismatch, OneLine(Concat(path_, ": ", MessageOf(settled.status()))) + "\n"};
-    const Script& script = settled->script;
-    const std::vector<Change> changes = FindChanges(before, settled->text);
-    std::vector<Warning> warnings =
-        WarningsOfUpdate(*original, changes, *settled, options_.play.real_clock);
+    const std::vector<Warning> replaced =
+        Passes(*settled) ? ReplaceSpareCaptures(*original, &*settled) : std::vector<Warning>();
+    const std::string& text = settled->text;
+    const std::vector<Change> changes = FindChanges(before, text);
+    const std::vector<Warning> warnings = Appended(
+        replaced, WarningsOfUpdate(*original, changes, *settled, options_.play.real_clock));
+    // With the real clock, the runs of an update go on after a timeout, so they also accept a
+    // message that comes too late for a replay.
+    if (Passes(*settled) && options_.play.real_clock) {
+      Played replay = Play(settled->script, options_.play);
+      if (!replay.run.ok() || replay.mismatch) settled->played = std::move(replay);
+    }
     if (!Passes(*settled)) return Refuse(before, changes, warnings, &*settled);
-    const std::string text = WithoutSpareCaptures(*original, *settled, &warnings);
     if (options_.fail_on_warning && !warnings.empty() && text != before)
       return Refuse(before, changes, warnings, &*settled);
     if (text != before && WasEdited(before, text)) {
@@ -53,51 +61,66 @@ class Updater {
               Concat(OneLine(path_), " has been changed since the update began, so it was not ",
                      "updated. Run the update again.\n")};
     }
-    Replayed replayed = Write(before, text, script, settled->played);
-    judge_.AddWarnings(Renumbered(warnings, script.bytes, text), &replayed);
+    Replayed replayed = Write(before, text, settled->script, settled->played);
+    judge_.AddWarnings(warnings, &replayed);
     return replayed;
   }
 
  private:
   static bool Passes(const Settled& settled) {
-    return settled.finished && !settled.played.mismatch &&
+    return settled.finished && settled.played.run.ok() && !settled.played.mismatch &&
            (settled.script.expects || settled.played.checked);
   }
 
-  // Returns the text with unused $captures replaced by their values, or by "<any>" with the real
-  // clock. Drops the warnings about replaced captures that were already unused in `original`.
+  // Replaces each unused $capture by its value, or by "<any>" with the real clock. Returns warnings
+  // about the replaced captures that were in use in `original`.
   //
-  // A capture in a write's reply is kept if the client later reads that key with too low an index.
-  // That read probably should have sent the capture, and only the unused-capture warning tells the
-  // user.
-  std::string WithoutSpareCaptures(const Script& original, const Settled& settled,
-                                   std::vector<Warning>* warnings) const {
-    const std::set<size_t> missed = WritesAheadOfReads(settled.played);
-    const std::map<size_t, size_t> requests = PairReplies(settled.script).requests;
-    std::map<std::string, std::string> values;
-    std::vector<Warning> left;
-    for (const Warning& warning : *warnings) {
+  // An unused capture may be the only sign that a read sends the wrong index. So all captures are
+  // kept if a read's expected value changes, and a capture in a write's reply is kept if that key
+  // is later read with too low an index.
+  std::vector<Warning> ReplaceSpareCaptures(const Script& original, Settled* settled) const {
+    const Script& script = settled->script;
+    if (script.warnings.empty() || ChangesReadValue(original, script)) return {};
+    const std::set<size_t> missed = WritesAheadOfReads(settled->played);
+    const std::map<size_t, size_t> requests = PairReplies(script).requests;
+    std::map<size_t, std::map<std::string, std::string>> values;  // by line number
+    std::vector<Warning> warnings;
+    for (const Warning& warning : script.warnings) {
       const std::string name = "$" + warning.spare_capture;
-      const std::optional<json::Json> value = ValueOf(name, settled.played.last_captures);
+      const std::optional<json::Json> value = ValueOf(name, settled->played.last_captures);
       const auto request = requests.find(warning.line - 1);
-      if (!value || (request != requests.end() && missed.contains(request->second))) {
-        left.push_back(warning);
-        continue;
-      }
-      values[Concat("\"", name, "\"")] =
+      if (!value || (request != requests.end() && missed.contains(request->second))) continue;
+      values[warning.line][Concat("\"", name, "\"")] =
           options_.play.real_clock ? R"("<any>")" : EscapeLiteral(*value).Spaced();
       if (std::ranges::count(original.warnings, warning.spare_capture, &Warning::spare_capture) > 0)
         continue;
-      left.push_back({warning.line, Concat("with the change, \"", name, "\" is used nowhere else, ",
-                                           "so it is replaced. Check the line that has used it")});
+      warnings.push_back(
+          {warning.line, Concat("with the change, \"", name, "\" is used nowhere ",
+                                "else, so it is replaced. Check the line that has used it")});
     }
-    if (values.empty()) return settled.text;
-    const absl::StatusOr<Settled> again =
-        Settle(absl::StrReplaceAll(settled.text, values), options_.play, options_.confirmations);
-    // If the transcript now fails, a replaced value varies between runs, so keep the captures.
-    if (!again.ok() || !Passes(*again)) return settled.text;
-    *warnings = std::move(left);
-    return again->text;
+    std::vector<Change> changes;
+    for (const auto& [line, of_line] : values) {
+      const std::string& old = script.lines[line - 1].text;
+      changes.push_back({line, old, absl::StrReplaceAll(old, of_line)});
+    }
+    if (changes.empty() || !Adopt(ApplyChanges(script.bytes, changes), settled)) return {};
+    return warnings;
+  }
+
+  // Makes `text`, in which unused captures are replaced, the result of the update. Returns false if
+  // a replaced value varies between runs.
+  bool Adopt(std::string text, Settled* settled) const {
+    if (!options_.play.real_clock) {
+      // A line that has lost its last pattern gets the node's spacing. Nothing else may change.
+      absl::StatusOr<Settled> again = Settle(text, options_.play, options_.confirmations);
+      if (!again.ok() || !Passes(*again) ||
+          ParseLines(SplitLines(again->text)) != ParseLines(SplitLines(text)))
+        return false;
+      text = std::move(again->text);
+    }
+    settled->script = *ParseScript(text);
+    settled->text = std::move(text);
+    return true;
   }
 
   // Reports why the update was not written, using the line numbers of the unchanged file.
@@ -107,7 +130,8 @@ class Updater {
     const Script& script = settled->script;
     const Played& played = settled->played;
     Replayed replayed = judge_.Run(script, played);
-    if (settled->finished && !played.mismatch && !Passes(*settled) && !changes.empty())
+    if (settled->finished && played.run.ok() && !played.mismatch && !Passes(*settled) &&
+        !changes.empty())
       replayed.text.insert(0, "The update would remove all expected lines, with this result:\n");
     replayed.text += Paragraph(AdviceOnNeededLine(before, *settled));
     replayed.text +=

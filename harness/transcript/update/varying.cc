@@ -27,15 +27,22 @@ struct Group {
   bool any_order = false;
 };
 
-std::vector<Group> GroupsOf(const Script& script) {
-  std::vector<Group> groups(1);
+// Returns the groups by the number of inputs and other directives above them, and by their position
+// there. `any_order` directives do not count, because an update adds and removes them.
+std::map<std::pair<size_t, size_t>, Group> GroupsOf(const Script& script) {
+  std::map<std::pair<size_t, size_t>, Group> groups;
+  std::pair<size_t, size_t> key;
+  bool any_order = false;
   for (const ScriptLine& line : script.lines) {
-    if (std::holds_alternative<Silent>(line.step)) continue;
     if (std::holds_alternative<Expected>(line.step)) {
-      groups.back().lines.push_back(&line);
-    } else {
-      const auto* any_order = std::get_if<AnyOrder>(&line.step);
-      groups.push_back({{}, any_order != nullptr && any_order->on});
+      groups[key].lines.push_back(&line);
+      groups[key].any_order = any_order;
+    } else if (const auto* const directive = std::get_if<AnyOrder>(&line.step)) {
+      key.second += groups.count(key);
+      any_order = directive->on;
+    } else if (!std::holds_alternative<Silent>(line.step)) {
+      key = {key.first + 1, 0};
+      any_order = false;
     }
   }
   return groups;
@@ -207,18 +214,28 @@ std::string LeaveNumbersOpen(const Script& before, const Script& after) {
 }
 
 std::string LeaveOrderOpen(const Script& before, const Script& after) {
-  const std::vector<Group> olds = GroupsOf(before), news = GroupsOf(after);
+  const auto olds = GroupsOf(before);
+  std::set<std::string_view> ordered;
+  for (const auto& [key, group] : olds) {
+    if (group.any_order) continue;
+    for (const ScriptLine* const line : group.lines) ordered.insert(line->text);
+  }
+  const auto has_moved = [&](const ScriptLine* line) { return ordered.contains(line->text); };
   Edits edits(after);
-  for (size_t i = 0; i < std::min(olds.size(), news.size()); ++i) {
-    if (olds[i].lines.empty() && news[i].lines.size() > 1) edits.LetComeInAnyOrder(news[i]);
+  for (const auto& [key, group] : GroupsOf(after)) {
+    if (group.lines.size() > 1 && !olds.contains({key.first, 0}) &&
+        std::ranges::count_if(group.lines, has_moved) < 2)
+      edits.LetComeInAnyOrder(group);
   }
   return edits.Text();
 }
 
 std::string InCommon(const Script& before, const Script& after) {
-  const std::vector<Group> olds = GroupsOf(before), news = GroupsOf(after);
+  const auto olds = GroupsOf(before);
   Edits edits(after);
-  for (size_t i = 0; i < std::min(olds.size(), news.size()); ++i) Join(olds[i], news[i], &edits);
+  for (const auto& [key, group] : GroupsOf(after)) {
+    if (const auto old = olds.find(key); old != olds.end()) Join(old->second, group, &edits);
+  }
   return edits.Text();
 }
 

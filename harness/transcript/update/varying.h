@@ -14,6 +14,7 @@ namespace tidemark::transcript {
 
 // Returns `after` with {"any_order": true} above each new group of several expected lines, where
 // `before` expected nothing. Such replies belong to concurrent requests, so their order may vary.
+// Lines that have only moved there keep their order.
 std::string LeaveOrderOpen(const Script& before, const Script& after);
 
 // Merges the expected lines of two runs. Returns `after` with "<any>" for each value that differed,

@@ -9,72 +9,19 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_join.h"
 #include "cluster/plain_reply.h"
 #include "common/base/concat.h"
-#include "common/json/excerpt.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"
-#include "harness/transcript/match/member_index.h"
 #include "harness/transcript/match/pairing.h"
-#include "harness/transcript/update/changes.h"
 #include "harness/transcript/update/stale_reads.h"
+#include "harness/transcript/update/weaker_lines.h"
+#include "harness/transcript/warning_list.h"
 
 namespace tidemark::transcript {
 namespace {
 
 using json::Json;
-
-// Adds the paths of the fields that `before` checks and `after` does not.
-void AddOpenedFields(const Json& before, const Json& after, const std::string& path,
-                     std::vector<std::string>* paths) {
-  // Skip fields that were already wildcards, and message ids, which say nothing about the outcome.
-  if (IsAny(before) || path == "body.msg_id" || path == "body.in_reply_to") return;
-  if (IsAny(after)) return paths->push_back(path);
-  if (before.is_array() && after.is_array()) {
-    if (IsInAnyOrder(after) && !IsInAnyOrder(before))
-      return paths->push_back("the order of " + path);
-    for (size_t i = 0; i < std::min(before.items().size(), after.items().size()); ++i)
-      AddOpenedFields(before.items()[i], after.items()[i], Concat(path, "[", i, "]"), paths);
-  }
-  if (!before.is_object() || !after.is_object()) return;
-  const MemberIndex members(after);
-  // If either version has the "..." wildcard, a field that is missing in `after` counts as no
-  // longer checked.
-  const Json if_missing = IsOpen(before) || IsOpen(after) ? Json::String("<any>") : Json();
-  for (const auto& [key, value] : before.members()) {
-    const Json* const now = members.Find(key);
-    AddOpenedFields(value, now == nullptr ? if_missing : *now,
-                    Concat(path, path.empty() ? "" : ".", key), paths);
-  }
-}
-
-// Returns the line's message without the fields that are unset, such as Go's `"served_by": ""`.
-Json WithoutUnsetFields(const ScriptLine& line) {
-  Json message = std::get<Expected>(line.step).json;
-  for (auto& [name, field] : message.mutable_members()) {
-    if (name == "body") field = cluster::NormalizeReply(field);
-  }
-  return message;
-}
-
-std::string HowItDemandsLess(const ChangedReply& reply) {
-  constexpr size_t kMaxBytes = 200;
-  if (reply.before == nullptr) return "";
-  if (reply.after == nullptr)
-    return "this request got no reply, so the change removes its expected line";
-  const bool is_error = IsError(reply.after->text);
-  if (is_error != IsError(reply.before->text)) {
-    return is_error ? "the change expects an error for this request, which had to succeed before"
-                    : "";
-  }
-  std::vector<std::string> paths;
-  AddOpenedFields(WithoutUnsetFields(*reply.before), WithoutUnsetFields(*reply.after), "", &paths);
-  if (paths.empty()) return "";
-  return Concat("with the change, the test no longer checks ",
-                json::Shortened(absl::StrJoin(paths, ", "), kMaxBytes),
-                " in the reply to this request");
-}
 
 // Returns the named field of the message body, or JSON null if it is missing.
 const Json& FieldOf(const Json& message, std::string_view name) {
@@ -181,13 +128,16 @@ struct AcknowledgedWrite {
   size_t line = 0;  // the request's script line index
   int64_t index = 0;
   Json msg_id;
+  Json value;
 };
 
 // Calls `take(line, request, writes)` for each key of each read. `writes` has the acknowledged
 // writes of that key which the read's client sent earlier. `take` may remove writes. With
-// `include_scans`, a scan counts as a read of every key that its client has written.
+// `broadly`, a scan counts as a read of every key that its client has written, and a read of
+// another client counts as WritesAheadOfReads says.
 template <typename Take>
-void ForEachRead(const Played& played, bool include_scans, const Take& take) {
+void ForEachRead(const Played& played, bool broadly, const Take& take) {
+  std::map<int64_t, std::string> writers;  // by commit_index
   std::map<std::pair<std::string, std::string>, std::vector<AcknowledgedWrite>> writes;
   for (const RoundTrip& trip : played.round_trips) {
     const std::vector<Json> messages = ParseLines({trip.request, trip.reply});
@@ -195,13 +145,21 @@ void ForEachRead(const Played& played, bool include_scans, const Take& take) {
     const Json* const client = request.Find("src");
     if (client == nullptr) continue;
     if (const int64_t index = CommitIndexOf(messages[1]); index > 0) {
-      const AcknowledgedWrite write = {trip.line, index, FieldOf(request, "msg_id")};
+      const AcknowledgedWrite write = {trip.line, index, FieldOf(request, "msg_id"),
+                                       FieldOf(request, "value")};
+      writers[index] = client->Canonical();
       for (const Json& key : KeysWrittenBy(request))
         writes[{client->Canonical(), key.Canonical()}].push_back(write);
     }
-    for (const Json& key : KeysReadBy(request))
+    for (const Json& key : KeysReadBy(request)) {
       take(trip.line, request, writes[{client->Canonical(), key.Canonical()}]);
-    if (!include_scans || FieldOf(request, "type") != Json::String("scan")) continue;
+      if (!broadly) continue;
+      const std::string& writer = writers[NeededIndex(*request.Find("body")).value_or(0)];
+      std::vector<AcknowledgedWrite>& handed = writes[{writer, key.Canonical()}];
+      if (!handed.empty() && handed.back().value != FieldOf(messages[1], "value"))
+        take(trip.line, request, handed);
+    }
+    if (!broadly || FieldOf(request, "type") != Json::String("scan")) continue;
     for (auto& [client_and_key, of_key] : writes) {
       if (client_and_key.first == client->Canonical()) take(trip.line, request, of_key);
     }
@@ -216,8 +174,7 @@ std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script
   const Acknowledgements old_lines(before), new_lines(after);
   std::map<size_t, std::string> lost;
   ForEachRead(
-      settled.played, /*include_scans=*/false,
-      [&](size_t line, const Json& read, const auto& writes) {
+      settled.played, /*broadly=*/false, [&](size_t line, const Json& read, const auto& writes) {
         const int64_t sent = NeededIndex(*read.Find("body")).value_or(0);
         if (writes.empty() || sent >= writes.back().index) return;
         const AcknowledgedWrite& write = writes.back();
@@ -247,11 +204,22 @@ std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script
   return lost;
 }
 
+// Appends the members called `value` at any depth, as in the items of a batch_read.
+void AppendReadValues(const Json& json, std::string* values) {
+  if (json.is_array()) {
+    for (const Json& item : json.items()) AppendReadValues(item, values);
+  } else if (const Json* const value = json.Find("value")) {
+    ConcatTo(values, value->Canonical(), ",");
+  } else if (json.is_object()) {
+    for (const auto& [name, member] : json.members()) AppendReadValues(member, values);
+  }
+}
+
 }  // namespace
 
 std::set<size_t> WritesAheadOfReads(const Played& played) {
   std::set<size_t> lines;
-  ForEachRead(played, /*include_scans=*/true, [&](size_t, const Json& read, auto& writes) {
+  ForEachRead(played, /*broadly=*/true, [&](size_t, const Json& read, auto& writes) {
     for (const char* const field : {"last_write_index", "session"}) {
       const std::optional<int64_t> sent =
           NeededIndex(Json::Object({{field, FieldOf(read, field)}}));
@@ -260,6 +228,16 @@ std::set<size_t> WritesAheadOfReads(const Played& played) {
     }
   });
   return lines;
+}
+
+bool ChangesReadValue(const Script& before, const Script& after) {
+  return std::ranges::any_of(ChangedReplies(before, after), [](const ChangedReply& reply) {
+    if (reply.before == nullptr || reply.after == nullptr) return false;
+    std::string old, now;
+    AppendReadValues(std::get<Expected>(reply.before->step).json, &old);
+    AppendReadValues(std::get<Expected>(reply.after->step).json, &now);
+    return old != now;
+  });
 }
 
 std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settled) {
@@ -276,17 +254,16 @@ std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settle
         std::get<Expected>(reply.before->step).json == std::get<Expected>(reply.after->step).json)
       continue;  // only the spacing changes
     const size_t line = requests[reply.position];
-    if (stale.contains(line) && reply.after != nullptr) {
+    if (stale.contains(line) && reply.after != nullptr)
       texts[line] = Concat("the change records a stale read: ", stale.at(line), remedy);
-    } else if (const std::string how = HowItDemandsLess(reply); !how.empty()) {
-      texts.try_emplace(line, how + remedy);
-    }
   }
-  std::vector<Warning> warnings;
-  warnings.reserve(texts.size());
+  std::vector<Warning> warnings = WeakerLines(before, after, settled.script);
+  for (Warning& warning : warnings) warning.text += remedy;
+  std::vector<Warning> of_reads;
+  of_reads.reserve(texts.size());
   for (const auto& [line, text] : texts)
-    warnings.push_back({settled.script.lines[line].number, text});
-  return warnings;
+    of_reads.push_back({settled.script.lines[line].number, text});
+  return Appended(of_reads, warnings);
 }
 
 }  // namespace tidemark::transcript
