@@ -185,7 +185,7 @@ class Requests(InFolder):
         self.assert_quiet([{**ONE, "nodes": ["n1", "east"]}, *peers, *echo(1)])
 
     def test_silence_needs_time(self):
-        for clock in ["virtual"]:
+        for clock in CLOCKS:
             with self.subTest(clock):
                 self.assert_warns([TWO, {"pause": "n2"}, ask("relay", 1), unanswered(1)], unanswered(1), "no time passes", clock=clock)
 
