@@ -19,10 +19,13 @@ Duration PauseAfter(Duration waited) {
   return std::clamp(waited / 8, Duration::Millis(50), Duration::Millis(1'000));
 }
 
-bool Removes(const AwaitedMembers& awaited) {
+// Returns whether `removed` comes from the node that is to leave. A removed node knows only of its
+// own removal, and names itself only in the text.
+bool IsFromLeavingNode(const protocol::Error& removed, const AwaitedMembers& awaited) {
   using Kind = client::ChangeMember::Kind;
   return awaited.change &&
-         (awaited.change->kind == Kind::kRemove || awaited.change->kind == Kind::kReplace);
+         (awaited.change->kind == Kind::kRemove || awaited.change->kind == Kind::kReplace) &&
+         removed.text.starts_with(Concat(awaited.change->node, " was removed"));
 }
 
 }  // namespace
@@ -33,7 +36,7 @@ MembersWait::Result MembersWait::Await(const AwaitedMembers& awaited,
   accepted_at_ = awaited.accepted_at;
   repetition_ = awaited.repetition;
   answered_ = accepted_at_.has_value();
-  changing_ = false;
+  changing_ = lacks_replacement_ = false;
   begun_at_ = reported_at_ = caller_->Now();
   while (true) {
     if (std::optional<Result> result = Ask(awaited)) return *std::move(result);
@@ -53,6 +56,8 @@ bool MembersWait::Pause(Time deadline) {
     const client::AttemptsResult attempts = caller_->Run(*repetition_).attempts;
     if (attempts.cancelled) return false;
     const auto* ok = ReplyAs<protocol::ChangeMemberOk>(attempts);
+    lacks_replacement_ =
+        ok != nullptr && ok->changing && ok->change == protocol::ChangeMember::Kind::kReplace;
     if (attempts.decided && (ok == nullptr || !ok->changing)) {
       repetition_.reset();  // resending would return the same reply at once
       return true;
@@ -113,7 +118,8 @@ std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& await
   to_do_ = error == nullptr ? "an unexpected answer" : error->text;
   const bool all_left =
       error != nullptr && error->reason == protocol::Reason::kRemoved && attempts.problems.empty();
-  if (all_left && Removes(awaited)) return Result{End::kComplete, "", {}};
+  if (all_left && !lacks_replacement_ && IsFromLeavingNode(*error, awaited))
+    return Result{End::kComplete, "", {}};
   if (all_left || attempts.decided) return Result{End::kFailed, to_do_, {}};
   return std::nullopt;
 }
@@ -125,6 +131,7 @@ std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awai
   // Switch nodes if this one is behind or has no leader, since it may be partitioned.
   ChooseNext(reply.endpoint, knows && !members.leader.empty());
   if (!knows) return std::nullopt;
+  lacks_replacement_ = false;
   MemberProgress progress = ProgressOf(awaited.change, members);
   to_do_ = std::move(progress.text);
   switch (progress.state) {

@@ -79,6 +79,8 @@ class MembersWait {
   std::optional<uint64_t> accepted_at_;  // the log index of the awaited change, once known
   bool answered_ = false;                // some node has answered something
   bool changing_ = false;
+  // Whether a node's last word was that the replacement is not complete.
+  bool lacks_replacement_ = false;
   std::string to_do_;
   std::string told_;
   Time begun_at_;

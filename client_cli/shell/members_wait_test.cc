@@ -18,7 +18,7 @@ using End = MembersWait::End;
 using Texts = std::vector<std::string>;
 
 constexpr char kRemoved[] =
-    R"({"type": "error", "code": 11, "reason": "removed", "text": "n1 was removed"})";
+    R"({"type": "error", "code": 11, "reason": "removed", "text": "n3 was removed"})";
 
 // n3 leaves, and then it has left.
 Replies Leaving(int changed_at = 8, const std::string& leader = "n1") {
@@ -175,7 +175,34 @@ TEST_F(MembersWaitTest, NodesThatHaveLeftSayNoMore) {
   for (const char* node : {"n1", "n2", "n3"}) nodes_.Play(node, {Replies{0, kRemoved}});
   const MembersWait::Result all = wait_.Await({}, {0, 1, 2});
   EXPECT_EQ(all.end, End::kFailed);
-  EXPECT_EQ(all.text, "n1 was removed");
+  EXPECT_EQ(all.text, "n3 was removed");
+}
+
+TEST_F(MembersWaitTest, TheRemovalOfAnotherNodeCompletesNoChange) {
+  using Kind = client::ChangeMember::Kind;
+  for (const client::ChangeMember& change : {client::ChangeMember{Kind::kRemove, "n"},
+                                             client::ChangeMember{Kind::kReplace, "n2", "n4"}}) {
+    nodes_.Play("n3", {Replies{0, kRemoved}});
+    EXPECT_EQ(wait_.Await({change, 8}, {2}).end, End::kFailed) << change.node;
+  }
+}
+
+TEST_F(MembersWaitTest, ANodeThatLeavesWithoutItsReplacementCompletesNoChange) {
+  for (const bool is_replaced : {true, false}) {
+    nodes_.Play(
+        "n3",
+        {Replies{0, R"({"type": "members_ok", "changed_at": 8, "changing": true, "leader": "n1",
+                        "members": [{"node": "n3", "role": "voter", "wanted": "none"},
+                                    {"node": "n4", "role": "none", "wanted": "voter"}]})"},
+         Replies{0, Concat(R"({"type": "replace_member_ok", "commit_index": 8)",
+                           is_replaced ? "}" : R"(, "changing": true})")},
+         Replies{0, kRemoved}});
+    const AwaitedMembers awaited{
+        .change = client::ChangeMember{client::ChangeMember::Kind::kReplace, "n3", "n4"},
+        .accepted_at = 8,
+        .repetition = client::Call{R"({"wait": true})"}};
+    EXPECT_EQ(wait_.Await(awaited, {2}).end, is_replaced ? End::kComplete : End::kFailed);
+  }
 }
 
 TEST_F(MembersWaitTest, ALaterChangeOrARefusalEndsIt) {
