@@ -92,6 +92,10 @@ bool WaitingChanges::IsCarriedOut(const Pending& change) const {
   if (configuration == nullptr || configuration->former) return false;
   if (node_.log().configuration_index() > node_.raft().commit_index()) return false;
   return std::ranges::all_of(change.roles, [&](const RequestedRole& requested) {
+    // A node that has come back without its data has no role until it is readmitted.
+    const raft::ConfiguredMember* const member = configuration->Find(requested.node);
+    const bool is_emptied = member != nullptr && node_.raft().HasResetIncarnation(member->node);
+    if (is_emptied && node_.rules().awaits_requested_roles) return false;
     return RoleIn(*configuration, requested.node) == requested.role;
   });
 }

@@ -149,6 +149,22 @@ TEST(AwaitedChange, FollowsALaterChangeInRecordingsOfEarlierReleases) {
   EXPECT_TRUE(reply.says_complete && !reply.was_complete);
 }
 
+TEST(AwaitedChange, IsIncompleteWhileTheVoterHasLostItsData) {
+  Cluster cluster(WithN3As(MemberRole::kVoter, raft::Behavior::kNewest));
+  cluster.Write("n1", "x", "0");
+  LoseEntriesFor("n3", &cluster);
+  cluster.Restart("n3", /*wipe=*/true);
+  cluster.Advance(1'000);
+  const int64_t id = cluster.Send(
+      "n1",
+      protocol::WriteRequest{.operation = ChangeMember{ChangeKind::kPromote, "n3"}, .wait = true});
+  cluster.Advance(500);
+  EXPECT_EQ(cluster.Answer(id), nullptr);
+  cluster.lose = nullptr;
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(id) != nullptr; }));
+  EXPECT_FALSE(std::get<protocol::ChangeMemberOk>(*cluster.Answer(id)).changing);
+}
+
 TEST(ReplacedMember, StaysUntilItsReplacementHasAllData) {
   for (const MemberRole role : {MemberRole::kVoter, MemberRole::kLearner}) {
     Cluster cluster(WithN3As(role, raft::Behavior::kNewest));
