@@ -86,19 +86,23 @@ void Freshness::Renew() {
     bound = std::min(bound.value_or(expected_), expected_);
   }
   if (!bound) return;
-  Duration interval{bound->us / kRenewalsPerBound};
-  // The leader's silence shows an outage only if the leader was asked. So ask as soon as the
-  // silence begins to count, and repeat the request in case it was lost.
-  if (unanswered_since_ != Time::Never() && node_.rules().probes_for_outage) {
-    const bool has_asked = last_asked_ && last_asked_->at >= unanswered_since_;
-    interval = has_asked ? std::min(interval, node_.retry_interval()) : Duration();
-  }
-  interval = std::max(interval, kShortestRenewal);
-  const bool is_due = !last_asked_ || last_asked_->at + interval <= node_.now();
+  const bool is_due = !last_asked_ || NextRequestAt(*bound) <= node_.now();
   if (is_kept && is_due) unanswered_since_ = std::min(unanswered_since_, node_.now());
   if (node_.leader().empty()) return;
   if (is_due) Ask();
-  renew_at_ = last_asked_->at + interval;
+  renew_at_ = NextRequestAt(*bound);
+}
+
+// REQUIRES: the current leader has been asked for a read index.
+Time Freshness::NextRequestAt(Duration bound) const {
+  Duration interval{bound.us / kRenewalsPerBound};
+  // The leader's silence shows an outage only if the leader was asked. So ask as soon as the
+  // silence begins to count, and repeat the request in case it was lost.
+  if (unanswered_since_ != Time::Never() && node_.rules().probes_for_outage) {
+    const bool has_asked = last_asked_->at >= unanswered_since_;
+    interval = has_asked ? std::min(interval, node_.retry_interval()) : Duration();
+  }
+  return last_asked_->at + std::max(interval, kShortestRenewal);
 }
 
 void Freshness::Ask() {

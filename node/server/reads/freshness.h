@@ -89,6 +89,7 @@ class Freshness final : public FreshnessSource {
   bool DecidesAlone() const;
   void Ask();
   void Renew();
+  Time NextRequestAt(Duration bound) const;
   void TakeApplied();
   void ForgetOldest();
 

@@ -185,6 +185,21 @@ TEST_F(Outage, IsNotClaimedBecauseOfOneLostRequest) {
   EXPECT_EQ(BoundsOf(cluster_.Ask("n2", read)), read.bounds);
 }
 
+TEST(OutageAtAnIdleFollower, IsNotClaimedBecauseOfOneLostRequest) {
+  Cluster cluster({.options = {.keep_fresh = Duration::Millis(4'000)}});
+  cluster.Write("n1", "x", "0");
+  cluster.Advance(2'000);
+  bool has_lost = false;
+  cluster.lose = [&](const PeerMessage& message) {
+    return message.header.from.id == "n2" && Asks<ReadIndexRequest>(message) &&
+           !std::exchange(has_lost, true);
+  };
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return has_lost; }));
+  cluster.Advance(2 * Options().raft.election_timeout_max.ToMillis());
+  const ReadBounds bounds{.max_staleness = Duration::Millis(100), .stale_if_error = kAnyAge};
+  EXPECT_EQ(std::get<RywReadOk>(cluster.Ask("n2", GetWith(bounds))).bounds, bounds);
+}
+
 TEST(OutageAtAFreshFollower, IsFoundByAReadThatPrefersTheLeader) {
   const auto is_served = [](bool keeps_fresh, bool hears_leader, int64_t after_ms) {
     Cluster cluster({.options = {.keep_fresh = keeps_fresh ? std::optional(Duration::Millis(4'000))
