@@ -34,7 +34,7 @@ def at_distance(settings: Settings, round_trip_ms: int, beside_leader: bool, wit
                         ms=settings.seconds * (150 + 10 * round_trip_ms), write_port=leader if beside_leader else relay(leader))
 
         kinds: list[tuple[type[Store], dict[str, str]]] = [
-            (Tidemark, {TOKEN: "token", "Tidemark, linearizable": "linearizable"})]
+            (Tidemark, {TOKEN: "token", "Tidemark, bare index": "index", "Tidemark, linearizable": "linearizable"})]
         if with_etcd:
             kinds.append((Etcd, {REPEATED: "repeated", ETCD: "linearizable", SERIALIZABLE: "local"}))
         contenders: dict[str, Contender] = {}

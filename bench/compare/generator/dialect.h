@@ -14,9 +14,10 @@ namespace tidemark::generator {
 
 enum class Verb { kRead, kWrite, kDelete, kIncrement, kSetTtl };
 
-// What a read promises: the session's writes, nothing, or all acknowledged writes. kRepeated gets
-// the session's writes from etcd, by repeating a local read until it has the last write's revision.
-enum class Reading { kToken, kLocal, kLinearizable, kRepeated };
+// What a read promises: the session's writes (by their token or their bare index), nothing, or all
+// acknowledged writes. kRepeated gets the session's writes from etcd, by repeating a local read
+// until it has the last write's revision.
+enum class Reading { kToken, kIndex, kLocal, kLinearizable, kRepeated };
 
 // A value that begins with a brace is a JSON object. It has this at its end, and nowhere else.
 inline constexpr std::string_view kEndOfObject = "}]}";

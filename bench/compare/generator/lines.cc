@@ -9,6 +9,10 @@
 namespace tidemark::generator {
 namespace {
 
+bool SendsIndex(const Request& request) {
+  return request.reading == Reading::kToken || request.reading == Reading::kIndex;
+}
+
 std::string_view TypeOf(const Request& request) {
   switch (request.verb) {
     case Verb::kRead:
@@ -56,7 +60,8 @@ class Lines : public Dialect {
       out_.append(R"(,"ttl_ms":)").append(std::to_string(request.ttl_ms));
     const bool session = request.reading == Reading::kToken;
     if (type == "ryw_read") {
-      out_.append(R"(,"last_write_index":)").append(std::to_string(session ? request.index : 0));
+      out_.append(R"(,"last_write_index":)")
+          .append(std::to_string(SendsIndex(request) ? request.index : 0));
     }
     if (session) {
       out_.append(R"(,"session":)");
@@ -92,8 +97,9 @@ class Lines : public Dialect {
       reply.value = ValueAtStart(rest);
       rest.remove_prefix(reply.value.size());
     }
+    if (SendsIndex(request) && request.verb != Verb::kRead)
+      request.index = Integer(After(rest, "\"commit_index\": "));
     if (request.reading == Reading::kToken) {
-      if (request.verb != Verb::kRead) request.index = Integer(After(rest, "\"commit_index\": "));
       const std::string_view token = Before(After(rest, "\"session\": "), '}');
       reply.ok = !token.empty();
       if (reply.ok) request.token.assign(token) += '}';

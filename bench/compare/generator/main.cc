@@ -95,7 +95,8 @@ void Main(int argc, char** argv) {
        {"--work", &work,
         "write, read, session, fill, or thin, increment or expire (only for tidemark)"},
        {"--reading", &reading,
-        "token, local (etcd's serializable), linearizable, or repeated (only for etcd)"},
+        "token, index (only for tidemark), local (etcd's serializable), linearizable, or repeated "
+        "(only for etcd)"},
        {"--write-port", &plan.write_port, "where writes go"},
        {"--read-port", &read_ports, "where reads go; the connections are spread over these"},
        {"--tls", &plan.tls, "1 for TLS"},
@@ -131,6 +132,7 @@ void Main(int argc, char** argv) {
                                   {"increment", Work::kIncrement},
                                   {"expire", Work::kExpire}});
   plan.reading = Choose<Reading>(reading, {{"token", Reading::kToken},
+                                           {"index", Reading::kIndex},
                                            {"local", Reading::kLocal},
                                            {"linearizable", Reading::kLinearizable},
                                            {"repeated", Reading::kRepeated}});
@@ -152,6 +154,7 @@ void Main(int argc, char** argv) {
   if (plan.batch > 1 && protocol != "tidemark" && protocol != "etcd") {
     Fail("--batch is only for tidemark and etcd");
   }
+  if (plan.reading == Reading::kIndex && protocol != "tidemark") Fail("index is only for tidemark");
   if (plan.reading == Reading::kRepeated && protocol != "etcd") Fail("repeated is only for etcd");
   if (plan.items > 0 && protocol == "tidemark-http") Fail("--items is not for tidemark-http");
   // WAITAOF blocks its connection.
