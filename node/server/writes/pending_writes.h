@@ -135,8 +135,8 @@ class PendingWrites {
   bool KeepsOrder() const { return node_.rules().appends_in_order && node_.raft().alone(); }
   // Returns true, and queues `write`, if an earlier write must be appended first.
   bool QueueBehindEarlier(const Pending& write);
-  // Retries the writes that wait in order. Call this when the first waiting write may have failed,
-  // or may have become ready to be appended.
+  // Retries the writes that QueueBehindEarlier has queued. Call this when an earlier write may have
+  // been appended, or may have failed.
   void RetryQueued() {
     if (has_queued_) RetryAppending();
   }
@@ -178,7 +178,7 @@ class PendingWrites {
   // Writes that this leader cannot append yet. They wait, for example, for log space, for this
   // term's first entry to be committed, or for a leadership transfer to end.
   std::set<uint64_t> waiting_for_room_;
-  bool has_queued_ = false;  // true if one of these writes began to wait while KeepsOrder()
+  bool has_queued_ = false;  // true if one of these writes may wait just for an earlier write
   // The numbers of the writes with each id, in ascending order. A client may send the same id
   // several times, with the same command or with another one.
   absl::flat_hash_map<protocol::WriteName, absl::InlinedVector<uint64_t, 1>> by_id_;
