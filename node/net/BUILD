@@ -153,6 +153,7 @@ bundled_library(
         "//node/storage",
         "//node/storage/files",
         "//node/storage/wal",
+        "//node/wire:gateway",
         "//node/wire/peer",
         "//protocol",
         "//protocol:codec",

@@ -47,6 +47,28 @@ class LogSecretsTest(unittest.TestCase):
                     self.send(node, node.client_port, line + "\n")
                     self.expect_masked(node)
 
+    def test_a_token_in_the_wrong_place_of_a_request_is_not_logged(self):
+        misdirected = json.dumps({"dest": self.token, "body": {"type": "status", "msg_id": 1}}) + "\n"
+        headers = [f"Host: Authorization: Bearer {self.token}", f"Host: localhost\r\nTidemark-{self.token}: 1"]
+        for kind in "node", "replica":
+            for text in misdirected, *(f"GET /v1/keys/x HTTP/1.1\r\n{header}\r\n\r\n" for header in headers):
+                with self.subTest(kind=kind, text=text):
+                    node = self.start(kind)
+                    self.send(node, node.client_port if text == misdirected else node.http_port, text)
+                    self.expect_masked(node)
+
+    def test_a_replica_does_not_log_its_own_token_if_its_upstream_echoes_it(self):
+        (self.stack.dir / "token").touch(0o600)
+        (self.stack.dir / "token").write_text(self.token)
+        replica = Node(self.stack, "r1")
+        with socket.create_server((replica.host, 0)) as echo:
+            echo.settimeout(loopback.TIMEOUT)
+            replica.start_replica([f"{replica.host}:{echo.getsockname()[1]}"], "--token-file", self.stack.dir / "token",
+                                  *self.flags)
+            with echo.accept()[0] as connection, connection.makefile("rb") as lines:
+                connection.sendall(lines.readline())
+                self.expect_masked(replica)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -7,6 +7,7 @@
 #include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
 #include "node/net/clients/refusal.h"
+#include "node/wire/gateway.h"
 
 namespace tidemark::net {
 
@@ -103,7 +104,8 @@ void ServedConnection::PostContinue() {
 
 void ServedConnection::LogRefused(const std::string& problem) {
   owner_->CountRefusedLine();
-  owner_->Log(logging::Level::kWarning, Concat(remote_address(), ": ", problem), "refused");
+  owner_->Log(logging::Level::kWarning,
+              Concat(remote_address(), ": ", wire::WithoutSecrets(problem)), "refused");
 }
 
 void ServedConnection::NoteDisconnecting(const std::string& reason) {

@@ -16,6 +16,7 @@
 #include "common/text/trimmed.h"
 #include "common/tls/piped_files.h"
 #include "node/net/clients/compressed_reply.h"
+#include "node/wire/gateway.h"
 #include "protocol/error_phrases.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"
@@ -119,7 +120,7 @@ class UpstreamPort::UpstreamConnection final : public Connection {
     if (line.truncated) return "it has sent a line that is too long";
     const auto stranger = [&] {
       return Concat("it is no port for the line protocol of Tidemark, but has sent ",
-                    OneLine(line.text, 200));
+                    OneLine(wire::WithoutSecrets(line.text.substr(0, 400)), 200));
     };
     auto [request, reply] = protocol::ReadReplyLine(line.text);
     if (request > kAuthId) {
