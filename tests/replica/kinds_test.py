@@ -69,6 +69,12 @@ class Kinds(FleetTest):
                     self.assertEqual(self.answers(replica, line_bytes), expected)
                     self.assertEqual("has loaded" in replica.log(), kind not in ("before its first page", "loading"))
 
+    def test_a_small_replica_without_an_upstream_takes_no_line_that_would_exhaust_its_memory(self):
+        (node,) = self.cluster()
+        node.kill()
+        replica = self.replica([node], "--memory-guard=128MiB", ready=False)
+        self.assertEqual(replica.ask(type="write", key="x", value="v" * 2_000_000).get("reason"), "too_large")
+
     def test_limit_shows_the_data_of_the_whole_cluster(self):
         def limit(at):
             done = subprocess.run([CLIENT, "--connect", at.client, "--json", "limit"], capture_output=True, text=True, check=False)

@@ -10,15 +10,23 @@
 #include "common/text/one_line.h"
 #include "node/host/node_start.h"
 #include "node/monitoring/replica_monitor.h"
+#include "node/net/memory_reserve.h"
 
 namespace tidemark::net {
 namespace {
 
 // How often a replica that is loading data rechecks its memory limit. A container can be resized.
 constexpr Duration kLimitCopiesInterval = Duration::Millis(1'000);
-// Until a replica knows the cluster's limits, it forwards requests of any possible length, and the
-// upstream judges them.
-constexpr Limits kLimitsBeforeFirstPage{.line = kMaxLimits.line};
+
+// Until a replica knows the cluster's limits, it forwards the longest requests that its memory
+// safely holds, and the upstream judges them.
+Limits LimitsBeforeFirstPage(const ReplicaOptions& options) {
+  Limits limits{.line = kMaxLimits.line};
+  const uint64_t memory = options.memory ? options.memory() : UINT64_MAX;
+  while (limits.line > Limits().line && LeastSafeMemory(limits.line - Limits().line) > memory)
+    limits.line /= 2;
+  return limits;
+}
 
 // Turns a replica event into a log message. Its subject ("upstream" or "copy") makes the rate
 // limiter keep the latest message about that state.
@@ -42,7 +50,7 @@ logging::Notice NoticeOf(replica::Event::Kind kind, std::string text) {
 }  // namespace
 
 ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, logging::Log* log)
-    : Driver(options, kLimitsBeforeFirstPage, signals, log),
+    : Driver(options, LimitsBeforeFirstPage(options), signals, log),
       upstream_options_(options.upstreams),
       least_history_bytes_(options.replica.change_history_bytes),
       history_grows_(options.history_grows),
