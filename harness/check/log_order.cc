@@ -65,6 +65,14 @@ std::span<const Version> LogOrder::From(TextId key, uint64_t index) {
           versions.end()};
 }
 
+uint64_t LogOrder::LastWith(TextId key, TextId value) {
+  auto& indexes = last_with_[key];
+  if (indexes.empty()) {
+    for (const Version& version : Of(key)) indexes[version.state] = version.index;
+  }
+  return indexes[model_.Of(key, value)];
+}
+
 std::optional<uint32_t> LogOrder::Explains(const Operation& op, const Version& held) const {
   // An unplaced update matters only if it comes after an acknowledged write of `held`. That does
   // not hold for a transaction, which may have kept a value that an unplaced update had written.

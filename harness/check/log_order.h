@@ -44,6 +44,8 @@ class LogOrder {
   const std::vector<Inconsistency>& inconsistencies() const { return inconsistencies_; }
   // Returns the version of `key` at `index`, followed by the key's later versions.
   std::span<const Version> From(TextId key, uint64_t index);
+  // Returns the index of the last version in which `key` has `value`; 0 if there is none.
+  uint64_t LastWith(TextId key, TextId value);
   // Returns an unplaced update that may have replaced `held` by what `op` found; nullopt if there
   // is none.
   // REQUIRES: `op` is not a txn or batch read.
@@ -62,6 +64,7 @@ class LogOrder {
   absl::flat_hash_map<TextId, uint64_t> shown_;
   // How often replies have shown that an unplaced update wrote each key and value.
   absl::flat_hash_map<std::pair<TextId, TextId>, size_t> used_;
+  absl::flat_hash_map<TextId, absl::flat_hash_map<State, uint64_t>> last_with_;  // filled lazily
   std::vector<Inconsistency> inconsistencies_;
 };
 

@@ -133,16 +133,24 @@ class WitnessChecker {
     uint64_t index = IsBatch(op) ? UINT64_MAX : LastVisible(i, op.key);
     for (const TxnStep& step : StepsOf(history_, op))
       index = std::min(index, LastVisible(i, step.key));
-    while (true) {
-      uint64_t since = 0;  // the keys have not changed from here to `index`
+    uint64_t since = 0;  // the keys have not changed from here to the index that was last tried
+    const auto fits_at = [&](uint64_t at) {
+      since = 0;
       const auto held = [&](TextId key) {
-        const Version& version = log_.From(key, index).front();
+        const Version& version = log_.From(key, at).front();
         since = std::max(since, version.index);
         return in_doubt.contains(key) ? kUnknown : version.state;
       };
-      if (IsBatch(op) ? model_.ApplyTxn(op, held).has_value()
-                      : model_.Apply(op, held(op.key)).has_value())
-        return;
+      return IsBatch(op) ? model_.ApplyTxn(op, held).has_value()
+                         : model_.Apply(op, held(op.key)).has_value();
+    };
+    // Try where the values were written, so that a very stale read does not walk the whole log.
+    uint64_t written = IsBatch(op) ? 0 : log_.LastWith(op.key, op.value);
+    for (const TxnStep& step : StepsOf(history_, op))
+      written = std::max(written, log_.LastWith(step.key, step.value));
+    if (written <= index && fits_at(std::max(written, op.need))) return;
+    while (true) {
+      if (fits_at(index)) return;
       if (since <= op.need) break;
       index = since - 1;
     }
