@@ -226,6 +226,8 @@ class Faults(InFolder):
         self.assert_quiet(lines, "file {name}.data", clock="real")
         self.assert_quiet(lines, "file __pycache__/module.pyc", clock="real", keeps_files=True)
         self.assert_quiet(read_after(WIPE, None), clock="real", keeps_files=True)
+        for clock, path in ("real", "build.log"), ("virtual", "n1.log"), ("virtual", "session1"):
+            self.assert_quiet(read_after(WIPE, 1), f"file {path}", clock=clock)
 
     def test_a_node_in_two_groups_of_a_partition_gets_a_warning(self):
         def lines(partition):

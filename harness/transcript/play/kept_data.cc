@@ -1,9 +1,11 @@
 #include "harness/transcript/play/kept_data.h"
 
 #include <algorithm>
+#include <array>
 #include <system_error>
 #include <variant>
 
+#include "absl/strings/ascii.h"
 #include "common/base/concat.h"
 #include "common/text/file_name.h"
 
@@ -21,18 +23,20 @@ KeptData::KeptData(const Script& script, const cluster::World& world)
   if (std::ranges::any_of(script.lines, wipes)) before_ = FilesIn(folder_);
 }
 
-// Leaves out empty files, and what editors, interpreters and the harness write. The depth is
-// limited, because the folder may be a user's home.
+// Leaves out empty files, logs, and what editors, interpreters and the harness write.
+// The depth is limited, because the folder may be a user's home.
 KeptData::Files KeptData::FilesIn(const std::string& folder) {
   namespace fs = std::filesystem;
   constexpr int kMaxDepth = 3;
+  constexpr std::array kOtherEndings = {".log", ".out", ".pending", ".stderr"};
   Files files;
   std::error_code error, ignored;
   fs::recursive_directory_iterator at(folder, fs::directory_options::skip_permission_denied, error);
   for (; !error && at != fs::end(at); at.increment(error)) {
     const std::string name = at->path().filename();
+    const auto has_ending = [&](std::string_view ending) { return name.ends_with(ending); };
     const bool is_other = name.starts_with('.') || name == "__pycache__" ||
-                          name.ends_with(".pending") || name.ends_with(".stderr");
+                          std::ranges::any_of(kOtherEndings, has_ending);
     if (is_other || at.depth() == kMaxDepth) at.disable_recursion_pending();
     if (!is_other && at->is_regular_file(ignored) && at->file_size(ignored) > 0)
       files[at->path().string().substr(folder.size() + 1)] = at->last_write_time(ignored);
@@ -60,7 +64,7 @@ std::string KeptData::PlaceOf(const std::string& node) const {
   // The nodes share their folders, so a file belongs to the node that its path names.
   const auto names = [](const std::string& path, const std::string& name) {
     const size_t at = path.find(name);
-    return at != path.npos &&
+    return at != path.npos && (at == 0 || !absl::ascii_isalpha(path[at - 1])) &&
            path.find_first_of("0123456789", at + name.size()) != at + name.size();
   };
   const auto names_nobody = [&](const std::string& path) {
@@ -72,10 +76,11 @@ std::string KeptData::PlaceOf(const std::string& node) const {
   if (HasFlag(node, "--record")) return "";  // the files may be recordings
   for (const auto& [path, time] : FilesIn(folder_)) {
     const auto old = before_.find(path);
-    if (old != before_.end() && old->second == time) continue;
-    // Other programs write here too. So a file without a node's name counts only if it is new, is
-    // no transcript, and the clock is real, which means that the node has been given no --data-dir.
-    const bool appeared = old == before_.end() && !path.ends_with(".jsonl");
+    const bool may_be_transcript = path.ends_with(".jsonl");
+    if (old != before_.end() && (old->second == time || may_be_transcript)) continue;
+    // Other programs write here too. So a file without a node's name counts only if it is new, and
+    // the clock is real, which means that the node has been given no --data-dir.
+    const bool appeared = old == before_.end() && !may_be_transcript && !path.ends_with(".txt");
     if (names(path, node) || (appeared && !world_.follows_clock() && names_nobody(path)))
       return path;
   }
