@@ -53,7 +53,11 @@ absl::StatusOr<KeptCluster> KeptCluster::Open(const std::string& dir, std::optio
   kept.founders_ = founders.value_or(kDefaultNodes);
   kept.joined_.clear();
   // Nodes of another program may have files of any name. Without any, their logs begin anew.
-  if (std::distance(std::filesystem::directory_iterator(dir, error), {}) <= 1) kept.index_ = 0;
+  const auto is_visible = [](const std::filesystem::directory_entry& one) {
+    return !one.path().filename().string().starts_with('.');
+  };
+  if (std::count_if(std::filesystem::directory_iterator(dir, error), {}, is_visible) <= 1)
+    kept.index_ = 0;
   for (const std::string& node : NodeNames(kept.founders_)) {
     if (absl::Status unused = kept.CheckUnused(node); !unused.ok()) return unused;
   }

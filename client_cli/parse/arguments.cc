@@ -157,7 +157,7 @@ std::optional<std::string> Arguments::TakeTextOption(std::string_view name, std:
 void Arguments::RefuseOtherOptions() {
   for (const Word& word : words_) {
     if (!word.single && word.text.starts_with("--") &&
-        absl::ascii_isalpha(static_cast<unsigned char>(word.text[2]))) {
+        (word.text == "--" || absl::ascii_isalpha(static_cast<unsigned char>(word.text[2])))) {
       ReportError(Concat("unknown option ", word.text, HintAtOption(help_, word.text)));
     }
   }

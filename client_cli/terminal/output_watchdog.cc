@@ -16,7 +16,8 @@
 namespace tidemark::cli {
 namespace {
 
-constexpr int kInterruption = SIGURG;  // which has no other use in the client
+// Not SIGURG: programs in Go raise that all the time, and some forward it to their children.
+const int kInterruption = SIGRTMIN;
 
 std::atomic<unsigned> interruptions = 0;
 std::optional<pthread_t> watchdog_of_signals;

@@ -92,6 +92,14 @@ class BlockedOutput(Case):
         self.assertEqual(self.node.ask(type="read", key="late")["code"], 20)
         self.assertTrue(os.get_blocking(pipe))
 
+    def test_a_signal_that_is_ignored_by_default_leaves_the_output_whole(self):
+        self.node.ask(type="write", key="long", value="v" * 300_000)
+        process = self.start(self.command("export"), stdout=subprocess.PIPE)
+        for number in signal.SIGURG, signal.SIGWINCH, signal.SIGCHLD:
+            process.send_signal(number)
+        self.assertIn(b"v" * 300_000, process.communicate(timeout=TIMEOUT)[0])
+        self.assertEqual(process.returncode, 0)
+
     def test_a_signal_that_was_read_ends_a_client_that_cannot_report_it(self):
         with socket.create_server(("127.0.0.1", 0)) as silent:
             self.connect, pipe = f"127.0.0.1:{silent.getsockname()[1]}", self.full_pipe()
@@ -213,7 +221,7 @@ class Options(Case):
                 with self.subTest(key=key, words=words):
                     self.node.ask(type="write", key=key, value=1)
                     done = self.finish("--trace", *(key if word == "k" else word for word in words))
-                    if words[0] in ("cas", "mget", "delete-prefix") and re.match("--[a-z]", key):
+                    if words[0] in ("cas", "mget", "delete-prefix") and re.match("--([a-z]|$)", key):
                         self.assertEqual(done.returncode, 2)
                     else:
                         self.assertEqual(done.returncode, 0, done.stderr)
@@ -221,7 +229,7 @@ class Options(Case):
         self.assertFalse((self.folder / "planted").exists())
 
     def test_cas_takes_values_with_dashes_but_no_mistyped_option(self):
-        for old, new in itertools.pairwise(["1", "-----BEGIN X-----\nx", "---\nname: a", "-- comment", "--", "-1"]):
+        for old, new in itertools.pairwise(["1", "-----BEGIN X-----\nx", "---\nname: a", "-- comment", "-1"]):
             self.client("cas", "k", old, new)
         self.client("cas", "k", "-1", "--craete", status=2)
         self.assertEqual(self.client("get", "k"), "-1\n")
