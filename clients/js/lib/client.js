@@ -69,7 +69,7 @@ function versionOf(key, expected) {
 
 /** Refuses a bare TTL in place of the options, which would be ignored. @template T @param {T} options */
 function withNamedTtl(options) {
-  if (["number", "bigint", "string"].includes(typeof options)) {
+  if (options && ["number", "bigint", "string"].includes(typeof options)) {
     throw new TypeError(`the options must be an object: for a TTL, write { ttlMs: ${options} }`);
   }
   return options;

@@ -57,6 +57,7 @@ test("a TTL in place of the options is refused", async (t) => {
     await Promise.all(calls.map((call) => assert.rejects(call, { name: "TypeError", message: /{ ttlMs: 60000 }/ })));
   }
   assert.deepEqual(await Promise.all([key, key].map(db.get, db)), [undefined, undefined]);
+  assert.equal(await db.increment(key, 1, 0), 1, "`ttl && { ttlMs: ttl }` gives 0 for no TTL");
 });
 
 test("the options of reads", async (t) => {

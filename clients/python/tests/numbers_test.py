@@ -56,7 +56,7 @@ class Numbers(Case):
         self.check("stale_if_error", lambda age: self.db.get(self.key, stale_if_error=age), {None: 1, 0: 1})
         self.check("limit", lambda limit: len(list(self.db.scan(self.prefix, limit=limit))),
                    {None: 1, 0: 0, **dict.fromkeys(HUGE, 1)})
-        self.check("page_size|limit", lambda size: len(list(self.db.scan(self.prefix, page_size=size))), {})
+        self.check("page_size|limit", lambda size: len(list(self.db.scan(self.prefix, page_size=size))), {"60": 1})
 
     def test_the_options_of_a_lock(self):
         def hold(**options):

@@ -5,6 +5,7 @@ import contextlib
 import copy
 import dataclasses
 import datetime
+import decimal
 import inspect
 import json
 import logging
@@ -91,7 +92,7 @@ def text(value: str, name: str) -> str:
 
 
 def number(value: float, name: str) -> float:
-    if not isinstance(value, numbers.Real):
+    if not isinstance(value, (numbers.Real, decimal.Decimal)):
         raise TypeError(f"{name} must be a number, not {value!r}")
     if value != value:  # noqa: PLR0124 (math.isnan fails for a huge integer)
         raise ValueError(f"{name} must be a number, not NaN")
@@ -444,6 +445,7 @@ class Scanner:
                 text(value, name)
         if limit is not None and number(limit, "limit") < 0:
             raise ValueError("limit must not be negative")
+        page_size = int(page_size) if isinstance(page_size, str) and page_size.isdecimal() else page_size
         number(page_size, "page_size")
         if not prefix:
             prefix = "" if start is None and end is None else None
