@@ -56,6 +56,21 @@ class Deployment {
     Launch(voters_, new_, std::move(options));
     ShowLeader(voters_);
   }
+  // Starts a node whose log has the removal of the voter `removed`.
+  void StartAfterRemoval(int number, int removed) {
+    reduced_ = old_;
+    reduced_.members.erase(reduced_.members.begin() + removed - 1);
+    reduced_.removed = {{Voter(removed)}};
+    Launch(number, reduced_, OptionsAmong(voters_));
+  }
+  // The node learns that it was removed.
+  void TellRemoved(int number) {
+    Running& node = At(number);
+    node.view.removed = true;
+    node.links->Update(now_, node.view);
+    // Let the node's last calls arrive, which it made as a member.
+    RunUntil([] { return false; });
+  }
   void Kill(int number) {
     const auto killed = running_.extract(NameOfVoter(number));
     if (killed.empty()) return;
@@ -103,6 +118,7 @@ class Deployment {
     for (int i = 1; i <= voters_; ++i) count += Reaches(number, i) && Reaches(i, number) ? 1 : 0;
     return count;
   }
+  bool IsFenced(int number) { return !At(number).links->WhyFenced().empty(); }
   bool successor_was_heard() const { return successor_was_heard_; }
 
  private:
@@ -176,6 +192,7 @@ class Deployment {
   const int voters_;
   const raft::Configuration old_;
   const raft::Configuration new_;
+  raft::Configuration reduced_;
   Random random_;
   Time now_;
   uint64_t boots_ = 0;
@@ -240,6 +257,43 @@ TEST(FenceTest, AMemberThatIsClearedLaterClearsTheFencedOnes) {
     ASSERT_TRUE(all.RunUntil([&] { return all.Reaches(1, 4); })) << "seed " << seed;
     all.Kill(4);
     ASSERT_TRUE(all.RunUntil([&] { return all.Partners(2) == 3; })) << "seed " << seed;
+  }
+}
+
+// n4 had a leader, and keeps running after its removal. n1 returns after n5 was forced.
+TEST(FenceTest, ARemovedNodeClearsNobodyIfEitherSideKnowsOfTheRemoval) {
+  for (uint64_t seed = 1; seed <= kFenceSeeds; ++seed) {
+    const bool sender_knows = seed % 2 == 1;
+    const bool receiver_knows = seed / 2 % 2 == 1;
+    Deployment all(/*voters=*/5, seed);
+    all.Start(4);
+    all.ShowLeader(4);
+    if (sender_knows) all.TellRemoved(4);
+    all.Force();
+    if (receiver_knows) {
+      all.StartAfterRemoval(1, /*removed=*/4);
+    } else {
+      all.Start(1);
+    }
+    all.RunUntil([] { return false; });
+    ASSERT_EQ(all.IsFenced(1), sender_knows || receiver_knows) << "seed " << seed;
+  }
+}
+
+// n1 has missed the removal of n4, and n5 was forced by mistake.
+TEST(FenceTest, AHealthyMemberClearsANodeThatARemovedNodeHasLeftFenced) {
+  for (uint64_t seed = 1; seed <= kFenceSeeds; ++seed) {
+    Deployment all(/*voters=*/5, seed);
+    all.Start(4);
+    all.ShowLeader(4);
+    all.TellRemoved(4);
+    all.Force();
+    all.Start(1);
+    ASSERT_TRUE(all.RunUntil([&] { return all.IsFenced(1); })) << "seed " << seed;
+    all.StartAfterRemoval(2, /*removed=*/4);
+    all.ShowLeader(2);
+    ASSERT_TRUE(all.RunUntil([&] { return all.Reaches(1, 2) && all.Reaches(2, 1); }))
+        << "seed " << seed;
   }
 }
 

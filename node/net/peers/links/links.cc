@@ -227,6 +227,9 @@ Greeting Links::Greeted(Time now, const Hello& theirs, const std::string& refusa
   Greeting greeting{context_->hello};
   Hello& answer = greeting.answer;
   answer.purpose = theirs.purpose;
+  // A caller that has missed this node's removal would let this node lift its fence. A removed node
+  // dials nobody, so this answer is its only hello.
+  if (view_->removed) answer.cleared = false;
   answer.refusal = refusal_text.empty() ? ReasonToRefuse(answer, theirs) : refusal_text;
   if (answer.refusal.empty()) answer.refusal = WhyFenced();
   if (!answer.refusal.empty()) return greeting;
