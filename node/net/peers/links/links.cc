@@ -153,7 +153,7 @@ Links::Addresses Links::KnownPeers() const {
   };
   for (const auto& [speaker, peer] : peers_) {
     for (const auto& [name, text] : peer->named()) {
-      if (is_wanted(name)) AddAddress(text, &known[name]);
+      if (is_wanted(name) && ProblemWithName(name).empty()) AddAddress(text, &known[name]);
     }
   }
   known.erase(context_->hello.node.id);

@@ -462,6 +462,17 @@ TEST_F(LinksTest, ANodeWithoutDataHasToAskAgainWhenTheMembersChange) {
   EXPECT_THAT(CallFrom("d").answer.members, Contains(Pair("n2", "b:7412")));
 }
 
+TEST_F(LinksTest, ANodeWithoutDataCallsNoReportedMemberWhoseNameIsInvalid) {
+  Launch(kOld3, "old").members = {{std::string(255, 'x'), "longest"},
+                                  {std::string(256, 'x'), "long"},
+                                  {std::string(size_t{128} << 10, 'x'), "huge"},
+                                  {"", "empty"},
+                                  {"n\n4", "control"}};
+  Start();
+  Pass(kSecond);
+  EXPECT_THAT(std::set(called_.begin(), called_.end()), ElementsAre("longest", "old"));
+}
+
 TEST_F(LinksTest, RefusesWhoeverIsNotItsPeer) {
   Launch(kN2, "old");
   Start();
