@@ -1,6 +1,7 @@
 #include "harness/transcript/checked/checker.h"
 
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <span>
 #include <utility>
@@ -37,6 +38,29 @@ workload::Request ModelWrite(const Script& script) {
   }
   if (model.value.is_null()) model.value = model.key;
   return model;
+}
+
+// Returns whether `call` is an acknowledged write that gave its client no index for a ryw_read.
+bool LacksIndex(const Call& call) {
+  return call.ok && !call.IsRead() && !call.Integer("commit_index");
+}
+
+// Returns a write of the transcript that a read-back had to leave out for lack of an index, or
+// null. The read-back's calls begin at `first`. Returns null if no read at all was served, because
+// that has its own warning.
+const Call* WriteLeftOut(const std::deque<Call>& calls, size_t first,
+                         const workload::Probes& probes) {
+  if (std::ranges::none_of(calls, [](const Call& call) { return call.IsRead() && call.served; }))
+    return nullptr;
+  std::set<std::pair<std::string, std::string>> read;
+  for (size_t i = first; i < calls.size(); ++i) {
+    if (calls[i].IsRead()) read.emplace(calls[i].client, calls[i].key().Canonical());
+  }
+  const auto left_out = std::ranges::find_if(calls, [&](const Call& call) {
+    return LacksIndex(call) && !probes.Owns(call.client) &&
+           !read.contains({call.client, call.key().Canonical()});
+  });
+  return left_out == calls.end() ? nullptr : &*left_out;
 }
 
 }  // namespace
@@ -139,8 +163,8 @@ absl::Status Checker::Ask(const CheckedRequest& step, const std::string& node) {
   AwaitReply(last);
   trial_.Judge();
   if (trial_.over()) return absl::OkStatus();
-  if (trial_.workload() == workload::Workload::kRyw && last.call != nullptr && last.call->ok &&
-      !last.call->IsRead() && !last.call->Integer("commit_index")) {
+  if (trial_.workload() == workload::Workload::kRyw && last.call != nullptr &&
+      LacksIndex(*last.call)) {
     return absl::UnavailableError(
         Concat(step.client,
                " has no index to send, because its write_ok had no integer as its commit_index"));
@@ -211,10 +235,23 @@ bool Checker::MustRecover() const {
 absl::Status Checker::ReadBack(const std::vector<std::string>& group) {
   using Kind = workload::ReadBackResult::Kind;
   const bool must_recover = group.empty() && MustRecover();
+  const size_t first_call = trial_.clients().calls().size();
   const workload::ReadBackResult result = workload::ReadBack(
       &trial_, &probes_, group.empty() ? names_ : group,
       must_recover ? options_.start_wait : options_.election_wait, options_.start_wait);
   if (!result.leader.empty()) elections_.NoteLeader(result.leader);
+  // A read without an index may rightly be stale, so such a write can be neither read nor failed.
+  const Call* const left_out =
+      trial_.workload() == workload::Workload::kRyw && result.kind == Kind::kRead
+          ? WriteLeftOut(trial_.clients().calls(), first_call, probes_)
+          : nullptr;
+  if (left_out != nullptr) {
+    play_.played().warnings.push_back(
+        {play_.current().number,
+         Concat("a write of ", left_out->client,
+                " was not read back, because its write_ok had no integer as its commit_index. Let "
+                R"(the node send one, or add "session": {} to the write if the node needs that)")});
+  }
   const absl::Status unavailable = absl::UnavailableError(
       Concat(world_.faults().Had(cluster::FaultKind::kRestart) ? "after a restart, "
                                                                : "after the faults, ",
