@@ -10,6 +10,7 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
+#include "node/recorder/output_codec.h"
 
 namespace tidemark::recording {
 namespace {
@@ -21,10 +22,6 @@ struct Connection {
   // number.
   std::map<std::string, int64_t> numbers;
 };
-
-bool IsConnection(const std::string& client) {
-  return client.size() == sizeof(uint64_t) && client.find('\0') != std::string::npos;
-}
 
 // Removes the field `name` from the JSON body `*text`, and returns its value as text.
 std::string TakeOut(std::string_view name, std::string* text) {
@@ -49,7 +46,7 @@ void NameConnections(Timeline* timeline) {
     if (event.kind == Event::Kind::kRestart) by_node.erase(event.node);
     const bool asks = event.kind == Event::Kind::kHeard;
     std::string& client = asks ? event.src : event.dest;
-    if (!IsConnection(client)) continue;
+    if (!client.starts_with(recorder::kConnectionPrefix)) continue;
     Connection& connection = by_node[event.node][client];
     while (connection.name.empty() || taken.contains(connection.name)) {
       connection.name = Concat("c", ++named);

@@ -4,6 +4,7 @@
 
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
+#include "node/recorder/output_codec.h"
 #include "node/wire/peer/peer_codec.h"
 #include "protocol/request_codec.h"
 
@@ -19,7 +20,8 @@ std::string NameOf(const raft::Snapshot& snapshot) {
 std::string InputText(const NodeId& node, const server::Input& input) {
   return std::visit(
       Overloaded{
-          [&](const protocol::ClientRequest& request) {
+          [&](protocol::ClientRequest request) {
+            request.from.client = recorder::ClientText(request.from.client);
             return protocol::RequestLine(node, request);
           },
           [](const server::PeerMessage& message) {

@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 
 #include "absl/status/status.h"
@@ -175,6 +176,7 @@ class LineReader {
     protocol::Reply reply;
     Describe(fields_, reply);
     if (!in_.ok()) return;
+    reply.to.client = ClientText(reply.to.client);
     protocol::AppendReply(node_, 0, reply, stock_, &said_.replies.emplace_back());
     *Begin("answers ") += said_.replies.back();
   }
@@ -202,6 +204,13 @@ void AppendOutput(const NodeId& node, const server::Output& output, std::string*
   AppendAll(output.send_durable, &fields);
   AppendAll(output.replies, &fields);
   for (const std::string& note : notes) bytes.String(note);
+}
+
+std::string ClientText(const std::string& client) {
+  uint64_t connection = 0;
+  if (client.size() != sizeof connection || client.find('\0') == std::string::npos) return client;
+  std::memcpy(&connection, client.data(), sizeof connection);
+  return Concat(kConnectionPrefix, connection);
 }
 
 absl::StatusOr<std::vector<std::string>> OutputLines(const NodeId& node, std::string_view bytes,

@@ -18,6 +18,14 @@ namespace tidemark::recorder {
 void AppendOutput(const NodeId& node, const server::Output& output, std::string* out,
                   uint32_t format = kFormatVersion);
 
+// Begins the text of a client that is a connection of `node serve`. The zero byte keeps that text
+// apart from the names that clients have on stdin.
+inline constexpr std::string_view kConnectionPrefix("\0connection ", 12);
+
+// Returns a recorded client's name as text. `node serve` names a client by the eight bytes of its
+// connection's number, which need not be valid UTF-8.
+std::string ClientText(const std::string& client);
+
 // Returns a recorded output as text, one line per message, reply, record and so on. `bytes` is what
 // AppendOutput wrote, minus the first byte. Returns DataLoss if it is malformed.
 absl::StatusOr<std::vector<std::string>> OutputLines(const NodeId& node, std::string_view bytes,
