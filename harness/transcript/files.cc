@@ -116,6 +116,18 @@ absl::Status CheckSparesInputs(const std::string& output, const std::vector<std:
   return absl::OkStatus();
 }
 
+absl::Status CheckReportPath(const std::string& report, const std::vector<std::string>& inputs) {
+  if (absl::Status spared = CheckSparesInputs(report, inputs); !spared.ok()) return spared;
+  const auto has_ending = [&](std::string_view ending) { return report.ends_with(ending); };
+  std::error_code error;
+  if (std::ranges::none_of(std::array{".jsonl", ".edn", ".history"}, has_ending) ||
+      !fs::is_regular_file(report, error))
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      Concat("writing ", report, " would destroy a file that is named like a transcript or a ",
+             "history. Name another file for the output"));
+}
+
 std::string TailOf(const std::string& path, int lines) {
   absl::StatusOr<std::string> text = ReadWholeFile(path);
   if (!text.ok()) return "";

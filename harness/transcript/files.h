@@ -33,6 +33,10 @@ absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::
 // that contains one. Call before writing or removing `output`, which may be "".
 absl::Status CheckSparesInputs(const std::string& output, const std::vector<std::string>& inputs);
 
+// Like CheckSparesInputs, for a page, picture or JUnit file. Also refuses an existing file that is
+// named like a transcript or a history: in `--report *.jsonl`, the first file is the flag's value.
+absl::Status CheckReportPath(const std::string& report, const std::vector<std::string>& inputs);
+
 // Returns at most the last `lines` lines of a file; empty if there is no such file.
 std::string TailOf(const std::string& path, int lines);
 
