@@ -148,7 +148,7 @@ int Check(const CheckArguments& arguments) {
   ReserveStdoutFor(arguments.report);
   for (const std::string& path : arguments.paths) {
     const absl::Status spared =
-        transcript::CheckSparesInputs(arguments.report, {WorkspacePath(path)});
+        transcript::CheckReportPath(arguments.report, {WorkspacePath(path)});
     if (spared.ok()) continue;
     transcript::ReportError("check", MessageOf(spared));
     return static_cast<int>(CheckVerdict::kUnreadable);

@@ -107,7 +107,7 @@ int Replay(const ReplayArguments& arguments) {
     summary.AddLeftOut(file, arguments.fail_on_warning);
   if (!files.ok()) return FailReplay(arguments, Verdict::kUnreadable, MessageOf(files.status()));
   for (const std::string& output : {arguments.junit, arguments.report}) {
-    if (const absl::Status spared = transcript::CheckSparesInputs(output, *files); !spared.ok())
+    if (const absl::Status spared = transcript::CheckReportPath(output, *files); !spared.ok())
       return FailReplay(arguments, Verdict::kUnreadable, MessageOf(spared));
   }
   if (const absl::Status begun = transcript::BeginJunit(arguments.junit, kReplaySuite); !begun.ok())

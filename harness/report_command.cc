@@ -68,7 +68,7 @@ int Report(const Arguments& arguments) {
     return Fail(kNoRunToDraw, absl::InvalidArgumentError("--to-ms is before --from-ms"));
   }
   const std::string path = transcript::PathNamed(arguments.path);
-  const absl::Status spared = transcript::CheckSparesInputs(PicturePath(arguments), {path});
+  const absl::Status spared = transcript::CheckReportPath(PicturePath(arguments), {path});
   if (!spared.ok()) return Fail(kNoRunToDraw, spared);
   absl::StatusOr<report::Run> run = report::ReadRun(path, TimeUnitNamed(arguments.time_unit));
   if (!run.ok()) return Fail(kNoRunToDraw, run.status());

@@ -97,7 +97,7 @@ OldResults FindOldResults(const Options& options) {
 absl::Status CheckOutputsSpareInputs(const Options& options) {
   const auto [files, folders] = FindOldResults(options);
   const std::vector<std::string> inputs = InputsOf(options);
-  absl::Status spared = transcript::CheckSparesInputs(options.junit, inputs);
+  absl::Status spared = transcript::CheckReportPath(options.junit, inputs);
   for (const std::string& file : files) spared.Update(transcript::CheckSparesInputs(file, inputs));
   for (const std::string& folder : folders)
     spared.Update(transcript::CheckSparesInputs(folder, inputs));
