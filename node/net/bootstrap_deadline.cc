@@ -10,7 +10,8 @@ namespace {
 bool AdvancesBootstrap(const raft::Body& body) {
   return std::visit(Overloaded{
                         [](const raft::Vote& vote) {
-                          return vote.ballot == raft::Ballot::kBootstrap && vote.granted;
+                          return vote.election_kind == raft::ElectionKind::kBootstrap &&
+                                 vote.granted;
                         },
                         [](const raft::RequestBootstrap&) { return true; },
                         [](const raft::BootstrapWanted&) { return true; },

@@ -42,8 +42,8 @@ void Raft::Bootstrap(Time now) {
   bootstrap_answers_.Begin(now, std::move(others));
   ReportMissingVotes(now);
   const auto* candidate = std::get_if<Candidate>(&role_);
-  if (candidate == nullptr || candidate->ballot != Ballot::kBootstrap) {
-    role_ = Candidate{.ballot = Ballot::kBootstrap};
+  if (candidate == nullptr || candidate->election_kind != ElectionKind::kBootstrap) {
+    role_ = Candidate{.election_kind = ElectionKind::kBootstrap};
     SetHardState({hard_state_.term.Next(), self()});
     // Measure the votes' latency only in setups where all nodes start at once. Elsewhere a vote may
     // be late because its node was not running yet.
@@ -99,7 +99,7 @@ void Raft::HandleRequestBootstrap(Time now, const Header& header, const RequestB
   if (log_.empty() && header.from.id == Founder()) {
     bootstrap_answers_.Answered(header.from.id, true);
   }
-  Reply(header, Vote{hard_state_.term, Ballot::kBootstrap, request.term, grants});
+  Reply(header, Vote{hard_state_.term, ElectionKind::kBootstrap, request.term, grants});
 }
 
 // Returns whether this node agrees to bootstrap a new cluster. A node with a log refuses and
@@ -136,7 +136,7 @@ void Raft::HandleBootstrapWanted(Time now, const Header& header, const Bootstrap
 // The next RequestBootstrap asks the node again.
 void Raft::ForgetBootstrapVote(const NodeId& voter) {
   auto* candidate = std::get_if<Candidate>(&role_);
-  if (candidate == nullptr || candidate->ballot != Ballot::kBootstrap) return;
+  if (candidate == nullptr || candidate->election_kind != ElectionKind::kBootstrap) return;
   const size_t forgotten =
       std::erase_if(candidate->votes, [&](const Member& one) { return one.id == voter; });
   if (forgotten > 0) bootstrap_answers_.Forget(voter);

@@ -32,7 +32,7 @@ TEST(NotBootstrapped, FounderReportsSilentPeersAfterASecond) {
   Ask(&n1);
   n1.Persist();
   EXPECT_THAT(n1.raft().bootstrap_awaits(), ElementsAre("n2", "n3"));
-  n1.Hear(kN2, Vote{Term(1), Ballot::kBootstrap, Term(1), true}, ClusterId());
+  n1.Hear(kN2, Vote{Term(1), ElectionKind::kBootstrap, Term(1), true}, ClusterId());
   n1.Advance(999);
   Ask(&n1);
   EXPECT_EQ(n1.events(), Events{});
@@ -47,7 +47,7 @@ TEST(NotBootstrapped, FounderReportsSilentPeersAfterASecond) {
   n1.Advance(60'000);
   Ask(&n1);
   EXPECT_EQ(n1.events(), Awaits({"n3"}, {}));
-  n1.Hear(kN3, Vote{Term(1), Ballot::kBootstrap, Term(1), true}, ClusterId());
+  n1.Hear(kN3, Vote{Term(1), ElectionKind::kBootstrap, Term(1), true}, ClusterId());
   EXPECT_TRUE(n1.raft().leads());
   EXPECT_THAT(n1.raft().bootstrap_awaits(), IsEmpty());
 }
@@ -56,8 +56,8 @@ TEST(NotBootstrapped, FounderReportsPeersThatRefuse) {
   NodeUnderTest n1(0, {});
   Ask(&n1);
   n1.Persist();
-  n1.Hear(kN2, Vote{Term(1), Ballot::kBootstrap, Term(1), false}, ClusterId());
-  n1.Hear(kN3, Vote{Term(1), Ballot::kBootstrap, Term(1), true}, ClusterId());
+  n1.Hear(kN2, Vote{Term(1), ElectionKind::kBootstrap, Term(1), false}, ClusterId());
+  n1.Hear(kN3, Vote{Term(1), ElectionKind::kBootstrap, Term(1), true}, ClusterId());
   n1.Advance(1'000);
   Ask(&n1);
   EXPECT_EQ(n1.events(), Awaits({}, {"n2"}));
@@ -103,7 +103,7 @@ class Founder : public testing::Test {
     n1_.Forget();
   }
   void Agrees(const Member& voter) {
-    n1_.Hear(voter, Vote{Term(1), Ballot::kBootstrap, Term(1), true}, ClusterId());
+    n1_.Hear(voter, Vote{Term(1), ElectionKind::kBootstrap, Term(1), true}, ClusterId());
   }
   void ExpectLeadsWith(const Member& voter) {
     ASSERT_TRUE(n1_.raft().leads());

@@ -19,8 +19,8 @@ std::vector<EntryRef> Changing(const std::string& joint) {
   return {Configured(1, 1, "n1 n2 n3"), Configured(1, 2, joint)};
 }
 
-Vote PreVoteFor(uint64_t term) { return {Term(1), Ballot::kPreVote, Term(term), true}; }
-Vote VoteIn(uint64_t term) { return {Term(term), Ballot::kElection, Term(term), true}; }
+Vote PreVoteFor(uint64_t term) { return {Term(1), ElectionKind::kPreVote, Term(term), true}; }
+Vote VoteIn(uint64_t term) { return {Term(term), ElectionKind::kElection, Term(term), true}; }
 
 TEST(JointConfiguration, IsWonByTwoMajorities) {
   NodeUnderTest n1(LogOfMembers(Changing("n1 n4 n5 < n1 n2 n3")));
@@ -165,7 +165,7 @@ TEST(LastVote, DemotionCommittedDuringACampaignEndsIt) {
 // They may have become a voter, or a candidate, in entries that this node does not have yet.
 TEST(Vote, IsGrantedRegardlessOfTheConfiguration) {
   NodeUnderTest n3(HardState{Term(1), {}}, {Configured(1, 1, "n1 n2 (n3)")}, kN3);
-  n3.Hear(kN4, RequestVote{Ballot::kElection, Term(2), At(1, 2)});
+  n3.Hear(kN4, RequestVote{ElectionKind::kElection, Term(2), At(1, 2)});
   n3.Persist();
   ASSERT_NE(n3.Sent<Vote>(), nullptr);
   EXPECT_TRUE(n3.Sent<Vote>()->granted);
@@ -188,7 +188,7 @@ class Remaining : public testing::Test {
   void AskForAVote(const Member& from) {
     n1_.Persist();
     n1_.Forget();
-    n1_.Hear(from, RequestVote{Ballot::kPreVote, Term(3), At(1, 1)});
+    n1_.Hear(from, RequestVote{ElectionKind::kPreVote, Term(3), At(1, 1)});
     n1_.Persist();
   }
   NodeUnderTest n1_;
@@ -227,7 +227,7 @@ TEST_F(Remaining, DoNotMistakeARemovedNodeForItsSuccessor) {
 TEST_F(Remaining, TellARemovedNodeThatKnowsOnlyTheirFormerIncarnations) {
   Commit();
   n1_.Forget();
-  const Body request = RequestVote{Ballot::kPreVote, Term(3), At(1, 1)};
+  const Body request = RequestVote{ElectionKind::kPreVote, Term(3), At(1, 1)};
   const auto ask = [&](const Member& from, ClusterId cluster) {
     n1_.Do([&](Raft* raft, Time now) {
       const Header header{from, {"n1", Incarnation(10)}, cluster};

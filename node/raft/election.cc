@@ -11,7 +11,8 @@ namespace tidemark::raft {
 // new measurements show that its current election needs more time.
 void Raft::PassElectionDeadline(Time now) {
   auto* const candidate = std::get_if<Candidate>(&role_);
-  if (candidate != nullptr && candidate->ballot != Ballot::kPreVote && !IsWritingItsVote()) {
+  if (candidate != nullptr && candidate->election_kind != ElectionKind::kPreVote &&
+      !IsWritingItsVote()) {
     const TimeoutRange range = timeouts_.ForDurableReply(now);
     if (now < own_election_.began + range.min) {
       candidate->deadline = DrawDeadline(own_election_.began, range);
@@ -32,7 +33,7 @@ void Raft::StartElection(Time now) {
     return;
   }
   if (IsWritingItsVote() || OthersCanReplaceItsDisk()) return WaitForDisk(now);
-  Campaign(now, alone() ? Ballot::kElection : Ballot::kPreVote);
+  Campaign(now, alone() ? ElectionKind::kElection : ElectionKind::kPreVote);
 }
 
 // Makes a learner send pre-vote requests, only to find out whether it was removed while it was
@@ -43,7 +44,7 @@ void Raft::AskWhetherRemoved(Time now) {
                       !voter_set().Has(self()) && !removed_at_;
   if (!learns) return BecomeFollower({});
   BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
-  const RequestVote request = RequestFor(Ballot::kPreVote, hard_state_.term.Next());
+  const RequestVote request = RequestFor(ElectionKind::kPreVote, hard_state_.term.Next());
   for (const Member& voter : voter_set().Voters()) Send(voter, request, &ready_.send_now);
 }
 
@@ -52,7 +53,8 @@ void Raft::AskWhetherRemoved(Time now) {
 // no vote would ever be durable.
 bool Raft::IsWritingItsVote() const {
   const auto* candidate = std::get_if<Candidate>(&role_);
-  return candidate != nullptr && candidate->ballot != Ballot::kPreVote && !HasOwnVoteOnDisk();
+  return candidate != nullptr && candidate->election_kind != ElectionKind::kPreVote &&
+         !HasOwnVoteOnDisk();
 }
 
 // Returns whether this node's vote for itself is on disk. Requires a candidate that has cast that
@@ -73,38 +75,40 @@ bool Raft::OthersCanReplaceItsDisk() const {
 void Raft::WaitForDisk(Time now) {
   const Time deadline = DrawElectionDeadline(now);
   auto* candidate = std::get_if<Candidate>(&role_);
-  if (candidate == nullptr || candidate->ballot == Ballot::kPreVote) {
+  if (candidate == nullptr || candidate->election_kind == ElectionKind::kPreVote) {
     return BecomeFollower({.election_deadline = deadline});
   }
   candidate->deadline = deadline;
 }
 
-void Raft::Campaign(Time now, Ballot ballot) {
+void Raft::Campaign(Time now, ElectionKind election_kind) {
   TM_ASSERT(MayCampaign());
-  const TimeoutRange range =
-      ballot == Ballot::kPreVote ? timeouts_.ForSilence(now) : timeouts_.ForDurableReply(now);
-  role_ = Candidate{.ballot = ballot, .deadline = DrawDeadline(now, range)};
+  const TimeoutRange range = election_kind == ElectionKind::kPreVote
+                                 ? timeouts_.ForSilence(now)
+                                 : timeouts_.ForDurableReply(now);
+  role_ = Candidate{.election_kind = election_kind, .deadline = DrawDeadline(now, range)};
   const Term term = hard_state_.term.Next();
-  if (ballot != Ballot::kPreVote) SetHardState({term, self()});
-  if (ballot != Ballot::kPreVote) own_election_ = {term, now};
-  const RequestVote request = RequestFor(ballot, term);
+  if (election_kind != ElectionKind::kPreVote) SetHardState({term, self()});
+  if (election_kind != ElectionKind::kPreVote) own_election_ = {term, now};
+  const RequestVote request = RequestFor(election_kind, term);
   // A real vote request is sent only after the candidate's own vote is on disk. A pre-vote request
   // is sent at once.
-  auto* out = ballot != Ballot::kPreVote ? &ready_.send_durable : &ready_.send_now;
+  auto* out = election_kind != ElectionKind::kPreVote ? &ready_.send_durable : &ready_.send_now;
   for (const Member& voter : voter_set().Voters()) {
     if (voter.id != self().id) Send(voter, request, out);
   }
-  if (ballot == Ballot::kPreVote) std::get<Candidate>(role_).votes.push_back(self());
+  if (election_kind == ElectionKind::kPreVote) std::get<Candidate>(role_).votes.push_back(self());
 }
 
-RequestVote Raft::RequestFor(Ballot ballot, Term term) const {
-  return {ballot, term, log_.last(), log_.RecentTermsAt(log_.last_index())};
+RequestVote Raft::RequestFor(ElectionKind election_kind, Term term) const {
+  return {election_kind, term, log_.last(), log_.RecentTermsAt(log_.last_index())};
 }
 
 void Raft::CountVotes(Time now) {
   auto& candidate = std::get<Candidate>(role_);
   auto& votes = candidate.votes;
-  const bool own_is_durable = candidate.ballot != Ballot::kPreVote && HasOwnVoteOnDisk();
+  const bool own_is_durable =
+      candidate.election_kind != ElectionKind::kPreVote && HasOwnVoteOnDisk();
   if (own_is_durable && std::find(votes.begin(), votes.end(), self()) == votes.end()) {
     votes.push_back(self());
     own_election_.asked = now;
@@ -112,28 +116,29 @@ void Raft::CountVotes(Time now) {
   if (!voter_set().Won(votes)) return;
   // Check again after a pre-vote, because a snapshot may have shown meanwhile that this node is no
   // longer a voter.
-  const bool may_go_on = candidate.ballot != Ballot::kPreVote || MayCampaign();
+  const bool may_go_on = candidate.election_kind != ElectionKind::kPreVote || MayCampaign();
   if (!may_go_on || !HasRoomToLead()) return StartElection(now);
-  if (candidate.ballot == Ballot::kPreVote) return Campaign(now, Ballot::kElection);
-  const bool took_over = candidate.ballot == Ballot::kTransfer;
+  if (candidate.election_kind == ElectionKind::kPreVote)
+    return Campaign(now, ElectionKind::kElection);
+  const bool took_over = candidate.election_kind == ElectionKind::kTransfer;
   BecomeLeader(now);
   std::get<Leader>(role_).took_over = took_over;
 }
 
 void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& request) {
   const auto answer = [&](bool granted) {
-    Reply(header, Vote{hard_state_.term, request.ballot, request.term, granted});
+    Reply(header, Vote{hard_state_.term, request.election_kind, request.term, granted});
   };
   CampaignIfNeeded(now, header, request);
   if (RefusesHistory(header, request)) return answer(false);
-  if (request.ballot == Ballot::kPreVote) {
+  if (request.election_kind == ElectionKind::kPreVote) {
     const bool would_vote = GrantsPreVote(now, request);
     if (would_vote) YieldToCandidate(now, header.from.id, request);
     return answer(would_vote);
   }
   // A node that hears from its leader neither votes nor adopts the term. So a node that was
   // partitioned cannot depose the leader, except in a leadership transfer (dissertation §4.2.3).
-  const bool sticky = request.ballot != Ballot::kTransfer && Sticky(now);
+  const bool sticky = request.election_kind != ElectionKind::kTransfer && Sticky(now);
   if (request.term < hard_state_.term || sticky) return answer(false);
   if (request.term > hard_state_.term) AdoptTerm(now, request.term);
   const bool grants = GrantsVote(header.from, request.last);
@@ -178,7 +183,7 @@ bool Raft::RefusesHistory(const Header& header, const RequestVote& request) {
 void Raft::YieldToCandidate(Time now, const NodeId& candidate, const RequestVote& request) {
   if (!timeouts_.DurableReplyIsLengthened(now) || yielded_in_ >= request.term) return;
   auto* const own = std::get_if<Candidate>(&role_);
-  const bool asks_too = own != nullptr && own->ballot == Ballot::kPreVote;
+  const bool asks_too = own != nullptr && own->election_kind == ElectionKind::kPreVote;
   if (asks_too && request.last == log_.last() && self().id < candidate) return;
   yielded_in_ = request.term;
   const Time until = std::max(deadline(), DrawDeadline(now, timeouts_.ForDurableReply(now)));
@@ -204,20 +209,21 @@ void Raft::CastVote(const Member& candidate) {
 // Estimates the round-trip time from a vote, even one that is too late to count. An election takes
 // one round trip and two disk syncs.
 void Raft::MeasureElection(Time now, const Vote& vote) {
-  const bool was_written = vote.ballot != Ballot::kPreVote;
+  const bool was_written = vote.election_kind != ElectionKind::kPreVote;
   const bool is_own = own_election_.term && vote.asked_term == own_election_.term;
   if (!was_written || !is_own || own_election_.asked > now || !leader().empty()) return;
   const Duration sync = own_election_.asked - own_election_.began;
   timeouts_.RoundTripTook(now, now - sync - own_election_.asked);
   // Measure only the first bootstrap vote, because later ones may come from nodes that started
   // later.
-  if (vote.ballot == Ballot::kBootstrap) own_election_ = {};
+  if (vote.election_kind == ElectionKind::kBootstrap) own_election_ = {};
 }
 
 void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {
   MeasureElection(now, vote);
-  const bool refused_bootstrap = vote.ballot == Ballot::kBootstrap && !vote.granted;
-  if (vote.ballot == Ballot::kBootstrap) bootstrap_answers_.Answered(header.from.id, vote.granted);
+  const bool refused_bootstrap = vote.election_kind == ElectionKind::kBootstrap && !vote.granted;
+  if (vote.election_kind == ElectionKind::kBootstrap)
+    bootstrap_answers_.Answered(header.from.id, vote.granted);
   if (vote.term > hard_state_.term) {
     // Adopt the voter's higher term. If this node is bootstrapping a cluster, its next request then
     // uses a term that the voter can accept.
@@ -225,7 +231,7 @@ void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {
     return;
   }
   auto* candidate = std::get_if<Candidate>(&role_);
-  if (candidate == nullptr || candidate->ballot != vote.ballot) return;
+  if (candidate == nullptr || candidate->election_kind != vote.election_kind) return;
   if (refused_bootstrap) {
     // Become a follower, so that the next bootstrap attempt uses a later term. The voter may have
     // spent this term's vote on this node before this node lost its data.
@@ -233,13 +239,14 @@ void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {
     return;
   }
   const Term stands_in =
-      vote.ballot == Ballot::kPreVote ? hard_state_.term.Next() : hard_state_.term;
+      vote.election_kind == ElectionKind::kPreVote ? hard_state_.term.Next() : hard_state_.term;
   if (!vote.granted || vote.asked_term != stands_in) return;
-  const bool has_vote = vote.ballot == Ballot::kBootstrap || voter_set().Has(header.from);
+  const bool has_vote =
+      vote.election_kind == ElectionKind::kBootstrap || voter_set().Has(header.from);
   auto& votes = candidate->votes;
   if (!has_vote || std::find(votes.begin(), votes.end(), header.from) != votes.end()) return;
   votes.push_back(header.from);
-  if (vote.ballot == Ballot::kBootstrap) return CountBootstrapVotes(now);
+  if (vote.election_kind == ElectionKind::kBootstrap) return CountBootstrapVotes(now);
   CountVotes(now);
 }
 

@@ -13,10 +13,10 @@ class FastLeader : public NodeUnderTest {
   explicit FastLeader(const std::string& members = "n1 n2 n3", bool commits = true)
       : NodeUnderTest(LogOfMembers({Configured(1, 1, members)}, 1), {.fast_reads = true}) {
     Campaign();
-    Hear(kN3, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+    Hear(kN3, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
     Persist();
     for (const Member& voter : {kN2, kN3})
-      Hear(voter, Vote{Term(2), Ballot::kElection, Term(2), true});
+      Hear(voter, Vote{Term(2), ElectionKind::kElection, Term(2), true});
     Persist();
     if (commits) AllAcknowledge();
   }

@@ -53,8 +53,8 @@ AppendEntries Behind(const Log& log, uint64_t prev, uint64_t last) {
   return append;
 }
 
-RequestVote Candidacy(const Log& log, Ballot ballot) {
-  return {ballot, Term(4), log.last(), log.RecentTermsAt(log.last_index())};
+RequestVote Candidacy(const Log& log, ElectionKind election_kind) {
+  return {election_kind, Term(4), log.last(), log.RecentTermsAt(log.last_index())};
 }
 
 TEST(TwoHistories, HashesAreTheSameWithAndWithoutTheEntries) {
@@ -110,10 +110,11 @@ TEST(TwoHistories, DivergenceIsDetectedInTheCompactedLog) {
 }
 
 TEST(TwoHistories, VoterRejectsACandidateThatContradictsCommittedEntries) {
-  for (const Ballot ballot : {Ballot::kPreVote, Ballot::kElection, Ballot::kTransfer}) {
-    const auto grants = [ballot](uint64_t committed, const Log& candidates) {
+  for (const ElectionKind election_kind :
+       {ElectionKind::kPreVote, ElectionKind::kElection, ElectionKind::kTransfer}) {
+    const auto grants = [election_kind](uint64_t committed, const Log& candidates) {
       NodeUnderTest n1 = Committed(committed);
-      n1.Hear(kN2, Candidacy(candidates, ballot));
+      n1.Hear(kN2, Candidacy(candidates, election_kind));
       return n1.Last<Vote>()->granted;
     };
     EXPECT_TRUE(grants(4, LedOn(kOwnStamp)));

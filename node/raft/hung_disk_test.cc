@@ -130,7 +130,7 @@ TEST(HungDiskOfACandidate, StartsNoNewElectionUntilItsVoteIsDurable) {
   EXPECT_EQ(n1.said(), 0u);
   EXPECT_EQ(n1.raft().term(), Term(2));
   n1.Persist();
-  n1.Hear(kN2, Vote{Term(2), Ballot::kElection, Term(2), true});
+  n1.Hear(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
   EXPECT_TRUE(n1.raft().leads());
 }
 
@@ -155,7 +155,7 @@ TEST(SlowDiskOfTwo, IsWaitedForInOneTerm) {
   for (int i = 0; i < 10; ++i) n1.Advance(500);
   EXPECT_EQ(n1.raft().term(), Term(2));
   n1.Persist();
-  n1.Hear(kN2, Vote{Term(2), Ballot::kElection, Term(2), true});
+  n1.Hear(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
   EXPECT_TRUE(n1.raft().leads());
 }
 

@@ -26,9 +26,9 @@ TEST(Base, IsCommittedAndPartOfTheCluster) {
   EXPECT_EQ(n1.raft().durable_index(), Index(5));
   EXPECT_EQ(n1.raft().cluster(), kCluster);
   EXPECT_FALSE(n1.raft().unbootstrapped());
-  n1.Hear(kN3, RequestVote{Ballot::kElection, Term(4), At(1, 4)});
+  n1.Hear(kN3, RequestVote{ElectionKind::kElection, Term(4), At(1, 4)});
   EXPECT_FALSE(n1.Last<Vote>()->granted);
-  n1.Hear(kN3, RequestVote{Ballot::kElection, Term(4), At(1, 5)});
+  n1.Hear(kN3, RequestVote{ElectionKind::kElection, Term(4), At(1, 5)});
   EXPECT_TRUE(n1.Last<Vote>()->granted);
   n1.Hear(kN2, RequestBootstrap{Term(9), {"n1", "n2", "n3"}});
   EXPECT_FALSE(n1.Last<Vote>()->granted);
@@ -363,7 +363,7 @@ TEST_F(SnapshotFollower, ChunkDoesNotTurnACandidateIntoAFollower) {
   ASSERT_EQ(n1_.raft().role(), Raft::Role::kCandidate);
   Send(10);
   EXPECT_EQ(pieces(), 0u);
-  n1_.Hear(kN3, RequestVote{Ballot::kPreVote, Term(4), At(2, 9)});
+  n1_.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(4), At(2, 9)});
   EXPECT_TRUE(n1_.Last<Vote>()->granted);
   n1_.Hear(kN2, Append(3, At(2, 9), {}));
   Send(10);
@@ -378,7 +378,7 @@ TEST_F(SnapshotFollower, ChunkDoesNotRestoreTheLeaderOnAFullDisk) {
   n1_.Advance(1'000);
   ASSERT_EQ(n1_.raft().leader(), "");
   Send(10);
-  n1_.Hear(kN3, RequestVote{Ballot::kPreVote, Term(4), At(2, 9)});
+  n1_.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(4), At(2, 9)});
   EXPECT_TRUE(n1_.Last<Vote>()->granted);
 }
 

@@ -117,7 +117,7 @@ uint32_t FoundedLevel(const std::string& address, const std::vector<PeerInfo>& h
   });
   n1.Persist();
   for (const Member& voter : {kN2, kN3}) {
-    n1.Hear(voter, Vote{Term(1), Ballot::kBootstrap, Term(1), true}, ClusterId());
+    n1.Hear(voter, Vote{Term(1), ElectionKind::kBootstrap, Term(1), true}, ClusterId());
   }
   EXPECT_EQ(n1.raft().log().last_index(), Index(1));
   return n1.raft().log().configuration()->level.value();
@@ -171,8 +171,8 @@ TEST(Learner, IsNotAskedToVoteAndDoesNotCampaign) {
   EXPECT_EQ(n1.Count<RequestVote>(), 1u);
   NodeUnderTest n3(HardState{Term(1), {}}, {WithALearner()}, kN3);
   n3.Advance(1'000);
-  n3.Hear(kN1, Vote{Term(1), Ballot::kPreVote, Term(2), true});
-  n3.Hear(kN2, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+  n3.Hear(kN1, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
+  n3.Hear(kN2, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
   EXPECT_EQ(n3.raft().role(), Raft::Role::kFollower);
   EXPECT_EQ(n3.raft().term(), Term(1));
   EXPECT_FALSE(n3.raft().unlisted());

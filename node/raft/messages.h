@@ -25,7 +25,7 @@ struct Header {
 };
 
 // The kind of election that a vote belongs to.
-enum class Ballot {
+enum class ElectionKind {
   kPreVote,    // "would you vote for me?" Changes no term or vote (dissertation §9.6)
   kElection,   // an election as in the paper (§5.2)
   kBootstrap,  // the first election of a cluster, which needs the votes of all nodes
@@ -35,10 +35,10 @@ enum class Ballot {
 };
 
 struct RequestVote {
-  Ballot ballot = Ballot::kElection;   // never kBootstrap
-  Term term;                           // the election's term, also in a pre-vote
-  LogPosition last;                    // the candidate's last entry
-  std::optional<RecentTerms> history;  // the term hashes up to `last`
+  ElectionKind election_kind = ElectionKind::kElection;  // never kBootstrap
+  Term term;                                             // the election's term, also in a pre-vote
+  LogPosition last;                                      // the candidate's last entry
+  std::optional<RecentTerms> history;                    // the term hashes up to `last`
   bool operator==(const RequestVote&) const = default;
 };
 
@@ -50,7 +50,7 @@ struct RequestBootstrap {
 
 struct Vote {
   Term term;  // the voter's term, after it has handled the request
-  Ballot ballot = Ballot::kElection;
+  ElectionKind election_kind = ElectionKind::kElection;
   Term asked_term;  // the term of the request
   bool granted = false;
   bool operator==(const Vote&) const = default;

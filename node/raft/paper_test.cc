@@ -33,19 +33,19 @@ TEST(Figure2, RejectsAppendFromAStaleTerm) {
 
 TEST(Figure2, GrantsOneVotePerTermToOneIncarnation) {
   NodeUnderTest node(1, {Bootstrap()});
-  node.Hear(kN2, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
+  node.Hear(kN2, RequestVote{ElectionKind::kElection, Term(2), At(1, 1)});
   EXPECT_TRUE(node.Last<Vote>()->granted);
-  node.Hear(kN3, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
+  node.Hear(kN3, RequestVote{ElectionKind::kElection, Term(2), At(1, 1)});
   EXPECT_FALSE(node.Last<Vote>()->granted);
-  node.Hear({"n2", Incarnation(99)}, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
+  node.Hear({"n2", Incarnation(99)}, RequestVote{ElectionKind::kElection, Term(2), At(1, 1)});
   EXPECT_FALSE(node.Last<Vote>()->granted);
-  node.Hear(kN2, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
+  node.Hear(kN2, RequestVote{ElectionKind::kElection, Term(2), At(1, 1)});
   EXPECT_TRUE(node.Last<Vote>()->granted);
 }
 
 TEST(Figure2, AVoteWaitsForTheDisk) {
   NodeUnderTest node(1, {Bootstrap()});
-  node.Hear(kN2, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
+  node.Hear(kN2, RequestVote{ElectionKind::kElection, Term(2), At(1, 1)});
   ASSERT_EQ(node.last().send_durable.size(), 1u);
   EXPECT_TRUE(node.last().send_now.empty());
   EXPECT_FALSE(node.last().records.empty());
@@ -53,9 +53,9 @@ TEST(Figure2, AVoteWaitsForTheDisk) {
 
 TEST(Section541, NoVoteForALogThatIsLessUpToDate) {
   NodeUnderTest node(2, {Bootstrap(), Noop(2, 2)});
-  node.Hear(kN2, RequestVote{Ballot::kElection, Term(3), At(1, 9)});
+  node.Hear(kN2, RequestVote{ElectionKind::kElection, Term(3), At(1, 9)});
   EXPECT_FALSE(node.Last<Vote>()->granted);
-  node.Hear(kN3, RequestVote{Ballot::kElection, Term(3), At(2, 2)});
+  node.Hear(kN3, RequestVote{ElectionKind::kElection, Term(3), At(2, 2)});
   EXPECT_TRUE(node.Last<Vote>()->granted);
 }
 
@@ -97,12 +97,12 @@ TEST(Leader, IgnoresAcknowledgementFromAnUnlistedIncarnation) {
 TEST(Leader, IsNotElectedByAnUnnamedIncarnation) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Advance(1'000);
-  node.Hear({"n2", Incarnation(99)}, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+  node.Hear({"n2", Incarnation(99)}, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
   EXPECT_EQ(node.raft().term(), Term(1));
-  node.Hear(kN3, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+  node.Hear(kN3, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
   EXPECT_EQ(node.raft().term(), Term(2));
   node.Persist();
-  node.Hear({"n2", Incarnation(99)}, Vote{Term(2), Ballot::kElection, Term(2), true});
+  node.Hear({"n2", Incarnation(99)}, Vote{Term(2), ElectionKind::kElection, Term(2), true});
   EXPECT_FALSE(node.raft().leads());
 }
 
@@ -165,14 +165,14 @@ TEST(ReadIndex, FailsWhenTheLeaderIsDeposed) {
 TEST(LeaderStickiness, FollowerOfALiveLeaderRejectsVotesAndKeepsItsTerm) {
   NodeUnderTest node(2, {Bootstrap()});
   node.Hear(kN2, Append(2, At(1, 1), {}));
-  node.Hear(kN3, RequestVote{Ballot::kElection, Term(9), At(8, 8)});
+  node.Hear(kN3, RequestVote{ElectionKind::kElection, Term(9), At(8, 8)});
   EXPECT_FALSE(node.Last<Vote>()->granted);
   EXPECT_EQ(node.raft().term(), Term(2));
 }
 
 TEST(PreVote, ChangesNothingAtTheVoter) {
   NodeUnderTest node(2, {Bootstrap()});
-  node.Hear(kN3, RequestVote{Ballot::kPreVote, Term(9), At(8, 8)});
+  node.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(9), At(8, 8)});
   EXPECT_TRUE(node.Last<Vote>()->granted);
   EXPECT_EQ(node.raft().term(), Term(2));
   EXPECT_TRUE(node.last().records.empty());
@@ -189,7 +189,7 @@ TEST(Bootstrap, AMajorityDoesNotBootstrap) {
   NodeUnderTest node(0, {});
   node.Do([](Raft* raft, Time now) { raft->Bootstrap(now); });
   node.Persist();
-  node.Hear(kN2, Vote{Term(1), Ballot::kBootstrap, Term(1), true});
+  node.Hear(kN2, Vote{Term(1), ElectionKind::kBootstrap, Term(1), true});
   EXPECT_FALSE(node.raft().leads());
 }
 

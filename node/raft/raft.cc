@@ -183,7 +183,7 @@ void Raft::Persisted(Time now, uint64_t sequence) {
   }
   room_.Persisted(sequence);
   if (std::holds_alternative<Candidate>(role_)) {
-    if (std::get<Candidate>(role_).ballot == Ballot::kBootstrap) {
+    if (std::get<Candidate>(role_).election_kind == ElectionKind::kBootstrap) {
       CountBootstrapVotes(now);
     } else {
       CountVotes(now);
@@ -228,7 +228,7 @@ void Raft::RecordIdentity(uint64_t sequence) {
   if (std::exchange(hard_state_changed_, false)) {
     records.insert(records.begin(), hard_state_);
     auto* candidate = std::get_if<Candidate>(&role_);
-    const bool voted = candidate != nullptr && candidate->ballot != Ballot::kPreVote;
+    const bool voted = candidate != nullptr && candidate->election_kind != ElectionKind::kPreVote;
     if (voted) candidate->own_vote_sequence = sequence;
   }
   if (std::exchange(incarnation_changed_, false)) {

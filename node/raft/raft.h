@@ -331,10 +331,10 @@ class Raft {
   bool HasOwnVoteOnDisk() const;
   bool OthersCanReplaceItsDisk() const;
   void WaitForDisk(Time now);
-  void Campaign(Time now, Ballot ballot);
+  void Campaign(Time now, ElectionKind election_kind);
   void CountVotes(Time now);
   void HandleRequestVote(Time now, const Header& header, const RequestVote& request);
-  RequestVote RequestFor(Ballot ballot, Term term) const;
+  RequestVote RequestFor(ElectionKind election_kind, Term term) const;
   void CampaignIfNeeded(Time now, const Header& header, const RequestVote& request);
   bool RefusesHistory(const Header& header, const RequestVote& request);
   void YieldToCandidate(Time now, const NodeId& candidate, const RequestVote& request);

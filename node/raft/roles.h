@@ -28,7 +28,7 @@ struct Follower {
 };
 
 struct Candidate {
-  Ballot ballot = Ballot::kPreVote;
+  ElectionKind election_kind = ElectionKind::kPreVote;
   // When to try again; Never during a bootstrap, which is repeated only on request.
   Time deadline = Time::Never();
   // The step that writes the candidate's own vote, which counts only once it is on disk.

@@ -281,7 +281,7 @@ TEST_F(RollbackLeader, CountsARolledBackPeersPreVoteAfterSteppingDown) {
   LacksAndIsFoundOut();
   while (n1_.raft().leads()) n1_.Advance(50);
   n1_.Advance(1'000);
-  n1_.Hear(kN3, Vote{Term(2), Ballot::kPreVote, Term(3), true});
+  n1_.Hear(kN3, Vote{Term(2), ElectionKind::kPreVote, Term(3), true});
   EXPECT_EQ(n1_.raft().term(), Term(3));
 }
 
@@ -372,13 +372,13 @@ class RollbackFollower : public testing::Test {
 };
 
 TEST_F(RollbackFollower, StopsAndStaysSilent) {
-  n1_.Hear(kN3, RequestVote{Ballot::kElection, Term(2), At(2, 9)});
+  n1_.Hear(kN3, RequestVote{ElectionKind::kElection, Term(2), At(2, 9)});
   n1_.Forget();
   n1_.Hear(kN2, Word(2, At(2, 4)));
   EXPECT_EQ(n1_.raft().lost_entry(), At(2, 4));
   EXPECT_EQ(n1_.raft().deadline(), Time::Never());
   n1_.Hear(kN2, AppendEntries{Term(2), At(2, 3), {Noop(2, 4)}, Index(2), 10, BootId(5)});
-  n1_.Hear(kN3, RequestVote{Ballot::kElection, Term(3), At(2, 9)});
+  n1_.Hear(kN3, RequestVote{ElectionKind::kElection, Term(3), At(2, 9)});
   n1_.Advance(10'000);
   EXPECT_EQ(n1_.said(), 0u);
   EXPECT_EQ(n1_.raft().term(), Term(2));

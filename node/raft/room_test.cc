@@ -76,7 +76,7 @@ TEST(Room, NodeWithAFullDiskVotesButDoesNotCampaign) {
   n1.Advance(1'000);
   EXPECT_EQ(n1.raft().role(), Raft::Role::kFollower);
   EXPECT_EQ(n1.said(), 0u);
-  n1.Hear(kN2, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
+  n1.Hear(kN2, RequestVote{ElectionKind::kElection, Term(2), At(1, 1)});
   EXPECT_TRUE(n1.Last<Vote>()->granted);
   n1.Persist();
   SetRoom(&n1, 1, kOne);
@@ -89,7 +89,7 @@ TEST(Room, CandidateWithAFullDiskDoesNotBecomeLeader) {
   n1.Campaign();
   n1.Persist();
   SetRoom(&n1, 1, 0);
-  n1.Hear(kN2, Vote{Term(2), Ballot::kElection, Term(2), true});
+  n1.Hear(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
   EXPECT_FALSE(n1.raft().leads());
   EXPECT_NE(n1.raft().deadline(), Time::Never());
 }
@@ -270,7 +270,7 @@ TEST(Quarantine, VotesAndAcknowledgesButNeverCampaigns) {
   n1.Advance(1'000);
   n1.Advance(1'000);
   EXPECT_EQ(n1.raft().role(), Raft::Role::kFollower);
-  n1.Hear(kN2, RequestVote{Ballot::kElection, Term(5), At(1, 1)});
+  n1.Hear(kN2, RequestVote{ElectionKind::kElection, Term(5), At(1, 1)});
   EXPECT_TRUE(n1.Last<Vote>()->granted);
   n1.Hear(kN2, Append(5, At(1, 1), {Noop(5, 2)}));
   EXPECT_EQ(Acknowledged(n1), Index(2));

@@ -25,7 +25,7 @@ struct Classified {
 Classified Classify(const RequestVote& m) { return {m.term, Kind::kOther}; }
 Classified Classify(const RequestBootstrap& m) { return {m.term, Kind::kOfBootstrap}; }
 Classified Classify(const Vote& m) {
-  return {m.term, m.ballot == Ballot::kBootstrap ? Kind::kOfBootstrap : Kind::kOther};
+  return {m.term, m.election_kind == ElectionKind::kBootstrap ? Kind::kOfBootstrap : Kind::kOther};
 }
 Classified Classify(const AppendEntries& m) { return {m.term, Kind::kOfLeader}; }
 Classified Classify(const AppendReply& m) { return {m.term, Kind::kOther}; }

@@ -24,11 +24,11 @@ AppendEntries Heartbeat(Term term) { return {term, At(1, 1), {}, Index(1), 1, Bo
 // One message of each kind that has a term.
 std::vector<Body> AllOf(Term term) {
   const RoundEcho echo{kBootId, term, 1};
-  return {RequestVote{Ballot::kPreVote, term, At(1, 1)},
-          RequestVote{Ballot::kElection, term, At(1, 1)},
+  return {RequestVote{ElectionKind::kPreVote, term, At(1, 1)},
+          RequestVote{ElectionKind::kElection, term, At(1, 1)},
           RequestBootstrap{term, {"n1", "n2", "n3"}},
-          Vote{term, Ballot::kPreVote, Term(2), false},
-          Vote{term, Ballot::kElection, Term(2), true},
+          Vote{term, ElectionKind::kPreVote, Term(2), false},
+          Vote{term, ElectionKind::kElection, Term(2), true},
           Heartbeat(term),
           AppendReply{term, echo, Appended{Index(1)}},
           InstallSnapshot{term, 1, {Taken(2, 9), 0, ""}, BootId(0x2fe)},
@@ -111,7 +111,7 @@ TEST(FarTerm, IsIgnoredByANodeWithALog) {
 
 TEST(FarTerm, EmptyNodeAcceptsItOnlyFromALeader) {
   NodeUnderTest node(0, {});
-  node.Hear(kN2, RequestVote{Ballot::kElection, Term(kFar + 1), At(1, 1)});
+  node.Hear(kN2, RequestVote{ElectionKind::kElection, Term(kFar + 1), At(1, 1)});
   EXPECT_EQ(node.raft().term(), Term());
   node.Hear(kN2, Heartbeat(Term(kFar + 1)));
   EXPECT_EQ(node.raft().term(), Term(kFar + 1));
@@ -122,7 +122,7 @@ TEST(FarTerm, EmptyNodeAcceptsItOnlyFromALeader) {
 TEST(TermOfNoCluster, IsAcceptedFromAListedIncarnation) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kStrangerAsN2, NewerTerm{Term(2)}, kNone);
-  node.Hear(kStrangerAsN2, Vote{Term(2), Ballot::kPreVote, Term(2), false}, kNone);
+  node.Hear(kStrangerAsN2, Vote{Term(2), ElectionKind::kPreVote, Term(2), false}, kNone);
   EXPECT_EQ(node.raft().term(), Term(1));
   node.Hear(kN2, NewerTerm{Term(2)}, kNone);
   EXPECT_EQ(node.raft().term(), Term(2));
@@ -140,7 +140,7 @@ TEST(TermOfNoCluster, IsAcceptedFromAFounderThatLostItsEntry) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Advance(1'000);
   EXPECT_EQ(node.Last<RequestVote>()->term, Term(2));
-  node.Hear(kN2, Vote{Term(2), Ballot::kPreVote, Term(2), false}, kNone);
+  node.Hear(kN2, Vote{Term(2), ElectionKind::kPreVote, Term(2), false}, kNone);
   EXPECT_EQ(node.raft().term(), Term(2));
   node.Persist();
   node.Advance(1'000);
@@ -150,10 +150,10 @@ TEST(TermOfNoCluster, IsAcceptedFromAFounderThatLostItsEntry) {
 TEST(TermOfNoCluster, IsAcceptedOnlyDuringBootstrap) {
   NodeUnderTest founder(0, {});
   founder.Do([](Raft* raft, Time now) { raft->Bootstrap(now); });
-  founder.Hear(kN2, Vote{Term(5), Ballot::kElection, Term(1), false}, kNone);
+  founder.Hear(kN2, Vote{Term(5), ElectionKind::kElection, Term(1), false}, kNone);
   founder.Hear(kN2, NewerTerm{Term(5)}, kNone);
   EXPECT_EQ(founder.raft().term(), Term(1));
-  founder.Hear(kN2, Vote{Term(5), Ballot::kBootstrap, Term(1), false}, kNone);
+  founder.Hear(kN2, Vote{Term(5), ElectionKind::kBootstrap, Term(1), false}, kNone);
   EXPECT_EQ(founder.raft().term(), Term(5));
 }
 
@@ -222,9 +222,9 @@ TEST(Unlisted, IsForTheIncarnationThatItNames) {
 
 TEST(OtherCluster, EmptyNodeAdoptsTheLeadersCluster) {
   NodeUnderTest node(0, {});
-  node.Hear(kN3, RequestVote{Ballot::kPreVote, Term(1), At(1, 1)}, kOther);
+  node.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(1), At(1, 1)}, kOther);
   EXPECT_EQ(node.raft().cluster(), kOther);
-  node.Hear(kN2, RequestVote{Ballot::kPreVote, Term(1), At(1, 1)});
+  node.Hear(kN2, RequestVote{ElectionKind::kPreVote, Term(1), At(1, 1)});
   EXPECT_EQ(node.raft().cluster(), kOther) << "that is no leader";
   EXPECT_EQ(node.Count<WrongCluster>(), 1u);
   AppendEntries first{Term(1), {}, {Bootstrap()}, Index(1), 1, BootId(0x2fe)};

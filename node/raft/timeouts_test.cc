@@ -54,12 +54,12 @@ TEST(Timeouts, GrowWithEachFailedElection) {
     if (failed < 3) n1.Advance(2'000);
   }
   n1.Advance(999);
-  n1.Hear(kN2, Vote{n1.raft().term(), Ballot::kElection, n1.raft().term(), true});
+  n1.Hear(kN2, Vote{n1.raft().term(), ElectionKind::kElection, n1.raft().term(), true});
   EXPECT_TRUE(n1.raft().leads());
 }
 
 TEST(Timeouts, SlowCandidateYieldsToARivalOnlyOnce) {
-  const RequestVote request{Ballot::kPreVote, Term(2), At(1, 1)};
+  const RequestVote request{ElectionKind::kPreVote, Term(2), At(1, 1)};
   NodeUnderTest n2(HardState{Term(1), {}}, {Bootstrap()}, kN2);
   n2.Do([](Raft* raft, Time now) { raft->SyncTook(now, Duration::Millis(1'000)); });
   n2.Advance(500);

@@ -95,7 +95,7 @@ void Raft::HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& ti
   // was rolled back.
   if (log_.last() != timeout.last) return;
   if (!MayCampaign() || !HasRoomToTakeOver() || OthersCanReplaceItsDisk()) return;
-  Campaign(now, Ballot::kTransfer);
+  Campaign(now, ElectionKind::kTransfer);
 }
 
 }  // namespace tidemark::raft

@@ -141,7 +141,7 @@ TEST_F(TransferringLeader, DoesNotChooseANonVoter) {
 TEST_F(TransferringLeader, VotesForItsSuccessor) {
   Acknowledge(kN2, 3);
   Transfer("n2");
-  n1_.Hear(kN2, RequestVote{Ballot::kTransfer, Term(3), At(2, 3)});
+  n1_.Hear(kN2, RequestVote{ElectionKind::kTransfer, Term(3), At(2, 3)});
   EXPECT_FALSE(n1_.raft().leads());
   n1_.Persist();
   ASSERT_NE(n1_.Sent<Vote>(), nullptr);
@@ -171,9 +171,9 @@ TEST_F(Successor, CampaignsImmediatelyWithoutPreVote) {
   EXPECT_EQ(n1_.Sent<RequestVote>(), nullptr) << "n1's own vote is not on disk";
   n1_.Persist();
   ASSERT_NE(n1_.Sent<RequestVote>(), nullptr);
-  EXPECT_EQ(*n1_.Sent<RequestVote>(), (RequestVote{Ballot::kTransfer, Term(3), At(2, 2),
+  EXPECT_EQ(*n1_.Sent<RequestVote>(), (RequestVote{ElectionKind::kTransfer, Term(3), At(2, 2),
                                                    n1_.raft().log().RecentTermsAt(Index(2))}));
-  n1_.Hear(kN3, Vote{Term(3), Ballot::kTransfer, Term(3), true});
+  n1_.Hear(kN3, Vote{Term(3), ElectionKind::kTransfer, Term(3), true});
   EXPECT_TRUE(n1_.raft().leads());
 }
 
@@ -229,10 +229,10 @@ TEST_F(UnlistedSuccessor, DoesNotCampaign) {
 
 // n1 hears its leader, so it would vote for nobody else.
 TEST_F(Successor, IsElectedByNodesThatHearTheLeader) {
-  n1_.Hear(kN3, RequestVote{Ballot::kElection, Term(3), At(2, 2)});
+  n1_.Hear(kN3, RequestVote{ElectionKind::kElection, Term(3), At(2, 2)});
   n1_.Persist();
   EXPECT_FALSE(n1_.Sent<Vote>()->granted);
-  n1_.Hear(kN3, RequestVote{Ballot::kTransfer, Term(3), At(2, 2)});
+  n1_.Hear(kN3, RequestVote{ElectionKind::kTransfer, Term(3), At(2, 2)});
   n1_.Persist();
   EXPECT_TRUE(n1_.Sent<Vote>()->granted);
 }

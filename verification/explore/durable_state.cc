@@ -49,11 +49,11 @@ void DurableState::Crash(DiskKind kind) {
 std::optional<std::string> DurabilityViolation(const raft::Message& message,
                                                const DurableState& disk) {
   if (const auto* vote = std::get_if<raft::Vote>(&message.body)) {
-    if (!vote->granted || vote->ballot == raft::Ballot::kPreVote) return std::nullopt;
+    if (!vote->granted || vote->election_kind == raft::ElectionKind::kPreVote) return std::nullopt;
     return BrokenVote(disk, vote->term, message.header.to);
   }
   if (const auto* request = std::get_if<raft::RequestVote>(&message.body)) {
-    if (request->ballot == raft::Ballot::kPreVote) return std::nullopt;
+    if (request->election_kind == raft::ElectionKind::kPreVote) return std::nullopt;
     return BrokenVote(disk, request->term, message.header.from);
   }
   if (const auto* reply = std::get_if<raft::AppendReply>(&message.body)) {

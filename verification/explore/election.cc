@@ -20,7 +20,8 @@ constexpr int kTurns = 60;
 bool IsRequest(const raft::Message& message, const raft::Raft& candidate) {
   const auto* request = std::get_if<raft::RequestVote>(&message.body);
   return request != nullptr && message.header.from == candidate.self() &&
-         request->term == candidate.term() && request->ballot == raft::Ballot::kElection;
+         request->term == candidate.term() &&
+         request->election_kind == raft::ElectionKind::kElection;
 }
 
 bool IsVote(const raft::Message& message, const raft::Raft& voter, const raft::Raft& candidate) {

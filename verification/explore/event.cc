@@ -11,15 +11,15 @@ std::string TextOf(const raft::LogPosition& at) {
   return Concat(at.index.value(), "@", at.term.value());
 }
 
-const char* NameOfBallot(raft::Ballot ballot) {
-  switch (ballot) {
-    case raft::Ballot::kPreVote:
+const char* NameOfElectionKind(raft::ElectionKind election_kind) {
+  switch (election_kind) {
+    case raft::ElectionKind::kPreVote:
       return "PreVote";
-    case raft::Ballot::kElection:
+    case raft::ElectionKind::kElection:
       return "Vote";
-    case raft::Ballot::kBootstrap:
+    case raft::ElectionKind::kBootstrap:
       return "Bootstrap";
-    case raft::Ballot::kTransfer:
+    case raft::ElectionKind::kTransfer:
       return "TransferVote";
   }
   return "";
@@ -31,7 +31,7 @@ struct Texts {
 };
 
 Texts Describe(const raft::RequestVote& body) {
-  return {Concat("Request", NameOfBallot(body.ballot)),
+  return {Concat("Request", NameOfElectionKind(body.election_kind)),
           Concat(" term ", body.term.value(), ", last ", TextOf(body.last))};
 }
 
@@ -40,7 +40,7 @@ Texts Describe(const raft::RequestBootstrap& body) {
 }
 
 Texts Describe(const raft::Vote& body) {
-  return {NameOfBallot(body.ballot),
+  return {NameOfElectionKind(body.election_kind),
           Concat(body.granted ? " granted" : " refused", " for term ", body.asked_term.value(),
                  ", own term ", body.term.value())};
 }

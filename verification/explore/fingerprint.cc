@@ -168,8 +168,8 @@ void raft::StateView::Add(const Follower& role) const {
 }
 
 void raft::StateView::Add(const Candidate& role) const {
-  const auto& [ballot, deadline, own_vote_sequence, votes] = role;
-  digest->Add(static_cast<uint64_t>(ballot))
+  const auto& [election_kind, deadline, own_vote_sequence, votes] = role;
+  digest->Add(static_cast<uint64_t>(election_kind))
       .Add(DistanceAhead(now, deadline))
       .Add(std::max(own_vote_sequence, persisted) - persisted)
       .Add(votes);

@@ -17,9 +17,9 @@ namespace tidemark::explore {
 using raft::Admission;
 using raft::Appended;
 using raft::AppendReply;
-using raft::Ballot;
 using raft::Body;
 using raft::Bootstrap;
+using raft::ElectionKind;
 using raft::HardState;
 using raft::Header;
 using raft::kBootId;
@@ -83,13 +83,13 @@ class Subject {
     Take();
   }
   void HearOfTerm(uint64_t term) {
-    Hear(kN2, RequestVote{Ballot::kElection, Term(term), {Term(1), Index(1)}});
+    Hear(kN2, RequestVote{ElectionKind::kElection, Term(term), {Term(1), Index(1)}});
   }
   void Lead() {
     TimeOut();
-    Hear(kN2, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+    Hear(kN2, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
     Persist();
-    Hear(kN2, Vote{Term(2), Ballot::kElection, Term(2), true});
+    Hear(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
     Persist();
   }
   void SyncTook(Duration took) {
@@ -118,11 +118,11 @@ TEST(Fingerprint, IsAnotherAfterEachStepOfAnElection) {
   const auto is_new = [&] { return seen.insert(node.Fingerprint()).second; };
   node.TimeOut();
   EXPECT_TRUE(is_new());
-  node.Hear(kN2, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+  node.Hear(kN2, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
   EXPECT_TRUE(is_new());
   node.Persist();
   EXPECT_TRUE(is_new());
-  node.Hear(kN2, Vote{Term(2), Ballot::kElection, Term(2), true});
+  node.Hear(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
   EXPECT_TRUE(is_new());
   node.Propose();
   EXPECT_TRUE(is_new());
@@ -207,7 +207,7 @@ TEST(Fingerprint, DependsOnWhenALeaderLastAdaptedTheTimeout) {
 TEST(Fingerprint, DependsOnWhenTheNodeLastAskedForVotes) {
   EXPECT_TRUE(DependsOn(Subject(0), [](Subject& node, Duration ago) {
     node.TimeOut();
-    node.Hear(kN2, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+    node.Hear(kN2, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
     node.Persist();
     node.Wait(ago);
     node.HearOfTerm(3);
@@ -218,7 +218,7 @@ TEST(Fingerprint, DependsOnTheTermInWhichTheNodeYieldedToACandidate) {
   const auto after_yielding_in = [](Term term) {
     Subject node(0);
     node.SyncTook(Duration::Millis(1'000));
-    node.Hear(kN2, RequestVote{Ballot::kPreVote, term, {Term(1), Index(1)}});
+    node.Hear(kN2, RequestVote{ElectionKind::kPreVote, term, {Term(1), Index(1)}});
     return node.Fingerprint();
   };
   EXPECT_NE(after_yielding_in(Term(2)), after_yielding_in(Term(3)));
@@ -227,7 +227,7 @@ TEST(Fingerprint, DependsOnTheTermInWhichTheNodeYieldedToACandidate) {
 TEST(Fingerprint, DependsOnHowManyElectionsHaveFailed) {
   Subject failed(0);
   failed.TimeOut();
-  failed.Hear(kN2, Vote{Term(1), Ballot::kPreVote, Term(2), true});
+  failed.Hear(kN2, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
   failed.Persist();
   Subject interrupted(failed);
   failed.TimeOut();

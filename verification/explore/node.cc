@@ -141,9 +141,9 @@ void Node::Campaign(StepOutput* out) {
 void Node::GrantPreVote(const raft::Message& request) {
   const auto* asked = std::get_if<raft::RequestVote>(&request.body);
   const bool stands = raft_.role() == raft::Raft::Role::kCandidate;
-  if (!stands || asked == nullptr || asked->ballot != raft::Ballot::kPreVote) return;
+  if (!stands || asked == nullptr || asked->election_kind != raft::ElectionKind::kPreVote) return;
   const raft::Header header{request.header.to, request.header.from, request.header.cluster};
-  const raft::Body vote = raft::Vote{raft_.term(), asked->ballot, asked->term, true};
+  const raft::Body vote = raft::Vote{raft_.term(), asked->election_kind, asked->term, true};
   if (raft_.Admit(now_, header, &vote) != raft::Admission::kAdmitted) return;
   raft_.Receive(now_, header, vote);
 }

@@ -71,7 +71,7 @@ TEST_F(LongerTimeouts, AFollowerVotesAfterASilence) {
   const raft::Raft& n3 = nodes_[2].raft();
   n2().DeliverAfterSilence(
       {n3.HeaderFor("n2"),
-       raft::RequestVote{raft::Ballot::kPreVote, n3.term().Next(), n3.log().last()}},
+       raft::RequestVote{raft::ElectionKind::kPreVote, n3.term().Next(), n3.log().last()}},
       &out_);
   EXPECT_TRUE(std::get<raft::Vote>(out_.messages.back().body).granted);
 }

@@ -224,9 +224,9 @@ void Fuzzer::SendPiece() {
 
 void Fuzzer::Stand() {
   raft::RequestVote ask;
-  ask.ballot = Chance(50)   ? raft::Ballot::kPreVote
-               : Chance(10) ? raft::Ballot::kTransfer
-                            : raft::Ballot::kElection;
+  ask.election_kind = Chance(50)   ? raft::ElectionKind::kPreVote
+                      : Chance(10) ? raft::ElectionKind::kTransfer
+                                   : raft::ElectionKind::kElection;
   ask.term = NearTerm().Next();
   ask.last = log_->last();
   if (Chance(10)) ask.last.term = NearTerm();

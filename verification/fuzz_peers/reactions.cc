@@ -26,20 +26,22 @@ void Fuzzer::Hear(size_t peer, const raft::RequestVote& ask) {
   const bool behind = ask.last < log_->last();
   const bool granted = phase_ == Phase::kFollow ? Chance(behind ? 3 : 95) : Chance(3);
   if (phase_ == Phase::kDeaf || Chance(5)) return;
-  const Term own = ask.ballot == raft::Ballot::kPreVote || Chance(5) ? NearTerm() : ask.term;
-  Post(peer, raft::Body(raft::Vote{own, ask.ballot, ask.term, granted}));
+  const Term own =
+      ask.election_kind == raft::ElectionKind::kPreVote || Chance(5) ? NearTerm() : ask.term;
+  Post(peer, raft::Body(raft::Vote{own, ask.election_kind, ask.term, granted}));
 }
 
 void Fuzzer::Hear(size_t peer, const raft::RequestBootstrap& ask) {
   term_ = std::max(term_, ask.term);
   if (phase_ == Phase::kDeaf) return;
-  Post(peer, raft::Body(raft::Vote{ask.term, raft::Ballot::kBootstrap, ask.term,
+  Post(peer, raft::Body(raft::Vote{ask.term, raft::ElectionKind::kBootstrap, ask.term,
                                    log_->empty() ? Chance(95) : Chance(3)}));
 }
 
 void Fuzzer::Hear(size_t /*peer*/, const raft::Vote& vote) {
   term_ = std::max(term_, vote.term);
-  const bool elected = vote.granted && vote.ballot != raft::Ballot::kPreVote && Chance(30);
+  const bool elected =
+      vote.granted && vote.election_kind != raft::ElectionKind::kPreVote && Chance(30);
   if (elected && phase_ == Phase::kLead && lead_term_ == Term()) BecomeLeader();
 }
 
@@ -123,7 +125,7 @@ void Fuzzer::Hear(size_t peer, const raft::Ping& ping) {
 void Fuzzer::Hear(size_t peer, const raft::TimeoutNow& timeout) {
   term_ = std::max(term_, timeout.term.Next());
   if (phase_ == Phase::kDeaf || Chance(20)) return;
-  Post(peer, raft::Body(raft::RequestVote{raft::Ballot::kTransfer, term_, log_->last()}));
+  Post(peer, raft::Body(raft::RequestVote{raft::ElectionKind::kTransfer, term_, log_->last()}));
 }
 
 void Fuzzer::Hear(size_t peer, const raft::BootstrapWanted& /*wanted*/) {

@@ -34,8 +34,8 @@ struct KindOfResult {
 
 struct KindOfRaft {
   MessageKind operator()(const raft::RequestVote& request) const {
-    return request.ballot == raft::Ballot::kPreVote ? MessageKind::kPreVote
-                                                    : MessageKind::kRequestVote;
+    return request.election_kind == raft::ElectionKind::kPreVote ? MessageKind::kPreVote
+                                                                 : MessageKind::kRequestVote;
   }
   MessageKind operator()(const raft::RequestBootstrap&) const {
     return MessageKind::kRequestBootstrap;

@@ -100,14 +100,14 @@ class NodeUnderTest {
   // Makes the node start an election in the next term, with n2's pre-vote.
   void Campaign() {
     Advance(1'000);
-    Hear(kN2, Vote{raft_.term(), Ballot::kPreVote, raft_.term().Next(), true});
+    Hear(kN2, Vote{raft_.term(), ElectionKind::kPreVote, raft_.term().Next(), true});
   }
   // Makes the node leader in the next term, with n2's vote. The term's first entry is not on disk
   // yet.
   void Elect() {
     Campaign();
     Persist();
-    Hear(kN2, Vote{raft_.term(), Ballot::kElection, raft_.term(), true});
+    Hear(kN2, Vote{raft_.term(), ElectionKind::kElection, raft_.term(), true});
     TM_ASSERT(raft_.leads());
   }
 

@@ -61,7 +61,7 @@ void PreferredLeader::Connected(const NodeId& peer, raft::BootId boot_id) {
 // back off. A peer with a slow disk may depose the leader and yet never lead. All voters see the
 // request, so the next leader knows of the attempt.
 void PreferredLeader::AskedForVote(const NodeId& peer, const raft::RequestVote& request) {
-  if (request.ballot != raft::Ballot::kTransfer || !boot_ids_.contains(peer)) return;
+  if (request.election_kind != raft::ElectionKind::kTransfer || !boot_ids_.contains(peer)) return;
   Failures& failures = failures_[peer];
   if (std::exchange(failures.last_term, request.term) == request.term) return;
   failures.avoid_until = node_.now() + BackedOff(kFirstHold, failures.count++);

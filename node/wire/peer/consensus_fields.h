@@ -25,21 +25,21 @@ namespace tidemark::raft {
 
 // --- Cases --------------------------------------------------------------------------------------
 
-constexpr CaseLabel LabelOf(Ballot ballot) {
-  switch (ballot) {
-    case Ballot::kPreVote:
+constexpr CaseLabel LabelOf(ElectionKind election_kind) {
+  switch (election_kind) {
+    case ElectionKind::kPreVote:
       return {1, "pre_vote"};
-    case Ballot::kElection:
+    case ElectionKind::kElection:
       return {2, "election"};
-    case Ballot::kBootstrap:
+    case ElectionKind::kBootstrap:
       return {3, "bootstrap"};
-    case Ballot::kTransfer:
+    case ElectionKind::kTransfer:
       return {4, "transfer"};
   }
   return {};
 }
-inline constexpr Cases<Ballot> kBallots(LabelOf);
-inline constexpr Cases<Ballot> kElectionBallots(LabelOf, Ballot::kBootstrap);
+inline constexpr Cases<ElectionKind> kElectionKinds(LabelOf);
+inline constexpr Cases<ElectionKind> kKindsOfElection(LabelOf, ElectionKind::kBootstrap);
 
 // --- Parts --------------------------------------------------------------------------------------
 
@@ -282,8 +282,8 @@ constexpr CaseLabel LabelOf(const Pong*) { return {18, "leader_pong"}; }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, RequestVote> request) {
-  auto& [ballot, term, last, history] = request;
-  DescribeCase(visit, "ballot", ballot, kElectionBallots);
+  auto& [election_kind, term, last, history] = request;
+  DescribeCase(visit, "ballot", election_kind, kKindsOfElection);
   visit.Count("term", term);
   DescribePosition(visit, "last_term", "last_index", last, term);
   if (HasVersion(visit, 2)) visit.OptionalObject("history", history);
@@ -298,8 +298,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, RequestBootstrap> request) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Vote> vote) {
-  auto& [term, ballot, asked_term, granted] = vote;
-  DescribeCase(visit, "ballot", ballot, kBallots);
+  auto& [term, election_kind, asked_term, granted] = vote;
+  DescribeCase(visit, "ballot", election_kind, kElectionKinds);
   visit.Count("term", term);
   visit.Count("asked_term", asked_term);
   visit.Bool("granted", granted);

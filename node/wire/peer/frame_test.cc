@@ -184,7 +184,7 @@ std::string NumbersOf(const Cases& cases) {
 // Nodes of two releases understand each other, and logs can be read by later ones. If this fails,
 // add new words at the end, with new numbers, and change nothing else.
 TEST(Frame, HasTheseNumbersForGood) {
-  EXPECT_EQ(NumbersOf(raft::kBallots), "1 pre_vote, 2 election, 3 bootstrap, 4 transfer");
+  EXPECT_EQ(NumbersOf(raft::kElectionKinds), "1 pre_vote, 2 election, 3 bootstrap, 4 transfer");
   EXPECT_EQ(NumbersOf(raft::kEntryBodies), "1 no_op, 2 configuration, 3 command");
   EXPECT_EQ(NumbersOf(server::kObstacles), "1 no_room, 2 overloaded, 3 older_member, 4 no_quorum");
   EXPECT_EQ(NumbersOf(kMemberRoles), "1 voter, 2 learner");
@@ -224,7 +224,7 @@ raft::EntryRef NoOpAt(uint64_t term, uint64_t index) {
 TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
   const raft::LogPosition seventh{Term(3), Index(7)};
   const auto vote = [](uint64_t term, raft::LogPosition last) {
-    return RefusalOf(raft::RequestVote{raft::Ballot::kElection, Term(term), last});
+    return RefusalOf(raft::RequestVote{raft::ElectionKind::kElection, Term(term), last});
   };
   EXPECT_EQ(vote(3, seventh), "taken");
   EXPECT_EQ(vote(2, seventh),

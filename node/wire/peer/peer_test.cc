@@ -92,23 +92,23 @@ raft::Payload CommandOf(protocol::WriteId id, protocol::Operation operation) {
 }
 
 TEST(PeerMessage, OfAnElectionReadsLikeThePaper) {
-  ExpectConsensus(raft::RequestVote{raft::Ballot::kPreVote, Term(3), {Term(2), Index(9)}},
+  ExpectConsensus(raft::RequestVote{raft::ElectionKind::kPreVote, Term(3), {Term(2), Index(9)}},
                   "request_vote",
                   R"(, "ballot": "pre_vote", "term": 3, "last_term": 2, "last_index": 9)");
-  ExpectConsensus(raft::RequestVote{raft::Ballot::kElection, Term(1), {}}, "request_vote",
+  ExpectConsensus(raft::RequestVote{raft::ElectionKind::kElection, Term(1), {}}, "request_vote",
                   R"(, "ballot": "election", "term": 1, "last_term": 0, "last_index": 0)");
-  ExpectConsensus(raft::RequestVote{raft::Ballot::kTransfer, Term(3), {Term(2), Index(9)}},
+  ExpectConsensus(raft::RequestVote{raft::ElectionKind::kTransfer, Term(3), {Term(2), Index(9)}},
                   "request_vote",
                   R"(, "ballot": "transfer", "term": 3, "last_term": 2, "last_index": 9)");
   ExpectConsensus(raft::TimeoutNow{Term(2), {Term(2), Index(9)}}, "timeout_now",
                   R"(, "term": 2, "last_term": 2, "last_index": 9)");
   ExpectConsensus(raft::RequestBootstrap{Term(1), {"n1", "n2"}}, "request_bootstrap",
                   R"(, "term": 1, "node_ids": ["n1", "n2"])");
-  ExpectConsensus(raft::Vote{Term(3), raft::Ballot::kPreVote, Term(4), true}, "vote",
+  ExpectConsensus(raft::Vote{Term(3), raft::ElectionKind::kPreVote, Term(4), true}, "vote",
                   R"(, "ballot": "pre_vote", "term": 3, "asked_term": 4, "granted": true)");
-  ExpectConsensus(raft::Vote{Term(4), raft::Ballot::kElection, Term(4), false}, "vote",
+  ExpectConsensus(raft::Vote{Term(4), raft::ElectionKind::kElection, Term(4), false}, "vote",
                   R"(, "ballot": "election", "term": 4, "asked_term": 4, "granted": false)");
-  ExpectConsensus(raft::Vote{Term(1), raft::Ballot::kBootstrap, Term(1), true}, "vote",
+  ExpectConsensus(raft::Vote{Term(1), raft::ElectionKind::kBootstrap, Term(1), true}, "vote",
                   R"(, "ballot": "bootstrap", "term": 1, "asked_term": 1, "granted": true)");
 }
 

@@ -13,8 +13,8 @@ namespace tidemark::mutants {
 
 using raft::Appended;
 using raft::AppendEntries;
-using raft::Ballot;
 using raft::Configured;
+using raft::ElectionKind;
 using raft::kN2;
 using raft::kN3;
 using raft::kN4;
@@ -89,7 +89,7 @@ TEST(Learners, FoundAClusterWithAVoter) {
   n1.Do([](Raft* raft, Time now) { raft->Bootstrap(now); });
   n1.Persist();
   for (const Member& peer : {kN2, kN3}) {
-    n1.Hear(peer, Vote{Term(1), Ballot::kBootstrap, Term(1), true}, ClusterId());
+    n1.Hear(peer, Vote{Term(1), ElectionKind::kBootstrap, Term(1), true}, ClusterId());
   }
   ASSERT_TRUE(n1.raft().leads());
   EXPECT_EQ(TextOf(*n1.raft().log().configuration()), "n1 (n2) (n3)");

@@ -7,8 +7,8 @@ namespace tidemark::mutants {
 
 using raft::AppendEntries;
 using raft::At;
-using raft::Ballot;
 using raft::Bootstrap;
+using raft::ElectionKind;
 using raft::kN2;
 using raft::kN3;
 using raft::NodeUnderTest;
@@ -26,7 +26,7 @@ class Stickiness : public testing::Test {
 };
 
 TEST_F(Stickiness, RefusesAVote) {
-  n1_.Hear(kN3, RequestVote{Ballot::kElection, Term(3), At(1, 1)});
+  n1_.Hear(kN3, RequestVote{ElectionKind::kElection, Term(3), At(1, 1)});
   n1_.Persist();
   EXPECT_EQ(n1_.raft().term(), Term(2)) << "n3 has deposed the leader that n1 hears";
   ASSERT_NE(n1_.Sent<Vote>(), nullptr);
@@ -34,7 +34,7 @@ TEST_F(Stickiness, RefusesAVote) {
 }
 
 TEST_F(Stickiness, RefusesAPreVote) {
-  n1_.Hear(kN3, RequestVote{Ballot::kPreVote, Term(3), At(1, 1)});
+  n1_.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(3), At(1, 1)});
   n1_.Persist();
   ASSERT_NE(n1_.Sent<Vote>(), nullptr);
   EXPECT_FALSE(n1_.Sent<Vote>()->granted) << "n1 would vote though it hears a leader";
@@ -42,7 +42,7 @@ TEST_F(Stickiness, RefusesAPreVote) {
 
 TEST_F(Stickiness, EndsWithTheLeadersSilence) {
   n1_.Advance(300);
-  n1_.Hear(kN3, RequestVote{Ballot::kElection, Term(3), At(1, 1)});
+  n1_.Hear(kN3, RequestVote{ElectionKind::kElection, Term(3), At(1, 1)});
   n1_.Persist();
   ASSERT_NE(n1_.Sent<Vote>(), nullptr);
   EXPECT_TRUE(n1_.Sent<Vote>()->granted);

@@ -6,8 +6,8 @@
 namespace tidemark::mutants {
 
 using raft::At;
-using raft::Ballot;
 using raft::Bootstrap;
+using raft::ElectionKind;
 using raft::kN3;
 using raft::NodeUnderTest;
 using raft::Noop;
@@ -18,7 +18,7 @@ namespace {
 
 TEST(PreVote, ChangesNothing) {
   NodeUnderTest n1({Term(2), {}}, {Bootstrap(), Noop(2, 2)});
-  n1.Hear(kN3, RequestVote{Ballot::kPreVote, Term(9), At(1, 1)});
+  n1.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(9), At(1, 1)});
   n1.Persist();
   EXPECT_EQ(n1.raft().term(), Term(2)) << "a question has moved the term";
   ASSERT_NE(n1.Sent<Vote>(), nullptr);
