@@ -42,7 +42,7 @@ void UnmapFreedMemoryIfLimited() {
 
 // Checks early that there is enough address space. jemalloc maps 8 MiB on the first allocation, and
 // a cache on each thread's first allocation, and crashes if either fails.
-[[gnu::constructor(101)]] void LookForRoomToStart() {
+[[gnu::constructor(101)]] void CheckAddressSpaceAtStart() {
   UnmapFreedMemoryIfLimited();
   RequireAddressSpace(size_t{12} << 20);
   if (mallctl != nullptr) ReportAllocatorCrashes();

@@ -47,7 +47,9 @@ absl::Status DiskReports::Take(const server::Input& input) {
   return std::visit(
       Overloaded{
           [this](const server::Persisted& done) { return CheckSequence(done.sequence); },
-          [this](const server::Room& room) { return CheckSequence(room.sequence); },
+          [this](const server::FreeSpace& free_space) {
+            return CheckSequence(free_space.sequence);
+          },
           [this](const server::SnapshotTaken& taken) { return TakeReport(taken); },
           [this](const server::SnapshotBytes& read) { return TakeReport(read); },
           [this](const server::SnapshotReceived& installed) { return TakeReport(installed); },

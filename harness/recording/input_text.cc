@@ -39,9 +39,9 @@ std::string InputText(const NodeId& node, const server::Input& input) {
           [](const server::Persisted& persisted) {
             return Concat("its records are on disk up to number ", persisted.sequence);
           },
-          [](const server::Room& room) {
-            return Concat("its disk has room for ", room.bytes, " bytes",
-                          room.full ? ", and is full" : "");
+          [](const server::FreeSpace& free_space) {
+            return Concat("its disk has room for ", free_space.bytes, " bytes",
+                          free_space.full ? ", and is full" : "");
           },
           [](const server::SliceAccepted&) {
             return std::string("the slice of its snapshot is written");
@@ -60,7 +60,7 @@ std::string InputText(const NodeId& node, const server::Input& input) {
           },
           [](const server::PieceWritten& written) {
             return Concat(NameOf(written.snapshot), " is written up to byte ", written.end,
-                          written.had_room ? "" : ": there was no room");
+                          written.had_space ? "" : ": there was no room");
           },
           [](const server::SnapshotReceived& installed) {
             return Concat(

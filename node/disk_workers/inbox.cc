@@ -22,16 +22,17 @@ Inbox::Inbox(Announce announce)
 
 Inbox::~Inbox() { close(wake_fd_); }
 
-void Inbox::PostPersisted(uint64_t sequence, const std::optional<server::Room>& room, bool idle) {
+void Inbox::PostPersisted(uint64_t sequence, const std::optional<server::FreeSpace>& free_space,
+                          bool idle) {
   MutexLock lock(mutex_);
   persisted_ = server::Persisted{sequence};
-  if (room) room_ = room;
+  if (free_space) free_space_ = free_space;
   Wake(&lock, idle);
 }
 
-void Inbox::PostRoom(const server::Room& room) {
+void Inbox::PostSpace(const server::FreeSpace& free_space) {
   MutexLock lock(mutex_);
-  room_ = room;
+  free_space_ = free_space;
   Wake(&lock);
 }
 
@@ -67,7 +68,7 @@ std::vector<server::Input> Inbox::Collect() {
   }
   std::vector<server::Input> inputs;
   if (persisted_) inputs.emplace_back(*std::exchange(persisted_, std::nullopt));
-  if (room_) inputs.emplace_back(*std::exchange(room_, std::nullopt));
+  if (free_space_) inputs.emplace_back(*std::exchange(free_space_, std::nullopt));
   for (server::Input& other : others_) inputs.push_back(std::move(other));
   others_.clear();
   return inputs;
@@ -80,7 +81,7 @@ absl::Status Inbox::status() const {
 
 bool Inbox::ready() const {
   const MutexLock lock(mutex_);
-  return persisted_ || room_ || !others_.empty() || !status_.ok();
+  return persisted_ || free_space_ || !others_.empty() || !status_.ok();
 }
 
 }  // namespace tidemark::disk_workers

@@ -28,18 +28,19 @@ class Inbox {
   Inbox(const Inbox&) = delete;
   Inbox& operator=(const Inbox&) = delete;
 
-  // PostPersisted reports that log records up to `sequence` are durable. PostRoom reports the log's
-  // free space. Only the latest value of each is kept. PostPersisted can report both, so that the
-  // event loop handles them together.
-  void PostPersisted(uint64_t sequence, const std::optional<server::Room>& room = std::nullopt,
+  // PostPersisted reports that log records up to `sequence` are durable. PostSpace reports the
+  // log's free space. Only the latest value of each is kept. PostPersisted can report both, so that
+  // the event loop handles them together.
+  void PostPersisted(uint64_t sequence,
+                     const std::optional<server::FreeSpace>& free_space = std::nullopt,
                      bool idle = false);
-  void PostRoom(const server::Room& room);
+  void PostSpace(const server::FreeSpace& free_space);
   void Post(server::Input input);
   // Reports a fatal error. Only the first one is kept.
   void Fail(absl::Status status);
 
-  // Removes and returns all posted results: Persisted first, then Room, then the others in posting
-  // order.
+  // Removes and returns all posted results: Persisted first, then FreeSpace, then the others in
+  // posting order.
   std::vector<server::Input> Collect();
   absl::Status status() const;
   // Whether there is something to collect, or a failure.
@@ -58,7 +59,7 @@ class Inbox {
   const std::thread::id collector_;
   mutable Mutex mutex_;
   std::optional<server::Persisted> persisted_ TM_GUARDED_BY(mutex_);
-  std::optional<server::Room> room_ TM_GUARDED_BY(mutex_);
+  std::optional<server::FreeSpace> free_space_ TM_GUARDED_BY(mutex_);
   std::vector<server::Input> others_ TM_GUARDED_BY(mutex_);
   absl::Status status_ TM_GUARDED_BY(mutex_);
   bool awake_ TM_GUARDED_BY(mutex_) = false;  // the collector was signalled since the last Collect

@@ -10,7 +10,7 @@ namespace {
 
 // How often the worker checks whether a full disk has free space again, and whether the directory
 // lock is lost.
-constexpr std::chrono::milliseconds kBetweenLooksForRoom(1'000);
+constexpr std::chrono::milliseconds kFreeSpaceCheckInterval(1'000);
 constexpr std::chrono::milliseconds kBetweenLooksAtLock(500);
 // Once the commit index has been unchanged for this long, it is written even if there are no other
 // records to write.
@@ -21,13 +21,13 @@ constexpr std::chrono::milliseconds kBetweenParts(20);
 
 }  // namespace
 
-LogWorker::LogWorker(storage::LogStore* log, const storage::Lock* lock, uint64_t enough_room,
+LogWorker::LogWorker(storage::LogStore* log, const storage::Lock* lock, uint64_t enough_space,
                      Inbox* inbox, Runs runs)
-    : log_(log), lock_(lock), enough_room_(enough_room), inbox_(inbox), looked_at_(Clock::now()) {
+    : log_(log), lock_(lock), enough_space_(enough_space), inbox_(inbox), looked_at_(Clock::now()) {
   // Preallocate before the first report, so that a nearly full segment at startup is not mistaken
   // for a full disk.
-  while (more_room_ && log_->room() < enough_room_ && Do({})) continue;
-  ReportRoom();
+  while (more_space_ && log_->free_space() < enough_space_ && Do({})) continue;
+  ReportSpace();
   if (runs == Runs::kInThread) thread_ = std::thread([this] { Run(); });
 }
 
@@ -52,7 +52,7 @@ void LogWorker::Write(std::vector<server::Record> records, uint64_t sequence, In
   if (!thread_.joinable()) {
     Work work{.sequence = sequence, .first = dropped_, .committed = committed};
     work.batches.push_back(std::move(records));
-    while (Do(work) && more_room_ && log_->room() < enough_room_) work.batches.clear();
+    while (Do(work) && more_space_ && log_->free_space() < enough_space_) work.batches.clear();
     return;
   }
   {
@@ -125,12 +125,12 @@ void LogWorker::Await(MutexLock* lock) {
 }
 
 LogWorker::Clock::time_point LogWorker::NextDue() const {
-  if (more_room_ && (log_->room() < enough_room_ || !log_->may_pause())) return looked_at_;
+  if (more_space_ && (log_->free_space() < enough_space_ || !log_->may_pause())) return looked_at_;
   Clock::time_point due = Clock::time_point::max();
   if (hint_pending_) due = hint_since_ + kHintSettles;
-  if (more_room_) due = std::min(due, looked_at_ + kBetweenParts);
+  if (more_space_) due = std::min(due, looked_at_ + kBetweenParts);
   if (lock_ != nullptr) due = std::min(due, looked_at_ + kBetweenLooksAtLock);
-  if (log_->room() < enough_room_) due = std::min(due, looked_at_ + kBetweenLooksForRoom);
+  if (log_->free_space() < enough_space_) due = std::min(due, looked_at_ + kFreeSpaceCheckInterval);
   return due;
 }
 
@@ -143,7 +143,7 @@ bool LogWorker::WriteHint() {
   absl::Status done = CheckLock();
   if (done.ok()) done = log_->WriteHint();
   if (!done.ok()) return Fail(std::move(done));
-  ReportRoom();
+  ReportSpace();
   return true;
 }
 
@@ -171,8 +171,8 @@ bool LogWorker::Do(const Work& work) {
   if (done.ok()) {
     const absl::StatusOr<bool> more = log_->MakeRoom();
     done = more.status();
-    more_room_ = more.ok() && *more;
-    ReportRoom();
+    more_space_ = more.ok() && *more;
+    ReportSpace();
   }
   return done.ok() || Fail(std::move(done));
 }
@@ -185,7 +185,7 @@ absl::Status LogWorker::Sync(const Work& work) {
   // directory may have been replaced, or another process may be writing to it.
   if (absl::Status held = CheckLock(); !held.ok()) return held;
   sequence_ = work.sequence;
-  inbox_->PostPersisted(sequence_, NewRoom(), /*idle=*/!HasBatches());
+  inbox_->PostPersisted(sequence_, NewSpace(), /*idle=*/!HasBatches());
   return absl::OkStatus();
 }
 
@@ -194,16 +194,17 @@ bool LogWorker::HasBatches() {
   return !work_.batches.empty();
 }
 
-std::optional<server::Room> LogWorker::NewRoom() {
-  const uint64_t room = log_->room();
-  if (room == storage::kUnlimitedRoom) return std::nullopt;
-  const server::Room now{sequence_, room, log_->full(), log_->scarce()};
-  if (now == reported_room_) return std::nullopt;
-  return reported_room_ = now;
+std::optional<server::FreeSpace> LogWorker::NewSpace() {
+  const uint64_t free_space = log_->free_space();
+  if (free_space == storage::kUnlimitedSpace) return std::nullopt;
+  const server::FreeSpace now{sequence_, free_space, log_->full(), log_->scarce()};
+  if (now == reported_space_) return std::nullopt;
+  return reported_space_ = now;
 }
 
-void LogWorker::ReportRoom() {
-  if (const std::optional<server::Room> room = NewRoom()) inbox_->PostRoom(*room);
+void LogWorker::ReportSpace() {
+  if (const std::optional<server::FreeSpace> free_space = NewSpace())
+    inbox_->PostSpace(*free_space);
 }
 
 }  // namespace tidemark::disk_workers

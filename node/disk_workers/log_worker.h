@@ -30,8 +30,8 @@ class LogWorker {
   // `log`, `lock` (may be null) and `inbox` must outlive this object. `lock` is the directory lock,
   // and losing it is fatal. It is checked before any work, and before records are reported as
   // durable. With kInThread it is also checked every half second, and preallocation is retried at
-  // least every second while the log has less than `enough_room` bytes free.
-  LogWorker(storage::LogStore* log, const storage::Lock* lock, uint64_t enough_room, Inbox* inbox,
+  // least every second while the log has less than `enough_space` bytes free.
+  LogWorker(storage::LogStore* log, const storage::Lock* lock, uint64_t enough_space, Inbox* inbox,
             Runs runs);
   // Drops the records that have not been written yet. Writes the latest commit index if no records
   // were dropped.
@@ -77,19 +77,19 @@ class LogWorker {
   absl::Status Sync(const Work& work);
   bool HasBatches();
   // Returns a new report of the log's free space; nullopt if it is unchanged or unlimited.
-  std::optional<server::Room> NewRoom();
-  void ReportRoom();
+  std::optional<server::FreeSpace> NewSpace();
+  void ReportSpace();
 
   storage::LogStore* const log_;
   const storage::Lock* const lock_;
-  const uint64_t enough_room_;
+  const uint64_t enough_space_;
   Inbox* const inbox_;
 
   // Used by the worker's thread only.
   uint64_t sequence_ = 0;  // the sequence number of the last synced batch
-  std::optional<server::Room> reported_room_;
+  std::optional<server::FreeSpace> reported_space_;
   Index dropped_;
-  bool more_room_ = true;  // the log's preallocation (MakeRoom) is unfinished
+  bool more_space_ = true;  // the log's preallocation (MakeRoom) is unfinished
   bool failed_ = false;
   Clock::time_point looked_at_;  // the last check of free space and the directory lock
 

@@ -31,7 +31,7 @@ TEST_F(WorkersTest, InTheCallAllIsDoneWhenSubmitReturns) {
 }
 
 TEST_F(WorkersTest, InTheCallRoomIsMadeUntilThereIsEnough) {
-  Make(Runs::kInCall, /*enough_room=*/1'000);
+  Make(Runs::kInCall, /*enough_space=*/1'000);
   Collect();
   log_.free = 700;
   log_.parts_to_make = 9;
@@ -133,7 +133,7 @@ TEST_F(WorkersTest, TheDiskGetsPausesBetweenPartsWhileThereIsEnoughRoom) {
 
 // With pauses, these parts would take longer than CollectUntil waits.
 TEST_F(WorkersTest, MissingRoomIsMadeWithoutPauses) {
-  Make(Runs::kInThread, /*enough_room=*/201'000);
+  Make(Runs::kInThread, /*enough_space=*/201'000);
   log_.gate.Close();
   Submit(WithRecords(1, 1));
   log_.gate.AwaitSomebody();
@@ -160,7 +160,7 @@ TEST_F(WorkersTest, AFullDiskIsToldAndSoIsItsEnd) {
 }
 
 TEST_F(WorkersTest, UnlimitedRoomIsNotSpokenOf) {
-  log_.free = storage::kUnlimitedRoom;
+  log_.free = storage::kUnlimitedSpace;
   Make(Runs::kInCall);
   Submit(WithRecords(1, 1));
   EXPECT_THAT(Collect(), ElementsAre("persisted 1"));

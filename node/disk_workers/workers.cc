@@ -17,7 +17,7 @@ Workers::Workers(storage::LogStore* log, storage::SnapshotStore* snapshots,
                  const WorkersOptions& options)
     : options_(options),
       inbox_(options.announce),
-      log_(log, options.lock, options.enough_room, &inbox_, options.log),
+      log_(log, options.lock, options.enough_space, &inbox_, options.log),
       snapshots_(snapshots, &inbox_, options.snapshots) {}
 
 void Workers::Submit(server::Output* out) {

@@ -25,7 +25,7 @@ struct WorkersOptions {
   // once.
   Runs log = Runs::kInCall;
   Runs snapshots = Runs::kInCall;
-  uint64_t enough_room = 0;             // the free log space to aim for, in bytes
+  uint64_t enough_space = 0;            // the free log space to aim for, in bytes
   const storage::Lock* lock = nullptr;  // the directory lock; must outlive the workers
   Announce announce = nullptr;          // signals new results; see Inbox
   uint64_t log_bytes_per_s = 0;         // limits log reads for peers; 0: no limit

@@ -56,10 +56,10 @@ void LocalNode::Make(storage::NodeStorage storage, Time now) {
   if (had_data()) ForbidBootstrap();
   const server::StartParameters parameters = start_->DrawParameters(storage_.incarnation);
   // Enough free disk space for any record: every record fits into half a segment.
-  const uint64_t enough_room = start_->options().storage.segment_bytes / 2 + raft::kReservedRoom;
+  const uint64_t enough_space = start_->options().storage.segment_bytes / 2 + raft::kReservedSpace;
   const disk_workers::WorkersOptions work{.log = runs_,
                                           .snapshots = runs_,
-                                          .enough_room = enough_room,
+                                          .enough_space = enough_space,
                                           .lock = storage_.lock.get(),
                                           .announce = announce_,
                                           .log_bytes_per_s = log_bytes_per_s_};

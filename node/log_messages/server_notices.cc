@@ -28,7 +28,7 @@ struct ServerNotices {
                          "refuses writes until it has handed over to a node with room; reads go "
                          "on. Free space on the disk of its data directory")};
   }
-  Notice operator()(const server::DiskHasRoom&) const {
+  Notice operator()(const server::DiskHasSpace&) const {
     return {Level::kWarning, absl::StrCat("the disk of ", me, " has room again")};
   }
   Notice operator()(const server::SnapshotNotWritten&) const {
@@ -140,7 +140,8 @@ std::string_view SubjectOf(const E& /*event*/) {
              raft::TransferFailed>) {
     return "leader";
   }
-  if (kOneOf<E, server::DiskIsFull, server::SnapshotNotWritten, server::DiskHasRoom>) return "room";
+  if (kOneOf<E, server::DiskIsFull, server::SnapshotNotWritten, server::DiskHasSpace>)
+    return "room";
   if (kOneOf<E, raft::TimeoutsLengthened, raft::TimeoutsRestored>) return "timeouts";
   if (kOneOf<E, server::NoMajorityOfStates, server::MajorityOfStates, server::StateDiffers>) {
     return "audit";

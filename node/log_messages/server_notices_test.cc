@@ -131,7 +131,7 @@ std::vector<Case> MakeCases() {
       "is not to join again, stop it. Otherwise it needs an empty directory, which a start with "
       "--join=00000abc gives it. With --dev, start a new cluster instead");
   add(server::DiskIsFull{}, Level::kWarning, "the disk of n1 is full");
-  add(server::DiskHasRoom{}, Level::kWarning, "the disk of n1 has room again");
+  add(server::DiskHasSpace{}, Level::kWarning, "the disk of n1 has room again");
   add(server::SnapshotNotWritten{}, Level::kWarning, "n1 could not write a snapshot of its state");
   add(server::SnapshotDamaged{Index(9), "too short"}, Level::kError,
       "the snapshot at index 9 that n1 was sent is damaged (too short)");
@@ -192,7 +192,7 @@ TEST(Subject, IsSharedByEventsThatOutdateEachOther) {
   const std::vector<std::vector<server::Event>> subjects = {
       {raft::FollowsLeader{}, raft::LostLeader{}, raft::LeaderReelected{}, raft::BecameLeader{},
        raft::SteppedDown{}, raft::TransferFailed{}, raft::AwaitsBootstrap{}},
-      {server::DiskIsFull{}, server::DiskHasRoom{}, server::SnapshotNotWritten{}},
+      {server::DiskIsFull{}, server::DiskHasSpace{}, server::SnapshotNotWritten{}},
       {raft::TimeoutsLengthened{}, raft::TimeoutsRestored{}},
       {server::NoMajorityOfStates{}, server::MajorityOfStates{}},
       {raft::RefusedTerm{}, raft::RefusedOtherCluster{}}};

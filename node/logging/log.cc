@@ -54,7 +54,7 @@ Log::~Log() {
 void Log::Emit(Time now, Notice notice, std::string_view kind) {
   if (notice.level < options_.min_level || notice.text.empty())
     return states_.Outdate(notice.subject);
-  if (!notice.subject.empty() && states_.HasRoomFor(now, notice.subject)) {
+  if (!notice.subject.empty() && states_.HasSpaceFor(now, notice.subject)) {
     states_.Take(now, std::move(notice), &told_);
   } else {
     repetitions_.Take(now, std::move(notice), kind, &told_);

@@ -28,7 +28,7 @@ void States::Subject::Emit(Time now, uint64_t again, std::vector<LoggedNotice>* 
   held_back = 0;
 }
 
-bool States::HasRoomFor(Time now, const std::string& subject) {
+bool States::HasSpaceFor(Time now, const std::string& subject) {
   if (subjects_.size() < kMaxSubjects || subjects_.contains(subject)) return true;
   std::erase_if(subjects_, [now](const auto& one) {
     return one.second.held_back == 0 && one.second.earned_at + Repetitions::kSpan <= now;

@@ -26,9 +26,9 @@ class States {
   static constexpr size_t kMaxSubjects = 128;
 
   // Returns false if `subject` is new and kMaxSubjects others are being tracked.
-  bool HasRoomFor(Time now, const std::string& subject);
+  bool HasSpaceFor(Time now, const std::string& subject);
   // Appends `notice` to `logged` now, or delays it. `now` must not decrease between calls.
-  // REQUIRES: HasRoomFor(now, notice.subject)
+  // REQUIRES: HasSpaceFor(now, notice.subject)
   void Take(Time now, Notice notice, std::vector<LoggedNotice>* logged);
   // Drops the delayed notices about `subject`. Called when a newer notice makes them outdated, but
   // is not logged itself.

@@ -18,7 +18,7 @@ using testing::ElementsAre;
 class StatesTest : public testing::Test {
  protected:
   void Change(std::string text, std::string subject = "n2") {
-    ASSERT_TRUE(states_.HasRoomFor(now_, subject));
+    ASSERT_TRUE(states_.HasSpaceFor(now_, subject));
     states_.Take(now_, {Level::kInfo, std::move(text), std::move(subject)}, &told_);
   }
   void Recur(std::string text) {
@@ -85,10 +85,10 @@ TEST_F(StatesTest, WhatIsOutdatedIsNotTold) {
 
 TEST_F(StatesTest, SubjectsAreBounded) {
   for (size_t i = 0; i < States::kMaxSubjects; ++i) Change("lost", Concat("n", i));
-  EXPECT_FALSE(states_.HasRoomFor(now_, "another"));
-  EXPECT_TRUE(states_.HasRoomFor(now_, "n7"));
+  EXPECT_FALSE(states_.HasSpaceFor(now_, "another"));
+  EXPECT_TRUE(states_.HasSpaceFor(now_, "n7"));
   Advance(65'000);
-  EXPECT_TRUE(states_.HasRoomFor(now_, "another"));
+  EXPECT_TRUE(states_.HasSpaceFor(now_, "another"));
 }
 
 TEST_F(StatesTest, TheLastLineIsTrueAfterAPauseAndLinesAreFew) {

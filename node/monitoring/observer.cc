@@ -7,7 +7,7 @@ namespace tidemark::monitoring {
 
 void Observer::Emit(const server::Event& event) {
   if (std::holds_alternative<server::DiskIsFull>(event)) disk_full_ = true;
-  if (std::holds_alternative<server::DiskHasRoom>(event)) disk_full_ = false;
+  if (std::holds_alternative<server::DiskHasSpace>(event)) disk_full_ = false;
   const auto* const consensus = std::get_if<raft::Event>(&event);
   if (consensus == nullptr) return;
   if (std::holds_alternative<raft::BecameLeader>(*consensus)) ++elections_won_;
@@ -17,7 +17,7 @@ void Observer::Emit(const server::Event& event) {
 void Observer::Stepped(const raft::Raft& raft, Time begun_at, Time now) {
   steps_.Add(now - begun_at);
   // Reset `disk_full_` if the server has restarted within this process (for example with an empty
-  // directory), because no DiskHasRoom event is emitted then.
+  // directory), because no DiskHasSpace event is emitted then.
   const raft::BootId before = std::exchange(boot_id_, raft.identity().boot_id);
   if (before != raft::BootId() && before != boot_id_) disk_full_ = false;
   const Index last = raft.log().last_index();

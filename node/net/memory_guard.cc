@@ -105,7 +105,7 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
   in_place_ = usage.all_load_in_place.value_or(usage.data_bytes > capacity_ + capacity_ / 16);
   if (in_place_) capacity_ = CapacityInPlace(for_data, usage.data_bytes, usage.memory);
   const uint64_t margin = capacity_ / 32;
-  room_ = (capacity_ - std::min(capacity_, usage.data_bytes + margin)) / (in_place_ ? 2 : 1);
+  free_space_ = (capacity_ - std::min(capacity_, usage.data_bytes + margin)) / (in_place_ ? 2 : 1);
   return grows && usage.data_bytes >= capacity_ - margin &&
          (limit_ == 0 || limit_ > capacity_ + margin);
 }
@@ -153,37 +153,37 @@ bool MemoryGuard::NeedsBackpressure(const Usage& usage) const {
 }
 
 // Sets a limit once the read results stored for retries exceed their minimum plus half of the free
-// `room`: small values use up to twice their counted size. For hysteresis, the limit is lower than
-// that, and is removed only when it could be doubled.
+// `free_space`: small values use up to twice their counted size. For hysteresis, the limit is lower
+// than that, and is removed only when it could be doubled.
 std::optional<uint64_t> MemoryGuard::LimitForKeptReads(const Usage& usage) const {
   if (!usage.is_current || !usage.kept_read_floor) return std::nullopt;
   const uint64_t floor = *usage.kept_read_floor;
-  const uint64_t left = room_ - std::min(room_, usage.surplus_outcome_bytes);
-  const uint64_t room = left < floor ? 0 : left;
-  const uint64_t limit = floor + room / 4;
-  if (usage.kept_read_bytes > floor + room / 2) return limit;
+  const uint64_t left = free_space_ - std::min(free_space_, usage.surplus_outcome_bytes);
+  const uint64_t free_space = left < floor ? 0 : left;
+  const uint64_t limit = floor + free_space / 4;
+  if (usage.kept_read_bytes > floor + free_space / 2) return limit;
   if (usage.max_kept_read_bytes != 0 && usage.max_kept_read_bytes <= limit / 2) return 0;
   return std::nullopt;
 }
 
-// Write outcomes stored for retries may use all of the free `room_`, because they matter more than
-// stored read results. Once they exceed it, they are cut to half of it.
+// Write outcomes stored for retries may use all of the free `free_space_`, because they matter more
+// than stored read results. Once they exceed it, they are cut to half of it.
 uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
-  const uint64_t allowed = room_ + std::min(kOutcomeSlackBytes, best_ / 64);
+  const uint64_t allowed = free_space_ + std::min(kOutcomeSlackBytes, best_ / 64);
   if (!usage.is_current || usage.surplus_outcome_bytes <= allowed) return 0;
-  return usage.surplus_outcome_bytes - room_ / 2;
+  return usage.surplus_outcome_bytes - free_space_ / 2;
 }
 
 // Aims for an eighth of the data's size, and at least `least` bytes. Beyond `least`, the history
-// may take half of what the results stored for retries leave of `room_`.
+// may take half of what the results stored for retries leave of `free_space_`.
 //
-// Small changes take several times their counted size. That is safe because `room_` is only half of
-// the free memory. The other half is unused, or reserved for a second copy of the state, which has
-// no history.
+// Small changes take several times their counted size. That is safe because `free_space_` is only
+// half of the free memory. The other half is unused, or reserved for a second copy of the state,
+// which has no history.
 std::optional<uint64_t> MemoryGuard::HistoryBytes(const Usage& usage, uint64_t least,
                                                   uint64_t present) const {
   const uint64_t taken = 2 * (usage.outcome_bytes - lasting_outcome_bytes_);
-  const uint64_t free = room_ - std::min(room_, taken);
+  const uint64_t free = free_space_ - std::min(free_space_, taken);
   const uint64_t wanted =
       std::clamp(usage.data_bytes / kDataBytesPerHistoryByte, least, least + free / 2);
   if (wanted >= present + kHistoryStepBytes) return wanted;

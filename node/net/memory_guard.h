@@ -101,7 +101,7 @@ class MemoryGuard {
   uint64_t capacity_;
   bool in_place_ = false;  // whether capacity_ assumes a single copy of the data
   uint64_t lasting_outcome_bytes_ = 0;
-  uint64_t room_ = 0;  // half of the memory that the data leaves free
+  uint64_t free_space_ = 0;  // half of the memory that the data leaves free
   Time find_again_at_;
   uint64_t limit_ = 0;
   // The lowest memory use seen since `limit_` last changed, counting only times when the node was

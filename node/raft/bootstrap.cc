@@ -26,7 +26,7 @@ const NodeId& Raft::Founder() const {
 
 void Raft::Bootstrap(Time now) {
   if (!log_.empty() || !options_.may_bootstrap) return;
-  if (!HasRoomToLead()) return;
+  if (!HasSpaceToLead()) return;
   const NodeId& founder = Founder();
   if (!IsFounder()) {
     bootstrap_answers_.Begin(now, {founder});

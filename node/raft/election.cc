@@ -28,7 +28,7 @@ void Raft::StartElection(Time now) {
   if (!MayCampaign()) return AskWhetherRemoved(now);
   // A leader must be able to write its term's first entry. Without disk space, leave the election
   // to another node.
-  if (!HasRoomToLead()) {
+  if (!HasSpaceToLead()) {
     BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
     return;
   }
@@ -117,7 +117,7 @@ void Raft::CountVotes(Time now) {
   // Check again after a pre-vote, because a snapshot may have shown meanwhile that this node is no
   // longer a voter.
   const bool may_go_on = candidate.election_kind != ElectionKind::kPreVote || MayCampaign();
-  if (!may_go_on || !HasRoomToLead()) return StartElection(now);
+  if (!may_go_on || !HasSpaceToLead()) return StartElection(now);
   if (candidate.election_kind == ElectionKind::kPreVote)
     return Campaign(now, ElectionKind::kElection);
   const bool took_over = candidate.election_kind == ElectionKind::kTransfer;

@@ -101,14 +101,14 @@ void Raft::AcknowledgeSnapshot(const LeaderMessage& message, Index last) {
   Send(message.leader, AppendReply{hard_state_.term, echo, Appended{last}}, &ready_.send_durable);
 }
 
-void Raft::PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_room) {
-  if (!had_room) EndInstallation(snapshot);
+void Raft::PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_space) {
+  if (!had_space) EndInstallation(snapshot);
   // A result is expected while some piece is unwritten. A failure is also accepted later, because
   // the disk reports the last piece a second time if it lacks space to install the file.
-  const bool awaited = incoming_ && (incoming_->unwritten_pieces > 0 || !had_room);
+  const bool awaited = incoming_ && (incoming_->unwritten_pieces > 0 || !had_space);
   if (!awaited || incoming_->snapshot != snapshot) return;
   if (incoming_->unwritten_pieces > 0) --incoming_->unwritten_pieces;
-  if (had_room) {
+  if (had_space) {
     incoming_->written = std::max(incoming_->written, std::min(end, incoming_->received));
   } else {
     incoming_->failed = true;

@@ -374,7 +374,7 @@ TEST_F(SnapshotFollower, ChunkDoesNotTurnACandidateIntoAFollower) {
 TEST_F(SnapshotFollower, ChunkDoesNotRestoreTheLeaderOnAFullDisk) {
   Send(0);
   n1_.Persist();
-  n1_.Do([](Raft* raft, Time) { raft->SetRoom(1, 0); });
+  n1_.Do([](Raft* raft, Time) { raft->SetSpace(1, 0); });
   n1_.Advance(1'000);
   ASSERT_EQ(n1_.raft().leader(), "");
   Send(10);

@@ -46,16 +46,16 @@ EntryRef Raft::AppendOwn(Entry entry) {
 
 LogPosition Raft::Propose(Payload command) {
   TM_ASSERT(leads() && !transfers());
-  TM_ASSERT(TailHasRoomFor(command.size()));
+  TM_ASSERT(TailHasSpaceFor(command.size()));
   Entry entry{{hard_state_.term, log_.last_index().Next()}, std::move(command)};
-  TM_ASSERT(HasRoomFor(RoomFor(entry)));
+  TM_ASSERT(HasSpaceFor(DiskBytes(entry)));
   return AppendOwn(std::move(entry))->at;
 }
 
 // Returns whether a command of `bytes` bytes fits under the limit on uncommitted entries. Without
 // the limit, entries would pile up while followers' disks are full, and commit long after their
 // clients gave up.
-bool Raft::TailHasRoomFor(size_t bytes) const {
+bool Raft::TailHasSpaceFor(size_t bytes) const {
   TM_ASSERT(leads());
   if (alone()) return true;
   uint64_t entries = log_.last_index().value() - commit_index_.value();

@@ -86,7 +86,7 @@ void Raft::RaiseLevel() {
   ConfigurationEntry raised{now, {}, {}};
   raised.configuration.level = level;
   Entry entry{{hard_state_.term, log_.last_index().Next()}, std::move(raised)};
-  if (!HasRoomFor(RoomFor(entry))) return;
+  if (!HasSpaceFor(DiskBytes(entry))) return;
   Report(RaisesLevel{level});
   AppendOwn(std::move(entry));
 }

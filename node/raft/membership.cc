@@ -293,7 +293,7 @@ void Raft::AppendConfiguration(Configuration next) {
   const Configuration& current = *log_.configuration();
   Entry entry{{hard_state_.term, log_.last_index().Next()},
               ConfigurationEntry{std::move(next), {}, {}}};
-  if (!HasRoomFor(RoomFor(entry))) return;
+  if (!HasSpaceFor(DiskBytes(entry))) return;
   const Configuration& appended = ConfigurationIn(entry)->configuration;
   Report(ChangesMembers{entry.at.index, IdsOf(NotIn(current.members, appended.members)),
                         IdsOf(NotIn(appended.members, current.members)),

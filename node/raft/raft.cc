@@ -181,7 +181,7 @@ void Raft::Persisted(Time now, uint64_t sequence) {
     durable_index_ = std::max(durable_index_, unpersisted_.front().last_index);
     unpersisted_.pop_front();
   }
-  room_.Persisted(sequence);
+  free_space_.Persisted(sequence);
   if (std::holds_alternative<Candidate>(role_)) {
     if (std::get<Candidate>(role_).election_kind == ElectionKind::kBootstrap) {
       CountBootstrapVotes(now);
@@ -210,7 +210,7 @@ Ready* Raft::CollectReady(uint64_t sequence) {
     written_sequence_ = sequence;
     ReportIfUnlisted();
   }
-  room_.EndStep(sequence);
+  free_space_.EndStep(sequence);
   CompactLog();
   AdvanceReadableBase();
   UpdateKeptSnapshots();
@@ -300,24 +300,24 @@ bool Raft::MayCampaign() const {
 }
 
 // Returns whether the disk has space for a term's first entry.
-bool Raft::HasRoomToLead() const { return HasRoomFor(RoomFor(Entry{{}, NoOp{}})); }
+bool Raft::HasSpaceToLead() const { return HasSpaceFor(DiskBytes(Entry{{}, NoOp{}})); }
 
 // Returns whether this node could append any kind of command as leader, which needs disk space
-// beyond kReservedRoom. A leader with only that reserve would hand over again, and each new term
+// beyond kReservedSpace. A leader with only that reserve would hand over again, and each new term
 // would use up some of the reserve.
-bool Raft::HasRoomToTakeOver() const {
-  return !filters_commands() && HasRoomForCommands(RoomFor(Entry{{}, NoOp{}}));
+bool Raft::HasSpaceToTakeOver() const {
+  return !filters_commands() && HasSpaceForCommands(DiskBytes(Entry{{}, NoOp{}}));
 }
 
 // Returns whether disk space, backpressure and the command filter let this follower append `entry`.
-// Commands of earlier terms may use kReservedRoom, because the follower must store them before it
+// Commands of earlier terms may use kReservedSpace, because the follower must store them before it
 // can store the new leader's no-op.
-bool Raft::HasRoomToAccept(const Entry& entry) const {
+bool Raft::HasSpaceToAccept(const Entry& entry) const {
   if (backpressure_ && std::holds_alternative<Payload>(entry.body)) return false;
   const bool is_new_command =
       std::holds_alternative<Payload>(entry.body) && entry.at.term == hard_state_.term;
   if (is_new_command && !PassesFilter(std::get<Payload>(entry.body))) return false;
-  return is_new_command ? HasRoomForCommands(RoomFor(entry)) : HasRoomFor(RoomFor(entry));
+  return is_new_command ? HasSpaceForCommands(DiskBytes(entry)) : HasSpaceFor(DiskBytes(entry));
 }
 
 // Returns whether some writes are not yet acknowledged by the disk.
@@ -325,8 +325,8 @@ bool Raft::DiskIsBehind() const {
   return hard_state_changed_ || log_changed_ || persisted_sequence_ < written_sequence_;
 }
 
-void Raft::SetRoom(uint64_t sequence, uint64_t bytes, bool full) {
-  room_.Set(sequence, bytes, full);
+void Raft::SetSpace(uint64_t sequence, uint64_t bytes, bool full) {
+  free_space_.Set(sequence, bytes, full);
 }
 
 void Raft::Quarantine(Time now) {

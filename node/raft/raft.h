@@ -21,6 +21,7 @@
 #include "common/base/time.h"
 #include "node/raft/bootstrap_answers.h"
 #include "node/raft/events.h"
+#include "node/raft/free_space.h"
 #include "node/raft/incoming_snapshot.h"
 #include "node/raft/invariants.h"
 #include "node/raft/log.h"
@@ -29,7 +30,6 @@
 #include "node/raft/progress.h"
 #include "node/raft/ready.h"
 #include "node/raft/roles.h"
-#include "node/raft/room.h"
 #include "node/raft/rules.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/start.h"
@@ -69,7 +69,7 @@ class Raft {
   void SyncTook(Time now, Duration took);
 
   // Appends a command to the leader's log (§5.3) and returns its position. Requires leads(),
-  // HasRoomFor(the entry) and TailHasRoomFor(the command), and that transfers() is false.
+  // HasSpaceFor(the entry) and TailHasSpaceFor(the command), and that transfers() is false.
   LogPosition Propose(Payload command);
   // Starts a linearizable read (ReadIndex, dissertation §6.4) and returns its id. A later
   // CollectReady reports the read as confirmed or as lost. Requires leads().
@@ -123,9 +123,9 @@ class Raft {
   // Delivers the entries that a LogRead asked for. Returns false if a peer is waiting for them, but
   // `entries` is empty or does not match this log. That peer is sent a snapshot instead.
   bool EntriesRead(const LogRead& read, absl::Span<const EntryRef> entries);
-  // Reports that the incoming snapshot is written up to offset `end`. If `had_room` is false, the
+  // Reports that the incoming snapshot is written up to offset `end`. If `had_space` is false, the
   // disk was full and has deleted all that it had received of this snapshot.
-  void PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_room);
+  void PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_space);
   // Reports that the received `snapshot` is complete, valid and on disk. The log is kept if it
   // contains the snapshot's last entry (§7, figure 13, steps 6 to 8). Returns true if the snapshot
   // advances this node's commit index. The owner replaces its state machine if the snapshot is
@@ -142,11 +142,11 @@ class Raft {
   // While backpressure is on, this node appends no commands to its log, as leader or as follower.
   void SetBackpressure(bool on) { backpressure_ = on; }
   bool has_backpressure() const { return backpressure_; }
-  // Reports that the disk has space for `bytes` more bytes of entries (as counted by RoomFor) after
-  // the records of step `sequence`. Until the first call, space is unlimited. A node without space
-  // still votes and answers, but starts no election and appends no entries. `full` means that the
-  // disk is full; a leader then tries to transfer its leadership.
-  void SetRoom(uint64_t sequence, uint64_t bytes, bool full = false);
+  // Reports that the disk has space for `bytes` more bytes of entries (as counted by DiskBytes)
+  // after the records of step `sequence`. Until the first call, space is unlimited. A node without
+  // space still votes and answers, but starts no election and appends no entries. `full` means that
+  // the disk is full; a leader then tries to transfer its leadership.
+  void SetSpace(uint64_t sequence, uint64_t bytes, bool full = false);
   // A predicate for new commands. A command that fails it is treated as if the disk were full.
   using CommandFilter = bool (*)(const Payload&);
   void SetCommandFilter(CommandFilter filter) { command_filter_ = filter; }
@@ -191,18 +191,18 @@ class Raft {
   Index wanted_snapshot() const;
   // Returns the index after which the disk must keep the entries, for a restart or for a peer.
   Index disk_base() const { return std::min(SendableBase(), snapshot_index()); }
-  // Returns whether the disk has room for `bytes` bytes of entries (as counted by RoomFor). False
+  // Returns whether the disk has room for `bytes` bytes of entries (as counted by DiskBytes). False
   // between BeginLoad and EndLoad.
-  bool HasRoomFor(uint64_t bytes) const { return !loading_ && room_.Has(bytes); }
-  // Like HasRoomFor, but for new commands, which must leave kReservedRoom bytes of disk space free.
-  // False during backpressure.
-  bool HasRoomForCommands(uint64_t bytes) const {
-    return !backpressure_ && HasRoomFor(bytes + (rules_.reserves_disk_space ? kReservedRoom : 0));
+  bool HasSpaceFor(uint64_t bytes) const { return !loading_ && free_space_.Has(bytes); }
+  // Like HasSpaceFor, but for new commands, which must leave kReservedSpace bytes of disk space
+  // free. False during backpressure.
+  bool HasSpaceForCommands(uint64_t bytes) const {
+    return !backpressure_ && HasSpaceFor(bytes + (rules_.reserves_disk_space ? kReservedSpace : 0));
   }
   // Returns whether the uncommitted tail of the log can take a command of `bytes` bytes. Options
   // limits the size of the tail, but one command is always allowed, and a node that is alone() has
   // no limit. Requires leads().
-  bool TailHasRoomFor(size_t bytes) const;
+  bool TailHasSpaceFor(size_t bytes) const;
   // Returns whether the cluster can do without the vote of `voter`: a majority of the remaining
   // voters is responsive. Also true if no voter would remain. `voter` need not have a vote now.
   // Requires leads().
@@ -309,9 +309,9 @@ class Raft {
   Time DrawElectionDeadline(Time now);
   Time DrawDeadline(Time from, TimeoutRange range);
   bool MayCampaign() const;
-  bool HasRoomToLead() const;
-  bool HasRoomToTakeOver() const;
-  bool HasRoomToAccept(const Entry& entry) const;
+  bool HasSpaceToLead() const;
+  bool HasSpaceToTakeOver() const;
+  bool HasSpaceToAccept(const Entry& entry) const;
   // Returns the voters of the current configuration, which must exist.
   VoterSet voter_set() const { return VoterSet(*log_.configuration()); }
   // The latest configuration that is committed; null if there is none.
@@ -568,7 +568,7 @@ class Raft {
   std::optional<IncomingSnapshot> incoming_;
   // The last snapshot that was received completely, until the disk reports whether it is valid.
   std::optional<Snapshot> installing_;
-  Room room_;
+  FreeSpace free_space_;
   bool loading_ = false;  // true while a snapshot is loaded, between BeginLoad and EndLoad
   bool backpressure_ = false;
   CommandFilter command_filter_ = nullptr;

@@ -113,7 +113,7 @@ std::optional<Index> Raft::AppendNewEntries(const Header& header, AppendEntries&
     at = entry->at;
     if (RefusesEntry(header, *entry, hash)) return std::nullopt;
     if (log_.Holds(at, hash)) continue;
-    if (!HasRoomToAccept(*entry)) return at.index.Prev();
+    if (!HasSpaceToAccept(*entry)) return at.index.Prev();
     if (at.index <= log_.last_index()) TruncateFrom(at.index);
     AppendToLog(std::move(entry));
   }
@@ -205,7 +205,7 @@ void Raft::TruncateFrom(Index index) {
 
 void Raft::AppendToLog(EntryRef entry) {
   ready_.records.emplace_back(entry);
-  room_.Use(RoomFor(*entry));
+  free_space_.Use(DiskBytes(*entry));
   log_.Append(std::move(entry));
   log_changed_ = true;
 }

@@ -10,10 +10,10 @@
 namespace tidemark::raft {
 namespace {
 
-const uint64_t kOne = RoomFor(*Noop(1, 1));
+const uint64_t kOne = DiskBytes(*Noop(1, 1));
 
-void SetRoom(NodeUnderTest* node, uint64_t sequence, uint64_t bytes) {
-  node->Do([&](Raft* raft, Time) { raft->SetRoom(sequence, bytes); });
+void SetSpace(NodeUnderTest* node, uint64_t sequence, uint64_t bytes) {
+  node->Do([&](Raft* raft, Time) { raft->SetSpace(sequence, bytes); });
 }
 
 Index Acknowledged(const NodeUnderTest& node) {
@@ -23,28 +23,28 @@ Index Acknowledged(const NodeUnderTest& node) {
 TEST(Room, SubtractsEntriesAppendedSinceTheDisksReport) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();  // steps 1 and 2: its vote, its term's first entry
-  EXPECT_TRUE(n1.raft().HasRoomFor(uint64_t{1} << 60));
-  SetRoom(&n1, 1, 3 * kOne);
-  EXPECT_TRUE(n1.raft().HasRoomFor(2 * kOne));
-  EXPECT_FALSE(n1.raft().HasRoomFor(2 * kOne + 1));
-  SetRoom(&n1, 2, 3 * kOne);
-  EXPECT_TRUE(n1.raft().HasRoomFor(3 * kOne));
-  SetRoom(&n1, 1, 0);
-  EXPECT_TRUE(n1.raft().HasRoomFor(3 * kOne)) << "older word comes late";
+  EXPECT_TRUE(n1.raft().HasSpaceFor(uint64_t{1} << 60));
+  SetSpace(&n1, 1, 3 * kOne);
+  EXPECT_TRUE(n1.raft().HasSpaceFor(2 * kOne));
+  EXPECT_FALSE(n1.raft().HasSpaceFor(2 * kOne + 1));
+  SetSpace(&n1, 2, 3 * kOne);
+  EXPECT_TRUE(n1.raft().HasSpaceFor(3 * kOne));
+  SetSpace(&n1, 1, 0);
+  EXPECT_TRUE(n1.raft().HasSpaceFor(3 * kOne)) << "older word comes late";
   n1.Propose();
-  EXPECT_FALSE(n1.raft().HasRoomFor(2 * kOne));
+  EXPECT_FALSE(n1.raft().HasSpaceFor(2 * kOne));
 }
 
 TEST(Room, AFollowerTakesAsManyEntriesAsFitAndAcknowledgesThose) {
   NodeUnderTest n1(1, {Bootstrap()});
-  SetRoom(&n1, 0, 2 * kOne);
+  SetSpace(&n1, 0, 2 * kOne);
   n1.Hear(kN2, Append(1, At(1, 1), {Noop(1, 2), Noop(1, 3), Noop(1, 4)}, 4));
   EXPECT_EQ(Acknowledged(n1), Index(3));
   EXPECT_EQ(n1.raft().log().last_index(), Index(3));
   EXPECT_EQ(n1.raft().commit_index(), Index(3));
   n1.Hear(kN2, Append(1, At(1, 3), {Noop(1, 4)}, 4));
   EXPECT_EQ(Acknowledged(n1), Index(3));
-  SetRoom(&n1, 1, uint64_t{1} << 20);
+  SetSpace(&n1, 1, uint64_t{1} << 20);
   n1.Hear(kN2, Append(1, At(1, 3), {Noop(1, 4)}, 4));
   EXPECT_EQ(Acknowledged(n1), Index(4));
 }
@@ -55,7 +55,7 @@ EntryRef CommandAt(uint64_t term, uint64_t index) {
 
 TEST(Room, ReserveIsOnlyForEntriesUpToATermsFirst) {
   NodeUnderTest n1(1, {Bootstrap()});
-  SetRoom(&n1, 0, kReservedRoom + RoomFor(*CommandAt(1, 2)));
+  SetSpace(&n1, 0, kReservedSpace + DiskBytes(*CommandAt(1, 2)));
   n1.Hear(kN2, Append(1, At(1, 1), {CommandAt(1, 2), CommandAt(1, 3)}));
   EXPECT_EQ(Acknowledged(n1), Index(2));
   n1.Hear(kN3, Append(2, At(1, 2), {CommandAt(1, 3), Noop(2, 4), CommandAt(2, 5)}));
@@ -64,7 +64,7 @@ TEST(Room, ReserveIsOnlyForEntriesUpToATermsFirst) {
 
 TEST(Room, FullDiskPreventsTruncation) {
   NodeUnderTest n1(1, {Bootstrap(), Noop(1, 2)});
-  SetRoom(&n1, 0, 0);
+  SetSpace(&n1, 0, 0);
   n1.Hear(kN2, Append(2, At(1, 1), {Noop(2, 2)}));
   EXPECT_EQ(Acknowledged(n1), Index(1));
   EXPECT_EQ(n1.raft().log().last(), At(1, 2));
@@ -72,14 +72,14 @@ TEST(Room, FullDiskPreventsTruncation) {
 
 TEST(Room, NodeWithAFullDiskVotesButDoesNotCampaign) {
   NodeUnderTest n1(1, {Bootstrap()});
-  SetRoom(&n1, 0, kOne - 1);
+  SetSpace(&n1, 0, kOne - 1);
   n1.Advance(1'000);
   EXPECT_EQ(n1.raft().role(), Raft::Role::kFollower);
   EXPECT_EQ(n1.said(), 0u);
   n1.Hear(kN2, RequestVote{ElectionKind::kElection, Term(2), At(1, 1)});
   EXPECT_TRUE(n1.Last<Vote>()->granted);
   n1.Persist();
-  SetRoom(&n1, 1, kOne);
+  SetSpace(&n1, 1, kOne);
   n1.Advance(1'000);
   EXPECT_EQ(n1.raft().role(), Raft::Role::kCandidate);
 }
@@ -88,7 +88,7 @@ TEST(Room, CandidateWithAFullDiskDoesNotBecomeLeader) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Campaign();
   n1.Persist();
-  SetRoom(&n1, 1, 0);
+  SetSpace(&n1, 1, 0);
   n1.Hear(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
   EXPECT_FALSE(n1.raft().leads());
   EXPECT_NE(n1.raft().deadline(), Time::Never());
@@ -120,7 +120,7 @@ class FullDiskOfALeader : public testing::Test {
     n1_.Elect();
     n1_.Persist();
     Run(100, 2, 2);
-    n1_.Do([](Raft* raft, Time) { raft->SetRoom(100, 0, true); });
+    n1_.Do([](Raft* raft, Time) { raft->SetSpace(100, 0, true); });
   }
   // For `ms` milliseconds n2 and n3 answer each heartbeat, and have everything up to these entries.
   void Run(int64_t ms, uint64_t n2, uint64_t n3) {
@@ -153,7 +153,7 @@ TEST_F(FullDiskOfALeader, RetriesTheTransferLater) {
 
 // They accept nothing more, so their disks are full, too.
 TEST_F(FullDiskOfALeader, TriggersNoTransferToLaggingPeers) {
-  n1_.Do([](Raft* raft, Time) { raft->SetRoom(101, 3 * kOne, true); });
+  n1_.Do([](Raft* raft, Time) { raft->SetSpace(101, 3 * kOne, true); });
   n1_.Propose();
   Run(10'200, 2, 2);
   EXPECT_FALSE(n1_.raft().transfers()) << "it would propose nothing meanwhile";
@@ -172,7 +172,7 @@ TEST_F(FullDiskOfALeader, IsNoReasonToHandOverWhileAnotherVoterIsDown) {
 }
 
 TEST_F(FullDiskOfALeader, IsNoReasonToHandOverWhileAnotherVoterLacksAnEntry) {
-  n1_.Do([](Raft* raft, Time) { raft->SetRoom(101, 3 * kOne, true); });
+  n1_.Do([](Raft* raft, Time) { raft->SetSpace(101, 3 * kOne, true); });
   n1_.Propose();
   n1_.Persist();
   Run(10'200, 3, 2);
@@ -180,7 +180,7 @@ TEST_F(FullDiskOfALeader, IsNoReasonToHandOverWhileAnotherVoterLacksAnEntry) {
 }
 
 TEST_F(FullDiskOfALeader, TriggersNoTransferWhileSpaceIsBeingAllocated) {
-  n1_.Do([](Raft* raft, Time) { raft->SetRoom(101, 0, false); });
+  n1_.Do([](Raft* raft, Time) { raft->SetSpace(101, 0, false); });
   Run(20'000, 2, 2);
   EXPECT_EQ(n1_.Count<TimeoutNow>(), 0u);
 }
@@ -205,16 +205,16 @@ TEST(Tail, IsLimitedInCommands) {
   const std::unique_ptr<NodeUnderTest> leader = LeaderWith(3, 1'000'000);
   NodeUnderTest& n1 = *leader;
   for (int i = 0; i < 3; ++i) {
-    EXPECT_TRUE(n1.raft().TailHasRoomFor(8));
+    EXPECT_TRUE(n1.raft().TailHasSpaceFor(8));
     n1.Propose();
   }
-  EXPECT_FALSE(n1.raft().TailHasRoomFor(8));
+  EXPECT_FALSE(n1.raft().TailHasSpaceFor(8));
   n1.Persist();
   n1.Hear(kN2, Replied(Term(2), 1, Appended{Index(3)}));
   EXPECT_EQ(n1.raft().commit_index(), Index(3));
-  EXPECT_TRUE(n1.raft().TailHasRoomFor(8));
+  EXPECT_TRUE(n1.raft().TailHasSpaceFor(8));
   n1.Propose();
-  EXPECT_FALSE(n1.raft().TailHasRoomFor(8));
+  EXPECT_FALSE(n1.raft().TailHasSpaceFor(8));
 }
 
 TEST(Tail, IsLimitedInBytes) {
@@ -222,16 +222,16 @@ TEST(Tail, IsLimitedInBytes) {
   NodeUnderTest& n1 = *leader;
   n1.Propose();
   n1.Propose();
-  EXPECT_TRUE(n1.raft().TailHasRoomFor(36));
-  EXPECT_FALSE(n1.raft().TailHasRoomFor(37));
+  EXPECT_TRUE(n1.raft().TailHasSpaceFor(36));
+  EXPECT_FALSE(n1.raft().TailHasSpaceFor(37));
 }
 
 TEST(Tail, TakesOneCommandHoweverLarge) {
   const std::unique_ptr<NodeUnderTest> leader = LeaderWith(1'000, 100);
   NodeUnderTest& n1 = *leader;
-  EXPECT_TRUE(n1.raft().TailHasRoomFor(1'000));
+  EXPECT_TRUE(n1.raft().TailHasSpaceFor(1'000));
   n1.Propose();
-  EXPECT_FALSE(n1.raft().TailHasRoomFor(1'000));
+  EXPECT_FALSE(n1.raft().TailHasSpaceFor(1'000));
 }
 
 // Entries of earlier leaders count, because they may be uncommitted. The term's own first entry
@@ -241,14 +241,14 @@ TEST(Tail, CountsInheritedEntriesUntilTheTermsFirstCommit) {
   options.max_uncommitted_entries = 4;
   NodeUnderTest n1(Restored{{Term(1), {}}, {}, {}, {Bootstrap(), Noop(1, 2), Noop(1, 3)}}, options);
   n1.Elect();
-  EXPECT_TRUE(n1.raft().TailHasRoomFor(8));
+  EXPECT_TRUE(n1.raft().TailHasSpaceFor(8));
   n1.Propose();
-  EXPECT_FALSE(n1.raft().TailHasRoomFor(8));
+  EXPECT_FALSE(n1.raft().TailHasSpaceFor(8));
   EXPECT_FALSE(n1.raft().term_has_begun());
   n1.Persist();
   n1.Hear(kN2, Replied(Term(2), 1, Appended{Index(4)}));
   EXPECT_TRUE(n1.raft().term_has_begun());
-  EXPECT_TRUE(n1.raft().TailHasRoomFor(8));
+  EXPECT_TRUE(n1.raft().TailHasSpaceFor(8));
 }
 
 TEST(Quarantine, EndsALeadershipAndItsReads) {

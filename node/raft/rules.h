@@ -18,7 +18,7 @@ struct Rules {
   // The node that bootstraps a cluster measures how long the votes take, for its timeouts. This
   // needs Options::silent_until_contacted, which is for nodes that are all started at once.
   const bool times_bootstrap_votes;
-  // Clients' commands must leave kReservedRoom bytes free on the disk.
+  // Clients' commands must leave kReservedSpace bytes free on the disk.
   const bool reserves_disk_space;
   // A leader with a full disk transfers its leadership only if the other nodes that have its whole
   // log are a majority.

@@ -86,7 +86,7 @@ class Chaos {
   // Without any faults, until all nodes have applied everything that is committed.
   bool Settle() {
     calm_ = true;
-    for (Node& node : nodes_) node.raft->SetRoom(~uint64_t{0}, uint64_t{1} << 60);
+    for (Node& node : nodes_) node.raft->SetSpace(~uint64_t{0}, uint64_t{1} << 60);
     for (int i = 0; i < 30'000; ++i) {
       Step();
       if (i % 100 == 0 && Agreed()) return true;
@@ -169,7 +169,7 @@ class Chaos {
         Install(n);
         break;
       case 7:
-        if (node.raft->leads() && node.raft->HasRoomFor(1'000)) {
+        if (node.raft->leads() && node.raft->HasSpaceFor(1'000)) {
           node.raft->Propose(Payload(std::to_string(++proposed_)));
         }
         break;
@@ -181,7 +181,7 @@ class Chaos {
         break;
       case 10:
         if (Chance(5))
-          node.raft->SetRoom(node.raft->persisted_sequence(), Chance(30) ? 500 : 1 << 20);
+          node.raft->SetSpace(node.raft->persisted_sequence(), Chance(30) ? 500 : 1 << 20);
         break;
       default:
         for (int i = 0; i < 4; ++i) Deliver();

@@ -52,7 +52,7 @@ const Progress* Raft::ChooseSuccessor(Time now, const NodeId& to) const {
 // refuses.
 void Raft::LeaveFullDisk(Time now) {
   auto& leader = std::get<Leader>(role_);
-  if (!room_.full() || leader.transfer || now < leader.may_leave_full_disk_at) return;
+  if (!free_space_.full() || leader.transfer || now < leader.may_leave_full_disk_at) return;
   const Progress* successor = ChooseSuccessor(now, NodeId());
   if (successor == nullptr) return;
   Index held = successor->match_index();
@@ -94,7 +94,7 @@ void Raft::HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& ti
   // Do not take over if this node's log ends elsewhere: the leader has appended more, or this disk
   // was rolled back.
   if (log_.last() != timeout.last) return;
-  if (!MayCampaign() || !HasRoomToTakeOver() || OthersCanReplaceItsDisk()) return;
+  if (!MayCampaign() || !HasSpaceToTakeOver() || OthersCanReplaceItsDisk()) return;
   Campaign(now, ElectionKind::kTransfer);
 }
 

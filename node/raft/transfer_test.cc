@@ -206,13 +206,13 @@ TEST_F(Successor, DoesNotCampaignIfItsStateDiverged) {
 }
 
 TEST_F(Successor, DoesNotCampaignIfItsDiskIsFull) {
-  n1_.Do([](Raft* raft, Time) { raft->SetRoom(100, 0); });
+  n1_.Do([](Raft* raft, Time) { raft->SetSpace(100, 0); });
   TimeOut(2, At(2, 2));
   ExpectFollowsOn();
 }
 
 TEST_F(Successor, DoesNotCampaignWithOnlyReservedSpace) {
-  n1_.Do([](Raft* raft, Time) { raft->SetRoom(100, kReservedRoom); });
+  n1_.Do([](Raft* raft, Time) { raft->SetSpace(100, kReservedSpace); });
   TimeOut(2, At(2, 2));
   ExpectFollowsOn();
 }

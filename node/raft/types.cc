@@ -74,6 +74,6 @@ size_t Entry::SizeBytes() const {
 
 // SizeBytes counts the payload exactly, and overestimates each member's size on disk. The constant
 // covers the rest of the record and its frame.
-uint64_t RoomFor(const Entry& entry) { return entry.SizeBytes() + 256; }
+uint64_t DiskBytes(const Entry& entry) { return entry.SizeBytes() + 256; }
 
 }  // namespace tidemark::raft

@@ -169,7 +169,7 @@ using EntryRef = std::shared_ptr<const Entry>;
 const ConfigurationEntry* ConfigurationIn(const Entry& entry);
 
 // Returns an upper bound for the bytes that `entry` takes on disk, including its frame.
-uint64_t RoomFor(const Entry& entry);
+uint64_t DiskBytes(const Entry& entry);
 
 // A log record that gives the node a new incarnation (identity). The new incarnation has cast no
 // vote, so its hard state is empty.

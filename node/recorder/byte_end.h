@@ -55,29 +55,29 @@ class ByteEnd {
   template <typename Number>
   [[gnu::always_inline]] void Put(Number number) {
     static_assert(std::endian::native == std::endian::little);
-    if (room() < sizeof number) return GrowAndPut(number);
+    if (free_space() < sizeof number) return GrowAndPut(number);
     std::memcpy(at_, &number, sizeof number);
     at_ += sizeof number;
   }
   void Append(std::string_view bytes) {
-    if (room() < bytes.size()) Grow(bytes.size());
+    if (free_space() < bytes.size()) Grow(bytes.size());
     at_ = CopyText(bytes, at_);
   }
   // Appends the length of `text`, then `text`.
   void PutText(std::string_view text) {
     // Handle the rare cases in a tail call, so that the common case need not save CPU registers.
-    if (text.size() > kShortText || room() < sizeof(uint32_t) + kShortText)
+    if (text.size() > kShortText || free_space() < sizeof(uint32_t) + kShortText)
       return GrowAndPutText(text);
-    PutTextInRoom(text);
+    PutReservedText(text);
   }
 
  private:
-  size_t room() const { return static_cast<size_t>(end_ - at_); }
+  size_t free_space() const { return static_cast<size_t>(end_ - at_); }
   size_t written() const { return static_cast<size_t>(at_ - bytes_->data()); }
   [[gnu::noinline]] void Grow(size_t count) {
-    constexpr size_t kRoom = 512;
+    constexpr size_t kSpace = 512;
     const size_t size = written();
-    bytes_->resize(size + count + kRoom);
+    bytes_->resize(size + count + kSpace);
     at_ = bytes_->data() + size;
     end_ = bytes_->data() + bytes_->size();
   }
@@ -89,10 +89,10 @@ class ByteEnd {
 
   [[gnu::noinline]] void GrowAndPutText(std::string_view text) {
     TM_ASSERT(text.size() <= std::numeric_limits<uint32_t>::max());
-    if (room() < sizeof(uint32_t) + text.size()) Grow(sizeof(uint32_t) + text.size());
-    PutTextInRoom(text);
+    if (free_space() < sizeof(uint32_t) + text.size()) Grow(sizeof(uint32_t) + text.size());
+    PutReservedText(text);
   }
-  [[gnu::always_inline]] void PutTextInRoom(std::string_view text) {
+  [[gnu::always_inline]] void PutReservedText(std::string_view text) {
     const auto size = static_cast<uint32_t>(text.size());
     std::memcpy(at_, &size, sizeof size);
     at_ = CopyText(text, at_ + sizeof size);

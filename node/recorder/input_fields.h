@@ -50,7 +50,7 @@ constexpr CaseLabel LabelOf(const PeerConnected*) { return {3, "peer_connected"}
 constexpr CaseLabel LabelOf(const PeerDisconnected*) { return {4, "peer_disconnected"}; }
 constexpr CaseLabel LabelOf(const DeadlinePassed*) { return {5, "deadline_passed"}; }
 constexpr CaseLabel LabelOf(const Persisted*) { return {6, "persisted"}; }
-constexpr CaseLabel LabelOf(const Room*) { return {7, "room"}; }
+constexpr CaseLabel LabelOf(const FreeSpace*) { return {7, "room"}; }
 constexpr CaseLabel LabelOf(const SliceAccepted*) { return {8, "slice_taken"}; }
 constexpr CaseLabel LabelOf(const SnapshotTaken*) { return {9, "snapshot_taken"}; }
 constexpr CaseLabel LabelOf(const SnapshotBytes*) { return {10, "snapshot_bytes"}; }
@@ -104,8 +104,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Persisted> persisted) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Room> room) {
-  auto& [sequence, bytes, full, scarce] = room;
+void Describe(Visitor& visit, FieldRef<Visitor, FreeSpace> free_space) {
+  auto& [sequence, bytes, full, scarce] = free_space;
   visit.Count("sequence", sequence);
   visit.Count("bytes", bytes, 0, kAnyNumber);
   visit.Bool("full", full);
@@ -137,10 +137,10 @@ void Describe(Visitor& visit, FieldRef<Visitor, LogEntries> found) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, PieceWritten> written) {
-  auto& [snapshot, end, had_room] = written;
+  auto& [snapshot, end, had_space] = written;
   visit.Object("snapshot", snapshot);
   visit.Count("end", end);
-  visit.Bool("taken", had_room);
+  visit.Bool("taken", had_space);
 }
 
 // The snapshot's state machine is not recorded. A replay rebuilds it from the snapshot chunks that

@@ -231,7 +231,7 @@ void Replica::EndWatchesOf(const std::string& client) {
   forwards_.EndWatchesOf(client);
 }
 
-bool Replica::HasRoomFor(const ClientRequest& request) const {
+bool Replica::HasSpaceFor(const ClientRequest& request) const {
   const size_t watches = reads_.watches() + forwards_.watches();
   const size_t held = reads_.bytes() + forwards_.bytes();
   // Reads get extra capacity, so that writes waiting for the upstream cannot block the reads that
@@ -247,9 +247,9 @@ bool Replica::HasRoomFor(const ClientRequest& request) const {
 }
 
 void Replica::Pass(ClientRequest& request) {
-  while (!half_closed_.empty() && !HasRoomFor(request))
+  while (!half_closed_.empty() && !HasSpaceFor(request))
     EndWatchesOf(half_closed_.extract(half_closed_.begin()).value());
-  if (!HasRoomFor(request))
+  if (!HasSpaceFor(request))
     return RefuseForNow(request, protocol::Reason::kOverloaded, "has too many open requests");
   if (std::holds_alternative<protocol::WriteRequest>(request.body) &&
       upstreams_.CouldOvertake(request.from.client)) {

@@ -111,7 +111,7 @@ class Replica final : private Subscription::Listener {
   void Handle(Stopping& stopping);
   void Handle(server::ClientLeft& left);
   void EndWatchesOf(const std::string& client);
-  bool HasRoomFor(const protocol::ClientRequest& request) const;
+  bool HasSpaceFor(const protocol::ClientRequest& request) const;
   void Pass(protocol::ClientRequest& request);
   void RefuseForNow(protocol::ClientRequest& request, protocol::Reason reason, const char* why);
   void Subscribe(protocol::ClientRef&& from, protocol::FeedRequest&& feed);

@@ -26,9 +26,9 @@ class Costs : public Queries {
         "n2", {protocol::ClientRequest{{client, ++last_id_}, ChangesOf("a", {}, 50'000)}});
     return last_id_;
   }
-  void SetDisks(uint64_t room, bool snapshots_fit) {
+  void SetDisks(uint64_t free_space, bool snapshots_fit) {
     for (const char* node : {"n1", "n2", "n3"}) {
-      cluster_.disk(node).room = room;
+      cluster_.disk(node).free_space = free_space;
       cluster_.disk(node).scarce = true;
       cluster_.disk(node).snapshots_fit = snapshots_fit;
     }
@@ -110,9 +110,9 @@ TEST_F(Costs, FreedSpaceGoesToTheSnapshotAndToDeletionsFirst) {
 
 TEST_F(Costs, FollowersWithoutRoomForASnapshotStillCommitDeletions) {
   Set("a", Long(500'000));
-  for (const uint64_t room : {0, 1'000'000}) {
+  for (const uint64_t free_space : {0, 1'000'000}) {
     for (const char* node : {"n2", "n3"}) {
-      cluster_.disk(node).room = room;
+      cluster_.disk(node).free_space = free_space;
       cluster_.disk(node).scarce = true;
       cluster_.disk(node).snapshots_fit = false;
     }
@@ -129,7 +129,7 @@ class FreedFollower : public Costs {
   FreedFollower() {
     Set("a", Long(500'000));
     cluster_.Advance(200);
-    disk().room = 0;
+    disk().free_space = 0;
     disk().scarce = true;
     disk().snapshots_fit = false;
     cluster_.Advance(200);
@@ -147,8 +147,8 @@ class FreedFollower : public Costs {
 TEST_F(FreedFollower, IgnoresTheFailureOfASnapshotThatBeganOnTheFullDisk) {
   disk().slow = true;
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n3").machine().copying(); }));
-  disk().room = 1'000'000;
-  cluster_.DeliverTogether("n3", {Room{1'000, 1'000'000, /*full=*/false, /*scarce=*/true}});
+  disk().free_space = 1'000'000;
+  cluster_.DeliverTogether("n3", {FreeSpace{1'000, 1'000'000, /*full=*/false, /*scarce=*/true}});
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.node("n3").machine().copying(); }));
   ExpectSnapshotBeforeValue();
 }
@@ -156,14 +156,14 @@ TEST_F(FreedFollower, IgnoresTheFailureOfASnapshotThatBeganOnTheFullDisk) {
 TEST_F(FreedFollower, TakesASnapshotEarlyAfterARestart) {
   disk().hints = true;
   cluster_.Kill("n3");
-  disk().room = 1'000'000;
+  disk().free_space = 1'000'000;
   disk().snapshots_fit = true;
   cluster_.Restart("n3");
   ExpectSnapshotBeforeValue();
 }
 
 TEST_F(FreedFollower, KeepsNoLogThatItsSnapshotReplaces) {
-  disk().room = 1'000'000;
+  disk().free_space = 1'000'000;
   ExpectSnapshotBeforeValue();
   EXPECT_EQ(Log("n3").base().index, cluster_.node("n3").raft().snapshot_index());
 }

@@ -15,12 +15,12 @@ namespace tidemark::server {
 // --- The disk ------------------------------------------------------------------------------------
 
 // This node's disk has no space left for log entries, or for the snapshot that would shorten the
-// log. DiskHasRoom reports the recovery.
+// log. DiskHasSpace reports the recovery.
 struct DiskIsFull {
   bool operator==(const DiskIsFull&) const = default;
 };
-struct DiskHasRoom {
-  bool operator==(const DiskHasRoom&) const = default;
+struct DiskHasSpace {
+  bool operator==(const DiskHasSpace&) const = default;
 };
 
 // The disk had no space for a snapshot of this node's state.
@@ -114,7 +114,7 @@ struct PreferredLeaderIsNoVoter {
 };
 
 using Event =
-    std::variant<raft::Event, DiskIsFull, DiskHasRoom, SnapshotNotWritten, SnapshotDamaged,
+    std::variant<raft::Event, DiskIsFull, DiskHasSpace, SnapshotNotWritten, SnapshotDamaged,
                  OpeningForgotten, PeerStateDiffers, StateDiffers, NoMajorityOfStates,
                  MajorityOfStates, ImpossibleOutcome, OwnSnapshotDamaged, OwnLogUnreadable,
                  PreferredLeaderIsNoVoter, LoadsInPlace, LoadInPlaceFailed>;

@@ -98,7 +98,7 @@ void ForwardedRequests::Suspend() {
   // Keep the proposed writes and drop only their requesters. Otherwise each write would be appended
   // again when its sender retries.
   for (auto& [name, write] : proposed_) write.requesters.clear();
-  ForgetWaitingForRoom();
+  ForgetWaitingForSpace();
   waiting_.clear();
 }
 
@@ -117,7 +117,7 @@ void ForwardedRequests::ProposeFor(const Requester& requester, const ForwardWrit
   const protocol::WriteId id = kv::IdOf(ask.command);
   auto write = InFlight(id, ask.command);
   const bool to_append = write == proposed_.end() || write->second.term != node_.raft().term();
-  if (to_append && !log_.CanAppend(ask.command)) return RefuseOrWaitForRoom(requester, ask);
+  if (to_append && !log_.CanAppend(ask.command)) return RefuseOrWaitForSpace(requester, ask);
   if (write == proposed_.end()) write = proposed_.emplace(id.name(), Write{ask.command});
   if (to_append) log_.Propose(ask.command);
   write->second.term = node_.raft().term();
@@ -143,39 +143,39 @@ bool ForwardedRequests::AnswersFromState(const Requester& requester, const raft:
   return true;
 }
 
-void ForwardedRequests::RefuseOrWaitForRoom(const Requester& requester, const ForwardWrite& ask) {
+void ForwardedRequests::RefuseOrWaitForSpace(const Requester& requester, const ForwardWrite& ask) {
   if (const auto obstacle = log_.ObstacleTo(ask.command)) {
     return Answer(requester, CannotAppend{*obstacle});
   }
   // Drop a command that re-adds a member whose removal is still pending. Its sender retries.
   if (log_.AwaitsRemoval(ask.command)) return;
-  if (!MayWaitForRoom(ask)) return Answer(requester, CannotAppend{Obstacle::kTail});
-  waiting_for_room_.emplace_back(requester, ask);
+  if (!MayWaitForSpace(ask)) return Answer(requester, CannotAppend{Obstacle::kTail});
+  waiting_for_space_.emplace_back(requester, ask);
   waiting_bytes_ += ask.command.size();
   waiting_.insert(requester);
 }
 
 // Returns whether another write may wait for log space. The limits are those for uncommitted
 // entries, and are needed because a hung disk never frees space.
-bool ForwardedRequests::MayWaitForRoom(const ForwardWrite& ask) const {
+bool ForwardedRequests::MayWaitForSpace(const ForwardWrite& ask) const {
   const raft::Options& limits = node_.options().raft;
-  return waiting_for_room_.empty() ||
-         (waiting_for_room_.size() < limits.max_uncommitted_entries &&
+  return waiting_for_space_.empty() ||
+         (waiting_for_space_.size() < limits.max_uncommitted_entries &&
           waiting_bytes_ + ask.command.size() <= limits.max_uncommitted_bytes);
 }
 
 std::vector<std::pair<ForwardedRequests::Requester, ForwardWrite>>
-ForwardedRequests::TakeWaitingForRoom() {
-  TM_ASSERT(waiting_for_room_.empty() == (waiting_bytes_ == 0));
+ForwardedRequests::TakeWaitingForSpace() {
+  TM_ASSERT(waiting_for_space_.empty() == (waiting_bytes_ == 0));
   waiting_bytes_ = 0;
-  for (const auto& [requester, ask] : waiting_for_room_) waiting_.erase(requester);
-  return std::exchange(waiting_for_room_, {});
+  for (const auto& [requester, ask] : waiting_for_space_) waiting_.erase(requester);
+  return std::exchange(waiting_for_space_, {});
 }
 
 void ForwardedRequests::RetryAppending() {
   // The node may have been deposed in this step, before LeaderChanged is called.
   if (!node_.leads()) return;
-  for (const auto& [requester, ask] : TakeWaitingForRoom()) ProposeFor(requester, ask);
+  for (const auto& [requester, ask] : TakeWaitingForSpace()) ProposeFor(requester, ask);
 }
 
 ForwardedRequests::Writes::iterator ForwardedRequests::InFlight(const protocol::WriteId& id,
@@ -336,7 +336,7 @@ void ForwardedRequests::AnswerPostponed(RequestClass kind) {
 void ForwardedRequests::LeaderChanged() {
   if (node_.leads()) return;
   proposed_.clear();
-  ForgetWaitingForRoom();
+  ForgetWaitingForSpace();
 }
 
 }  // namespace tidemark::server

@@ -90,11 +90,11 @@ class ForwardedRequests {
   // If the write was applied and its outcome is stored, answers the retry from the state machine
   // and returns true. The reply is dropped if it is long and this step's reply budget is used up.
   bool AnswersFromState(const Requester& requester, const raft::Payload& command);
-  void RefuseOrWaitForRoom(const Requester& requester, const ForwardWrite& ask);
-  bool MayWaitForRoom(const ForwardWrite& ask) const;
-  std::vector<std::pair<Requester, ForwardWrite>> TakeWaitingForRoom();
+  void RefuseOrWaitForSpace(const Requester& requester, const ForwardWrite& ask);
+  bool MayWaitForSpace(const ForwardWrite& ask) const;
+  std::vector<std::pair<Requester, ForwardWrite>> TakeWaitingForSpace();
   // Drops the writes that wait to be appended. Their senders will retry.
-  void ForgetWaitingForRoom() { TakeWaitingForRoom(); }
+  void ForgetWaitingForSpace() { TakeWaitingForSpace(); }
   Writes::iterator InFlight(const protocol::WriteId& id, const raft::Payload& command);
   void AskedToServe(const Requester& requester, const ForwardRead& ask);
   bool IsFreshFor(const ForwardRead& ask);
@@ -127,13 +127,13 @@ class ForwardedRequests {
   Writes proposed_;
   // Writes that cannot be appended yet. They wait, for example, for log space, for this term's
   // first entry to be committed, or for a leadership transfer to end.
-  std::vector<std::pair<Requester, ForwardWrite>> waiting_for_room_;
+  std::vector<std::pair<Requester, ForwardWrite>> waiting_for_space_;
   uint64_t waiting_bytes_ = 0;
   Outstanding<Unconfirmed> reads_;
   // Reads whose required index is committed but not applied yet, keyed by that index.
   std::multimap<Index, std::pair<Requester, ForwardRead>> by_need_;
   PerClass<std::deque<Postponed>> postponed_;
-  // The requesters in waiting_for_room_, reads_, by_need_ and postponed_.
+  // The requesters in waiting_for_space_, reads_, by_need_ and postponed_.
   std::set<Requester> waiting_;
 };
 

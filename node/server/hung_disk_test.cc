@@ -43,7 +43,7 @@ TEST_F(ClusterWithHungDisk, ElectsAnotherLeader) {
 // Until the disk answers, it makes no room either. So writes must wait for another leader.
 TEST_F(ClusterWithHungDisk, WritesWaitingForSpaceMoveToTheNewLeader) {
   cluster_.disk("n1").full = false;
-  cluster_.disk("n1").room = raft::kReservedRoom + 400;
+  cluster_.disk("n1").free_space = raft::kReservedSpace + 400;
   cluster_.Advance(200);
   cluster_.Hang("n1");
   for (int i = 0; i < 10; ++i) cluster_.Write("n2", "x", "1");

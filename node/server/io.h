@@ -29,7 +29,7 @@ namespace tidemark::server {
 // --- Inputs -------------------------------------------------------------------------------------
 //
 // Each report from the disk answers a field of an earlier Output:
-//   records                      Persisted, then Room
+//   records                      Persisted, then FreeSpace
 //   slice, unless abandoned      SliceAccepted; after the last slice also SnapshotTaken
 //   snapshot_pieces              PieceWritten for each; SnapshotReceived or SnapshotStored after
 //                                the last piece
@@ -45,13 +45,13 @@ struct Persisted {
 };
 
 // After the records of Output `sequence`, the disk has space for `bytes` more bytes of entries, as
-// measured by raft::RoomFor. A node that never gets this input assumes that there is space.
-struct Room {
+// measured by raft::DiskBytes. A node that never gets this input assumes that there is space.
+struct FreeSpace {
   uint64_t sequence = 0;
   uint64_t bytes = 0;
   bool full = false;    // the disk is full, and no more space can be allocated
   bool scarce = false;  // true if a longer log might leave no space for a snapshot
-  bool operator==(const Room&) const = default;
+  bool operator==(const FreeSpace&) const = default;
 };
 // The disk has accepted the last StateSlice and is ready for the next one.
 struct SliceAccepted {};
@@ -73,12 +73,12 @@ struct LogEntries {
   raft::SentEntries entries;
   std::string problem;
 };
-// The incoming snapshot is written up to offset `end`. If `had_room` is false, the disk was full
+// The incoming snapshot is written up to offset `end`. If `had_space` is false, the disk was full
 // and has deleted all that it had received of this snapshot.
 struct PieceWritten {
   raft::Snapshot snapshot;
   uint64_t end = 0;
-  bool had_room = true;
+  bool had_space = true;
 };
 // A snapshot was received completely. If it is valid, it is installed on disk and `machine` holds
 // its state. If not, `machine` is null, `problem` says what is wrong, and the file was deleted.
@@ -143,7 +143,7 @@ struct Fenced {
 
 using Input =
     std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
-                 DeadlinePassed, Persisted, Room, SliceAccepted, SnapshotTaken, SnapshotBytes,
+                 DeadlinePassed, Persisted, FreeSpace, SliceAccepted, SnapshotTaken, SnapshotBytes,
                  PieceWritten, SnapshotReceived, TransferLeadership, Stopping, Draining, ClientLeft,
                  LogEntries, HistorySize, SnapshotStored, Backpressure, Fenced>;
 

@@ -17,7 +17,7 @@ using protocol::ReplyBody;
 namespace {
 
 // The disk space, in bytes, that a short command is assumed to need.
-constexpr uint64_t kMinRoom = 512;
+constexpr uint64_t kMinSpace = 512;
 
 // Decodes a membership change. REQUIRES: kv::ChangesMembers(command).
 protocol::ChangeMember ChangeIn(const raft::Payload& command) {
@@ -67,24 +67,24 @@ void PeerPort::SendBody(const NodeId& peer, PeerBody&& body) {
 
 bool LogPort::CanAppend(const raft::Payload& command) const {
   return Allows(command) && KeepsQuorum(command) && !raft_->transfers() &&
-         DiskHasRoomFor(command) && raft_->TailHasRoomFor(command.size()) &&
+         DiskHasSpaceFor(command) && raft_->TailHasSpaceFor(command.size()) &&
          !AwaitsRemoval(command);
 }
 
 std::optional<Obstacle> LogPort::ObstacleTo(const raft::Payload& command) const {
   if (!Allows(command)) return Obstacle::kLevel;
   if (!KeepsQuorum(command)) return Obstacle::kQuorum;
-  if (disk_full_ && !raft_->transfers() && !DiskHasRoomFor(command)) return Obstacle::kDisk;
+  if (disk_full_ && !raft_->transfers() && !DiskHasSpaceFor(command)) return Obstacle::kDisk;
   // The limit on uncommitted entries applies only once this term's first entry is committed. Before
   // that, the leader does not know how many entries are committed.
-  const bool tail = !raft_->TailHasRoomFor(command.size()) && raft_->term_has_begun();
+  const bool tail = !raft_->TailHasSpaceFor(command.size()) && raft_->term_has_begun();
   return tail ? std::optional(Obstacle::kTail) : std::nullopt;
 }
 
 std::optional<Obstacle> LogPort::ObstacleToAny() const {
-  const bool full = disk_full_ && !raft_->HasRoomForCommands(kMinRoom);
+  const bool full = disk_full_ && !raft_->HasSpaceForCommands(kMinSpace);
   if (full && !raft_->transfers()) return Obstacle::kDisk;
-  const bool tail = !raft_->TailHasRoomFor(0) && raft_->term_has_begun();
+  const bool tail = !raft_->TailHasSpaceFor(0) && raft_->term_has_begun();
   return tail ? std::optional(Obstacle::kTail) : std::nullopt;
 }
 
@@ -97,8 +97,8 @@ bool LogPort::MayForward(const raft::Payload& command) const {
   return Allows(command) || raft::Level(kv::LevelOf(command)) == raft::kFirstLevel;
 }
 
-bool LogPort::DiskHasRoomFor(const raft::Payload& command) const {
-  return raft_->HasRoomForCommands(raft::RoomFor(raft::Entry{{}, command})) &&
+bool LogPort::DiskHasSpaceFor(const raft::Payload& command) const {
+  return raft_->HasSpaceForCommands(raft::DiskBytes(raft::Entry{{}, command})) &&
          raft_->PassesFilter(command);
 }
 

@@ -105,7 +105,7 @@ class LogPort {
 
  private:
   bool Allows(const raft::Payload& command) const;
-  bool DiskHasRoomFor(const raft::Payload& command) const;
+  bool DiskHasSpaceFor(const raft::Payload& command) const;
   bool KeepsQuorum(const raft::Payload& command) const;
 
   const NodeView* const node_;

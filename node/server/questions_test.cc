@@ -155,7 +155,7 @@ TEST(RepeatedWrite, IsAskedForIfOnlyAFormerLeaderHasAppendedIt) {
   cluster.Partition({{"n1", "n2"}, {"n3", "n4", "n5"}});
   const int64_t write = cluster.Send("n2", testing::Put("1"));
   cluster.Advance(10);
-  cluster.disk("n2").room = 0;
+  cluster.disk("n2").free_space = 0;
   cluster.Advance(100);
   cluster.Kill("n1");
   ASSERT_TRUE(cluster.AdvanceUntil([&] { return !cluster.leader().empty(); }));
@@ -173,7 +173,7 @@ TEST(RepeatedWrite, IsAskedForIfOnlyAFormerLeaderHasAppendedIt) {
 // n1's disk acknowledges nothing and makes no room. Each copy of the question contains a value.
 TEST_F(RepeatedQuestion, WriteWaitingForSpaceIsHeldOnce) {
   cluster_.disk("n1").full = false;
-  cluster_.disk("n1").room = 0;
+  cluster_.disk("n1").free_space = 0;
   cluster_.Advance(200);
   const protocol::WriteId last = LastWriteOfN1();
   std::vector<raft::Payload> copies;
@@ -189,7 +189,7 @@ TEST_F(RepeatedQuestion, WriteWaitingForSpaceIsHeldOnce) {
 
 // The disks of n2 and n3 are full, so the new leader cannot commit the first entry of its term.
 TEST_F(RepeatedQuestion, AbandonedRequestIsDropped) {
-  for (const char* node : {"n2", "n3"}) cluster_.disk(node).room = 0;
+  for (const char* node : {"n2", "n3"}) cluster_.disk(node).free_space = 0;
   cluster_.Restart("n1");
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.leader() == "n1"; }));
   for (int second = 0; second < 60; ++second) {

@@ -28,11 +28,11 @@ using testing::ValueOf;
 class LittleRoom : public testing::Sessions {
  protected:
   void FillDisks() {
-    for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).room = 0;
+    for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).free_space = 0;
     cluster_.Advance(200);
   }
   void FreeDisks() {
-    for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).room = 1'000'000;
+    for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).free_space = 1'000'000;
     cluster_.Advance(1'000);
   }
 };
@@ -53,7 +53,7 @@ TEST_F(LittleRoom, FullLeaderRejectsLocalWrites) {
 TEST_F(LittleRoom, FullLeaderHandsOverToAPeerWithSpace) {
   cluster_.Advance(10'000);
   ASSERT_EQ(cluster_.leader(), "n1");
-  cluster_.disk("n1").room = 0;
+  cluster_.disk("n1").free_space = 0;
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n1").raft().transfers(); }, 200));
   EXPECT_NE(IndexOf(cluster_.Write("n1", "x", "1")), 0u);
   EXPECT_NE(cluster_.leader(), "n1");
@@ -112,7 +112,7 @@ TEST_F(LittleRoom, DeposedLeaderDoesNotUseNewSpace) {
   news.term = n1.term().Next();
   std::vector<Input> inputs;
   inputs.emplace_back(PeerMessage{{n2.self(), n1.self(), n2.cluster()}, news});
-  inputs.emplace_back(Room{1'000, 1'000'000, false});
+  inputs.emplace_back(FreeSpace{1'000, 1'000'000, false});
   cluster_.DeliverTogether("n1", std::move(inputs));
   EXPECT_FALSE(n1.leads());
   FreeDisks();
@@ -132,13 +132,13 @@ TEST_F(LittleRoom, ForwardedWriteWaitsForSpaceAtTheLeader) {
 }
 
 TEST_F(LittleRoom, FullFollowerLagsWithoutBlockingWrites) {
-  cluster_.disk("n3").room = 0;
+  cluster_.disk("n3").free_space = 0;
   cluster_.Advance(200);
   const uint64_t index = IndexOf(cluster_.Write("n1", "x", "1"));
   ASSERT_NE(index, 0u);
   cluster_.Advance(500);
   EXPECT_LT(cluster_.node("n3").raft().log().last_index().value(), index);
-  cluster_.disk("n3").room = 1'000'000;
+  cluster_.disk("n3").free_space = 1'000'000;
   cluster_.Advance(1'000);
   EXPECT_EQ(cluster_.node("n3").applied(), cluster_.node("n1").applied());
 }
@@ -147,7 +147,7 @@ TEST_F(LittleRoom, FullNodesStillVote) {
   FillDisks();
   const uint64_t term = cluster_.node("n1").raft().term().value();
   cluster_.Restart("n1");
-  cluster_.disk("n2").room = 1'000'000;
+  cluster_.disk("n2").free_space = 1'000'000;
   cluster_.Advance(3'000);
   EXPECT_EQ(cluster_.leader(), "n2") << "only n2 has room for a term's first entry";
   EXPECT_GT(cluster_.node("n3").raft().term().value(), term);
@@ -158,7 +158,7 @@ TEST_F(LittleRoom, ReserveIsForNewTermsNotWritesOrTicks) {
   cluster_.Advance(100);
   cluster_.Kill("n3");
   const Index last = Log("n1").last_index();
-  cluster_.DeliverTogether("n1", {Room{1'000, raft::kReservedRoom, true}});
+  cluster_.DeliverTogether("n1", {FreeSpace{1'000, raft::kReservedSpace, true}});
   EXPECT_EQ(AsError(cluster_.Write("n1", "x", "1")).reason, Reason::kNoRoom);
   cluster_.Advance(25'000);
   EXPECT_EQ(Log("n1").last_index(), last);
@@ -187,7 +187,7 @@ class LongTail : public testing::Sessions {
     cluster_.Write("n2", "x", "0");
     client_ = Open("n1");
     cluster_.Advance(200);
-    for (const char* node : {"n2", "n3"}) cluster_.disk(node).room = 0;
+    for (const char* node : {"n2", "n3"}) cluster_.disk(node).free_space = 0;
     cluster_.Advance(200);
   }
   void Fill(int count = 5) {
@@ -195,7 +195,7 @@ class LongTail : public testing::Sessions {
       cluster_.Send("n1", WriteRequest{protocol::Write{"y", "1"}, {}});
   }
   void FreeDisks() {
-    for (const char* node : {"n2", "n3"}) cluster_.disk(node).room = 1'000'000;
+    for (const char* node : {"n2", "n3"}) cluster_.disk(node).free_space = 1'000'000;
     cluster_.Advance(1'000);
   }
   void ExpectOverloaded(const ReplyBody& reply) {
@@ -304,7 +304,7 @@ TEST_F(LongTail, WriteForwardedToAFormerLeaderEventuallyCommits) {
   const int64_t write = cluster_.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster_.Advance(50);
   cluster_.Kill("n1");
-  for (const char* node : {"n2", "n3"}) cluster_.disk(node).room = 1'000'000;
+  for (const char* node : {"n2", "n3"}) cluster_.disk(node).free_space = 1'000'000;
   cluster_.Advance(3'000);
   ASSERT_NE(cluster_.Answer(write), nullptr);
   EXPECT_NE(IndexOf(*cluster_.Answer(write)), 0u);

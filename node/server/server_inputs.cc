@@ -15,10 +15,10 @@ namespace {
 // snapshot. A follower whose snapshot failed although the log still has space accepts them until
 // its next attempt. Otherwise it could never reach later deletions in the log, which shrink the
 // snapshot.
-bool SavesRoom(const NodeView& node, const SnapshotTaker& snapshots, const Room& room) {
+bool SavesSpace(const NodeView& node, const SnapshotTaker& snapshots, const FreeSpace& free_space) {
   if (!snapshots.needs_space()) return false;
   const bool between_attempts = snapshots.failed_with_free_space() && !node.state().copying();
-  return node.raft().filters_commands() || node.leads() || room.full || !between_attempts;
+  return node.raft().filters_commands() || node.leads() || free_space.full || !between_attempts;
 }
 
 }  // namespace
@@ -99,21 +99,21 @@ void Server::Handle(Persisted& persisted) {
   writes_.Persisted(persisted.sequence);
 }
 
-void Server::Handle(Room& room) {
-  room_ = room;
-  snapshots_.DiskHas(room);
-  ShareRoom();
+void Server::Handle(FreeSpace& free_space) {
+  free_space_ = free_space;
+  snapshots_.DiskHas(free_space);
+  ShareSpace();
 }
 
 // Divides the disk space between log and snapshot. Only a snapshot can shorten the log, so on a
 // nearly full disk, writes of values wait for a snapshot, and are refused if the snapshot does not
 // fit. Deletions are still accepted, because they make the next snapshot smaller.
-void Server::ShareRoom() {
-  const bool saves = SavesRoom(node_, snapshots_, room_);
-  const bool full = room_.full || (snapshots_.needs_space() && snapshots_.failed());
+void Server::ShareSpace() {
+  const bool saves = SavesSpace(node_, snapshots_, free_space_);
+  const bool full = free_space_.full || (snapshots_.needs_space() && snapshots_.failed());
   consensus_.Change()->SetCommandFilter(saves ? StoresNoValue : nullptr);
-  consensus_.Change()->SetRoom(room_.sequence, room_.bytes, full);
-  if (full != log_.disk_full()) events_.Report(full ? Event(DiskIsFull{}) : Event(DiskHasRoom{}));
+  consensus_.Change()->SetSpace(free_space_.sequence, free_space_.bytes, full);
+  if (full != log_.disk_full()) events_.Report(full ? Event(DiskIsFull{}) : Event(DiskHasSpace{}));
   log_.set_disk_full(full);
   writes_.RetryAppending();
   forwarded_.RetryAppending();
@@ -125,11 +125,11 @@ void Server::Handle(Backpressure& pressure) {
   forwarded_.RetryAppending();
 }
 
-bool Server::UpdateRoom() {
-  const bool was_refusing = log_.disk_full() && !room_.full && !snapshots_.needs_space();
-  if (SavesRoom(node_, snapshots_, room_) == raft_.filters_commands() && !was_refusing)
+bool Server::UpdateSpace() {
+  const bool was_refusing = log_.disk_full() && !free_space_.full && !snapshots_.needs_space();
+  if (SavesSpace(node_, snapshots_, free_space_) == raft_.filters_commands() && !was_refusing)
     return false;
-  ShareRoom();
+  ShareSpace();
   return true;
 }
 
@@ -138,7 +138,7 @@ void Server::Handle(SnapshotTaken& taken) {
   if (!taken.snapshot) backups_.SnapshotFailed();
   if (!raft_.filters_commands()) return;
   consensus_.Change()->SetCommandFilter(nullptr);
-  ShareRoom();
+  ShareSpace();
 }
 
 void Server::Handle(SnapshotBytes& bytes) {

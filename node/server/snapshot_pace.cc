@@ -33,16 +33,17 @@ void SnapshotPace::Taken(const kv::StateMachine& state) {
   if (!scarce_) was_full_ = false;
 }
 
-void SnapshotPace::DiskHas(const NodeView& node, const Room& room) {
+void SnapshotPace::DiskHas(const NodeView& node, const FreeSpace& free_space) {
   // If space is scarce at a restart, assume that the disk was full: the operator may have stopped
   // this node to free some space.
-  const bool restarted = !std::exchange(knows_room_, true) && !node.log().empty();
-  if (node.rules().reserves_space_for_snapshot && (room.full || (restarted && room.scarce))) {
+  const bool restarted = !std::exchange(knows_space_, true) && !node.log().empty();
+  if (node.rules().reserves_space_for_snapshot &&
+      (free_space.full || (restarted && free_space.scarce))) {
     was_full_ = true;
   }
-  scarce_ = room.scarce;
-  nearly_full_ = room.scarce && (room.full || nearly_full_ || was_full_);
-  if (room.full) snapshot_size_ = 0;
+  scarce_ = free_space.scarce;
+  nearly_full_ = free_space.scarce && (free_space.full || nearly_full_ || was_full_);
+  if (free_space.full) snapshot_size_ = 0;
 }
 
 void SnapshotPace::Begun(const NodeView& node) {

@@ -20,7 +20,7 @@ class SnapshotPace {
   void Taken(const kv::StateMachine& state);
   // Records the disk's free space. Snapshots are taken more often while space is scarce, and after
   // a full disk until the next snapshot.
-  void DiskHas(const NodeView& node, const Room& room);
+  void DiskHas(const NodeView& node, const FreeSpace& free_space);
   // Returns whether disk space is scarce, and the disk has not recovered from being full.
   bool nearly_full() const { return nearly_full_; }
   // Records that a snapshot is starting at the applied index.
@@ -46,7 +46,7 @@ class SnapshotPace {
   Index outdated_;
   // Entries up to this index are not kept for absent peers, because the disk has no space for them.
   Index unaffordable_;
-  bool knows_room_ = false;
+  bool knows_space_ = false;
   bool was_full_ = false;  // the disk was full, and no later snapshot has left free space
   bool scarce_ = false;
   bool nearly_full_ = false;

@@ -182,7 +182,7 @@ TEST_F(PacedSnapshots, AreNotTakenOfAQuietStateThatHasNotShrunk) {
 TEST_F(PacedSnapshots, ComeEarlyWhenRoomIsScarce) {
   const Index regular = SnapshotAt("n2");
   Write(50);
-  cluster_.DeliverTogether("n2", {Room{.bytes = 1'000'000, .scarce = true}});
+  cluster_.DeliverTogether("n2", {FreeSpace{.bytes = 1'000'000, .scarce = true}});
   cluster_.Advance(200);
   EXPECT_GT(SnapshotAt("n2"), regular);
 }
@@ -190,7 +190,7 @@ TEST_F(PacedSnapshots, ComeEarlyWhenRoomIsScarce) {
 TEST_F(PacedSnapshots, ComeEarlyWhenTheDiskWasFull) {
   const Index regular = SnapshotAt("n2");
   Write(50);
-  cluster_.DeliverTogether("n2", {Room{0, 0, /*full=*/true}});
+  cluster_.DeliverTogether("n2", {FreeSpace{0, 0, /*full=*/true}});
   cluster_.Advance(200);
   EXPECT_GT(SnapshotAt("n2"), regular);
 }

@@ -35,10 +35,10 @@ void SnapshotTaker::Replaced() {
   if (node_.rules().install_clears_snapshot_failure) failed_ = false;
 }
 
-void SnapshotTaker::DiskHas(const Room& room) {
-  disk_full_ = room.full;
-  met_full_disk_ |= room.full;
-  pace_.DiskHas(node_, room);
+void SnapshotTaker::DiskHas(const FreeSpace& free_space) {
+  disk_full_ = free_space.full;
+  met_full_disk_ |= free_space.full;
+  pace_.DiskHas(node_, free_space);
 }
 
 bool SnapshotTaker::failed_with_free_space() const {

@@ -34,7 +34,7 @@ class SnapshotTaker {
   Time deadline() const;
   // The node's state was loaded from a snapshot.
   void Replaced();
-  void DiskHas(const Room& room);
+  void DiskHas(const FreeSpace& free_space);
   raft::Retention retention() const { return pace_.RetentionOf(node_); }
 
   // needs_space() returns whether the next snapshot has priority over the log for disk space.

@@ -110,12 +110,12 @@ TEST_F(Clusters, AreNeverNamedBeforeThat) {
 TEST_F(Clusters, ThatAFullDiskLeavesUnnamedStillGetTheSparesRoom) {
   Open(&node_);
   while (*storage_.log->MakeRoom()) continue;
-  const uint64_t room = storage_.log->room();
+  const uint64_t free_space = storage_.log->free_space();
   // After a restart, the spare has its disk space but must be filled again.
   Open(&node_);
   node_.files.set_capacity(node_.files.used_bytes());
   Store({BootstrapOf(kOurs), EntryOf(2, 1, std::string(8'000, '7'))});
-  EXPECT_EQ(storage_.log->room(), room);
+  EXPECT_EQ(storage_.log->free_space(), free_space);
   EXPECT_EQ(IdentityOf(&node_), ClusterId());
   node_.files.set_capacity(uint64_t{1} << 30);
   ASSERT_TRUE(storage_.log->MakeRoom().ok());

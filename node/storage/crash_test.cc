@@ -278,7 +278,7 @@ TEST(CrashTest, AfterAFailureOfTheDiskNothingIsAcknowledgedAndNothingIsLost) {
       run.log()->Append({HardStateOf(run.model().term + 9)});
       ASSERT_FALSE(run.log()->Sync().ok());
       ASSERT_FALSE(run.log()->DropBelow(Index(1'000'000)).ok());
-      ASSERT_EQ(run.log()->room(), 0u);
+      ASSERT_EQ(run.log()->free_space(), 0u);
       ASSERT_EQ(node.files.operations(), at) << "it went on after a failure";
     }
     Random random(n);

@@ -57,7 +57,7 @@ class EarlyWriteTest : public testing::Test {
                            {.segment_bytes = kSegmentSize});
   }
   // Returns when the spare is complete, the disk is full, or the log has failed.
-  static absl::Status MakeAllRoom(LogStore* log) {
+  static absl::Status MakeAllSpace(LogStore* log) {
     absl::StatusOr<bool> more = true;
     while (more.ok() && *more) more = log->MakeRoom();
     return more.status();
@@ -122,7 +122,7 @@ TEST_F(EarlyWriteTest, TheLogFailsIfABrokenDiskHasLostZerosOfTheSpare) {
   absl::StatusOr<NodeStorage> node = OpenNode();
   ASSERT_TRUE(node.ok()) << node.status();
   next_early_write_error = EIO;
-  EXPECT_FALSE(MakeAllRoom(node->log.get()).ok());
+  EXPECT_FALSE(MakeAllSpace(node->log.get()).ok());
 }
 
 // Otherwise the records of a recycled segment would stay in the next segment.
@@ -130,9 +130,9 @@ TEST_F(EarlyWriteTest, ZerosWhoseSyncFailedOnAFullDiskAreWrittenAgain) {
   absl::StatusOr<NodeStorage> node = OpenNode();
   ASSERT_TRUE(node.ok()) << node.status();
   next_early_write_error = ENOSPC;
-  ASSERT_EQ(MakeAllRoom(node->log.get()), absl::OkStatus());
+  ASSERT_EQ(MakeAllSpace(node->log.get()), absl::OkStatus());
   ASSERT_TRUE(node->log->full());
-  ASSERT_EQ(MakeAllRoom(node->log.get()), absl::OkStatus());
+  ASSERT_EQ(MakeAllSpace(node->log.get()), absl::OkStatus());
   EXPECT_FALSE(node->log->full());
   const std::string spare = ReadFile(dir_ + "/n1/spare");
   EXPECT_EQ(spare.size(), kSegmentSize);

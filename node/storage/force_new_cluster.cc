@@ -35,11 +35,11 @@ raft::EntryRef NewConfiguration(raft::LogPosition at, const raft::Configuration&
 
 absl::Status MakeRoomFor(const raft::Entry& entry, LogStore* log) {
   absl::StatusOr<bool> more = true;
-  while (log->room() < raft::RoomFor(entry) && *more) {
+  while (log->free_space() < raft::DiskBytes(entry) && *more) {
     more = log->MakeRoom();
     if (!more.ok()) return more.status();
   }
-  if (log->room() >= raft::RoomFor(entry)) return absl::OkStatus();
+  if (log->free_space() >= raft::DiskBytes(entry)) return absl::OkStatus();
   return absl::ResourceExhaustedError(
       "no new cluster was forced: the disk has no room for its configuration. Make room there, "
       "then start the node again");
@@ -138,7 +138,8 @@ absl::Status ForceNewCluster(const NodeId& node_id, ClusterId replaced, Random* 
   const Member self{node_id, new_incarnation.incarnation};
   const raft::HardState vote{term, self};
   const raft::EntryRef entry = NewConfiguration({term, last.index.Next()}, old, last, self, random);
-  if (absl::Status room = MakeRoomFor(*entry, storage->log.get()); !room.ok()) return room;
+  if (absl::Status free_space = MakeRoomFor(*entry, storage->log.get()); !free_space.ok())
+    return free_space;
   // Write the configuration entry last, because it creates the new cluster. A crash may persist
   // only part of this batch, and the entry must not survive without the other two records (see
   // IsForcedHere).

@@ -29,10 +29,10 @@ class RecordingLogStore final : public LogStore {
   }
   void NoteCommitted(Index) override {}
   absl::Status WriteHint() override { return absl::OkStatus(); }
-  uint64_t room() const override { return room_bytes; }
+  uint64_t free_space() const override { return space_bytes; }
   absl::StatusOr<bool> MakeRoom() override {
     if (parts_to_prepare == 0) return false;
-    room_bytes += 100;
+    space_bytes += 100;
     return --parts_to_prepare > 0;
   }
   absl::Status DropBelow(Index) override { return absl::OkStatus(); }
@@ -40,7 +40,7 @@ class RecordingLogStore final : public LogStore {
   std::vector<server::Record> appended;
   size_t synced = 0;
   absl::Status sync_status;
-  uint64_t room_bytes = 1'000'000;
+  uint64_t space_bytes = 1'000'000;
   int parts_to_prepare = 0;
 };
 
@@ -221,7 +221,7 @@ TEST_F(ForcedNewCluster, NeedsAClusterThatWas) {
 
 TEST_F(ForcedNewCluster, PreparesTheRoomThatItNeeds) {
   RecoverLog();
-  log().room_bytes = 0;
+  log().space_bytes = 0;
   log().parts_to_prepare = 1'000;
   ASSERT_TRUE(Force().ok());
   EXPECT_EQ(log().synced, 3u);
@@ -229,7 +229,7 @@ TEST_F(ForcedNewCluster, PreparesTheRoomThatItNeeds) {
 
 TEST_F(ForcedNewCluster, DoesNothingOnAFullDisk) {
   RecoverLog();
-  log().room_bytes = 0;
+  log().space_bytes = 0;
   EXPECT_TRUE(absl::IsResourceExhausted(Force()));
   EXPECT_TRUE(log().appended.empty());
   EXPECT_EQ(storage_.recovered.log.size(), 2u);

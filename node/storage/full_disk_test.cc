@@ -19,8 +19,8 @@ namespace {
 
 using Records = std::vector<server::Record>;
 
-uint64_t RoomFor(const server::Record& record) {
-  return raft::RoomFor(*std::get<raft::EntryRef>(record));
+uint64_t DiskBytes(const server::Record& record) {
+  return raft::DiskBytes(*std::get<raft::EntryRef>(record));
 }
 
 class FullDiskTest : public testing::Test {
@@ -31,7 +31,7 @@ class FullDiskTest : public testing::Test {
     ASSERT_TRUE(opened.ok()) << opened.status();
     storage_ = *std::move(opened);
   }
-  void MakeAllRoom() {
+  void MakeAllSpace() {
     absl::StatusOr<bool> more = true;
     while (more.ok() && *more) more = storage_.log->MakeRoom();
     ASSERT_TRUE(more.ok()) << more.status();
@@ -49,7 +49,7 @@ class FullDiskTest : public testing::Test {
   void FillWithEntries(size_t value_bytes) {
     while (true) {
       const server::Record entry = NextEntry(value_bytes);
-      if (RoomFor(entry) > storage_.log->room()) break;
+      if (DiskBytes(entry) > storage_.log->free_space()) break;
       ASSERT_EQ(Store(entry), absl::OkStatus());
       ASSERT_TRUE(storage_.log->MakeRoom().ok());
     }
@@ -66,16 +66,16 @@ class FullDiskTest : public testing::Test {
 TEST_F(FullDiskTest, RoomIsScarceLongBeforeTheDiskIsFullAndUntilTheLogIsDropped) {
   constexpr uint64_t kFree = 2 << 20;
   Open();
-  MakeAllRoom();
+  MakeAllSpace();
   node_.files.set_capacity(node_.files.used_bytes() + kFree);
   while (!storage_.log->scarce()) {
     ASSERT_EQ(Store(NextEntry(300)), absl::OkStatus());
-    MakeAllRoom();
+    MakeAllSpace();
   }
   EXPECT_GT(node_.files.FreeBytes(""), kFree * 3 / 4);
   EXPECT_LT(node_.files.FreeBytes(""), kFree * 7 / 8);
   ASSERT_EQ(storage_.log->DropBelow(Index(index_)), absl::OkStatus());
-  MakeAllRoom();
+  MakeAllSpace();
   EXPECT_FALSE(storage_.log->scarce());
 }
 
@@ -100,8 +100,8 @@ TEST_F(FullDiskTest, EntriesThatFitGoVotesAlwaysGoAndServiceComesBack) {
     ASSERT_EQ(Remember(storage_.recovered), SumOf(records_));
 
     node_.files.set_capacity(used + free + (256 << 10));
-    MakeAllRoom();
-    ASSERT_GT(storage_.log->room(), 8u << 10);
+    MakeAllSpace();
+    ASSERT_GT(storage_.log->free_space(), 8u << 10);
     FillWithEntries(300);
     Open();
     ASSERT_EQ(Remember(storage_.recovered), SumOf(records_));
@@ -122,7 +122,7 @@ TEST_F(FullDiskTest, WhatWasPromisedRoomHasItThoughTheDiskIsFullByThen) {
                              static_cast<uint64_t>(random.Between(0, 200 << 10)));
     for (int64_t i = random.Between(0, 60); i > 0; --i) {
       const server::Record entry = NextEntry(static_cast<size_t>(random.Between(1, 900)));
-      if (RoomFor(entry) > storage_.log->room()) {
+      if (DiskBytes(entry) > storage_.log->free_space()) {
         --index_;
         continue;
       }
@@ -131,16 +131,16 @@ TEST_F(FullDiskTest, WhatWasPromisedRoomHasItThoughTheDiskIsFullByThen) {
       ASSERT_TRUE(storage_.log->MakeRoom().ok());
     }
     if (random.Between(0, 3) == 0) Open();
-    if (random.Between(0, 3) > 0) MakeAllRoom();
-    uint64_t room = storage_.log->room();
+    if (random.Between(0, 3) > 0) MakeAllSpace();
+    uint64_t free_space = storage_.log->free_space();
     node_.files.set_capacity(0);
     for (int vote = 0; vote < 8; ++vote) ASSERT_EQ(Store(HardStateOf(++term_)), absl::OkStatus());
     Records batch;
     while (true) {
       const int64_t max = random.Between(1, 14'000);
       batch.push_back(NextEntry(static_cast<size_t>(random.Between(1, max))));
-      if (RoomFor(batch.back()) > room) break;
-      room -= RoomFor(batch.back());
+      if (DiskBytes(batch.back()) > free_space) break;
+      free_space -= DiskBytes(batch.back());
     }
     batch.pop_back();
     storage_.log->Append(batch);
@@ -153,16 +153,16 @@ TEST_F(FullDiskTest, WhatWasPromisedRoomHasItThoughTheDiskIsFullByThen) {
 
 TEST_F(FullDiskTest, WhatASnapshotStandsForMakesRoomOnAFullDisk) {
   Open();
-  MakeAllRoom();
+  MakeAllSpace();
   while (node_.Segments().size() < 4) ASSERT_EQ(Store(NextEntry(300)), absl::OkStatus());
   ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(index_)}), absl::OkStatus());
   node_.files.set_capacity(node_.files.used_bytes());
   FillWithEntries(300);
-  MakeAllRoom();
-  const uint64_t before = storage_.log->room();
+  MakeAllSpace();
+  const uint64_t before = storage_.log->free_space();
   ASSERT_EQ(storage_.log->DropBelow(Index(index_ - 10)), absl::OkStatus());
-  MakeAllRoom();
-  EXPECT_GT(storage_.log->room(), before + (8 << 10));
+  MakeAllSpace();
+  EXPECT_GT(storage_.log->free_space(), before + (8 << 10));
   FillWithEntries(300);
   Open();
   ASSERT_EQ(storage_.recovered.log.back()->at.index.value(), index_);
@@ -177,7 +177,7 @@ TEST_F(FullDiskTest, AnIdleLogTakesTwoSegmentsAndAReserve) {
     }
     ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(index_)}), absl::OkStatus());
     ASSERT_EQ(storage_.log->DropBelow(Index(index_ + 1)), absl::OkStatus());
-    MakeAllRoom();
+    MakeAllSpace();
     EXPECT_EQ(node_.Segments().size(), 1u);
     EXPECT_LE(node_.files.used_bytes(), (3u << 14) + (2u << 12));
   }

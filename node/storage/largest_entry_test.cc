@@ -38,7 +38,7 @@ TEST(LargestEntry, OfALineTakesNoMoreThanHalfOfTheLeastSegment) {
   protocol::Txn txn;
   const std::string op = R"(["r",1,1],)";
   txn.ops.assign(limits.line / op.size(), {protocol::TxnOp::Kind::kWrite, "1", "1"});
-  EXPECT_LT(raft::RoomFor(*EntryWith(3, kv::Encode({{2, 1, 1}, txn}))),
+  EXPECT_LT(raft::DiskBytes(*EntryWith(3, kv::Encode({{2, 1, 1}, txn}))),
             MinSegmentBytes(limits) / 2);
 }
 

@@ -17,7 +17,7 @@ class MemoryLog final : public LogStore {
   absl::Status Sync() override { return absl::OkStatus(); }
   void NoteCommitted(Index /*index*/) override {}
   absl::Status WriteHint() override { return absl::OkStatus(); }
-  uint64_t room() const override { return kUnlimitedRoom; }
+  uint64_t free_space() const override { return kUnlimitedSpace; }
   absl::StatusOr<bool> MakeRoom() override { return false; }
   absl::Status DropBelow(Index /*first*/) override { return absl::OkStatus(); }
 };

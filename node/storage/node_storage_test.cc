@@ -52,7 +52,7 @@ TEST_F(NodeStorageTest, AFreshOneRemembersNothingAndIsTheGivenIncarnation) {
   EXPECT_EQ(Remember(storage.recovered), SumOf({}));
   EXPECT_EQ(storage.recovered.log_base, raft::LogPosition());
   EXPECT_TRUE(storage.notices.empty());
-  EXPECT_GT(storage.log->room(), 3u << 20);
+  EXPECT_GT(storage.log->free_space(), 3u << 20);
 }
 
 TEST_F(NodeStorageTest, AReopenedOneRemembersWhatWasSyncedAndWhoItIs) {
@@ -232,7 +232,7 @@ TEST(MemoryStorageTest, ForgetsEverythingButWhoItIs) {
   EXPECT_TRUE(storage.fresh);
   storage.log->Append({EntryOf(1, 1)});
   EXPECT_EQ(storage.log->Sync(), absl::OkStatus());
-  EXPECT_EQ(storage.log->room(), std::numeric_limits<uint64_t>::max());
+  EXPECT_EQ(storage.log->free_space(), std::numeric_limits<uint64_t>::max());
   EXPECT_FALSE(*storage.log->MakeRoom());
   EXPECT_EQ(Remember(storage.recovered), SumOf({}));
   EXPECT_NE(storage.snapshots, nullptr);

@@ -38,19 +38,19 @@ class LittleStore final : public SnapshotStore {
   }
   void Keep(std::vector<raft::Snapshot> /*snapshots*/) override {}
   absl::Status Receive(const raft::SnapshotPiece& /*piece*/) override {
-    if (room_for_pieces == 0) return absl::ResourceExhaustedError("full");
-    --room_for_pieces;
+    if (space_for_pieces == 0) return absl::ResourceExhaustedError("full");
+    --space_for_pieces;
     return absl::OkStatus();
   }
   void SetSpareMemory(uint64_t /*bytes*/) override {}
   absl::StatusOr<bool> Fits(const raft::Snapshot& /*snapshot*/) override { return fits; }
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(const raft::Snapshot&) override {
-    if (!room_to_install) return absl::ResourceExhaustedError("full");
+    if (!space_to_install) return absl::ResourceExhaustedError("full");
     return std::make_shared<kv::StateMachine>();
   }
 
-  int room_for_pieces = 0;
-  bool room_to_install = true;
+  int space_for_pieces = 0;
+  bool space_to_install = true;
   bool fits = true;
   int abandoned = 0;
 };
@@ -66,7 +66,7 @@ class SnapshotPieces : public testing::Test {
   }
   static bool Refuses(const server::Input& news) {
     const auto* written = std::get_if<server::PieceWritten>(&news);
-    return written != nullptr && !written->had_room;
+    return written != nullptr && !written->had_space;
   }
 
   LittleStore store_;
@@ -74,7 +74,7 @@ class SnapshotPieces : public testing::Test {
 };
 
 TEST_F(SnapshotPieces, ThatFindNoRoomAreRefusedAndSoIsEachBehindThem) {
-  store_.room_for_pieces = 1;
+  store_.space_for_pieces = 1;
   EXPECT_FALSE(Refuses(Receive(0).at(0)));
   for (const uint64_t offset : {10, 20}) {
     const std::vector<server::Input> news = Receive(offset);
@@ -85,14 +85,14 @@ TEST_F(SnapshotPieces, ThatFindNoRoomAreRefusedAndSoIsEachBehindThem) {
 
 TEST_F(SnapshotPieces, AreNotWrittenBehindOneThatWasRefusedThoughThereIsRoomAgain) {
   EXPECT_TRUE(Refuses(Receive(0).at(0)));
-  store_.room_for_pieces = 3;
+  store_.space_for_pieces = 3;
   EXPECT_TRUE(Refuses(Receive(10).at(0)));
-  EXPECT_EQ(store_.room_for_pieces, 3);
+  EXPECT_EQ(store_.space_for_pieces, 3);
 }
 
 TEST_F(SnapshotPieces, AreTakenAgainOnceTheSnapshotBeginsAnew) {
   EXPECT_TRUE(Refuses(Receive(0).at(0)));
-  store_.room_for_pieces = 3;
+  store_.space_for_pieces = 3;
   EXPECT_FALSE(Refuses(Receive(0).at(0)));
   EXPECT_FALSE(Refuses(Receive(10).at(0)));
   const std::vector<server::Input> last = Receive(20);
@@ -101,8 +101,8 @@ TEST_F(SnapshotPieces, AreTakenAgainOnceTheSnapshotBeginsAnew) {
 }
 
 TEST_F(SnapshotPieces, ThatAreWrittenAndFindNoRoomToBeInstalledAreRefusedBehindTheLast) {
-  store_.room_for_pieces = 3;
-  store_.room_to_install = false;
+  store_.space_for_pieces = 3;
+  store_.space_to_install = false;
   Receive(0);
   Receive(10);
   const std::vector<server::Input> last = Receive(20);
@@ -114,7 +114,7 @@ TEST_F(SnapshotPieces, ThatAreWrittenAndFindNoRoomToBeInstalledAreRefusedBehindT
 class SnapshotThatDoesNotFitInMemory : public SnapshotPieces {
  protected:
   SnapshotThatDoesNotFitInMemory() {
-    store_.room_for_pieces = 4;
+    store_.space_for_pieces = 4;
     store_.fits = false;
     Receive(0);
     Receive(10);
@@ -137,7 +137,7 @@ TEST_F(SnapshotThatDoesNotFitInMemory, IsDeletedIfTheNodeDoesNotNeedIt) {
 }
 
 TEST_F(SnapshotThatDoesNotFitInMemory, FailsToLoadOnAFullDisk) {
-  store_.room_to_install = false;
+  store_.space_to_install = false;
   EXPECT_FALSE(Loads());
 }
 

@@ -47,7 +47,7 @@ struct raft::StateView {
 
  private:
   void Add(const Log& log) const;
-  void Add(const Room& room) const;
+  void Add(const FreeSpace& free_space) const;
   void Add(Duration duration) const { digest->Add(static_cast<uint64_t>(duration.us)); }
   void Add(const Timeouts& timeouts) const;
   void Add(const DecayingMax& measured) const;
@@ -72,7 +72,7 @@ void raft::StateView::Add(const Raft& raft) {
                incarnation_changed, log, commit_index, adopted_cluster, role, incarnations,
                peer_infos, durable_index, unpersisted, persisted_sequence, written_sequence,
                log_changed, snapshot, retention, readable_base, log_unreadable, kept_snapshots,
-               incoming, installing, room, loading, backpressure, command_filter, quarantined,
+               incoming, installing, free_space, loading, backpressure, command_filter, quarantined,
                contradicted, lost, removed_at, was_up_to_date, reported_unlisted, reported_leader,
                bootstrap_answers, refused_terms, refused_entry, refuted_term, timeouts,
                own_election, yielded_in, blocks_election, leader_boot_id, next_read_id,
@@ -105,7 +105,7 @@ void raft::StateView::Add(const Raft& raft) {
   if (incoming) Add(*incoming);
   digest->Add(uint64_t{installing.has_value()});
   if (installing) digest->Add(*installing);
-  Add(room);
+  Add(free_space);
   Add(timeouts);
   Add(own_election);
   digest->Add(yielded_in);
@@ -125,8 +125,8 @@ void raft::StateView::Add(const Log& log) const {
   for (const auto& [entry, term, end_bytes] : entries) digest->Add(entry);
 }
 
-void raft::StateView::Add(const Room& room) const {
-  const auto& [known, full, sequence, bytes, in_flight, used, steps] = room;
+void raft::StateView::Add(const FreeSpace& free_space) const {
+  const auto& [known, full, sequence, bytes, in_flight, used, steps] = free_space;
   digest->Add(uint64_t{known}).Add(uint64_t{full});
   if (!known) return;
   digest->Add(sequence - persisted).Add(bytes).Add(uint64_t{steps.size()});

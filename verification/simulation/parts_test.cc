@@ -96,10 +96,10 @@ TEST(SimulatedDisk, ThatIsFullHasRoomOnceItIsFreed) {
   disk.Open(Me(), 1, &problem);
   ASSERT_EQ(problem, "");
   disk.Fill(0);
-  const server::Room full = disk.LookForRoom();
+  const server::FreeSpace full = disk.CheckFreeSpace();
   EXPECT_TRUE(full.full);
   disk.Free();
-  const server::Room freed = disk.LookForRoom();
+  const server::FreeSpace freed = disk.CheckFreeSpace();
   EXPECT_FALSE(freed.full);
   EXPECT_GE(freed.bytes, full.bytes);
 }

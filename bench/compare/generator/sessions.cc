@@ -32,11 +32,12 @@ void SetSessionKey(uint32_t number, std::string& key) {
 
 void SessionValues::Set(uint32_t number, uint32_t version, std::string& value) const {
   const size_t bytes = least_bytes_ + version % (most_bytes_ - least_bytes_ + 1);
-  // `room` is the number of bytes left for the text and the items. The final 1 is for the closing
-  // brace. The closing bracket takes no extra byte, because it replaces the last item's comma.
-  const size_t room = bytes - kBeforeText.size() - kBeforeItems.size() - 1;
-  const size_t items = (room - kLeastTextBytes) / kItem.size();
-  const size_t text_end = kBeforeText.size() + room - items * kItem.size();
+  // `free_space` is the number of bytes left for the text and the items. The final 1 is for the
+  // closing brace. The closing bracket takes no extra byte, because it replaces the last item's
+  // comma.
+  const size_t free_space = bytes - kBeforeText.size() - kBeforeItems.size() - 1;
+  const size_t items = (free_space - kLeastTextBytes) / kItem.size();
+  const size_t text_end = kBeforeText.size() + free_space - items * kItem.size();
   uint64_t random = uint64_t{number} << 32 | version;
   value = kBeforeText;
   AppendHex(version, value);

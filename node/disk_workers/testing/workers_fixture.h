@@ -91,7 +91,7 @@ class FakeLog final : public storage::LogStore {
     const auto written = [&] { return !hints.empty() && hints.back() == committed; };
     EXPECT_TRUE(changed_.wait_for(lock, kTimeout, written)) << committed;
   }
-  uint64_t room() const override { return free; }
+  uint64_t free_space() const override { return free; }
   bool full() const override { return disk_full; }
   absl::StatusOr<bool> MakeRoom() override {
     {
@@ -225,9 +225,10 @@ inline std::string Word(const server::Input& input) {
       Overloaded{[](const server::Persisted& done) {
                    return "persisted " + std::to_string(done.sequence);
                  },
-                 [](const server::Room& room) {
-                   return "room " + std::to_string(room.bytes) + " behind " +
-                          std::to_string(room.sequence) + (room.full ? " on a full disk" : "");
+                 [](const server::FreeSpace& free_space) {
+                   return "room " + std::to_string(free_space.bytes) + " behind " +
+                          std::to_string(free_space.sequence) +
+                          (free_space.full ? " on a full disk" : "");
                  },
                  [](const server::SliceAccepted&) -> std::string { return "slice taken"; },
                  [](const server::SnapshotTaken& taken) -> std::string {
@@ -237,8 +238,8 @@ inline std::string Word(const server::Input& input) {
                    return "read " + std::to_string(bytes.piece.bytes.size());
                  },
                  [](const server::PieceWritten& written) {
-                   return written.had_room ? "written to " + std::to_string(written.end)
-                                           : "no room for the piece";
+                   return written.had_space ? "written to " + std::to_string(written.end)
+                                            : "no room for the piece";
                  },
                  [](const server::SnapshotReceived& received) {
                    return received.machine != nullptr ? "installed"
@@ -269,9 +270,9 @@ class WorkersTest : public ::testing::Test {
     snapshots_.gate.Open();
   }
 
-  void Make(Runs runs, uint64_t enough_room = 0) { Make({runs, runs, enough_room}); }
+  void Make(Runs runs, uint64_t enough_space = 0) { Make({runs, runs, enough_space}); }
   // The thread that looks at the lock wakes up for that, and the others only if they are woken.
-  void MakeWithLock(Runs runs) { Make({runs, runs, /*enough_room=*/0, &lock_}); }
+  void MakeWithLock(Runs runs) { Make({runs, runs, /*enough_space=*/0, &lock_}); }
   void Make(const WorkersOptions& options) {
     workers_.reset();  // the last ones still use the log
     workers_ = std::make_unique<Workers>(&log_, &snapshots_, options);

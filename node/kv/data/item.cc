@@ -26,7 +26,7 @@ constexpr size_t kMaxBytes = std::numeric_limits<uint32_t>::max();
 // If this bit is set, an item's stored expiry is a ttl_ms. Otherwise it is a deadline_ms.
 constexpr uint64_t kNotFixed = uint64_t{1} << 63;
 
-size_t RoomFor(size_t text_bytes, bool expires) {
+size_t DiskBytes(size_t text_bytes, bool expires) {
   return text_bytes + (expires || text_bytes >= Item::kLongText ? sizeof(uint64_t) : 0);
 }
 
@@ -38,9 +38,9 @@ uint64_t HashWithVersion(uint64_t hash, const KeyVersion& version) {
   return version.expires() ? HashStep(HashStep(hash, version.ttl_ms), version.deadline_ms) : hash;
 }
 
-Item::Item(std::string_view key, size_t room, uint32_t epoch)
+Item::Item(std::string_view key, size_t free_space, uint32_t epoch)
     : epoch_(epoch),
-      arena_(static_cast<uint32_t>(room)),
+      arena_(static_cast<uint32_t>(free_space)),
       key_bytes_(static_cast<uint32_t>(key.size())) {
   static_assert(offsetof(Item, text_bytes_) + sizeof text_bytes_ == kHeadBytes);
   std::memcpy(bytes(), key.data(), key.size());
@@ -53,11 +53,11 @@ Item* Item::New(BlockPool* blocks, std::string_view key, std::string_view text, 
 }
 
 void* Item::Allocate(BlockPool* blocks, const KeyPart& part) {
-  return Take(blocks, part.key, RoomFor(part.value.size(), part.version.expires()));
+  return Take(blocks, part.key, DiskBytes(part.value.size(), part.version.expires()));
 }
 
 Item* Item::NewAt(void* block, const KeyPart& part, uint64_t key_hash, uint32_t epoch) {
-  Item* item = Place(block, part.key, RoomFor(part.value.size(), part.version.expires()), epoch);
+  Item* item = Place(block, part.key, DiskBytes(part.value.size(), part.version.expires()), epoch);
   item->Assign(key_hash, part.value, part.version);
   return item;
 }
@@ -73,9 +73,9 @@ Item* Item::List(BlockPool* blocks, std::string_view key, std::string_view eleme
 Item* Item::Longer(BlockPool* blocks, const Item& list, std::string_view element, uint32_t epoch,
                    Sizing sizing) {
   const size_t bytes = list.BytesWith(element);
-  const size_t room =
-      sizing == Sizing::kExact ? RoomFor(bytes, /*expires=*/false) : bytes + bytes / 2;
-  Item* item = Place(Take(blocks, list.key(), room), list.key(), room, epoch);
+  const size_t free_space =
+      sizing == Sizing::kExact ? DiskBytes(bytes, /*expires=*/false) : bytes + bytes / 2;
+  Item* item = Place(Take(blocks, list.key(), free_space), list.key(), free_space, epoch);
   std::memcpy(item->text_begin(), list.text().data(), list.text().size());
   item->text_bytes_ = list.text_bytes_;
   item->hash_state_ = list.hash_state_;
@@ -94,15 +94,15 @@ Item* Item::MoveTo(BlockPool* to, BlockPool* from) {
   return static_cast<Item*>(to->TakeOver(from, this, BlockBytesFor(arena_)));
 }
 
-void* Item::Take(BlockPool* blocks, std::string_view key, size_t room) {
-  TM_ASSERT(key.size() + room <= kMaxBytes);
-  return blocks->Take(BlockPool::RoundUp(kHeadBytes + key.size() + room));
+void* Item::Take(BlockPool* blocks, std::string_view key, size_t free_space) {
+  TM_ASSERT(key.size() + free_space <= kMaxBytes);
+  return blocks->Take(BlockPool::RoundUp(kHeadBytes + key.size() + free_space));
 }
 
-Item* Item::Place(void* block, std::string_view key, size_t room, uint32_t epoch) {
+Item* Item::Place(void* block, std::string_view key, size_t free_space, uint32_t epoch) {
   const size_t fixed = kHeadBytes + key.size();
-  const size_t bytes = BlockPool::RoundUp(fixed + room);
-  return new (block) Item(key, bytes <= kMaxFilled ? bytes - fixed : room, epoch);
+  const size_t bytes = BlockPool::RoundUp(fixed + free_space);
+  return new (block) Item(key, bytes <= kMaxFilled ? bytes - fixed : free_space, epoch);
 }
 
 KeyVersion Item::version() const {
@@ -117,7 +117,7 @@ void Item::SetVersion(const KeyVersion& version) {
   mod_index_ = version.mod_index;
   expires_ = version.expires() ? 1 : 0;
   if (!expires_) return;
-  Reserve(RoomFor(text_bytes_, /*expires=*/true));
+  Reserve(DiskBytes(text_bytes_, /*expires=*/true));
   const uint64_t expiry = version.ttl_ms != 0 ? version.ttl_ms | kNotFixed : version.deadline_ms;
   std::memcpy(text_begin() + arena_ - sizeof expiry, &expiry, sizeof expiry);
 }
@@ -128,18 +128,18 @@ uint64_t Item::Hash() const {
 
 size_t Item::Footprint() const { return BlockPool::Footprint(kHeadBytes + key_bytes_ + arena_); }
 
-size_t Item::BlockBytesFor(size_t room) const {
-  return BlockPool::RoundUp(kHeadBytes + key_bytes_ + room);
+size_t Item::BlockBytesFor(size_t free_space) const {
+  return BlockPool::RoundUp(kHeadBytes + key_bytes_ + free_space);
 }
 
-void Item::Reserve(size_t room) {
-  if (room <= arena_) return;
-  TM_ASSERT(BlockBytesFor(room) == BlockBytesFor(arena_));
-  arena_ = static_cast<uint32_t>(room);
+void Item::Reserve(size_t free_space) {
+  if (free_space <= arena_) return;
+  TM_ASSERT(BlockBytesFor(free_space) == BlockBytesFor(arena_));
+  arena_ = static_cast<uint32_t>(free_space);
 }
 
 bool Item::Fits(size_t text_bytes, bool expires, Sizing sizing) const {
-  const size_t needed = RoomFor(text_bytes, expires);
+  const size_t needed = DiskBytes(text_bytes, expires);
   if (sizing == Sizing::kExact) return BlockBytesFor(needed) == BlockBytesFor(arena_);
   return needed <= arena_ && arena_ - needed <= arena_ / 2 + kSpare;
 }
@@ -156,7 +156,7 @@ void Item::Assign(uint64_t key_hash, std::string_view text, const KeyVersion& ve
 
 bool Item::FitsWith(std::string_view element, Sizing sizing) const {
   if (sizing == Sizing::kExact) return Fits(BytesWith(element), /*expires=*/false, sizing);
-  return RoomFor(BytesWith(element), /*expires=*/false) <= arena_;
+  return DiskBytes(BytesWith(element), /*expires=*/false) <= arena_;
 }
 
 void Item::Append(std::string_view element) {

@@ -98,13 +98,13 @@ class Item {
  private:
   friend class ItemList;
 
-  Item(std::string_view key, size_t room, uint32_t epoch);
-  static void* Take(BlockPool* blocks, std::string_view key, size_t room);
-  static Item* Place(void* block, std::string_view key, size_t room, uint32_t epoch);
-  size_t BlockBytesFor(size_t room) const;
-  // Grows the value's capacity to `room` bytes within the current block. REQUIRES: the block is
-  // large enough.
-  void Reserve(size_t room);
+  Item(std::string_view key, size_t free_space, uint32_t epoch);
+  static void* Take(BlockPool* blocks, std::string_view key, size_t free_space);
+  static Item* Place(void* block, std::string_view key, size_t free_space, uint32_t epoch);
+  size_t BlockBytesFor(size_t free_space) const;
+  // Grows the value's capacity to `free_space` bytes within the current block. REQUIRES: the block
+  // is large enough.
+  void Reserve(size_t free_space);
   size_t BytesWith(std::string_view element) const;
 
   // The size of the fields below, without the padding after them.

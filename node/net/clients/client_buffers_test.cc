@@ -39,9 +39,9 @@ class ClientBuffers : public ::testing::Test {
                            &core_, &counts_);
     }
     int ends[2];
-    const int room = 4'096;
+    const int free_space = 4'096;
     TM_ASSERT(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
-    TM_ASSERT(setsockopt(ends[0], SOL_SOCKET, SO_SNDBUF, &room, sizeof room) == 0);
+    TM_ASSERT(setsockopt(ends[0], SOL_SOCKET, SO_SNDBUF, &free_space, sizeof free_space) == 0);
     ++counts_.connections;
     connections_->Add(ends[0], NewPlainTransport(ends[0]), protocol);
     clients_.push_back(ends[1]);

@@ -83,10 +83,10 @@ bool ClientPort::ReplaceIdle(int fd, const std::shared_ptr<const Acceptor>& acce
     // would exceed the limit, and CloseSurplus() would close a second one.
     ++counts_.lingering;
     threads_[index]->loop()->Post([this, index, fd, acceptor] {
-      const bool has_room = connections_[index]->CloseIdlest();
-      counts_.connections += has_room ? 1 : 0;
+      const bool has_space = connections_[index]->CloseIdlest();
+      counts_.connections += has_space ? 1 : 0;
       --counts_.lingering;
-      if (has_room)
+      if (has_space)
         return connections_[index]->Add(fd, acceptor->new_transport(fd), acceptor->protocol);
       threads_[0]->loop()->Post([this, fd, acceptor] { AcceptBeyondLimit(fd, *acceptor); });
     });

@@ -48,15 +48,15 @@ ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads, bool serves_ht
 
 size_t FitConnectionsToOpenFiles(size_t io_threads, bool serves_http, ClientOptions* clients,
                                  logging::Log* log) {
-  const ConnectionLimits room = LimitsFor(RaiseDescriptorLimit(), io_threads, serves_http);
-  if (room.clients < clients->max_connections) {
+  const ConnectionLimits free_space = LimitsFor(RaiseDescriptorLimit(), io_threads, serves_http);
+  if (free_space.clients < clients->max_connections) {
     log->Emit(Now(), {logging::Level::kWarning,
-                      Concat("the limit of open files leaves room for ", room.clients,
+                      Concat("the limit of open files leaves room for ", free_space.clients,
                              " connections of clients, not for the --max-connections of ",
                              clients->max_connections, ": raise it (ulimit -n)")});
-    clients->max_connections = room.clients;
+    clients->max_connections = free_space.clients;
   }
-  return room.peers;
+  return free_space.peers;
 }
 
 }  // namespace tidemark::net

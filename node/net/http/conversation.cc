@@ -174,10 +174,10 @@ bool Conversation::Advance() {
       over_ = true;
     } else if (channel_->Congested()) {
       return true;
-    } else if (state == State::kAwaitsRoom) {
+    } else if (state == State::kAwaitsSpace) {
       exchange_.state_ = State::kInStep;
       since_ = Time::Never();
-      std::exchange(exchange_.on_room_, nullptr)(&exchange_);
+      std::exchange(exchange_.on_space_, nullptr)(&exchange_);
     } else if (!ReadRequest()) {
       if (!input_ended_) return false;
       if (parser_.begun()) Break(Malformed("the input has ended within a request"));
@@ -386,7 +386,7 @@ void Conversation::EndExchange() {
   exchange_.state_ = State::kIdle;
   exchange_.body_ = Exchange::Body::kNotBegun;
   exchange_.on_reply_ = nullptr;
-  exchange_.on_room_ = nullptr;
+  exchange_.on_space_ = nullptr;
   exchange_.parameters_.clear();
   Empty(&exchange_.key_);
   Empty(&exchange_.headers_);

@@ -136,8 +136,8 @@ void Exchange::Ask(protocol::ClientRequest request, OnReply then) {
 }
 
 void Exchange::WhenSent(Step then) {
-  Leave(State::kAwaitsRoom);
-  on_room_ = std::move(then);
+  Leave(State::kAwaitsSpace);
+  on_space_ = std::move(then);
 }
 
 Resume Exchange::Suspend() {

@@ -117,7 +117,7 @@ class Exchange {
 
  private:
   friend class Conversation;
-  enum class State { kIdle, kInStep, kAsked, kAwaitsRoom, kSuspended, kEnded };
+  enum class State { kIdle, kInStep, kAsked, kAwaitsSpace, kSuspended, kEnded };
   enum class Body { kNotBegun, kPlain, kChunked };
 
   Exchange(const Site* site, const Request* request, Channel* channel);
@@ -138,7 +138,7 @@ class Exchange {
   std::vector<Parameter> parameters_;
   std::string headers_;
   OnReply on_reply_;
-  Step on_room_;
+  Step on_space_;
   Body body_ = Body::kNotBegun;
   bool wants_events_ = false;
   bool waits_long_ = false;

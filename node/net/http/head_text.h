@@ -25,9 +25,9 @@ void AppendAtOnce(std::string* out, const Pieces&... pieces) {
       return std::size(piece) - (std::is_array_v<Piece> ? 1 : 0);
     }
   };
-  const size_t room = (max_bytes(pieces) + ...);
+  const size_t free_space = (max_bytes(pieces) + ...);
   char usual[512];
-  const std::unique_ptr<char[]> large(room > sizeof usual ? new char[room] : nullptr);
+  const std::unique_ptr<char[]> large(free_space > sizeof usual ? new char[free_space] : nullptr);
   char* const begin = large != nullptr ? large.get() : usual;
   char* end = begin;
   const auto put = [&]<typename Piece>(const Piece& piece) {

@@ -134,14 +134,14 @@ Parser::Found Parser::Read(std::string_view* bytes, uint64_t max_body_bytes) {
   }
   while (!bytes->empty()) {
     const bool in_head = !parser->has_head();
-    const size_t room = in_head ? kMaxHeadBytes - state_->head_bytes : kMaxHeadBytes;
-    const std::string_view offered = bytes->substr(0, room);
+    const size_t free_space = in_head ? kMaxHeadBytes - state_->head_bytes : kMaxHeadBytes;
+    const std::string_view offered = bytes->substr(0, free_space);
     Code code;
     const size_t taken = parser->put(boost::asio::buffer(offered.data(), offered.size()), code);
     bytes->remove_prefix(taken);
     if (in_head) state_->head_bytes += taken;
     if (code == beast::http::error::need_more) {
-      if (offered.size() < room) return Found::kNothing;
+      if (offered.size() < free_space) return Found::kNothing;
       error_ = in_head ? HeadTooLong(request_) : Error{400, "the line before a chunk has no end"};
     } else if (code == beast::http::error::body_limit) {
       error_ = {413, Concat("the body is longer than ", max_body_bytes, " bytes")};

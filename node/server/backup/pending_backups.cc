@@ -33,7 +33,7 @@ Error BackupIsGone(const NodeView& node) {
           .reason = Reason::kCompacted};
 }
 
-Error NoRoomForBackup(const NodeView& node) {
+Error NoSpaceForBackup(const NodeView& node) {
   return {.code = ErrorCode::kUnavailable,
           .text = Concat("the disk of ", node.self(),
                          " has no room for the snapshot that a backup needs: ask another node"),
@@ -167,7 +167,7 @@ void PendingBackups::EndBeginning(const auto& ends, const Error& error) {
 
 void PendingBackups::SnapshotFailed() {
   EndBeginning([](const Beginning& request) { return request.need.has_value(); },
-               NoRoomForBackup(node_));
+               NoSpaceForBackup(node_));
 }
 
 void PendingBackups::Expire(Time until) {

@@ -212,7 +212,7 @@ bool Feeds::AnswerQuestions() {
   return has_asked || wanted.has_value();
 }
 
-bool Feeds::HasRoom(const Subscriber& subscriber) const {
+bool Feeds::HasCapacity(const Subscriber& subscriber) const {
   uint64_t window = subscriber.wants.window != 0 ? subscriber.wants.window : protocol::kFeedWindow;
   // Once the budget shared by all subscribers is used up, each gets only the minimum bytes in
   // flight. Until then each may use half of the budget, so that a hung one cannot use all of it.
@@ -240,7 +240,7 @@ std::optional<Error> Feeds::Push(Subscriber* subscriber) {
       return Unavailable(Reason::kBehind, "has another history");
   }
   const bool has_news = subscriber->sent == 0 || wants.loads || wants.since->index < applied;
-  if (!has_news || subscriber->credits.empty() || !HasRoom(*subscriber)) return std::nullopt;
+  if (!has_news || subscriber->credits.empty() || !HasCapacity(*subscriber)) return std::nullopt;
   if (store_.now() >= subscriber->next_push) return SendPage(subscriber);
   // The next page is due at `next_push`, but set the timer `max_age` later unless changes are left
   // over. Under steady writes, a write's step sends the page first, which saves a wake-up.

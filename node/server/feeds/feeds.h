@@ -93,7 +93,7 @@ class Feeds {
   void AddQuestion(protocol::ClientRef&& from, protocol::FeedRequest&& request);
   void ListReplicas(protocol::ClientRef&& from, const protocol::FeedRequest& request);
   protocol::FreshnessOk AnswerTo(Time arrived) const;
-  bool HasRoom(const Subscriber& subscriber) const;
+  bool HasCapacity(const Subscriber& subscriber) const;
   bool AnswerQuestions();
   // Sends at most one page. Returns an error if the subscription has to end.
   std::optional<protocol::Error> Push(Subscriber* subscriber);

@@ -55,14 +55,14 @@ void Reports::Add(Time now, std::vector<ReplicaReport>&& reports) {
     });
   }
   ReplicaReport& sender = reports.front();
-  if (!HasRoomFor(sender)) return;
+  if (!HasSpaceFor(sender)) return;
   kept_.try_emplace(sender.incarnation);
   for (ReplicaReport& below : std::span(reports).subspan(1))
-    HasRoomFor(below) ? Keep(now, std::move(below)) : CountAsUnlisted(below, &sender);
+    HasSpaceFor(below) ? Keep(now, std::move(below)) : CountAsUnlisted(below, &sender);
   Keep(now, std::move(sender));
 }
 
-bool Reports::HasRoomFor(const ReplicaReport& report) const {
+bool Reports::HasSpaceFor(const ReplicaReport& report) const {
   const size_t places = report.silent ? kKeepsSilentUpTo : protocol::kMaxKeptReports;
   return report.prefix.size() <= kMaxReportedPrefix &&
          (kept_.size() < places || kept_.contains(report.incarnation));

@@ -32,7 +32,7 @@ class Reports {
     uint64_t ReportedMsAgo(Time now) const;
   };
 
-  bool HasRoomFor(const protocol::ReplicaReport& report) const;
+  bool HasSpaceFor(const protocol::ReplicaReport& report) const;
   void Keep(Time now, protocol::ReplicaReport&& report);
 
   std::map<Incarnation, Kept> kept_;

@@ -139,11 +139,11 @@ bool LinkShare::Admit(uint64_t read, const Cost& cost, Time arrived) {
   Advance();
   Cancel(read);
   Flow& flow = flows_[cost.flow];
-  const bool has_room = HasRoom(cost.flow, flow);
-  if (has_room && flow.waiting.empty()) return true;
+  const bool has_space = HasCapacity(cost.flow, flow);
+  if (has_space && flow.waiting.empty()) return true;
   flow.waiting.emplace(arrived, read);
   waiting_[read] = {cost.flow, arrived};
-  if (!has_room || NextOf(cost.flow, flow).second != read) return false;
+  if (!has_space || NextOf(cost.flow, flow).second != read) return false;
   Cancel(read);
   return true;
 }
@@ -152,7 +152,7 @@ std::optional<uint64_t> LinkShare::TakeNext() {
   if (waiting_.empty()) return std::nullopt;
   Advance();
   for (const auto& [id, flow] : flows_) {
-    if (flow.waiting.empty() || !HasRoom(id, flow)) continue;
+    if (flow.waiting.empty() || !HasCapacity(id, flow)) continue;
     const uint64_t read = NextOf(id, flow).second;
     Cancel(read);
     return read;
@@ -167,7 +167,7 @@ void LinkShare::Cancel(uint64_t read) {
 
 // Whether another read of this group may be forwarded now. The size of that read is deliberately
 // ignored, so that even a very large read is forwarded eventually.
-bool LinkShare::HasRoom(const FlowId& id, const Flow& flow) const {
+bool LinkShare::HasCapacity(const FlowId& id, const Flow& flow) const {
   const bool is_old_poll = id.kind == RequestClass::kChanges && id.size_class == kOlderThanCopy;
   const bool debt_holds =
       is_old_poll ? backlog_.exists(now()) : now() < backlog_at_ + kDebtsOutlastBacklog;
@@ -284,8 +284,8 @@ void LinkShare::Earn(int64_t bytes) {
   if (!backlog_.exists(now())) return;
   recent_bytes_ += static_cast<double>(bytes);
   recent_spare_ += static_cast<double>(spare);
-  const double room = std::min(1.0, recent_spare_ / (recent_bytes_ + 1) / kSpareForFullShare);
-  const double share = kShareOfSpare * room * room;
+  const double free_space = std::min(1.0, recent_spare_ / (recent_bytes_ + 1) / kSpareForFullShare);
+  const double share = kShareOfSpare * free_space * free_space;
   const int64_t earned = std::max(static_cast<int64_t>(static_cast<double>(spare) * share),
                                   bytes / kBytesPerEarnedAtLeast);
   earned_now_ += earned;

@@ -108,7 +108,7 @@ class LinkShare {
   Time now() const { return store_.now(); }
   void Advance();
   void ReleaseOverdue();
-  bool HasRoom(const FlowId& id, const Flow& flow) const;
+  bool HasCapacity(const FlowId& id, const Flow& flow) const;
   int64_t MaxDebt() const;
   const Place& NextOf(const FlowId& id, const Flow& flow) const;
   void AdjustWindow(const Flight& flight);

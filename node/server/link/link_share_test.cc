@@ -55,17 +55,17 @@ class ReadThrottling : public ::testing::Test {
   // Throttled readers try to use half of the bandwidth. Unthrottled readers use `chosen_percent` of
   // the bandwidth. Returns the percentage of the bandwidth that the throttled readers got.
   int64_t Run(int64_t seconds, int64_t writes_percent, int64_t chosen_percent = 0) {
-    constexpr int64_t kRoom = kLink * kStepMs / 1'000;
+    constexpr int64_t kSpace = kLink * kStepMs / 1'000;
     int64_t answered = 0;
     for (int64_t step = 0; step < seconds * 1'000 / kStepMs; ++step) {
       Pass(kStepMs);
-      written_ += kRoom * writes_percent / 100;
-      int64_t left = kRoom;
-      for (int64_t percent = 0; percent < chosen_percent; ++percent, left -= kRoom / 100)
-        EXPECT_TRUE(Fetch("chosen", kRoom / 100, Cause::kClientsChoice));
-      for (int i = 0; has_readers_ && i < 10 && Fetch("page", kRoom / 20); ++i) {
-        left -= kRoom / 20;
-        answered += kRoom / 20;
+      written_ += kSpace * writes_percent / 100;
+      int64_t left = kSpace;
+      for (int64_t percent = 0; percent < chosen_percent; ++percent, left -= kSpace / 100)
+        EXPECT_TRUE(Fetch("chosen", kSpace / 100, Cause::kClientsChoice));
+      for (int i = 0; has_readers_ && i < 10 && Fetch("page", kSpace / 20); ++i) {
+        left -= kSpace / 20;
+        answered += kSpace / 20;
       }
       const int64_t fed = std::min(left, written_ - fed_);
       fed_ += fed;

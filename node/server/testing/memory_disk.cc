@@ -143,9 +143,9 @@ std::vector<Input> MemoryDisk::Perform(const Output& out) {
   committed_ = std::max(committed_, out.committed);
   std::vector<Input> news = std::exchange(late_, {});
   if (!out.records.empty()) Write(out, &news);
-  if (room && !hangs && (room != reported_room_ || !out.records.empty())) {
-    reported_room_ = room;
-    news.emplace_back(Room{out.sequence, *room, full && *room == 0, scarce});
+  if (free_space && !hangs && (free_space != reported_space_ || !out.records.empty())) {
+    reported_space_ = free_space;
+    news.emplace_back(FreeSpace{out.sequence, *free_space, full && *free_space == 0, scarce});
   }
   log_first_ = std::max(log_first_, out.log_first);
   if (records_.size() > compact_at_) Compact();

@@ -47,7 +47,7 @@ class MemoryDisk {
   bool slow = false;   // reports that it has taken a slice only with the next call
   kv::WriterLimits writers;  // of the states that it returns
   // The bytes for which there is room; nullopt: unlimited. Reported with the next step.
-  std::optional<uint64_t> room;
+  std::optional<uint64_t> free_space;
   bool scarce = false;  // is reported with the room
   bool snapshots_fit = true;
   bool log_readable = true;
@@ -93,7 +93,7 @@ class MemoryDisk {
   std::string snapshot_bytes_;
   // The snapshots that are being sent, with their contents. A crash deletes them.
   std::vector<std::pair<raft::Snapshot, std::string>> kept_;
-  std::optional<uint64_t> reported_room_;
+  std::optional<uint64_t> reported_space_;
   std::string taking_;
   std::vector<Input> late_;
   Arriving arriving_;

@@ -13,14 +13,14 @@ bool ForwardWindow::IsShort(size_t bytes) {
 
 // Returns whether another write may be forwarded. Its size is ignored, so that no write is too
 // large.
-bool ForwardWindow::HasRoom(const Lane& lane) const {
+bool ForwardWindow::HasCapacity(const Lane& lane) const {
   return lane.bytes < node_.options().raft.max_uncommitted_bytes;
 }
 
 bool ForwardWindow::Admit(uint64_t number, size_t bytes) {
   TM_ASSERT(bytes > 0);  // in Remove, zero means that the write was not admitted
   Lane& lane = LaneOf(bytes);
-  if (!HasRoom(lane)) {
+  if (!HasCapacity(lane)) {
     lane.waiting.insert(number);
     return false;
   }
@@ -43,7 +43,7 @@ void ForwardWindow::Remove(uint64_t number, size_t bytes) {
 
 std::optional<uint64_t> ForwardWindow::Next() const {
   for (const Lane* lane : {&short_, &long_}) {
-    if (!lane->waiting.empty() && HasRoom(*lane)) return *lane->waiting.begin();
+    if (!lane->waiting.empty() && HasCapacity(*lane)) return *lane->waiting.begin();
   }
   return std::nullopt;
 }

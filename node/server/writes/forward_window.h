@@ -38,7 +38,7 @@ class ForwardWindow {
 
   static bool IsShort(size_t bytes);
   Lane& LaneOf(size_t bytes) { return IsShort(bytes) ? short_ : long_; }
-  bool HasRoom(const Lane& lane) const;
+  bool HasCapacity(const Lane& lane) const;
 
   const NodeView& node_;
   Lane short_;

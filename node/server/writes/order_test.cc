@@ -23,7 +23,7 @@ class WritesInOrder : public ::testing::Test {
   // Sends a write that has to wait for log space, and returns its msg_id.
   static int64_t SendLongWrite(testing::Cluster* cluster) {
     cluster->Write("n1", "x", "0");
-    cluster->DeliverTogether("n1", {Room{.sequence = UINT32_MAX, .bytes = kLittle}});
+    cluster->DeliverTogether("n1", {FreeSpace{.sequence = UINT32_MAX, .bytes = kLittle}});
     return cluster->Send("n1", Write(std::string(2 * kLittle, '1')));
   }
   static protocol::RequestBody Write(const std::string& value) {
@@ -42,7 +42,7 @@ TEST_F(WritesInOrder, AShortWriteWaitsBehindALongOne) {
   const int64_t second = cluster_.Send("n1", Write("2"));
   cluster_.Advance(1'000);
   EXPECT_EQ(cluster_.Answer(second), nullptr);
-  cluster_.DeliverTogether("n1", {Room{.sequence = UINT32_MAX, .bytes = 10 * kLittle}});
+  cluster_.DeliverTogether("n1", {FreeSpace{.sequence = UINT32_MAX, .bytes = 10 * kLittle}});
   EXPECT_TRUE(IsDone(cluster_.Answer(first)));
   EXPECT_EQ(testing::ValueOf(cluster_.Read("n1", "x")), "2");
 }
@@ -50,7 +50,8 @@ TEST_F(WritesInOrder, AShortWriteWaitsBehindALongOne) {
 TEST_F(WritesInOrder, ADeleteGoesOnWhenAFullDiskRefusesTheWriteBeforeIt) {
   const int64_t first = SendLongWrite(&cluster_);
   const int64_t second = cluster_.Send("n1", protocol::WriteRequest{protocol::Delete{"x"}, {}});
-  cluster_.DeliverTogether("n1", {Room{.sequence = UINT32_MAX, .bytes = kLittle, .full = true}});
+  cluster_.DeliverTogether("n1",
+                           {FreeSpace{.sequence = UINT32_MAX, .bytes = kLittle, .full = true}});
   ASSERT_NE(cluster_.Answer(first), nullptr);
   EXPECT_EQ(testing::AsError(*cluster_.Answer(first)).reason, protocol::Reason::kNoRoom);
   EXPECT_TRUE(IsDone(cluster_.Answer(second)));

@@ -111,7 +111,7 @@ void PendingWrites::GiveIdAndPropose(Pending* write, protocol::Command* command)
 void PendingWrites::ProposeOrForward(Pending* write) {
   TM_ASSERT(write->has_id());
   pending_.ScheduleRetry(write, Time::Never());
-  if (!waiting_for_room_.empty()) waiting_for_room_.erase(write->number);
+  if (!waiting_for_space_.empty()) waiting_for_space_.erase(write->number);
   if (node_.leads()) return ProposeOwn(write);
   const NodeId leader = node_.leader();
   if (leader.empty()) return;
@@ -133,8 +133,8 @@ void PendingWrites::ProposeOrForward(Pending* write) {
   // reported a full disk. If it fits on this node's full disk, it probably fits on the leader's
   // too.
   const bool may_fit =
-      log_.disk_full() && node_.raft().HasRoomForCommands(size) && StoresNoValue(write->payload);
-  if (!may_fit && node_.now() < no_room_until_ && MayRefuse(*write, reported_obstacle_)) {
+      log_.disk_full() && node_.raft().HasSpaceForCommands(size) && StoresNoValue(write->payload);
+  if (!may_fit && node_.now() < no_space_until_ && MayRefuse(*write, reported_obstacle_)) {
     return Refuse(write, reported_obstacle_);
   }
   SetMayBeInALog(write);
@@ -150,7 +150,7 @@ void PendingWrites::ProposeOwn(Pending* write) {
   if (!log_.CanAppend(write->payload)) {
     const std::optional<Obstacle> obstacle = log_.ObstacleTo(write->payload);
     if (obstacle && MayRefuse(*write, *obstacle)) return Refuse(write, *obstacle);
-    waiting_for_room_.insert(write->number);
+    waiting_for_space_.insert(write->number);
     const bool polls = obstacle == Obstacle::kTail || log_.AwaitsRemoval(write->payload);
     if (polls) pending_.ScheduleRetry(write, node_.NextRetry());
     return;
@@ -301,7 +301,7 @@ void PendingWrites::GiveUp(Pending* pending, Error error) {
 // Every write that has entered the table leaves it here, whatever its outcome.
 std::unique_ptr<PendingWrites::Pending> PendingWrites::Remove(Pending* write) {
   if (!without_id_.empty()) without_id_.erase(write->number);
-  if (!waiting_for_room_.empty()) waiting_for_room_.erase(write->number);
+  if (!waiting_for_space_.empty()) waiting_for_space_.erase(write->number);
   if (write->has_id()) ForgetId(*write);
   window_.Remove(write->number, write->bytes_in_window);
   TM_ASSERT(bytes_ >= write->bytes);
@@ -323,14 +323,14 @@ void PendingWrites::LeaderChanged() {
 void PendingWrites::ForwardNext() {
   if (node_.leads() || node_.leader().empty()) return;
   // The leader has just reported too many uncommitted entries, and would refuse more writes.
-  if (node_.now() < no_room_until_ && reported_obstacle_ == Obstacle::kTail) return;
+  if (node_.now() < no_space_until_ && reported_obstacle_ == Obstacle::kTail) return;
   while (const std::optional<uint64_t> next = window_.Next()) {
     ProposeOrForward(pending_.Find(*next));
   }
 }
 
 bool PendingWrites::QueueBehindEarlier(const Pending& write) {
-  if ((waiting_for_room_.empty() && without_id_.empty()) || !KeepsOrder()) return false;
+  if ((waiting_for_space_.empty() && without_id_.empty()) || !KeepsOrder()) return false;
   // A change of the members that polls for a removal holds nothing back. The removal needs a
   // heartbeat, and a virtual clock may never advance that far.
   const auto holds_back = [this](uint64_t number) {
@@ -339,8 +339,8 @@ bool PendingWrites::QueueBehindEarlier(const Pending& write) {
   const auto has_earlier = [&](const std::set<uint64_t>& waiting) {
     return std::any_of(waiting.begin(), waiting.lower_bound(write.number), holds_back);
   };
-  if (!has_earlier(waiting_for_room_) && !has_earlier(without_id_)) return false;
-  waiting_for_room_.insert(write.number);
+  if (!has_earlier(waiting_for_space_) && !has_earlier(without_id_)) return false;
+  waiting_for_space_.insert(write.number);
   has_queued_ = true;
   return true;
 }
@@ -349,7 +349,7 @@ void PendingWrites::RetryAppending() {
   has_queued_ = false;
   if (!node_.leads()) return;
   ProposeOpening();
-  for (const uint64_t number : std::exchange(waiting_for_room_, {}))
+  for (const uint64_t number : std::exchange(waiting_for_space_, {}))
     ProposeOrForward(pending_.Find(number));
 }
 
@@ -374,7 +374,7 @@ void PendingWrites::Replaced() {
 
 std::optional<Obstacle> PendingWrites::KnownObstacle() const {
   if (node_.leads()) return log_.ObstacleToAny();
-  return node_.now() < no_room_until_ ? std::optional(reported_obstacle_) : std::nullopt;
+  return node_.now() < no_space_until_ ? std::optional(reported_obstacle_) : std::nullopt;
 }
 
 // Returns whether the write may be refused as not executed. That requires that it is in no log. A
@@ -401,7 +401,7 @@ void PendingWrites::RefuseWithoutId(Obstacle obstacle) {
 void PendingWrites::CannotAppend(uint64_t number, Obstacle obstacle) {
   if (obstacle == Obstacle::kQuorum) return RefusedByLeader(number);
   if (obstacle == Obstacle::kLevel) return;  // specific to this command, so no backoff
-  no_room_until_ = node_.NextRetry();
+  no_space_until_ = node_.NextRetry();
   reported_obstacle_ = obstacle;
   if (writer_.asked_as(number)) RefuseWithoutId(obstacle);
 }

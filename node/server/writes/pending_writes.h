@@ -177,14 +177,14 @@ class PendingWrites {
   std::set<uint64_t> without_id_;  // writes that wait for this node's writer registration
   // Writes that this leader cannot append yet. They wait, for example, for log space, for this
   // term's first entry to be committed, or for a leadership transfer to end.
-  std::set<uint64_t> waiting_for_room_;
+  std::set<uint64_t> waiting_for_space_;
   bool has_queued_ = false;  // true if one of these writes may wait just for an earlier write
   // The numbers of the writes with each id, in ascending order. A client may send the same id
   // several times, with the same command or with another one.
   absl::flat_hash_map<protocol::WriteName, absl::InlinedVector<uint64_t, 1>> by_id_;
   // The leader has reported that it cannot append. Until this time, new writes are refused without
   // being forwarded.
-  Time no_room_until_;
+  Time no_space_until_;
   Obstacle reported_obstacle_ = Obstacle::kDisk;
   // Client-chosen ids that this node proposed or forwarded, and whose outcome is unknown. With the
   // ids in the log, they show which writes may still be executed, even if a retry is refused.

@@ -184,10 +184,10 @@ TEST_F(Ticks, BeforeRefusedHandOversAreBoundedInRate) {
 TEST_F(Ticks, CatchUpAfterAFullDisk) {
   cluster_.Ask("n1", PutFor(2'000));
   cluster_.Advance(100);
-  cluster_.disk("n1").room = 0;
+  cluster_.disk("n1").free_space = 0;
   cluster_.Advance(5'000);
   EXPECT_TRUE(Has("n1"));
-  cluster_.disk("n1").room = 1'000'000;
+  cluster_.disk("n1").free_space = 1'000'000;
   cluster_.Advance(100);
   EXPECT_FALSE(Has("n1"));
 }

@@ -32,11 +32,11 @@ absl::Status SnapshotWork::DoOne(const EncodedSlice& slice, std::vector<server::
     store_->Abandon();
     return absl::OkStatus();
   }
-  if (slice.first) no_room_ = false;
-  if (!no_room_) {
+  if (slice.first) no_space_ = false;
+  if (!no_space_) {
     absl::Status written = Write(slice);
-    no_room_ = absl::IsResourceExhausted(written);
-    if (!written.ok() && !no_room_) return written;
+    no_space_ = absl::IsResourceExhausted(written);
+    if (!written.ok() && !no_space_) return written;
   }
   if (slice.last) news->emplace_back(server::SnapshotTaken{std::exchange(taken_, std::nullopt)});
   return absl::OkStatus();
@@ -122,7 +122,7 @@ absl::Status SnapshotWork::DoOne(const SpareMemory& spare, std::vector<server::I
 
 void SnapshotWork::RefusePieces(const raft::Snapshot& snapshot, std::vector<server::Input>* news) {
   refused_ = snapshot;
-  news->emplace_back(server::PieceWritten{snapshot, 0, /*had_room=*/false});
+  news->emplace_back(server::PieceWritten{snapshot, 0, /*had_space=*/false});
 }
 
 absl::Status SnapshotWork::DoOne(const KeptSnapshots& kept, std::vector<server::Input>* /*news*/) {

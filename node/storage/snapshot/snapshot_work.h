@@ -86,7 +86,7 @@ class SnapshotWork {
   void RefusePieces(const raft::Snapshot& snapshot, std::vector<server::Input>* news);
 
   SnapshotStore* store_;
-  bool no_room_ = false;                   // the disk filled up during the current snapshot
+  bool no_space_ = false;                  // the disk filled up during the current snapshot
   std::optional<raft::Snapshot> taken_;    // the finished snapshot, until it is reported
   std::optional<raft::Snapshot> refused_;  // an incoming snapshot whose chunks are refused
   // A received snapshot that exceeds the spare memory. The node has not yet decided whether to load

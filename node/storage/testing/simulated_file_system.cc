@@ -202,10 +202,12 @@ struct SimulatedFileSystem::State {
     const bool broken = FailsNow();
     if (broken) bytes = bytes.substr(0, HalfOf(offset, bytes.size()));
     const uint64_t before = live.At(file).size();
-    const uint64_t room = BlockPool(before) + (capacity - std::min(capacity, used));
-    const bool full = BlockPool(offset + bytes.size()) > std::max(room, BlockPool(before));
-    if (full) bytes = bytes.substr(0, room / kBlockBytes * kBlockBytes - std::min(offset, room));
-    if (!bytes.empty() && offset < room) {
+    const uint64_t free_space = BlockPool(before) + (capacity - std::min(capacity, used));
+    const bool full = BlockPool(offset + bytes.size()) > std::max(free_space, BlockPool(before));
+    if (full)
+      bytes =
+          bytes.substr(0, free_space / kBlockBytes * kBlockBytes - std::min(offset, free_space));
+    if (!bytes.empty() && offset < free_space) {
       Do(WriteOf(file, offset, bytes));
       Touch(file, offset, offset + bytes.size());
       used += BlockPool(live.At(file).size()) - BlockPool(before);

@@ -13,8 +13,8 @@
 
 namespace tidemark::storage {
 
-// The free space that room() reports for a store that needs no disk.
-inline constexpr uint64_t kUnlimitedRoom = ~uint64_t{0};
+// The free space that free_space() reports for a store that needs no disk.
+inline constexpr uint64_t kUnlimitedSpace = ~uint64_t{0};
 
 // Makes records durable in the order in which they are appended. Not thread-safe.
 class LogStore {
@@ -27,7 +27,7 @@ class LogStore {
   // Makes everything that was appended durable. A batch takes one write and one fdatasync, unless
   // it continues in the next segment. An error is final: the node must stop without acknowledging
   // anything. Nothing may be retried, because the system may have dropped the pages that it failed
-  // to write. A full disk causes no error as long as the appended entries fit into room().
+  // to write. A full disk causes no error as long as the appended entries fit into free_space().
   virtual absl::Status Sync() = 0;
 
   // Notes that the log is committed up to `index`, which must already have been appended. This
@@ -38,9 +38,9 @@ class LogStore {
   // errors as Sync. REQUIRES: no records are queued.
   virtual absl::Status WriteHint() = 0;
 
-  // Returns how many bytes of further entries (as measured by raft::RoomFor) are certain to fit,
+  // Returns how many bytes of further entries (as measured by raft::DiskBytes) are certain to fit,
   // whatever else fills the disk. Additional space is reserved for terms and votes.
-  virtual uint64_t room() const = 0;
+  virtual uint64_t free_space() const = 0;
   // Whether the disk was full at the last MakeRoom.
   virtual bool full() const { return false; }
   // Whether disk space is low: the log is larger than a quarter of the space that would be free

@@ -68,7 +68,7 @@ uint64_t CommandBytes(const server::Record& record) {
 }
 
 // Returns an upper bound on the record's size in the log, including its header and padding.
-uint64_t RoomFor(const server::Record& record) {
+uint64_t DiskBytes(const server::Record& record) {
   std::string bytes;
   wire::AppendRecord(record, &bytes);
   return 2 * kFrameBytes + bytes.size();
@@ -98,10 +98,10 @@ class SegmentPreamble {
     if (!rare_bytes_) {
       rare_bytes_ = 0;
       for (const server::Record& record : Restated()) {
-        if (!IsHint(record)) *rare_bytes_ += RoomFor(record);
+        if (!IsHint(record)) *rare_bytes_ += DiskBytes(record);
       }
     }
-    return *rare_bytes_ + (hint_ == server::CommitHint() ? 0 : RoomFor(hint_));
+    return *rare_bytes_ + (hint_ == server::CommitHint() ? 0 : DiskBytes(hint_));
   }
   const raft::LogPosition& last() const { return last_; }
   // The cluster that the log belongs to; zero: none yet.
@@ -227,12 +227,12 @@ class SegmentedLog final : public LogStore {
   // Returns the free space in the active segment or the preallocated next one, whichever is larger,
   // less a margin. Returns 0 until the reserve file for terms and votes is fully allocated, so that
   // entries cannot take its disk space.
-  uint64_t room() const override {
+  uint64_t free_space() const override {
     if (!status_.ok() || !reserve_ || !reserve_->complete()) return 0;
     const uint64_t active = header_.TrailerAt() - written_;
     const uint64_t spare = spare_ ? spare_->ready() : 0;
-    const uint64_t room = std::max(active, spare - std::min(spare, HeadBytes()));
-    return room - std::min(room, MarginBytes(place_));
+    const uint64_t free_space = std::max(active, spare - std::min(spare, HeadBytes()));
+    return free_space - std::min(free_space, MarginBytes(place_));
   }
 
   bool full() const override { return full_; }

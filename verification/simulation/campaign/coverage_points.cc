@@ -417,7 +417,7 @@ constexpr CoveragePoint kOfWrites[] = {
     {"a client was refused by a leader with too many uncommitted entries", When::kReplies,
      [](const Observation& s) {
        return Replied(s, protocol::Reason::kOverloaded) && LeadsHere(s) &&
-              !s.raft().TailHasRoomFor(64);
+              !s.raft().TailHasSpaceFor(64);
      }},
     {"a client was refused by a leader whose disk was full", When::kReplies,
      [](const Observation& s) { return Replied(s, protocol::Reason::kNoRoom) && LeadsHere(s); }},

@@ -51,7 +51,7 @@ void Simulation::Look(Machine* machine) {
   if (machine->looks) {
     events_.Push(now_us_ + kBetweenLooksUs, EventKind::kLook, machine->number, 0);
   }
-  if (machine->up() && !machine->disk.syncing()) Feed(machine, machine->disk.LookForRoom());
+  if (machine->up() && !machine->disk.syncing()) Feed(machine, machine->disk.CheckFreeSpace());
 }
 
 // Prefers the leader, since all nodes depend on it.

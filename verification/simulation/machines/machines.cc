@@ -127,8 +127,8 @@ void Simulation::Start(Machine* machine) {
   ObserveVote(*machine, machine->server->raft().hard_state());
   if (!rewound_) coverage_observer_.Started(*machine, parameters.identity.boot_id.value());
   // Like node/disk_workers, tells the node how much room there is before it takes anything else.
-  server::Input room = machine->disk.LookForRoom();
-  Step(machine, absl::MakeSpan(&room, 1));
+  server::Input free_space = machine->disk.CheckFreeSpace();
+  Step(machine, absl::MakeSpan(&free_space, 1));
 }
 
 void Simulation::Stop(Machine* machine) {

@@ -255,7 +255,7 @@ std::vector<server::Input> SimulatedDisk::EndSync() {
   std::vector<server::Input> news;
   synced_ = sequence;
   news.emplace_back(server::Persisted{sequence});
-  news.emplace_back(server::Room{sequence, storage_.log->room(), storage_.log->full()});
+  news.emplace_back(server::FreeSpace{sequence, storage_.log->free_space(), storage_.log->full()});
   return news;
 }
 
@@ -301,7 +301,7 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                         // These install nothing.
                         [](const server::SliceAccepted&) {}, [](const server::SnapshotBytes&) {},
                         [](const server::LogEntries&) {}, [](const server::PieceWritten&) {},
-                        [](const server::Persisted&) {}, [](const server::Room&) {},
+                        [](const server::Persisted&) {}, [](const server::FreeSpace&) {},
                         [](const server::DeadlinePassed&) {}, [](const protocol::ClientRequest&) {},
                         [](const server::PeerMessage&) {}, [](const server::PeerConnected&) {},
                         [](const server::PeerDisconnected&) {},
@@ -331,10 +331,10 @@ void SimulatedDisk::Free() {
   files_->set_capacity(kUnlimited);
 }
 
-server::Room SimulatedDisk::LookForRoom() {
+server::FreeSpace SimulatedDisk::CheckFreeSpace() {
   TM_ASSERT(storage_.log != nullptr && !syncing());
   MakeRoom();
-  return {synced_, storage_.log->room(), storage_.log->full()};
+  return {synced_, storage_.log->free_space(), storage_.log->full()};
 }
 
 void SimulatedDisk::Crash(Random* random) {

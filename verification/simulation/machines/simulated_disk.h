@@ -99,7 +99,7 @@ class SimulatedDisk {
   void Free();
   bool filled() const { return filled_; }
   // Returns how much room there is for the log. REQUIRES: the disk is open and !syncing().
-  server::Room LookForRoom();
+  server::FreeSpace CheckFreeSpace();
 
   // The process or the machine has crashed. Any part of what was not synced may survive.
   void Crash(Random* random);

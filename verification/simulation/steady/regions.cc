@@ -101,7 +101,7 @@ class Regions::Voter final : public Process, private host::Ports {
     TM_ASSERT(problem.empty());
     host::Ports* const ports = this;
     host_.emplace(options, parameters, std::move(recovered), now(), ports);
-    Give(disk_.LookForRoom());
+    Give(disk_.CheckFreeSpace());
   }
   void Stop() override {
     host_.reset();

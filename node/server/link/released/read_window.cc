@@ -15,7 +15,7 @@ constexpr Duration kStaysShrunkFor = Duration::Millis(1'000);
 
 }  // namespace
 
-bool ReadWindow::HasRoom() const {
+bool ReadWindow::HasCapacity() const {
   const size_t size = std::min(initial_ + answers_, initial_ * kMaxWindowGrowth);
   return places() < std::min(size, shrunk_to_.value_or(size)) &&
          bytes_in_flight() < kReadWindowBytes;
@@ -24,7 +24,8 @@ bool ReadWindow::HasRoom() const {
 bool ReadWindow::Admit(uint64_t number, size_t initial) {
   initial_ = initial;
   Remove(number);
-  const bool admits = HasRoom() && (shrunk_to_ || waiting_.empty() || number < *waiting_.begin());
+  const bool admits =
+      HasCapacity() && (shrunk_to_ || waiting_.empty() || number < *waiting_.begin());
   (admits ? in_flight_ : waiting_).insert(number);
   return admits;
 }
@@ -72,7 +73,7 @@ void ReadWindow::Shrink(Time now) {
 // This node will soon serve the oldest reads itself, so the leader's replies to them would come too
 // late. Late replies would keep the window small.
 std::optional<uint64_t> ReadWindow::TakeNext() {
-  if (waiting_.empty() || !HasRoom()) return std::nullopt;
+  if (waiting_.empty() || !HasCapacity()) return std::nullopt;
   return waiting_.extract(shrunk_to_ ? std::prev(waiting_.end()) : waiting_.begin()).value();
 }
 

@@ -38,7 +38,7 @@ class ReadWindow {
 
  private:
   size_t places() const { return in_flight_.size() + abandoned_.size(); }
-  bool HasRoom() const;
+  bool HasCapacity() const;
   void NoteSize(size_t bytes);
   void Shrink(Time now);
 

@@ -1,6 +1,6 @@
 // Tracks how much disk space is left for log entries, based on the disk's last report.
-#ifndef TIDEMARK_NODE_RAFT_ROOM_H_
-#define TIDEMARK_NODE_RAFT_ROOM_H_
+#ifndef TIDEMARK_NODE_RAFT_FREE_SPACE_H_
+#define TIDEMARK_NODE_RAFT_FREE_SPACE_H_
 
 #include <cstdint>
 #include <vector>
@@ -10,10 +10,10 @@ namespace tidemark::raft {
 // The disk space that commands must leave free, so that a node with a full disk can still store the
 // first entries of about ten terms. The smallest log segment holds this in addition to the largest
 // entry.
-inline constexpr uint64_t kReservedRoom = uint64_t{4} << 10;
+inline constexpr uint64_t kReservedSpace = uint64_t{4} << 10;
 
 // Until Set is called, space is unlimited.
-class Room {
+class FreeSpace {
  public:
   // Records that `bytes` bytes are free after the records of step `sequence`. `full` means that the
   // disk is full, so the log cannot grow beyond those bytes. The call is ignored if a later step
@@ -51,4 +51,4 @@ class Room {
 
 }  // namespace tidemark::raft
 
-#endif  // TIDEMARK_NODE_RAFT_ROOM_H_
+#endif  // TIDEMARK_NODE_RAFT_FREE_SPACE_H_
