@@ -74,7 +74,7 @@ BENCHMARK(BM_DecodeWriteAndReply);
 struct Shape {
   std::string_view name;
   std::string_view begin;
-  std::string_view piece;  // '#' stands for a number that differs each time
+  std::string_view chunk;  // '#' stands for a number that differs each time
   std::string_view end;
 };
 
@@ -104,12 +104,12 @@ constexpr Shape kShapes[] = {
 };
 constexpr int kShapeCount = std::size(kShapes);
 
-void AppendPiece(std::string_view piece, size_t number, std::string* out) {
-  size_t mark = piece.find('#');
+void AppendChunk(std::string_view chunk, size_t number, std::string* out) {
+  size_t mark = chunk.find('#');
   if (mark == std::string_view::npos) {
-    out->append(piece);
+    out->append(chunk);
   } else {
-    ConcatTo(out, piece.substr(0, mark), number * 7919 % 1000003, piece.substr(mark + 1));
+    ConcatTo(out, chunk.substr(0, mark), number * 7919 % 1000003, chunk.substr(mark + 1));
   }
 }
 
@@ -117,7 +117,7 @@ void AppendPiece(std::string_view piece, size_t number, std::string* out) {
 std::string LineOf(std::string_view begin, const Shape& shape, std::string_view end, size_t size) {
   std::string line = Concat(begin, shape.begin);
   for (size_t i = 0; line.size() + shape.end.size() + end.size() + 8 < size; ++i) {
-    AppendPiece(shape.piece, i, &line);
+    AppendChunk(shape.chunk, i, &line);
   }
   return Concat(line, shape.end, end);
 }

@@ -23,23 +23,23 @@ absl::Status DiskReports::Expect(const server::Output& output) {
   sequence_ = output.sequence;
   if (output.slice && !output.slice->abandoned) own_ = output.slice->snapshot;
   reads_.insert(reads_.end(), output.snapshot_reads.begin(), output.snapshot_reads.end());
-  for (const raft::SnapshotPiece& piece : output.snapshot_pieces) {
-    if (absl::Status follows = Expect(piece); !follows.ok()) return follows;
+  for (const raft::SnapshotChunk& chunk : output.snapshot_chunks) {
+    if (absl::Status follows = Expect(chunk); !follows.ok()) return follows;
   }
   return absl::OkStatus();
 }
 
-absl::Status DiskReports::Expect(const raft::SnapshotPiece& piece) {
-  if (piece.offset == 0) {
-    receiving_ = piece.snapshot;
+absl::Status DiskReports::Expect(const raft::SnapshotChunk& chunk) {
+  if (chunk.offset == 0) {
+    receiving_ = chunk.snapshot;
     received_bytes_ = 0;
   }
-  const uint64_t next = receiving_ == piece.snapshot ? received_bytes_ : 0;
-  if (piece.offset != next) {
+  const uint64_t next = receiving_ == chunk.snapshot ? received_bytes_ : 0;
+  if (chunk.offset != next) {
     return absl::DataLossError(
-        Concat("a piece of a snapshot begins at byte ", piece.offset, ", expected byte ", next));
+        Concat("a piece of a snapshot begins at byte ", chunk.offset, ", expected byte ", next));
   }
-  received_bytes_ = piece.end();
+  received_bytes_ = chunk.end();
   return absl::OkStatus();
 }
 
@@ -56,7 +56,7 @@ absl::Status DiskReports::Take(const server::Input& input) {
           // The server accepts the remaining inputs at any time, so they need no check.
           [](const server::SliceAccepted&) { return absl::OkStatus(); },
           [](const server::LogEntries&) { return absl::OkStatus(); },
-          [](const server::PieceWritten&) { return absl::OkStatus(); },
+          [](const server::ChunkWritten&) { return absl::OkStatus(); },
           [](const protocol::ClientRequest&) { return absl::OkStatus(); },
           [](const server::PeerMessage&) { return absl::OkStatus(); },
           [](const server::PeerConnected&) { return absl::OkStatus(); },
@@ -94,15 +94,15 @@ absl::Status DiskReports::TakeReport(const server::SnapshotTaken& taken) const {
 
 absl::Status DiskReports::TakeReport(const server::SnapshotBytes& read) {
   const auto asked = std::find_if(reads_.begin(), reads_.end(), [&](const raft::SnapshotRead& one) {
-    return one.snapshot == read.piece.snapshot && one.offset == read.piece.offset &&
-           read.piece.bytes.size() <= one.bytes;
+    return one.snapshot == read.chunk.snapshot && one.offset == read.chunk.offset &&
+           read.chunk.bytes.size() <= one.bytes;
   });
   if (asked != reads_.end()) {
     reads_.erase(asked);
     return absl::OkStatus();
   }
-  return absl::DataLossError(Concat("the disk has read bytes ", read.piece.offset, " to ",
-                                    read.piece.end(),
+  return absl::DataLossError(Concat("the disk has read bytes ", read.chunk.offset, " to ",
+                                    read.chunk.end(),
                                     " of a snapshot, expected bytes that the node asked for"));
 }
 

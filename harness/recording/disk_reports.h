@@ -19,7 +19,7 @@ class DiskReports {
   // continue the previous one.
   absl::Status Expect(const server::Output& output);
   // Records one chunk of a snapshot. Returns DataLoss if it does not continue the previous chunk.
-  absl::Status Expect(const raft::SnapshotPiece& piece);
+  absl::Status Expect(const raft::SnapshotChunk& chunk);
 
   // Validates an input before the node gets it. Returns DataLoss, saying what was expected, if the
   // disk could not have reported it.

@@ -51,14 +51,14 @@ std::string InputText(const NodeId& node, const server::Input& input) {
                                   : std::string("its disk had no room for the snapshot");
           },
           [](const server::SnapshotBytes& read) {
-            return Concat("its disk has read bytes ", read.piece.offset, " to ", read.piece.end(),
-                          " of ", NameOf(read.piece.snapshot));
+            return Concat("its disk has read bytes ", read.chunk.offset, " to ", read.chunk.end(),
+                          " of ", NameOf(read.chunk.snapshot));
           },
           [](const server::LogEntries& found) {
             return Concat("its disk has read ", found.entries.size(), " entries after entry ",
                           found.read.prev.index.value());
           },
-          [](const server::PieceWritten& written) {
+          [](const server::ChunkWritten& written) {
             return Concat(NameOf(written.snapshot), " is written up to byte ", written.end,
                           written.had_space ? "" : ": there was no room");
           },

@@ -61,14 +61,14 @@ absl::Status RecordedNode::Take(const server::Record& record) {
   return first.ok() ? records_.Add(record) : first;
 }
 
-absl::Status RecordedNode::Take(const raft::SnapshotPiece& piece) {
+absl::Status RecordedNode::Take(const raft::SnapshotChunk& chunk) {
   if (absl::Status first = CheckNotBegun(); !first.ok()) return first;
-  if (absl::Status follows = reports_.Expect(piece); !follows.ok()) return follows;
-  if (absl::Status taken = disk_.snapshots->Receive(piece); !taken.ok()) return taken;
-  if (piece.end() < piece.snapshot.bytes) return absl::OkStatus();
-  auto machine = disk_.snapshots->Install(piece.snapshot);
+  if (absl::Status follows = reports_.Expect(chunk); !follows.ok()) return follows;
+  if (absl::Status taken = disk_.snapshots->Receive(chunk); !taken.ok()) return taken;
+  if (chunk.end() < chunk.snapshot.bytes) return absl::OkStatus();
+  auto machine = disk_.snapshots->Install(chunk.snapshot);
   if (!machine.ok()) return machine.status();
-  snapshot_ = piece.snapshot;
+  snapshot_ = chunk.snapshot;
   machine_ = *std::move(machine);
   return absl::OkStatus();
 }
@@ -108,8 +108,8 @@ absl::Status RecordedNode::Step(StepInputs step) {
   output_.clear();
   AppendOutput(name_, output, &output_, format_);
   if (absl::Status asked = reports_.Expect(output); !asked.ok()) return asked;
-  for (const raft::SnapshotPiece& piece : output.snapshot_pieces) {
-    if (absl::Status taken = disk_.snapshots->Receive(piece); !taken.ok()) return taken;
+  for (const raft::SnapshotChunk& chunk : output.snapshot_chunks) {
+    if (absl::Status taken = disk_.snapshots->Receive(chunk); !taken.ok()) return taken;
   }
   return absl::OkStatus();
 }

@@ -31,7 +31,7 @@ class RecordedNode {
 
   // Loads a chunk of the snapshot, or a log record, that the node had at startup. Call before the
   // first step.
-  absl::Status Take(const raft::SnapshotPiece& piece);
+  absl::Status Take(const raft::SnapshotChunk& chunk);
   absl::Status Take(const server::Record& record);
 
   absl::Status Step(recorder::StepInputs step);

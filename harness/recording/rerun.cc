@@ -31,7 +31,7 @@ using recorder::OutputLines;
 using recorder::Part;
 using recorder::ReadInputs;
 using recorder::ReadRecordedFile;
-using recorder::ReadSnapshotPiece;
+using recorder::ReadSnapshotChunk;
 using recorder::ReadStart;
 using recorder::RecordedFile;
 using recorder::Start;
@@ -121,8 +121,8 @@ class Runner {
       case Part::kEnd:
         break;
       case Part::kSnapshot: {
-        const absl::StatusOr<raft::SnapshotPiece> piece = ReadSnapshotPiece(bytes);
-        return piece.ok() ? node_->Take(*piece) : piece.status();
+        const absl::StatusOr<raft::SnapshotChunk> chunk = ReadSnapshotChunk(bytes);
+        return chunk.ok() ? node_->Take(*chunk) : chunk.status();
       }
       case Part::kRecovered: {
         const absl::StatusOr<server::Record> record = wire::DecodeRecord(bytes);

@@ -85,7 +85,7 @@ TEST_F(WorkersTest, WorkWakesTheThreads) {
   for (uint64_t i = 1; i <= 100; ++i) {
     Submit(WithRecords(i, 1));
     ASSERT_NO_FATAL_FAILURE(AwaitPersisted(i));
-    Submit(WithPiece(snapshot, i - 1, 1));
+    Submit(WithChunk(snapshot, i - 1, 1));
     const std::string written = "written to " + std::to_string(i);
     ASSERT_NO_FATAL_FAILURE(CollectUntil([&](const std::vector<std::string>& words) {
       return std::find(words.begin(), words.end(), written) != words.end();

@@ -35,7 +35,7 @@ void SnapshotWorker::Take(storage::EncodedSlice slice) {
   Submit(std::move(slice));
 }
 
-void SnapshotWorker::Receive(raft::SnapshotPiece piece) { Submit(std::move(piece)); }
+void SnapshotWorker::Receive(raft::SnapshotChunk chunk) { Submit(std::move(chunk)); }
 
 void SnapshotWorker::Read(const raft::SnapshotRead& read) { Submit(read); }
 

@@ -38,7 +38,7 @@ class SnapshotWorker {
   // Take writes a batch of this node's own snapshot. Receive writes a chunk from another node. Read
   // fetches a chunk or log entries to send. For Keep see SnapshotStore.
   void Take(storage::EncodedSlice slice);
-  void Receive(raft::SnapshotPiece piece);
+  void Receive(raft::SnapshotChunk chunk);
   void Read(const raft::SnapshotRead& read);
   void Read(const raft::LogRead& read) { Submit(read); }
   void Keep(std::vector<raft::Snapshot> snapshots);

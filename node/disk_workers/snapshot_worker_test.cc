@@ -87,24 +87,24 @@ TEST_F(WorkersTest, TheLastPieceInstalls) {
   Make(Runs::kInCall);
   Collect();
   const raft::Snapshot snapshot = At(5, 30);
-  Submit(WithPiece(snapshot, 0, 20));
+  Submit(WithChunk(snapshot, 0, 20));
   EXPECT_THAT(Collect(), ElementsAre("written to 20"));
-  Submit(WithPiece(snapshot, 20, 10));
+  Submit(WithChunk(snapshot, 20, 10));
   EXPECT_THAT(Collect(), ElementsAre("written to 30", "installed"));
 }
 
-// Each piece must be answered, because the node starts again only when all pieces that it submitted
+// Each chunk must be answered, because the node starts again only when all chunks that it submitted
 // have been answered.
 TEST_F(WorkersTest, PiecesBehindOneThatHadNoRoomAreRefusedToo) {
   Make(Runs::kInCall);
   Collect();
   snapshots_.failures[1] = kFull;
   const raft::Snapshot snapshot = At(5, 30);
-  Submit(WithPiece(snapshot, 0, 10));
+  Submit(WithChunk(snapshot, 0, 10));
   EXPECT_THAT(Collect(), ElementsAre("no room for the piece"));
-  Submit(WithPiece(snapshot, 10, 20));
+  Submit(WithChunk(snapshot, 10, 20));
   EXPECT_THAT(Collect(), ElementsAre("no room for the piece"));
-  Submit(WithPiece(snapshot, 0, 10));
+  Submit(WithChunk(snapshot, 0, 10));
   EXPECT_THAT(Collect(), ElementsAre("written to 10"));
   EXPECT_THAT(snapshots_.calls, ElementsAre("receive", "receive"));
 }
@@ -113,7 +113,7 @@ TEST_F(WorkersTest, ADamagedSnapshotIsNotInstalled) {
   Make(Runs::kInCall);
   Collect();
   snapshots_.failures[2] = absl::DataLossError("it is cut");
-  Submit(WithPiece(At(5, 10), 0, 10));
+  Submit(WithChunk(At(5, 10), 0, 10));
   EXPECT_THAT(Collect(), ElementsAre("written to 10", "not installed: it is cut"));
   EXPECT_TRUE(workers_->status().ok());
 }
@@ -159,7 +159,7 @@ TEST_F(WorkersTest, EndsWhileWorkIsWaiting) {
 
 TEST_F(WorkersTest, AnIncompleteSnapshotIsDroppedWhenTheLogOvertakesIt) {
   Make(Runs::kInCall);
-  Submit(WithPiece(At(5, 30), 0, 10));
+  Submit(WithChunk(At(5, 30), 0, 10));
   for (const uint64_t committed : {4, 5, 6}) {
     server::Output out;
     out.committed = Index(committed);
@@ -174,7 +174,7 @@ TEST(TransferWatchTest, GivesUpWhenEntriesComeInPlaceOfPieces) {
   entry.records.emplace_back(raft::EntryRef());
   for (const size_t received : {10, 30}) {
     TransferWatch watch;
-    EXPECT_FALSE(watch.IsAbandoned(Time(), WithPiece(At(5, 30), 0, received)));
+    EXPECT_FALSE(watch.IsAbandoned(Time(), WithChunk(At(5, 30), 0, received)));
     EXPECT_EQ(watch.IsAbandoned(Time(), entry), received < 30);
   }
 }
@@ -184,9 +184,9 @@ TEST(TransferWatchTest, WaitsForASlowLeaderButNotForALostOne) {
   server::Output term;
   term.records.emplace_back(raft::HardState());
   TransferWatch watch;
-  EXPECT_FALSE(watch.IsAbandoned(at(0), WithPiece(At(5, 30), 0, 10)));
+  EXPECT_FALSE(watch.IsAbandoned(at(0), WithChunk(At(5, 30), 0, 10)));
   EXPECT_FALSE(watch.IsAbandoned(at(100), term));
-  EXPECT_FALSE(watch.IsAbandoned(at(105), WithPiece(At(5, 30), 10, 10)));
+  EXPECT_FALSE(watch.IsAbandoned(at(105), WithChunk(At(5, 30), 10, 10)));
   EXPECT_FALSE(watch.IsAbandoned(at(200), term));
   EXPECT_TRUE(watch.IsAbandoned(at(210), {}));
 }

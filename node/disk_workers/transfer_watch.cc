@@ -6,9 +6,9 @@
 namespace tidemark::disk_workers {
 
 bool TransferWatch::IsAbandoned(Time now, const server::Output& out) {
-  if (!out.snapshot_pieces.empty()) {
-    const raft::SnapshotPiece& piece = out.snapshot_pieces.back();
-    last_ = piece.end() < piece.snapshot.bytes ? piece.snapshot.last_included.index : Index();
+  if (!out.snapshot_chunks.empty()) {
+    const raft::SnapshotChunk& chunk = out.snapshot_chunks.back();
+    last_ = chunk.end() < chunk.snapshot.bytes ? chunk.snapshot.last_included.index : Index();
     give_up_at_ = Time::Never();
     return false;
   }

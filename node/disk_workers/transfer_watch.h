@@ -15,7 +15,7 @@ class TransferWatch {
   static constexpr Duration kWaitForNewLeader = Duration::Millis(10'000);
 
   // Whether `out` may affect a snapshot transfer, and so must be passed to IsAbandoned.
-  bool Concerns(const server::Output& out) const { return last_ || !out.snapshot_pieces.empty(); }
+  bool Concerns(const server::Output& out) const { return last_ || !out.snapshot_chunks.empty(); }
   // Returns true once for each snapshot transfer that the leader seems to have abandoned.
   bool IsAbandoned(Time now, const server::Output& out);
 

@@ -36,8 +36,8 @@ void Workers::Submit(server::Output* out) {
   if (out->slice) snapshots_.Take(storage::Encode(*out->slice));
   if (out->replaced_state != nullptr) snapshots_.Free(std::move(out->replaced_state));
   for (server::LoadDecision& decision : out->load_decisions) snapshots_.Decide(std::move(decision));
-  if (!out->snapshot_pieces.empty()) snapshots_.SetSpareMemory(spare_memory_);
-  for (raft::SnapshotPiece& piece : out->snapshot_pieces) snapshots_.Receive(std::move(piece));
+  if (!out->snapshot_chunks.empty()) snapshots_.SetSpareMemory(spare_memory_);
+  for (raft::SnapshotChunk& chunk : out->snapshot_chunks) snapshots_.Receive(std::move(chunk));
   for (const raft::SnapshotRead& read : out->snapshot_reads) snapshots_.Read(read);
   for (const raft::LogRead& read : out->log_reads) snapshots_.Read(read);
 }

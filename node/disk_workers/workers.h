@@ -49,7 +49,7 @@ class Workers {
   // index, and snapshot tasks.
   void Submit(server::Output* out);
   // Limits the memory used to load a snapshot while the snapshot is still being received. The limit
-  // applies to the snapshot pieces submitted from now on. See
+  // applies to the snapshot chunks submitted from now on. See
   // storage::SnapshotStore::SetSpareMemory.
   void set_spare_memory(uint64_t bytes) { spare_memory_ = bytes; }
 

@@ -87,23 +87,23 @@ absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::s
   size_t line = 1;
   for (std::string_view rest = text; !rest.empty();) {
     const char c = rest.front();
-    std::string_view piece = rest.substr(0, 1);
+    std::string_view chunk = rest.substr(0, 1);
     bool bare = false;
     // The "[" of an IPv6 address such as [::1] does not start a list.
     const size_t address = LengthOfBracketedAddress(rest);
     std::string wrong;
     if (c == '#') {
-      piece = rest.substr(0, rest.find('\n'));
+      chunk = rest.substr(0, rest.find('\n'));
     } else if (c == '"' || c == '\'') {
-      piece = rest.substr(0, LengthOfString(rest));
-      if (piece.empty()) wrong = "a quote is missing at the end of a value";
+      chunk = rest.substr(0, LengthOfString(rest));
+      if (chunk.empty()) wrong = "a quote is missing at the end of a value";
       value_follows = false;
     } else if (c == '\n' && !in_list && value_follows) {
       wrong = "a value is missing";
     } else if (in_list ? c == ',' || c == ']' : c == '[' && value_follows && address == 0) {
       in_list = value_follows = c != ']';
     } else if (value_follows && c != ' ' && c != '\t' && c != '\n') {
-      piece = Trimmed(rest.substr(0, rest.find_first_of(in_list ? ",]#\n" : "#\n", address)));
+      chunk = Trimmed(rest.substr(0, rest.find_first_of(in_list ? ",]#\n" : "#\n", address)));
       bare = std::exchange(value_follows, false);
     } else if (c == '=' && !in_list) {
       const std::string_view before = text.substr(0, text.size() - rest.size());
@@ -115,13 +115,13 @@ absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::s
       value_follows = true;
     }
     if (!wrong.empty()) return absl::InvalidArgumentError(AboutLine(text, line, wrong));
-    if (bare && warnings != nullptr && NeedsQuotes(piece)) {
+    if (bare && warnings != nullptr && NeedsQuotes(chunk)) {
       warnings->push_back(AboutLine(
-          text, line, Concat("this value needs quotes; it is read as ", QuotedForConfig(piece))));
+          text, line, Concat("this value needs quotes; it is read as ", QuotedForConfig(chunk))));
     }
-    out += bare ? QuotedForConfig(piece) : piece;
-    line += static_cast<size_t>(std::count(piece.begin(), piece.end(), '\n'));
-    rest.remove_prefix(piece.size());
+    out += bare ? QuotedForConfig(chunk) : chunk;
+    line += static_cast<size_t>(std::count(chunk.begin(), chunk.end(), '\n'));
+    rest.remove_prefix(chunk.size());
   }
   return out;
 }

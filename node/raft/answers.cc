@@ -92,7 +92,7 @@ void Raft::HandleInstallReply(Time now, const Header& header, const InstallReply
   SnapshotTransfer* transfer = peer->transfer();
   if (transfer == nullptr || !transfer->Concerns(reply)) return;
   InstallReply answer = reply;
-  if (!rules_.any_probe_detects_lost_piece && answer.echo.probe < transfer->last_probe())
+  if (!rules_.any_probe_detects_lost_chunk && answer.echo.probe < transfer->last_probe())
     answer.echo.probe = 0;
   transfer->Answered(answer);
   peer->SnapshotWritten(now);

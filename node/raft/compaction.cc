@@ -103,12 +103,12 @@ Index Raft::HeldForSnapshots() const {
   return held;
 }
 
-// A peer may delay acknowledging a snapshot's last piece until the snapshot is loaded. So a peer
-// counts as loading as soon as it has acknowledged every piece but the last.
+// A peer may delay acknowledging a snapshot's last chunk until the snapshot is loaded. So a peer
+// counts as loading as soon as it has acknowledged every chunk but the last.
 bool Raft::IsLoading(const Progress& peer) const {
   const SnapshotTransfer* transfer = peer.transfer();
   return transfer != nullptr &&
-         transfer->written() + options_.snapshot_piece_bytes >= transfer->snapshot().bytes;
+         transfer->written() + options_.snapshot_chunk_bytes >= transfer->snapshot().bytes;
 }
 
 Time Raft::LastHeartbeat() const {

@@ -173,7 +173,7 @@ struct IncarnationReset {
 };
 
 // `peer` has everything up to this node's snapshot at `index`. `sent_bytes` were sent for a file of
-// `file_bytes`; lost pieces make `sent_bytes` larger.
+// `file_bytes`; lost chunks make `sent_bytes` larger.
 struct SnapshotSent {
   NodeId peer;
   Index index;

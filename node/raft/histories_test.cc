@@ -127,10 +127,10 @@ TEST(TwoHistories, VoterRejectsACandidateThatContradictsCommittedEntries) {
 TEST(TwoHistories, DivergentSnapshotDoesNotOverwriteCommittedEntries) {
   for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
     NodeUnderTest n1 = Committed(3);
-    n1.Hear(kN2, InstallSnapshot{Term(3), 1, PieceOf(Taken(3, 6), 0), kBootId,
+    n1.Hear(kN2, InstallSnapshot{Term(3), 1, ChunkOf(Taken(3, 6), 0), kBootId,
                                  LedOn(stamp).RecentTermsAt(Index(6))});
     EXPECT_EQ(n1.last().contradicted.has_value(), stamp != kOwnStamp);
-    EXPECT_EQ(n1.last().snapshot_pieces.empty(), stamp != kOwnStamp);
+    EXPECT_EQ(n1.last().snapshot_chunks.empty(), stamp != kOwnStamp);
   }
 }
 

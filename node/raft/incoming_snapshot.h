@@ -23,13 +23,13 @@ struct IncomingSnapshot {
   LeaderMessage last_message;  // the last message about this snapshot
   uint64_t received = 0;       // all bytes before this offset were passed to the disk
   uint64_t written = 0;        // everything before this offset is in the file
-  uint64_t unwritten_pieces = 0;
-  // True if the disk had no space for a piece. The transfer restarts once the disk has also
-  // reported on the later pieces.
+  uint64_t unwritten_chunks = 0;
+  // True if the disk had no space for a chunk. The transfer restarts once the disk has also
+  // reported on the later chunks.
   bool failed = false;
 
   void StartOver() {
-    received = written = unwritten_pieces = 0;
+    received = written = unwritten_chunks = 0;
     failed = false;
   }
 };

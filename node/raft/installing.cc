@@ -10,8 +10,8 @@
 namespace tidemark::raft {
 
 void Raft::HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot& install) {
-  SnapshotPiece& piece = install.piece;
-  const LogPosition last = piece.snapshot.last_included;
+  SnapshotChunk& chunk = install.chunk;
+  const LogPosition last = chunk.snapshot.last_included;
   if (install.term < hard_state_.term) {
     Reply(header, NewerTerm{hard_state_.term});
     return;
@@ -26,22 +26,22 @@ void Raft::HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot
     AcknowledgeSnapshot(message, last.index);
     return;
   }
-  if (!Expects(message, install.piece.snapshot)) return;
-  const bool next = !incoming_->failed && piece.offset == incoming_->received &&
-                    !piece.bytes.empty() && piece.end() <= piece.snapshot.bytes;
-  // Reply at once to a probe (a message without bytes) or to an unexpected piece. An accepted piece
+  if (!Expects(message, install.chunk.snapshot)) return;
+  const bool next = !incoming_->failed && chunk.offset == incoming_->received &&
+                    !chunk.bytes.empty() && chunk.end() <= chunk.snapshot.bytes;
+  // Reply at once to a probe (a message without bytes) or to an unexpected chunk. An accepted chunk
   // is answered after it is written.
   if (!next) return AnswerInstall();
-  incoming_->received = piece.end();
-  if (piece.end() == piece.snapshot.bytes) installing_ = piece.snapshot;
-  ++incoming_->unwritten_pieces;
-  ready_.snapshot_pieces.push_back(std::move(piece));
+  incoming_->received = chunk.end();
+  if (chunk.end() == chunk.snapshot.bytes) installing_ = chunk.snapshot;
+  ++incoming_->unwritten_chunks;
+  ready_.snapshot_chunks.push_back(std::move(chunk));
 }
 
 // Returns whether the snapshot conflicts with this node's committed entries. This is checked before
 // anything is written, because this node may have the only copy of those entries.
 bool Raft::ContradictsSnapshot(const InstallSnapshot& install) const {
-  const LogPosition last = install.piece.snapshot.last_included;
+  const LogPosition last = install.chunk.snapshot.last_included;
   return ContradictsCommitted(last, HistoryHash()) ||
          (install.history && DiffersInCommitted(last.index, *install.history));
 }
@@ -101,19 +101,19 @@ void Raft::AcknowledgeSnapshot(const LeaderMessage& message, Index last) {
   Send(message.leader, AppendReply{hard_state_.term, echo, Appended{last}}, &ready_.send_durable);
 }
 
-void Raft::PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_space) {
+void Raft::ChunkWritten(const Snapshot& snapshot, uint64_t end, bool had_space) {
   if (!had_space) EndInstallation(snapshot);
-  // A result is expected while some piece is unwritten. A failure is also accepted later, because
-  // the disk reports the last piece a second time if it lacks space to install the file.
-  const bool awaited = incoming_ && (incoming_->unwritten_pieces > 0 || !had_space);
+  // A result is expected while some chunk is unwritten. A failure is also accepted later, because
+  // the disk reports the last chunk a second time if it lacks space to install the file.
+  const bool awaited = incoming_ && (incoming_->unwritten_chunks > 0 || !had_space);
   if (!awaited || incoming_->snapshot != snapshot) return;
-  if (incoming_->unwritten_pieces > 0) --incoming_->unwritten_pieces;
+  if (incoming_->unwritten_chunks > 0) --incoming_->unwritten_chunks;
   if (had_space) {
     incoming_->written = std::max(incoming_->written, std::min(end, incoming_->received));
   } else {
     incoming_->failed = true;
   }
-  if (incoming_->failed && incoming_->unwritten_pieces == 0) incoming_->StartOver();
+  if (incoming_->failed && incoming_->unwritten_chunks == 0) incoming_->StartOver();
   AnswerInstall();
 }
 
@@ -138,7 +138,7 @@ bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashe
     StepDown(now, SteppedDown::Why::kContradictsCommit);
   }
   // Adopt the snapshot's term if it is higher. That can happen if this node has taken a new
-  // identity since the last piece, which resets its term to zero.
+  // identity since the last chunk, which resets its term to zero.
   const Term term = snapshot.last_included.term;
   if (ahead && term > hard_state_.term) AdoptTerm(now, term);
   if (ahead) Replace(snapshot, hashes);

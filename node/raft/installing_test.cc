@@ -90,17 +90,17 @@ class SnapshotFollower : public testing::Test {
       : n1_(Restored{{Term(2), {}}, {}, {}, std::move(log)}, Small()) {}
 
   void Send(uint64_t offset, uint64_t bytes = 10, const Member& from = kN2, uint64_t term = 3) {
-    n1_.Hear(from, InstallSnapshot{Term(term), 4, PieceOf(kSnapshot, offset, bytes), kBootId});
+    n1_.Hear(from, InstallSnapshot{Term(term), 4, ChunkOf(kSnapshot, offset, bytes), kBootId});
   }
   void Written(uint64_t end, bool taken = true) {
-    n1_.Do([&](Raft* raft, Time) { raft->PieceWritten(kSnapshot, end, taken); });
+    n1_.Do([&](Raft* raft, Time) { raft->ChunkWritten(kSnapshot, end, taken); });
   }
   bool Installed() {
     bool replaces = false;
     n1_.Do([&](Raft* raft, Time now) { replaces = raft->SnapshotInstalled(now, kSnapshot); });
     return replaces;
   }
-  size_t pieces() const { return n1_.last().snapshot_pieces.size(); }
+  size_t chunks() const { return n1_.last().snapshot_chunks.size(); }
   void ExpectAnswer(uint64_t offset, uint64_t written, uint64_t term = 3) {
     ASSERT_NE(n1_.Last<InstallReply>(), nullptr);
     EXPECT_EQ(*n1_.Last<InstallReply>(), ReplyOf(term, 4, kSnapshot, offset, written));
@@ -116,11 +116,11 @@ class SnapshotFollower : public testing::Test {
 
 TEST_F(SnapshotFollower, AcceptsChunksInOrderAndRepliesOnceWritten) {
   Send(0);
-  ASSERT_EQ(pieces(), 1u);
-  EXPECT_EQ(n1_.last().snapshot_pieces[0], PieceOf(kSnapshot, 0));
+  ASSERT_EQ(chunks(), 1u);
+  EXPECT_EQ(n1_.last().snapshot_chunks[0], ChunkOf(kSnapshot, 0));
   EXPECT_EQ(n1_.Count<InstallReply>(), 0u);
   Send(10);
-  EXPECT_EQ(pieces(), 1u);
+  EXPECT_EQ(chunks(), 1u);
   Written(10);
   ExpectAnswer(20, 10);
   Written(20);
@@ -129,7 +129,7 @@ TEST_F(SnapshotFollower, AcceptsChunksInOrderAndRepliesOnceWritten) {
 
 TEST_F(SnapshotFollower, AnswersAProbeWithItsOffset) {
   Send(0, 0);
-  EXPECT_EQ(pieces(), 0u);
+  EXPECT_EQ(chunks(), 0u);
   ExpectAnswer(0, 0);
   EXPECT_EQ(n1_.raft().leader(), "n2");
   Send(0);
@@ -139,18 +139,18 @@ TEST_F(SnapshotFollower, AnswersAProbeWithItsOffset) {
 
 TEST_F(SnapshotFollower, RejectsChunkOutOfOrder) {
   Send(10);
-  EXPECT_EQ(pieces(), 0u);
+  EXPECT_EQ(chunks(), 0u);
   ExpectAnswer(0, 0);
   Send(0);
   n1_.Forget();
   Send(0);
-  EXPECT_EQ(pieces(), 0u) << "twice";
+  EXPECT_EQ(chunks(), 0u) << "twice";
   ExpectAnswer(10, 0);
 }
 
 TEST_F(SnapshotFollower, RejectsChunkOutsideFile) {
   Send(0, 101);
-  EXPECT_EQ(pieces(), 0u);
+  EXPECT_EQ(chunks(), 0u);
 }
 
 TEST_F(SnapshotFollower, ResumesWithANewLeaderThatHasTheSameFile) {
@@ -159,18 +159,18 @@ TEST_F(SnapshotFollower, ResumesWithANewLeaderThatHasTheSameFile) {
   Send(0, 0, kN3, 4);
   ExpectAnswer(10, 10, 4);
   Send(10, 10, kN3, 4);
-  EXPECT_EQ(pieces(), 1u);
+  EXPECT_EQ(chunks(), 1u);
 }
 
 TEST_F(SnapshotFollower, RestartsTheTransferForAnotherFile) {
   Send(0);
   const Snapshot other = Taken(2, 9, 99);
-  n1_.Hear(kN3, InstallSnapshot{Term(4), 1, PieceOf(other, 10)});
+  n1_.Hear(kN3, InstallSnapshot{Term(4), 1, ChunkOf(other, 10)});
   EXPECT_EQ(n1_.Last<InstallReply>()->offset, 0u);
-  n1_.Hear(kN3, InstallSnapshot{Term(4), 1, PieceOf(other, 0)});
-  EXPECT_EQ(pieces(), 1u);
-  n1_.Hear(kN3, InstallSnapshot{Term(4), 1, PieceOf(Taken(2, 8), 0)});
-  EXPECT_EQ(pieces(), 0u) << "an older one of the same leader is late";
+  n1_.Hear(kN3, InstallSnapshot{Term(4), 1, ChunkOf(other, 0)});
+  EXPECT_EQ(chunks(), 1u);
+  n1_.Hear(kN3, InstallSnapshot{Term(4), 1, ChunkOf(Taken(2, 8), 0)});
+  EXPECT_EQ(chunks(), 0u) << "an older one of the same leader is late";
 }
 
 TEST_F(SnapshotFollower, RestartsTheTransferAfterAFullDisk) {
@@ -179,11 +179,11 @@ TEST_F(SnapshotFollower, RestartsTheTransferAfterAFullDisk) {
   Written(10, false);
   n1_.Forget();
   Send(20);
-  EXPECT_EQ(pieces(), 0u) << "the disk has not answered for the second piece";
+  EXPECT_EQ(chunks(), 0u) << "the disk has not answered for the second piece";
   Written(20, false);
   ExpectAnswer(0, 0);
   Send(0);
-  EXPECT_EQ(pieces(), 1u);
+  EXPECT_EQ(chunks(), 1u);
 }
 
 // Everything was written, but there was no room to install it.
@@ -194,7 +194,7 @@ TEST_F(SnapshotFollower, RestartsTheTransferIfTheInstallLacksSpace) {
   Written(0, false);
   ExpectAnswer(0, 0);
   Send(0);
-  EXPECT_EQ(pieces(), 1u);
+  EXPECT_EQ(chunks(), 1u);
 }
 
 TEST_F(SnapshotFollower, RestartsTheTransferIfTheFileIsCorrupt) {
@@ -237,8 +237,8 @@ TEST_F(SnapshotFollower, AcknowledgesOnlyAfterTheInstall) {
 TEST_F(SnapshotFollower, AcknowledgesAnAlreadyCommittedSnapshotImmediately) {
   n1_.Hear(kN2, Append(3, At(1, 2), {Noop(2, 3), Noop(2, 4)}, 4));
   n1_.Forget();
-  n1_.Hear(kN2, InstallSnapshot{Term(3), 5, PieceOf(Taken(2, 4), 0)});
-  EXPECT_EQ(pieces(), 0u);
+  n1_.Hear(kN2, InstallSnapshot{Term(3), 5, ChunkOf(Taken(2, 4), 0)});
+  EXPECT_EQ(chunks(), 0u);
   EXPECT_EQ(kAppended(n1_.Last<AppendReply>()), Index(4));
   EXPECT_EQ(n1_.Last<AppendReply>()->echo.round, 0u);
 }
@@ -302,7 +302,7 @@ TEST_F(FollowerShortOfMemory, ReceivesAPartialSnapshotAnewInsteadOfLoadingIt) {
   Written(10);
   EXPECT_FALSE(BeginsLoad(kSnapshot));
   Send(0);
-  EXPECT_EQ(pieces(), 1u);
+  EXPECT_EQ(chunks(), 1u);
 }
 
 TEST_F(FollowerShortOfMemory, KeepsItsKeysIfItHasCaughtUpMeanwhile) {
@@ -330,19 +330,19 @@ TEST_F(FollowerShortOfMemory, GivesUpItsCandidacyToLoad) {
 
 TEST_F(SnapshotFollower, RefusesALeaderOfAnOlderTerm) {
   Send(0, 10, kN2, 1);
-  EXPECT_EQ(pieces(), 0u);
+  EXPECT_EQ(chunks(), 0u);
   EXPECT_EQ(*n1_.Last<NewerTerm>(), NewerTerm{Term(2)});
   EXPECT_EQ(n1_.Count<InstallReply>(), 0u) << "it says nothing of the file, and no round";
   EXPECT_EQ(n1_.raft().leader(), "");
 }
 
 TEST_F(SnapshotFollower, RefusesASnapshotOfALaterTermThanItsSenders) {
-  n1_.Hear(kN2, InstallSnapshot{Term(3), 4, PieceOf(Taken(4, 9), 0)});
-  EXPECT_EQ(pieces(), 0u);
+  n1_.Hear(kN2, InstallSnapshot{Term(3), 4, ChunkOf(Taken(4, 9), 0)});
+  EXPECT_EQ(chunks(), 0u);
   EXPECT_FALSE(n1_.events().empty());
 }
 
-// The pieces may have waited behind each other since before the leader died.
+// The chunks may have waited behind each other since before the leader died.
 TEST_F(SnapshotFollower, ChunksDoNotResetTheElectionTimer) {
   Send(0);
   n1_.Persist();
@@ -355,19 +355,19 @@ TEST_F(SnapshotFollower, ChunksDoNotResetTheElectionTimer) {
   EXPECT_GT(n1_.Count<RequestVote>(), 0u);
 }
 
-// The dead leader's pieces do not make it a follower again. A heartbeat does.
+// The dead leader's chunks do not make it a follower again. A heartbeat does.
 TEST_F(SnapshotFollower, ChunkDoesNotTurnACandidateIntoAFollower) {
   Send(0);
   n1_.Persist();
   n1_.Advance(1'000);
   ASSERT_EQ(n1_.raft().role(), Raft::Role::kCandidate);
   Send(10);
-  EXPECT_EQ(pieces(), 0u);
+  EXPECT_EQ(chunks(), 0u);
   n1_.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(4), At(2, 9)});
   EXPECT_TRUE(n1_.Last<Vote>()->granted);
   n1_.Hear(kN2, Append(3, At(2, 9), {}));
   Send(10);
-  EXPECT_EQ(pieces(), 1u);
+  EXPECT_EQ(chunks(), 1u);
 }
 
 // It follows nobody then, and does not stand.
@@ -425,7 +425,7 @@ class TwoSnapshotsOfOneCluster : public SnapshotOfOneOfTwoClusters {
  protected:
   TwoSnapshotsOfOneCluster() {
     Send(0, 100);
-    n1_.Hear(kN2, InstallSnapshot{Term(3), 5, PieceOf(kNext, 0, 100), kBootId});
+    n1_.Hear(kN2, InstallSnapshot{Term(3), 5, ChunkOf(kNext, 0, 100), kBootId});
   }
   void ExpectToBelongToTheSecond() {
     HearTheOther();
@@ -459,7 +459,7 @@ TEST_F(TwoSnapshotsOfOneCluster, NodeIsUnboundOnceBothAreRejected) {
 // Everybody else was emptied, and begins a new cluster.
 TEST(InstalledSnapshot, KeepsItsNodeOutOfANewCluster) {
   NodeUnderTest n2(Restored{}, Small(), kN2);
-  n2.Hear(kN3, InstallSnapshot{Term(3), 4, PieceOf(Taken(2, 9), 0, 100), kBootId});
+  n2.Hear(kN3, InstallSnapshot{Term(3), 4, ChunkOf(Taken(2, 9), 0, 100), kBootId});
   n2.Hear(kN1, RequestBootstrap{Term(4), {"n1", "n2", "n3"}});
   ASSERT_NE(n2.Last<Vote>(), nullptr);
   EXPECT_FALSE(n2.Last<Vote>()->granted);

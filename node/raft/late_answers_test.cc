@@ -68,7 +68,7 @@ TEST_F(LateAnswersAboutASnapshot, AreIgnoredFromAnotherBoot) {
 
 // --- A follower ---------------------------------------------------------------------------------
 
-// n2 sent n1 a piece in term 3. Before n1's disk has it, n2 leads again, in term 5.
+// n2 sent n1 a chunk in term 3. Before n1's disk has it, n2 leads again, in term 5.
 class LatePieces : public testing::Test {
  protected:
   LatePieces() : n1_(2, {Bootstrap(), Noop(1, 2)}) {
@@ -76,7 +76,7 @@ class LatePieces : public testing::Test {
     n1_.Hear(kN2, AppendEntries{Term(5), At(1, 1), {}, Index(), 1, kOtherBoot});
     n1_.Persist();
     n1_.Forget();
-    n1_.Do([&](Raft* raft, Time) { raft->PieceWritten(kState, 100, true); });
+    n1_.Do([&](Raft* raft, Time) { raft->ChunkWritten(kState, 100, true); });
   }
   const Snapshot kState = StateAt(At(2, 9));
   NodeUnderTest n1_;

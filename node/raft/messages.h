@@ -121,14 +121,14 @@ struct AppendReply {
   bool operator==(const AppendReply&) const = default;
 };
 
-// A piece of the leader's snapshot, for a peer that needs entries which the leader's log no longer
+// A chunk of the leader's snapshot, for a peer that needs entries which the leader's log no longer
 // has (§7). A message without bytes is a probe, which asks how much the peer has; `offset` is
 // unused then. These messages may be queued for a long time, so they do not count as heartbeats:
 // the peer is also sent AppendEntries.
 struct InstallSnapshot {
   Term term;
-  uint64_t probe = 0;  // this probe's number; for a piece, that of the last probe sent
-  SnapshotPiece piece;
+  uint64_t probe = 0;  // this probe's number; for a chunk, that of the last probe sent
+  SnapshotChunk chunk;
   BootId boot_id;
   std::optional<RecentTerms> history;  // the term hashes up to the snapshot's last entry
   bool operator==(const InstallSnapshot&) const = default;
@@ -151,7 +151,7 @@ struct InstallReply {
   LogPosition last_included;
   uint64_t bytes = 0;
   uint64_t checksum = 0;
-  uint64_t offset = 0;   // where the next piece must begin
+  uint64_t offset = 0;   // where the next chunk must begin
   uint64_t written = 0;  // everything before this offset is in the file
   bool operator==(const InstallReply&) const = default;
 };

@@ -34,8 +34,8 @@ struct Options {
   // responsive peer lacks are also kept, while the log is smaller than max_log_bytes.
   uint64_t keep_log_bytes = uint64_t{4} << 20;
   uint64_t max_log_bytes = uint64_t{32} << 20;
-  // The size of the pieces in which a snapshot is sent, and how many pieces may be in flight.
-  uint64_t snapshot_piece_bytes = uint64_t{256} << 10;
+  // The size of the chunks in which a snapshot is sent, and how many chunks may be in flight.
+  uint64_t snapshot_chunk_bytes = uint64_t{256} << 10;
   uint64_t snapshot_window = 4;
   // The limits for a cluster that this node bootstraps. An existing cluster keeps its own limits.
   Limits limits;

@@ -33,7 +33,7 @@ Ready::~Ready() = default;
 
 bool Ready::empty() const {
   return records.empty() && send_now.empty() && send_durable.empty() && confirmed_reads.empty() &&
-         lost_reads.empty() && snapshot_pieces.empty() && snapshot_reads.empty() &&
+         lost_reads.empty() && snapshot_chunks.empty() && snapshot_reads.empty() &&
          log_reads.empty() && !kept_snapshots && !contradicted && events.empty();
 }
 

@@ -117,15 +117,15 @@ class Raft {
   void SnapshotWritten(Snapshot snapshot);
   // Sets how much of the log is kept. Takes effect at the next CollectReady.
   void SetRetention(const Retention& retention) { retention_ = retention; }
-  // Delivers the bytes that a SnapshotRead asked for. An empty piece means that the file is gone or
+  // Delivers the bytes that a SnapshotRead asked for. An empty chunk means that the file is gone or
   // is damaged.
-  void SnapshotBytes(const SnapshotPiece& piece);
+  void SnapshotBytes(const SnapshotChunk& chunk);
   // Delivers the entries that a LogRead asked for. Returns false if a peer is waiting for them, but
   // `entries` is empty or does not match this log. That peer is sent a snapshot instead.
   bool EntriesRead(const LogRead& read, absl::Span<const EntryRef> entries);
   // Reports that the incoming snapshot is written up to offset `end`. If `had_space` is false, the
   // disk was full and has deleted all that it had received of this snapshot.
-  void PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_space);
+  void ChunkWritten(const Snapshot& snapshot, uint64_t end, bool had_space);
   // Reports that the received `snapshot` is complete, valid and on disk. The log is kept if it
   // contains the snapshot's last entry (§7, figure 13, steps 6 to 8). Returns true if the snapshot
   // advances this node's commit index. The owner replaces its state machine if the snapshot is
@@ -396,7 +396,7 @@ class Raft {
   void SendSnapshot(Progress* peer, bool must_send);
   bool IsTransferObsolete(const Progress& peer) const;
   void BeginTransferTo(Progress* peer);
-  void SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece);
+  void SendChunk(const Progress& peer, uint64_t probe, SnapshotChunk chunk);
 
   // A leader counts replies, and commits (§5.3, §5.4.2): answers.cc.
   Progress* AnsweringPeer(Time now, const Header& header, Term term, const RoundEcho& echo);

@@ -37,10 +37,10 @@ struct Ready {
   std::vector<Message> send_durable;
   std::vector<ConfirmedRead> confirmed_reads;
   std::vector<uint64_t> lost_reads;  // reads still unconfirmed when the leadership ended
-  // Pieces of the snapshot that this node is receiving, to be written to its file in order. The
-  // caller answers each piece with PieceWritten, and the last piece also with SnapshotInstalled or
+  // Chunks of the snapshot that this node is receiving, to be written to its file in order. The
+  // caller answers each chunk with ChunkWritten, and the last chunk also with SnapshotInstalled or
   // SnapshotRefused.
-  std::vector<SnapshotPiece> snapshot_pieces;
+  std::vector<SnapshotChunk> snapshot_chunks;
   // Reads from snapshot files. The caller answers each with SnapshotBytes.
   std::vector<SnapshotRead> snapshot_reads;
   // Reads from the log on disk. The caller answers each with EntriesRead.

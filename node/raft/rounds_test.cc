@@ -172,7 +172,7 @@ TEST_F(QuorumCheck, IsNotProlongedByAlternatingIncarnations) {
 
 const Snapshot kFile{At(2, 9), {kCluster, {kN1, kN2, kN3}}, 100, 7};
 
-InstallSnapshot Piece(uint64_t term, uint64_t probe, BootId boot_id, uint64_t offset,
+InstallSnapshot Chunk(uint64_t term, uint64_t probe, BootId boot_id, uint64_t offset,
                       uint64_t bytes) {
   return {Term(term), probe, {kFile, offset, std::string(bytes, 'x')}, boot_id};
 }
@@ -186,27 +186,27 @@ TEST(Echo, IdentifiesTheAnsweredMessage) {
   EXPECT_EQ(n1.Last<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 41}));
   n1.Hear(kN2, AppendEntries{Term(3), At(3, 7), {}, Index(1), 42, kBootIdOfN2});
   EXPECT_EQ(n1.Last<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 42}));
-  n1.Hear(kN2, Piece(3, 43, kBootIdOfN2, 0, 0));
+  n1.Hear(kN2, Chunk(3, 43, kBootIdOfN2, 0, 0));
   EXPECT_EQ(n1.Last<InstallReply>()->echo, (ProbeEcho{kBootIdOfN2, Term(3), 43}));
 }
 
 TEST(Echo, IsNotGivenToALeaderOfAnOlderTerm) {
   NodeUnderTest n1(3, {Bootstrap()});
   n1.Hear(kN2, AppendEntries{Term(2), At(1, 1), {}, Index(1), 41, kBootIdOfN2});
-  n1.Hear(kN2, Piece(2, 41, kBootIdOfN2, 0, 0));
+  n1.Hear(kN2, Chunk(2, 41, kBootIdOfN2, 0, 0));
   EXPECT_EQ(n1.said(), 2u);
   EXPECT_EQ(n1.Count<NewerTerm>(), 2u);
 }
 
-// n2 leads in term 3 and has sent a piece, which the disk has not written yet.
+// n2 leads in term 3 and has sent a chunk, which the disk has not written yet.
 class Later : public testing::Test {
  protected:
   Later() : n1_(2, {Bootstrap()}) {
-    n1_.Hear(kN2, Piece(3, 41, kBootIdOfN2, 0, 100));
+    n1_.Hear(kN2, Chunk(3, 41, kBootIdOfN2, 0, 100));
     n1_.Forget();
   }
   void Written() {
-    n1_.Do([&](Raft* raft, Time) { raft->PieceWritten(kFile, 100, true); });
+    n1_.Do([&](Raft* raft, Time) { raft->ChunkWritten(kFile, 100, true); });
   }
   void Installed() {
     n1_.Do([&](Raft* raft, Time now) { raft->SnapshotInstalled(now, kFile); });
@@ -223,8 +223,8 @@ TEST_F(Later, TheLeaderThatAskedIsAnswered) {
 }
 
 TEST_F(Later, TheLastProbeOfThatLeaderIsAnswered) {
-  n1_.Hear(kN2, Piece(3, 43, kBootIdOfN2, 0, 0));
-  n1_.Hear(kN2, Piece(3, 42, kBootIdOfN2, 0, 0));
+  n1_.Hear(kN2, Chunk(3, 43, kBootIdOfN2, 0, 0));
+  n1_.Hear(kN2, Chunk(3, 42, kBootIdOfN2, 0, 0));
   Written();
   EXPECT_EQ(n1_.Last<InstallReply>()->echo, (ProbeEcho{kBootIdOfN2, Term(3), 43}));
 }
@@ -253,7 +253,7 @@ TEST_F(Later, TheSameNameInALaterTermIsNotAnswered) {
 }
 
 TEST_F(Later, TheMostRecentSenderIsAnswered) {
-  n1_.Hear(kN3, Piece(4, 2, kBootIdOfN3, 100, 0));
+  n1_.Hear(kN3, Chunk(4, 2, kBootIdOfN3, 100, 0));
   n1_.Forget();
   Written();
   EXPECT_EQ(n1_.Last<InstallReply>()->echo, (ProbeEcho{kBootIdOfN3, Term(4), 2}));

@@ -10,7 +10,7 @@ Rules::Rules(const Options& options)
       reserves_disk_space(options.behavior >= Behavior::kRelease04),
       full_disk_transfer_needs_majority(options.behavior >= Behavior::kRelease04),
       keeps_log_for_loading_peer(options.behavior >= Behavior::kRelease08),
-      any_probe_detects_lost_piece(options.behavior >= Behavior::kRelease08),
+      any_probe_detects_lost_chunk(options.behavior >= Behavior::kRelease08),
       learner_awaits_replacement(options.behavior >= Behavior::kRelease15) {}
 
 }  // namespace tidemark::raft

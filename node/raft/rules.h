@@ -26,9 +26,9 @@ struct Rules {
   // If the log can be read back from disk, a leader keeps it for up to ten minutes for a peer that
   // is loading a snapshot.
   const bool keeps_log_for_loading_peer;
-  // A leader detects a lost piece of a snapshot from the answer to any probe, and not only from the
+  // A leader detects a lost chunk of a snapshot from the answer to any probe, and not only from the
   // answer to the latest probe.
-  const bool any_probe_detects_lost_piece;
+  const bool any_probe_detects_lost_chunk;
   // A learner that is being replaced stays until its replacement has caught up, as a voter does.
   const bool learner_awaits_replacement;
 };

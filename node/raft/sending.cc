@@ -144,8 +144,8 @@ void Raft::SendSnapshot(Progress* peer, bool must_send) {
   if (must_send) SendHeartbeat(*peer);
   if (peer->awaits_snapshot()) return;
   SnapshotTransfer& transfer = *peer->transfer();
-  if (transfer.probe_due()) SendPiece(*peer, transfer.Probe(), {transfer.snapshot(), 0, {}});
-  while (auto read = transfer.NextRead(options_.snapshot_piece_bytes, options_.snapshot_window)) {
+  if (transfer.probe_due()) SendChunk(*peer, transfer.Probe(), {transfer.snapshot(), 0, {}});
+  while (auto read = transfer.NextRead(options_.snapshot_chunk_bytes, options_.snapshot_window)) {
     ready_.snapshot_reads.push_back(*std::move(read));
   }
 }
@@ -178,24 +178,24 @@ Index Raft::wanted_snapshot() const {
   return std::ranges::any_of(peers(), waits) ? base : Index();
 }
 
-void Raft::SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece) {
-  RecentTerms history = log_.RecentTermsAt(piece.snapshot.last_included.index);
+void Raft::SendChunk(const Progress& peer, uint64_t probe, SnapshotChunk chunk) {
+  RecentTerms history = log_.RecentTermsAt(chunk.snapshot.last_included.index);
   Send(peer.peer(),
-       InstallSnapshot{hard_state_.term, probe, std::move(piece), identity_.boot_id,
+       InstallSnapshot{hard_state_.term, probe, std::move(chunk), identity_.boot_id,
                        std::move(history)},
        &ready_.send_now);
 }
 
-void Raft::SnapshotBytes(const SnapshotPiece& piece) {
+void Raft::SnapshotBytes(const SnapshotChunk& chunk) {
   if (!leads()) return;
   auto& leader = std::get<Leader>(role_);
   for (Progress& peer : leader.peers) {
     SnapshotTransfer* transfer = peer.transfer();
-    if (transfer == nullptr || transfer->snapshot() != piece.snapshot) continue;
-    if (!transfer->FinishRead(piece)) continue;
-    if (!piece.bytes.empty()) {
-      SendPiece(peer, transfer->last_probe(), piece);
-    } else if (piece.snapshot == *snapshot_) {
+    if (transfer == nullptr || transfer->snapshot() != chunk.snapshot) continue;
+    if (!transfer->FinishRead(chunk)) continue;
+    if (!chunk.bytes.empty()) {
+      SendChunk(peer, transfer->last_probe(), chunk);
+    } else if (chunk.snapshot == *snapshot_) {
       transfer->StartOver();
     } else {
       BeginTransferTo(&peer);

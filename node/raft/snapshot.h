@@ -28,13 +28,13 @@ struct SnapshotRead {
   bool operator==(const SnapshotRead&) const = default;
 };
 
-// A part of a snapshot's file. The file is complete with the piece that ends at snapshot.bytes.
-struct SnapshotPiece {
+// A part of a snapshot's file. The file is complete with the chunk that ends at snapshot.bytes.
+struct SnapshotChunk {
   Snapshot snapshot;
   uint64_t offset = 0;
   std::string bytes;
   uint64_t end() const { return offset + bytes.size(); }
-  bool operator==(const SnapshotPiece&) const = default;
+  bool operator==(const SnapshotChunk&) const = default;
 };
 
 // A record that deletes the log, which then continues after `position`. A snapshot on disk replaces

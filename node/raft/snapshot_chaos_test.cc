@@ -111,7 +111,7 @@ class Chaos {
     State state;
     uint64_t sequence = 0;
     std::deque<Unsynced> unsynced;
-    std::deque<SnapshotPiece> pieces;
+    std::deque<SnapshotChunk> chunks;
     std::deque<SnapshotRead> reads;
     std::optional<Snapshot> installing;
     std::optional<Snapshot> file;
@@ -132,7 +132,7 @@ class Chaos {
       node.state = {restored.snapshot->last_included.index, restored.snapshot->checksum};
     }
     Options options;
-    options.snapshot_piece_bytes = 10;
+    options.snapshot_chunk_bytes = 10;
     options.keep_log_bytes = 60;
     options.max_log_bytes = 200;
     options.max_entries_per_message = 8;
@@ -160,7 +160,7 @@ class Chaos {
         Sync(n);
         break;
       case 2:
-        WritePiece(n);
+        WriteChunk(n);
         break;
       case 3:
         Read(n);
@@ -217,20 +217,20 @@ class Chaos {
     node.raft->Persisted(now_, step.sequence);
   }
 
-  void WritePiece(size_t n) {
+  void WriteChunk(size_t n) {
     Node& node = nodes_[n];
-    if (node.pieces.empty()) return;
-    const SnapshotPiece piece = std::move(node.pieces.front());
-    node.pieces.pop_front();
+    if (node.chunks.empty()) return;
+    const SnapshotChunk chunk = std::move(node.chunks.front());
+    node.chunks.pop_front();
     const bool taken = calm_ || !Chance(2);
-    // Like a file: pieces begin at zero and have no gaps between them.
-    const bool goes_on = piece.snapshot == node.file && piece.offset == node.file_end;
-    EXPECT_TRUE(piece.offset == 0 || goes_on || node.file_failed) << piece.offset;
-    node.file_failed = !taken || (node.file_failed && piece.offset > 0);
-    node.file = piece.snapshot;
-    node.file_end = piece.end();
-    node.raft->PieceWritten(piece.snapshot, piece.end(), taken);
-    if (taken && piece.end() == piece.snapshot.bytes) node.installing = piece.snapshot;
+    // Like a file: chunks begin at zero and have no gaps between them.
+    const bool goes_on = chunk.snapshot == node.file && chunk.offset == node.file_end;
+    EXPECT_TRUE(chunk.offset == 0 || goes_on || node.file_failed) << chunk.offset;
+    node.file_failed = !taken || (node.file_failed && chunk.offset > 0);
+    node.file = chunk.snapshot;
+    node.file_end = chunk.end();
+    node.raft->ChunkWritten(chunk.snapshot, chunk.end(), taken);
+    if (taken && chunk.end() == chunk.snapshot.bytes) node.installing = chunk.snapshot;
   }
 
   void Install(size_t n) {
@@ -291,7 +291,7 @@ class Chaos {
       auto& durable_messages = node.unsynced.back().durable_messages;
       for (Message& message : ready.send_durable) durable_messages.push_back(std::move(message));
     }
-    for (SnapshotPiece& piece : ready.snapshot_pieces) node.pieces.push_back(std::move(piece));
+    for (SnapshotChunk& chunk : ready.snapshot_chunks) node.chunks.push_back(std::move(chunk));
     for (SnapshotRead& read : ready.snapshot_reads) node.reads.push_back(std::move(read));
     Apply(&node);
   }

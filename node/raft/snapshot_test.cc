@@ -40,7 +40,7 @@ class SnapshotLeader : public testing::Test {
   void Read() {
     for (const SnapshotRead& read : std::vector<SnapshotRead>(n1_.last().snapshot_reads)) {
       n1_.Do([&](Raft* raft, Time) {
-        raft->SnapshotBytes(PieceOf(read.snapshot, read.offset, read.bytes));
+        raft->SnapshotBytes(ChunkOf(read.snapshot, read.offset, read.bytes));
       });
     }
   }
@@ -68,7 +68,7 @@ using Offsets = std::vector<uint64_t>;
 TEST_F(SnapshotLeader, ProbesThePeersOffsetFirst) {
   EXPECT_EQ(n1_.Count<AppendEntries>(), 0u);
   ASSERT_EQ(n1_.Count<InstallSnapshot>(), 1u);
-  EXPECT_EQ(n1_.Last<InstallSnapshot>()->piece, (SnapshotPiece{Taken(), 0, ""}));
+  EXPECT_EQ(n1_.Last<InstallSnapshot>()->chunk, (SnapshotChunk{Taken(), 0, ""}));
   EXPECT_TRUE(n1_.last().snapshot_reads.empty());
 }
 
@@ -76,7 +76,7 @@ TEST_F(SnapshotLeader, SendsPiecesAsThePeerWritesThem) {
   Answer(0, 0);
   EXPECT_EQ(Reads(), (Offsets{0, 10, 20, 30}));
   Read();
-  EXPECT_EQ(n1_.Last<InstallSnapshot>()->piece, PieceOf(Taken(), 30));
+  EXPECT_EQ(n1_.Last<InstallSnapshot>()->chunk, ChunkOf(Taken(), 30));
   Answer(30, 0);
   EXPECT_EQ(Reads(), Offsets{}) << "what is not written is waited for";
   Answer(40, 20);
@@ -245,7 +245,7 @@ TEST_F(SnapshotLeader, SendsNoProbeBetweenHeartbeats) {
   EXPECT_EQ(n1_.Count<InstallSnapshot>(), 0u);
 }
 
-// Heartbeats overtake the pieces, which have a connection of their own.
+// Heartbeats overtake the chunks, which have a connection of their own.
 TEST_F(SnapshotLeader, DoesNotResendOnAHeartbeatReply) {
   Answer(0, 0);
   Read();
@@ -284,7 +284,7 @@ TEST_F(SnapshotLeader, KeepsSendingAnOlderFileWhileItExists) {
   n1_.Forget();
   n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes({Taken(), 40, ""}); });
   ASSERT_EQ(n1_.Count<InstallSnapshot>(), 1u) << "begins with the newer one at once";
-  EXPECT_EQ(n1_.Last<InstallSnapshot>()->piece, (SnapshotPiece{Taken(3, 7, 8), 0, ""}));
+  EXPECT_EQ(n1_.Last<InstallSnapshot>()->chunk, (SnapshotChunk{Taken(3, 7, 8), 0, ""}));
   n1_.Hear(kN3, ReplyOf(3, probe(), Taken(3, 7, 8), 0, 0));
   EXPECT_EQ(Reads(), (Offsets{0, 10, 20, 30}));
 }
@@ -309,9 +309,9 @@ TEST_F(SnapshotLeaderWithNewIncarnation, IgnoresRepliesAboutThePreviousFile) {
 TEST_F(SnapshotLeaderWithNewIncarnation, SendsNoChunkOfThePreviousFile) {
   n1_.Hear(kN3, ReplyOf(3, probe(), Taken(3, 7, 8), 0, 0));
   n1_.Forget();
-  n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes(PieceOf(Taken(), 10)); });
+  n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes(ChunkOf(Taken(), 10)); });
   EXPECT_EQ(n1_.Count<InstallSnapshot>(), 0u) << "its own bytes at 10 are still to come";
-  n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes(PieceOf(Taken(3, 7, 8), 10)); });
+  n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes(ChunkOf(Taken(3, 7, 8), 10)); });
   EXPECT_EQ(n1_.Count<InstallSnapshot>(), 1u);
 }
 
@@ -328,7 +328,7 @@ TEST_F(SnapshotLeader, SendsTheNewerSnapshotIfTheLogWasCompactedMeanwhile) {
   Pass(10'500);
   ASSERT_EQ(n1_.raft().log().base(), At(3, 7)) << "n3 has come no nearer";
   n1_.Hear(kN3, Replied(Term(3), round(), Appended{Index(5)}));
-  EXPECT_EQ(n1_.Last<InstallSnapshot>()->piece.snapshot, Taken(3, 7, 8));
+  EXPECT_EQ(n1_.Last<InstallSnapshot>()->chunk.snapshot, Taken(3, 7, 8));
 }
 
 TEST_F(SnapshotLeader, RetriesAnUnreadableFileAtTheNextHeartbeat) {

@@ -13,7 +13,7 @@ bool SnapshotTransfer::Concerns(const InstallReply& reply) const {
 
 uint64_t SnapshotTransfer::Probe() {
   probe_due_ = false;
-  // Pieces that are still being read from disk will be sent after this probe, so they do not count
+  // Chunks that are still being read from disk will be sent after this probe, so they do not count
   // as sent.
   const uint64_t sent = reads_.empty() ? next_ : *std::min_element(reads_.begin(), reads_.end());
   ++last_probe_;
@@ -24,7 +24,7 @@ uint64_t SnapshotTransfer::Probe() {
 void SnapshotTransfer::Answered(const InstallReply& reply) {
   TM_ASSERT(Concerns(reply));
   if (reply.offset > snapshot_.bytes || reply.written > reply.offset) return;
-  // Detect lost pieces: the peer has answered a probe, but lacks bytes that were sent before that
+  // Detect lost chunks: the peer has answered a probe, but lacks bytes that were sent before that
   // probe. Each probe detects a loss at most once.
   const auto has_arrived = [&](const auto& probe) { return probe.first <= reply.echo.probe; };
   while (probed_.size() > 1 && has_arrived(probed_[1])) probed_.erase(probed_.begin());
@@ -46,21 +46,21 @@ void SnapshotTransfer::ContinueFrom(uint64_t offset) {
   reads_.clear();
 }
 
-std::optional<SnapshotRead> SnapshotTransfer::NextRead(uint64_t piece_bytes, uint64_t window) {
-  const uint64_t open = piece_bytes * (one_at_a_time_ ? 1 : window);
+std::optional<SnapshotRead> SnapshotTransfer::NextRead(uint64_t chunk_bytes, uint64_t window) {
+  const uint64_t open = chunk_bytes * (one_at_a_time_ ? 1 : window);
   if (!position_known_ || next_ == snapshot_.bytes || next_ - written_ >= open) return std::nullopt;
-  SnapshotRead read{snapshot_, next_, std::min(piece_bytes, snapshot_.bytes - next_)};
+  SnapshotRead read{snapshot_, next_, std::min(chunk_bytes, snapshot_.bytes - next_)};
   reads_.push_back(next_);
   next_ += read.bytes;
   return read;
 }
 
-bool SnapshotTransfer::FinishRead(const SnapshotPiece& piece) {
-  TM_ASSERT(piece.snapshot == snapshot_);
-  const auto found = std::find(reads_.begin(), reads_.end(), piece.offset);
+bool SnapshotTransfer::FinishRead(const SnapshotChunk& chunk) {
+  TM_ASSERT(chunk.snapshot == snapshot_);
+  const auto found = std::find(reads_.begin(), reads_.end(), chunk.offset);
   if (found == reads_.end()) return false;
   reads_.erase(found);
-  sent_bytes_ += piece.bytes.size();
+  sent_bytes_ += chunk.bytes.size();
   return true;
 }
 

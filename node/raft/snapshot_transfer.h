@@ -28,20 +28,20 @@ class SnapshotTransfer {
   void AskForProbe() { probe_due_ = true; }
   bool probe_due() const { return probe_due_; }
   // Records that a probe is being sent, and returns its number. Probes are numbered separately from
-  // heartbeats, which use another connection and may overtake the pieces.
+  // heartbeats, which use another connection and may overtake the chunks.
   uint64_t Probe();
   uint64_t last_probe() const { return last_probe_; }
   // Handles the peer's reply. Requires Concerns(reply).
   void Answered(const InstallReply& reply);
 
-  // Returns the next piece to read from disk, or nullopt. At most `window` pieces may be sent but
-  // not yet written by the peer. After a lost piece, the limit is one until the peer writes again,
+  // Returns the next chunk to read from disk, or nullopt. At most `window` chunks may be sent but
+  // not yet written by the peer. After a lost chunk, the limit is one until the peer writes again,
   // because its disk may be full.
-  std::optional<SnapshotRead> NextRead(uint64_t piece_bytes, uint64_t window);
-  // The disk has completed a read. Returns whether to send the piece; false if it is no longer
+  std::optional<SnapshotRead> NextRead(uint64_t chunk_bytes, uint64_t window);
+  // The disk has completed a read. Returns whether to send the chunk; false if it is no longer
   // needed.
-  bool FinishRead(const SnapshotPiece& piece);
-  // Returns the total size of the pieces sent so far, including repeated ones.
+  bool FinishRead(const SnapshotChunk& chunk);
+  // Returns the total size of the chunks sent so far, including repeated ones.
   uint64_t sent_bytes() const { return sent_bytes_; }
   // Restarts the transfer at the next probe, because the file could not be read.
   void StartOver();
@@ -54,11 +54,11 @@ class SnapshotTransfer {
   Snapshot snapshot_;
   bool probe_due_ = true;
   bool position_known_ = false;  // the peer has reported its offset
-  bool one_at_a_time_ = false;   // pieces were lost, so the window is one piece
+  bool one_at_a_time_ = false;   // chunks were lost, so the window is one chunk
   uint64_t next_ = 0;            // the offset of the next read
   uint64_t written_ = 0;
   std::vector<uint64_t> reads_;  // the offsets of unanswered reads
-  // Used to detect lost pieces. Each element holds a probe's number, and how many bytes of the file
+  // Used to detect lost chunks. Each element holds a probe's number, and how many bytes of the file
   // were sent before that probe. Many probes can be in flight at once, so this is a list, oldest
   // first. A probe is left out if no bytes were sent since the previous probe.
   std::vector<std::pair<uint64_t, uint64_t>> probed_;

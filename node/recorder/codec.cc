@@ -54,18 +54,18 @@ void AppendRecovered(const server::Record& record, std::string* out) {
   wire::AppendRecord(record, out);
 }
 
-void AppendSnapshotPiece(const raft::SnapshotPiece& piece, std::string* out) {
+void AppendSnapshotChunk(const raft::SnapshotChunk& chunk, std::string* out) {
   ByteEnd end(out);
   BasicByteWriter bytes(&end);
   bytes.Tag(Part::kSnapshot);
   FieldWriter fields(&bytes);
-  Describe(fields, piece);
+  Describe(fields, chunk);
 }
 
-absl::StatusOr<raft::SnapshotPiece> ReadSnapshotPiece(std::string_view bytes) {
-  return ReadAll<raft::SnapshotPiece>(
-      bytes, kFormatVersion, [](ByteReader&, FieldReader& fields, raft::SnapshotPiece* piece) {
-        Describe(fields, *piece);
+absl::StatusOr<raft::SnapshotChunk> ReadSnapshotChunk(std::string_view bytes) {
+  return ReadAll<raft::SnapshotChunk>(
+      bytes, kFormatVersion, [](ByteReader&, FieldReader& fields, raft::SnapshotChunk* chunk) {
+        Describe(fields, *chunk);
       });
 }
 

@@ -50,13 +50,13 @@ struct StepInputs {
 
 void AppendStart(const Start& start, std::string* out);
 void AppendRecovered(const server::Record& record, std::string* out);
-void AppendSnapshotPiece(const raft::SnapshotPiece& piece, std::string* out);
+void AppendSnapshotChunk(const raft::SnapshotChunk& chunk, std::string* out);
 void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string* out);
 
 // The Read functions parse what the Append functions wrote, without the first byte. A kRecovered
 // part is parsed by wire::DecodeRecord instead. Errors are DataLoss and name the field.
 absl::StatusOr<Start> ReadStart(std::string_view bytes, uint32_t format = kFormatVersion);
-absl::StatusOr<raft::SnapshotPiece> ReadSnapshotPiece(std::string_view bytes);
+absl::StatusOr<raft::SnapshotChunk> ReadSnapshotChunk(std::string_view bytes);
 // Parses a step's inputs. A SnapshotReceived input lacks its state machine: see input_fields.h.
 absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes, uint32_t format = kFormatVersion);
 

@@ -23,8 +23,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Snapshot> snapshot) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, SnapshotPiece> piece) {
-  auto& [snapshot, offset, bytes] = piece;
+void Describe(Visitor& visit, FieldRef<Visitor, SnapshotChunk> chunk) {
+  auto& [snapshot, offset, bytes] = chunk;
   visit.Object("snapshot", snapshot);
   visit.Count("offset", offset);
   visit.Bytes("piece", bytes, kMaxCount);
@@ -54,7 +54,7 @@ constexpr CaseLabel LabelOf(const FreeSpace*) { return {7, "room"}; }
 constexpr CaseLabel LabelOf(const SliceAccepted*) { return {8, "slice_taken"}; }
 constexpr CaseLabel LabelOf(const SnapshotTaken*) { return {9, "snapshot_taken"}; }
 constexpr CaseLabel LabelOf(const SnapshotBytes*) { return {10, "snapshot_bytes"}; }
-constexpr CaseLabel LabelOf(const PieceWritten*) { return {11, "piece_written"}; }
+constexpr CaseLabel LabelOf(const ChunkWritten*) { return {11, "piece_written"}; }
 constexpr CaseLabel LabelOf(const SnapshotReceived*) { return {12, "snapshot_installed"}; }
 constexpr CaseLabel LabelOf(const TransferLeadership*) { return {13, "transfer_leadership"}; }
 constexpr CaseLabel LabelOf(const Stopping*) { return {14, "stopping"}; }
@@ -120,8 +120,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, SnapshotTaken> taken) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, SnapshotBytes> read) {
-  auto& [piece, damaged] = read;
-  visit.Object("piece", piece);
+  auto& [chunk, damaged] = read;
+  visit.Object("piece", chunk);
   DescribeAddedFlag(visit, "damaged", damaged);
 }
 
@@ -136,7 +136,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, LogEntries> found) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, PieceWritten> written) {
+void Describe(Visitor& visit, FieldRef<Visitor, ChunkWritten> written) {
   auto& [snapshot, end, had_space] = written;
   visit.Object("snapshot", snapshot);
   visit.Count("end", end);

@@ -27,7 +27,7 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   auto& [heartbeat, election_timeout_min, election_timeout_max, max_entries_per_message,
          max_bytes_per_message, max_inflight_messages, max_uncommitted_bytes,
-         max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_piece_bytes,
+         max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_chunk_bytes,
          snapshot_window, limits, silent_until_contacted, may_bootstrap, peer_address,
          client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval, newest_level,
          behavior, log_on_disk, fast_reads, preferred_leaders, any_probe_counts,
@@ -42,7 +42,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   visit.Bits("max_uncommitted_entries", max_uncommitted_entries);
   visit.Bits("keep_log_bytes", keep_log_bytes);
   visit.Bits("max_log_bytes", max_log_bytes);
-  visit.Bits("snapshot_piece_bytes", snapshot_piece_bytes);
+  visit.Bits("snapshot_piece_bytes", snapshot_chunk_bytes);
   visit.Bits("snapshot_window", snapshot_window);
   visit.Object("limits", limits);
   visit.Bool("silent_until_contacted", silent_until_contacted);

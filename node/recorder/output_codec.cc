@@ -35,11 +35,11 @@ std::string SliceText(const server::StateSlice& slice) {
 }
 
 // Describes a snapshot chunk by its hash, because the recorded inputs already contain its bytes.
-std::string PieceText(const raft::SnapshotPiece& piece) {
+std::string ChunkText(const raft::SnapshotChunk& chunk) {
   std::string text =
-      Concat("writes bytes ", piece.offset, " to ", piece.end(), " of the snapshot up to entry ",
-             piece.snapshot.last_included.index.value(), ", with hash ");
-  AppendHex(XXH3_64bits(piece.bytes.data(), piece.bytes.size()), 16, &text);
+      Concat("writes bytes ", chunk.offset, " to ", chunk.end(), " of the snapshot up to entry ",
+             chunk.snapshot.last_included.index.value(), ", with hash ");
+  AppendHex(XXH3_64bits(chunk.bytes.data(), chunk.bytes.size()), 16, &text);
   return text;
 }
 
@@ -63,8 +63,8 @@ std::vector<std::string> NotesOf(const NodeId& node, const server::Output& outpu
     notes.push_back(Concat(decision.load ? "loads" : "deletes", " the snapshot up to entry ",
                            decision.snapshot.last_included.index.value()));
   }
-  for (const raft::SnapshotPiece& piece : output.snapshot_pieces) {
-    notes.push_back(PieceText(piece));
+  for (const raft::SnapshotChunk& chunk : output.snapshot_chunks) {
+    notes.push_back(ChunkText(chunk));
   }
   for (const raft::SnapshotRead& read : output.snapshot_reads) notes.push_back(ReadText(read));
   for (const raft::LogRead& read : output.log_reads) {

@@ -102,9 +102,9 @@ absl::Status Recorder::TooLarge(uint64_t bytes) const {
 void Recorder::AddSnapshot(const raft::Snapshot& snapshot, storage::SnapshotStore* snapshots) {
   TM_ASSERT(snapshots != nullptr);
   for (uint64_t offset = 0; offset < snapshot.bytes && status_.ok(); offset += kPieceBytes) {
-    const auto piece = snapshots->Read({snapshot, offset, kPieceBytes});
-    if (!piece.ok()) return Check(piece.status());
-    Add([&](std::string* out) { AppendSnapshotPiece(*piece, out); });
+    const auto chunk = snapshots->Read({snapshot, offset, kPieceBytes});
+    if (!chunk.ok()) return Check(chunk.status());
+    Add([&](std::string* out) { AppendSnapshotChunk(*chunk, out); });
     Save();
   }
 }

@@ -402,7 +402,7 @@ TEST_F(Forwarded, ShortWritesDoNotWaitForLargeOnes) {
   EXPECT_LE(forwarded_, before + 3 * kBytes);
 }
 
-// With a limit for what a step applies, a node also takes other inputs between two pieces.
+// With a limit for what a step applies, a node also takes other inputs between two chunks.
 class RepliesWithPauses : public RepliesInPieces {
  protected:
   RepliesWithPauses() : RepliesInPieces(/*applied_bytes_per_step=*/1) {}

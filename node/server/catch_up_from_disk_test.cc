@@ -19,7 +19,7 @@ testing::Cluster::Setup WithLogOnDisk(uint64_t resident_bytes) {
   setup.options.snapshot_state_percent = 100;
   setup.options.raft.keep_log_bytes = resident_bytes / 4;
   setup.options.raft.max_log_bytes = resident_bytes * 2;
-  setup.options.raft.snapshot_piece_bytes = 10'000;
+  setup.options.raft.snapshot_chunk_bytes = 10'000;
   setup.options.raft.log_on_disk = true;
   return setup;
 }
@@ -35,7 +35,7 @@ class CatchUpFromDisk : public ::testing::Test {
     cluster_.Advance(200);
     cluster_.on_send = [this](const PeerMessage& message) {
       if (const auto* install = testing::In<raft::InstallSnapshot>(message)) {
-        sent_.insert(install->piece.snapshot.last_included.index);
+        sent_.insert(install->chunk.snapshot.last_included.index);
       }
     };
     cluster_.on_output = [this](const Output& out) {
@@ -68,7 +68,7 @@ class CatchUpFromDisk : public ::testing::Test {
   void SnapshotDuringTransfer() {
     cluster_.lose = [](const PeerMessage& message) {
       const auto* install = testing::In<raft::InstallSnapshot>(message);
-      return install != nullptr && install->piece.offset > 50'000;
+      return install != nullptr && install->chunk.offset > 50'000;
     };
     cluster_.Restart("n3", /*wipe=*/true);
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !sent_.empty(); }));

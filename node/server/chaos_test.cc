@@ -171,9 +171,9 @@ class Chaos {
 
   static std::vector<int> Numbers(const std::string& list) {
     std::vector<int> numbers;
-    for (auto piece : absl::StrSplit(list.substr(1, list.size() - 2), ',', absl::SkipEmpty())) {
+    for (auto chunk : absl::StrSplit(list.substr(1, list.size() - 2), ',', absl::SkipEmpty())) {
       int number = 0;
-      EXPECT_TRUE(absl::SimpleAtoi(piece, &number));
+      EXPECT_TRUE(absl::SimpleAtoi(chunk, &number));
       numbers.push_back(number);
     }
     return numbers;

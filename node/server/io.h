@@ -31,8 +31,8 @@ namespace tidemark::server {
 // Each report from the disk answers a field of an earlier Output:
 //   records                      Persisted, then FreeSpace
 //   slice, unless abandoned      SliceAccepted; after the last slice also SnapshotTaken
-//   snapshot_pieces              PieceWritten for each; SnapshotReceived or SnapshotStored after
-//                                the last piece
+//   snapshot_chunks              ChunkWritten for each; SnapshotReceived or SnapshotStored after
+//                                the last chunk
 //   load_decisions               SnapshotReceived for each decision to load
 //   snapshot_reads               SnapshotBytes for each
 //   log_reads                    LogEntries for each
@@ -60,10 +60,10 @@ struct SliceAccepted {};
 struct SnapshotTaken {
   std::optional<raft::Snapshot> snapshot;
 };
-// The answer to a SnapshotRead. The piece is empty if that snapshot no longer exists, or if its
+// The answer to a SnapshotRead. The chunk is empty if that snapshot no longer exists, or if its
 // file is `damaged`.
 struct SnapshotBytes {
-  raft::SnapshotPiece piece;
+  raft::SnapshotChunk chunk;
   bool damaged = false;
 };
 // The answer to a LogRead. There are no entries if the disk does not have them, or does not know
@@ -75,7 +75,7 @@ struct LogEntries {
 };
 // The incoming snapshot is written up to offset `end`. If `had_space` is false, the disk was full
 // and has deleted all that it had received of this snapshot.
-struct PieceWritten {
+struct ChunkWritten {
   raft::Snapshot snapshot;
   uint64_t end = 0;
   bool had_space = true;
@@ -144,7 +144,7 @@ struct Fenced {
 using Input =
     std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
                  DeadlinePassed, Persisted, FreeSpace, SliceAccepted, SnapshotTaken, SnapshotBytes,
-                 PieceWritten, SnapshotReceived, TransferLeadership, Stopping, Draining, ClientLeft,
+                 ChunkWritten, SnapshotReceived, TransferLeadership, Stopping, Draining, ClientLeft,
                  LogEntries, HistorySize, SnapshotStored, Backpressure, Fenced>;
 
 // --- Output -------------------------------------------------------------------------------------
@@ -189,9 +189,9 @@ struct Output {
   std::vector<PeerMessage> send_durable;
   std::vector<protocol::Reply> replies;
   // The following fields are snapshot work for the disk. Handle `kept_snapshots` first. The next
-  // `slice` comes only after SliceAccepted. Write `snapshot_pieces` in order.
+  // `slice` comes only after SliceAccepted. Write `snapshot_chunks` in order.
   std::optional<StateSlice> slice;
-  std::vector<raft::SnapshotPiece> snapshot_pieces;
+  std::vector<raft::SnapshotChunk> snapshot_chunks;
   std::vector<raft::SnapshotRead> snapshot_reads;
   std::vector<raft::LogRead> log_reads;
   // The snapshots that are being sent to other nodes; set only when the list changes. Their files
@@ -201,7 +201,7 @@ struct Output {
   // caller frees it elsewhere, because freeing a large state would block the node's thread.
   std::shared_ptr<kv::StateMachine> replaced_state;
   // Whether the disk must load or delete each snapshot that it has reported with SnapshotStored.
-  // Handle these decisions after freeing `replaced_state`, and before `snapshot_pieces`.
+  // Handle these decisions after freeing `replaced_state`, and before `snapshot_chunks`.
   std::vector<LoadDecision> load_decisions;
   // The log may drop all entries before this one.
   Index log_first;

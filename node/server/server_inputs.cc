@@ -51,7 +51,7 @@ void Server::Receive(const raft::Header& header, raft::Body& consensus) {
   if (const auto* request = std::get_if<raft::RequestVote>(&consensus))
     preferred_leader_.AskedForVote(header.from.id, *request);
   if (const auto* install = std::get_if<raft::InstallSnapshot>(&consensus))
-    ryw_reads_.SnapshotArrived(install->piece.bytes.size());
+    ryw_reads_.SnapshotArrived(install->chunk.bytes.size());
   consensus_.Change()->Receive(node_.now(), header, std::move(consensus));
 }
 
@@ -142,8 +142,8 @@ void Server::Handle(SnapshotTaken& taken) {
 }
 
 void Server::Handle(SnapshotBytes& bytes) {
-  if (bytes.damaged && bytes.piece.snapshot == raft_.snapshot()) snapshots_.Damaged();
-  if (!backups_.TakePiece(bytes.piece)) consensus_.Change()->SnapshotBytes(bytes.piece);
+  if (bytes.damaged && bytes.chunk.snapshot == raft_.snapshot()) snapshots_.Damaged();
+  if (!backups_.TakeChunk(bytes.chunk)) consensus_.Change()->SnapshotBytes(bytes.chunk);
 }
 
 void Server::Handle(LogEntries& read) {

@@ -29,7 +29,7 @@ class PacedSnapshots : public ::testing::Test {
     setup.options.snapshot_state_percent = 100;
     setup.options.raft.keep_log_bytes = kResident / 4;
     setup.options.raft.max_log_bytes = kResident * 2;
-    setup.options.raft.snapshot_piece_bytes = 10'000;
+    setup.options.raft.snapshot_chunk_bytes = 10'000;
     return setup;
   }
 
@@ -40,7 +40,7 @@ class PacedSnapshots : public ::testing::Test {
     cluster_.Advance(200);
     cluster_.on_send = [this](const PeerMessage& message) {
       if (const auto* install = testing::In<raft::InstallSnapshot>(message)) {
-        sent_.insert(install->piece.snapshot.last_included.index);
+        sent_.insert(install->chunk.snapshot.last_included.index);
       }
     };
   }
@@ -117,13 +117,13 @@ TEST_F(PacedSnapshots, AreTakenForAPeerOnlyWhenItIsBack) {
   EXPECT_EQ(sent_, std::set{SnapshotAt("n1")});
 }
 
-// n3 hears and answers heartbeats, but the last piece is not answered for 20 s, as when it loads a
+// n3 hears and answers heartbeats, but the last chunk is not answered for 20 s, as when it loads a
 // large state.
 TEST_F(PacedSnapshots, AreContinuedByTheLogHoweverLongThePeerLoads) {
   LeaveBehind();
   cluster_.lose = [](const PeerMessage& message) {
     const auto* install = testing::In<raft::InstallSnapshot>(message);
-    return install != nullptr && install->piece.end() == install->piece.snapshot.bytes;
+    return install != nullptr && install->chunk.end() == install->chunk.snapshot.bytes;
   };
   cluster_.Restart("n3");
   for (int second = 0; second < 20; ++second) {

@@ -48,7 +48,7 @@ Cluster::Setup Small() {
   setup.options.snapshot_log_bytes = 2'000;
   setup.options.raft.keep_log_bytes = 500;
   setup.options.raft.max_log_bytes = 1'000;
-  setup.options.raft.snapshot_piece_bytes = 300;
+  setup.options.raft.snapshot_chunk_bytes = 300;
   return setup;
 }
 
@@ -160,7 +160,7 @@ class SnapshotsForOneFarAway : public ::testing::Test {
     raft::Options& raft = setup.options.raft;
     raft.keep_log_bytes = 4 << 10;
     raft.max_log_bytes = 32 << 10;
-    raft.snapshot_piece_bytes = 256;
+    raft.snapshot_chunk_bytes = 256;
     raft.max_bytes_per_message = 300;  // two entries
     return setup;
   }
@@ -288,7 +288,7 @@ TEST_F(Snapshots, CatchUpSurvivesALeaderCrash) {
   cluster_.Kill("n3");
   Fill(200);
   cluster_.Restart("n3");
-  // The leader fails after it has sent some pieces.
+  // The leader fails after it has sent some chunks.
   cluster_.Advance(4);
   const std::string leader = cluster_.leader();
   cluster_.Kill(leader);

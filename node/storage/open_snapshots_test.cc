@@ -80,30 +80,30 @@ absl::StatusOr<raft::Snapshot> Take(SnapshotStore* store, const Sample& sample) 
   return store->Finish();
 }
 
-// The complete file as one piece, written by a separate store.
-raft::SnapshotPiece FileOf(const Sample& sample) {
+// The complete file as one chunk, written by a separate store.
+raft::SnapshotChunk FileOf(const Sample& sample) {
   SimulatedFileSystem files;
   EXPECT_TRUE(files.MakeDirectories(kDirectory).ok());
   absl::StatusOr<OpenedSnapshots> opened = OpenSnapshots(&files, kDirectory);
   EXPECT_TRUE(opened.ok());
   absl::StatusOr<raft::Snapshot> taken = Take(opened->store.get(), sample);
   EXPECT_TRUE(taken.ok()) << taken.status();
-  absl::StatusOr<raft::SnapshotPiece> piece = opened->store->Read({*taken, 0, taken->bytes});
-  EXPECT_TRUE(piece.ok()) << piece.status();
-  return *piece;
+  absl::StatusOr<raft::SnapshotChunk> chunk = opened->store->Read({*taken, 0, taken->bytes});
+  EXPECT_TRUE(chunk.ok()) << chunk.status();
+  return *chunk;
 }
 
-absl::Status Receive(SnapshotStore* store, const raft::SnapshotPiece& file, size_t piece_bytes,
+absl::Status Receive(SnapshotStore* store, const raft::SnapshotChunk& file, size_t chunk_bytes,
                      size_t from = 0) {
-  for (size_t at = from; at < file.bytes.size(); at += piece_bytes) {
-    absl::Status received = store->Receive({file.snapshot, at, file.bytes.substr(at, piece_bytes)});
+  for (size_t at = from; at < file.bytes.size(); at += chunk_bytes) {
+    absl::Status received = store->Receive({file.snapshot, at, file.bytes.substr(at, chunk_bytes)});
     if (!received.ok()) return received;
   }
   return absl::OkStatus();
 }
 
 absl::StatusOr<std::shared_ptr<kv::StateMachine>> ReceiveAndInstall(
-    SnapshotStore* store, const raft::SnapshotPiece& file) {
+    SnapshotStore* store, const raft::SnapshotChunk& file) {
   absl::Status received = Receive(store, file, 300);
   if (!received.ok()) return received;
   return store->Install(file.snapshot);
@@ -202,7 +202,7 @@ TEST_F(SnapshotFiles, BeginningAgainDropsWhatWasBegun) {
 TEST_F(SnapshotFiles, LeftoversAreRemovedAtAStart) {
   Install(SampleUpTo(20));
   ASSERT_TRUE(BeginAndAdd(store(), SampleUpTo(30)).ok());
-  const raft::SnapshotPiece file = FileOf(SampleUpTo(40));
+  const raft::SnapshotChunk file = FileOf(SampleUpTo(40));
   ASSERT_TRUE(store()->Receive({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
   Open();
   EXPECT_EQ(Names().size(), 1u);
@@ -233,10 +233,10 @@ TEST_F(SnapshotFiles, WhatIsReadHereIsInstalledThere) {
   absl::StatusOr<OpenedSnapshots> receiver = OpenSnapshots(&there, kDirectory);
   ASSERT_TRUE(receiver.ok());
   for (uint64_t at = 0; at < taken->bytes; at += 100) {
-    absl::StatusOr<raft::SnapshotPiece> piece = store()->Read({*taken, at, 100});
-    ASSERT_TRUE(piece.ok()) << piece.status();
-    ASSERT_EQ(piece->bytes.size(), std::min<uint64_t>(100, taken->bytes - at));
-    ASSERT_TRUE(receiver->store->Receive(*piece).ok());
+    absl::StatusOr<raft::SnapshotChunk> chunk = store()->Read({*taken, at, 100});
+    ASSERT_TRUE(chunk.ok()) << chunk.status();
+    ASSERT_EQ(chunk->bytes.size(), std::min<uint64_t>(100, taken->bytes - at));
+    ASSERT_TRUE(receiver->store->Receive(*chunk).ok());
   }
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine = receiver->store->Install(*taken);
   ASSERT_TRUE(machine.ok()) << machine.status();
@@ -276,7 +276,7 @@ TEST_F(SnapshotFiles, AfterAStartASendingGoesOn) {
 }
 
 TEST_F(SnapshotFiles, AfterAStartAReceivingBeginsAnew) {
-  const raft::SnapshotPiece file = FileOf(SampleUpTo(40));
+  const raft::SnapshotChunk file = FileOf(SampleUpTo(40));
   ASSERT_TRUE(store()->Receive({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
   Open();
   EXPECT_TRUE(ReceiveAndInstall(store(), file).ok());
@@ -284,14 +284,14 @@ TEST_F(SnapshotFiles, AfterAStartAReceivingBeginsAnew) {
 }
 
 TEST_F(SnapshotFiles, ThePiecesOfAnotherOneDropTheFirst) {
-  const raft::SnapshotPiece one = FileOf(SampleUpTo(60));
+  const raft::SnapshotChunk one = FileOf(SampleUpTo(60));
   ASSERT_TRUE(store()->Receive({one.snapshot, 0, one.bytes.substr(0, 900)}).ok());
   EXPECT_TRUE(ReceiveAndInstall(store(), FileOf(SampleUpTo(20))).ok());
   EXPECT_EQ(FoundIn(&files_), FoundOf(SampleUpTo(20)));
 }
 
 TEST_F(SnapshotFiles, ADamagedOneIsRefusedBeforeTheNodeDropsItsKeys) {
-  raft::SnapshotPiece file = FileOf(SampleUpTo(40));
+  raft::SnapshotChunk file = FileOf(SampleUpTo(40));
   file.bytes[file.bytes.size() / 2] ^= 1;
   store()->SetSpareMemory(0);
   ASSERT_TRUE(store()->Receive(file).ok());
@@ -299,7 +299,7 @@ TEST_F(SnapshotFiles, ADamagedOneIsRefusedBeforeTheNodeDropsItsKeys) {
 }
 
 TEST_F(SnapshotFiles, OneIsSyncedBeforeTheNodeDropsItsKeys) {
-  const raft::SnapshotPiece file = FileOf(SampleUpTo(40));
+  const raft::SnapshotChunk file = FileOf(SampleUpTo(40));
   store()->SetSpareMemory(0);
   ASSERT_TRUE(store()->Receive(file).ok());
   files_.FailNext();
@@ -308,7 +308,7 @@ TEST_F(SnapshotFiles, OneIsSyncedBeforeTheNodeDropsItsKeys) {
 
 // A loader that had begun would have ended at the damage, and so would fit.
 TEST_F(SnapshotFiles, NothingIsLoadedFromArrivingPiecesWithoutSpareMemory) {
-  const raft::SnapshotPiece file = FileOf(SampleUpTo(20, 100'000));
+  const raft::SnapshotChunk file = FileOf(SampleUpTo(20, 100'000));
   store()->SetSpareMemory(0);
   ASSERT_TRUE(store()->Receive({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
   files_.SetContents(kReceiving, std::string(100, 'x'));
@@ -341,7 +341,7 @@ class BadSnapshot : public SnapshotFiles {
   BadSnapshot() { Install(SampleUpTo(20)); }
 
   // The snapshot must be refused. After that, a correct one must be accepted.
-  void ExpectRefused(raft::SnapshotPiece file) {
+  void ExpectRefused(raft::SnapshotChunk file) {
     const absl::Status refused = ReceiveAndInstall(store(), file).status();
     EXPECT_TRUE(absl::IsDataLoss(refused)) << refused;
     EXPECT_EQ(refused.message().find("does not start"), std::string::npos)
@@ -352,7 +352,7 @@ class BadSnapshot : public SnapshotFiles {
     EXPECT_EQ(FoundIn(&files_), FoundOf(SampleUpTo(40)));
   }
   // The sender's own file is wrong, so its checksum matches.
-  void ExpectRefusedWithChecksum(raft::SnapshotPiece file) {
+  void ExpectRefusedWithChecksum(raft::SnapshotChunk file) {
     file.snapshot.bytes = file.bytes.size();
     file.snapshot.checksum = XXH3_64bits(file.bytes.data(), file.bytes.size());
     ExpectRefused(file);
@@ -360,43 +360,43 @@ class BadSnapshot : public SnapshotFiles {
 };
 
 TEST_F(BadSnapshot, WithAnotherChecksum) {
-  raft::SnapshotPiece file = FileOf(SampleUpTo(30));
+  raft::SnapshotChunk file = FileOf(SampleUpTo(30));
   ++file.snapshot.checksum;
   ExpectRefused(file);
 }
 
 TEST_F(BadSnapshot, WithAChangedByte) {
-  raft::SnapshotPiece file = FileOf(SampleUpTo(30));
+  raft::SnapshotChunk file = FileOf(SampleUpTo(30));
   file.bytes[200] ^= 1;
   ExpectRefused(file);
 }
 
 TEST_F(BadSnapshot, OfAnotherLength) {
-  raft::SnapshotPiece file = FileOf(SampleUpTo(30));
+  raft::SnapshotChunk file = FileOf(SampleUpTo(30));
   file.bytes.pop_back();
   ExpectRefused(file);
 }
 
 TEST_F(BadSnapshot, OfAnotherPlace) {
-  raft::SnapshotPiece file = FileOf(SampleUpTo(30));
+  raft::SnapshotChunk file = FileOf(SampleUpTo(30));
   file.snapshot.last_included.index = Index(31);
   ExpectRefused(file);
 }
 
 TEST_F(BadSnapshot, OfAnotherConfiguration) {
-  raft::SnapshotPiece file = FileOf(SampleUpTo(30));
+  raft::SnapshotChunk file = FileOf(SampleUpTo(30));
   file.snapshot.configuration.cluster = ClusterId(0xc2);
   ExpectRefused(file);
 }
 
 TEST_F(BadSnapshot, DamagedAtTheSender) {
-  raft::SnapshotPiece file = FileOf(SampleUpTo(30));
+  raft::SnapshotChunk file = FileOf(SampleUpTo(30));
   file.bytes[200] ^= 1;
   ExpectRefusedWithChecksum(file);
 }
 
 TEST_F(BadSnapshot, OfAnotherFormat) {
-  raft::SnapshotPiece file = FileOf(SampleUpTo(30));
+  raft::SnapshotChunk file = FileOf(SampleUpTo(30));
   file.bytes = "something else altogether, and long enough to be a header";
   ExpectRefusedWithChecksum(file);
 }
@@ -529,7 +529,7 @@ TEST_F(CrashedSnapshot, WhileItWasReceived) {
 TEST_F(SnapshotFiles, ABrokenDiskIsNeverSaidToHaveOne) {
   const Sample earlier = SampleUpTo(20);
   const Sample later = SampleUpTo(60, 60);
-  const raft::SnapshotPiece file = FileOf(later);
+  const raft::SnapshotChunk file = FileOf(later);
   Install(earlier);
   const SimulatedFileSystem before = files_;
   for (const bool receive : {false, true}) {
@@ -557,7 +557,7 @@ TEST_F(SnapshotFiles, ABrokenDiskIsNeverSaidToHaveOne) {
 TEST_F(SnapshotFiles, AFullDiskKeepsTheEarlierOneAndLetsTheLaterBeBegunAgain) {
   const Sample earlier = SampleUpTo(20);
   const Sample later = SampleUpTo(400, 100);
-  const raft::SnapshotPiece file = FileOf(later);
+  const raft::SnapshotChunk file = FileOf(later);
   ASSERT_GT(file.bytes.size(), 20'000u);
   for (const bool receive : {false, true}) {
     files_ = SimulatedFileSystem();
@@ -603,7 +603,7 @@ TEST_F(SnapshotFiles, AFullDiskEndsTheSendingOfFormerOnes) {
 
 TEST_F(SnapshotFiles, WhatIsUnderWayWhenTheDiskIsFullIsRefusedToo) {
   const Sample sample = SampleUpTo(400, 100);
-  const raft::SnapshotPiece file = FileOf(sample);
+  const raft::SnapshotChunk file = FileOf(sample);
   files_.set_capacity(files_.used_bytes());
   ASSERT_TRUE(store()->Begin(sample.snapshot).ok() == false);
   EXPECT_TRUE(absl::IsResourceExhausted(store()->Add("more")));
@@ -615,7 +615,7 @@ TEST_F(SnapshotFiles, WhatIsUnderWayWhenTheDiskIsFullIsRefusedToo) {
 
 TEST_F(SnapshotFiles, AnAbandonedTransferLeavesNothingAndCanBeginAgain) {
   SnapshotStore* const snapshots = opened_.store.get();
-  const raft::SnapshotPiece file = FileOf(SampleUpTo(50));
+  const raft::SnapshotChunk file = FileOf(SampleUpTo(50));
   ASSERT_EQ(snapshots->Receive({file.snapshot, 0, file.bytes.substr(0, 300)}), absl::OkStatus());
   snapshots->AbandonReceived();
   EXPECT_FALSE(files_.Exists(kReceiving));

@@ -1,4 +1,4 @@
-// Tests what a node is told about the pieces of a snapshot that it receives, also if the disk is
+// Tests what a node is told about the chunks of a snapshot that it receives, also if the disk is
 // full.
 #include "node/storage/snapshot/snapshot_work.h"
 
@@ -22,7 +22,7 @@ raft::Snapshot SnapshotOf(uint64_t bytes) {
   return snapshot;
 }
 
-// A store with room for a limited number of pieces, and with or without room to install them.
+// A store with room for a limited number of chunks, and with or without room to install them.
 class LittleStore final : public SnapshotStore {
  public:
   absl::Status Begin(const raft::Snapshot& /*snapshot*/) override { return absl::OkStatus(); }
@@ -33,13 +33,13 @@ class LittleStore final : public SnapshotStore {
   absl::StatusOr<raft::SentEntries> ReadEntries(Index /*first*/) override {
     return absl::UnavailableError("too many open files");
   }
-  absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& /*read*/) override {
+  absl::StatusOr<raft::SnapshotChunk> Read(const raft::SnapshotRead& /*read*/) override {
     return absl::NotFoundError("");
   }
   void Keep(std::vector<raft::Snapshot> /*snapshots*/) override {}
-  absl::Status Receive(const raft::SnapshotPiece& /*piece*/) override {
-    if (space_for_pieces == 0) return absl::ResourceExhaustedError("full");
-    --space_for_pieces;
+  absl::Status Receive(const raft::SnapshotChunk& /*chunk*/) override {
+    if (space_for_chunks == 0) return absl::ResourceExhaustedError("full");
+    --space_for_chunks;
     return absl::OkStatus();
   }
   void SetSpareMemory(uint64_t /*bytes*/) override {}
@@ -49,7 +49,7 @@ class LittleStore final : public SnapshotStore {
     return std::make_shared<kv::StateMachine>();
   }
 
-  int space_for_pieces = 0;
+  int space_for_chunks = 0;
   bool space_to_install = true;
   bool fits = true;
   int abandoned = 0;
@@ -57,15 +57,15 @@ class LittleStore final : public SnapshotStore {
 
 class SnapshotPieces : public testing::Test {
  protected:
-  // Receives the piece at `offset`, which has ten bytes of thirty.
+  // Receives the chunk at `offset`, which has ten bytes of thirty.
   std::vector<server::Input> Receive(uint64_t offset) {
     std::vector<server::Input> news;
-    const raft::SnapshotPiece piece{SnapshotOf(30), offset, std::string(10, 'x')};
-    EXPECT_TRUE(work_.Do(piece, &news).ok());
+    const raft::SnapshotChunk chunk{SnapshotOf(30), offset, std::string(10, 'x')};
+    EXPECT_TRUE(work_.Do(chunk, &news).ok());
     return news;
   }
   static bool Refuses(const server::Input& news) {
-    const auto* written = std::get_if<server::PieceWritten>(&news);
+    const auto* written = std::get_if<server::ChunkWritten>(&news);
     return written != nullptr && !written->had_space;
   }
 
@@ -74,7 +74,7 @@ class SnapshotPieces : public testing::Test {
 };
 
 TEST_F(SnapshotPieces, ThatFindNoRoomAreRefusedAndSoIsEachBehindThem) {
-  store_.space_for_pieces = 1;
+  store_.space_for_chunks = 1;
   EXPECT_FALSE(Refuses(Receive(0).at(0)));
   for (const uint64_t offset : {10, 20}) {
     const std::vector<server::Input> news = Receive(offset);
@@ -85,14 +85,14 @@ TEST_F(SnapshotPieces, ThatFindNoRoomAreRefusedAndSoIsEachBehindThem) {
 
 TEST_F(SnapshotPieces, AreNotWrittenBehindOneThatWasRefusedThoughThereIsRoomAgain) {
   EXPECT_TRUE(Refuses(Receive(0).at(0)));
-  store_.space_for_pieces = 3;
+  store_.space_for_chunks = 3;
   EXPECT_TRUE(Refuses(Receive(10).at(0)));
-  EXPECT_EQ(store_.space_for_pieces, 3);
+  EXPECT_EQ(store_.space_for_chunks, 3);
 }
 
 TEST_F(SnapshotPieces, AreTakenAgainOnceTheSnapshotBeginsAnew) {
   EXPECT_TRUE(Refuses(Receive(0).at(0)));
-  store_.space_for_pieces = 3;
+  store_.space_for_chunks = 3;
   EXPECT_FALSE(Refuses(Receive(0).at(0)));
   EXPECT_FALSE(Refuses(Receive(10).at(0)));
   const std::vector<server::Input> last = Receive(20);
@@ -101,7 +101,7 @@ TEST_F(SnapshotPieces, AreTakenAgainOnceTheSnapshotBeginsAnew) {
 }
 
 TEST_F(SnapshotPieces, ThatAreWrittenAndFindNoRoomToBeInstalledAreRefusedBehindTheLast) {
-  store_.space_for_pieces = 3;
+  store_.space_for_chunks = 3;
   store_.space_to_install = false;
   Receive(0);
   Receive(10);
@@ -114,7 +114,7 @@ TEST_F(SnapshotPieces, ThatAreWrittenAndFindNoRoomToBeInstalledAreRefusedBehindT
 class SnapshotThatDoesNotFitInMemory : public SnapshotPieces {
  protected:
   SnapshotThatDoesNotFitInMemory() {
-    store_.space_for_pieces = 4;
+    store_.space_for_chunks = 4;
     store_.fits = false;
     Receive(0);
     Receive(10);

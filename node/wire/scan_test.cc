@@ -136,7 +136,7 @@ class Texts {
 
  private:
   static const std::vector<std::string_view> kNumbers;
-  static const std::vector<std::string_view> kPieces;
+  static const std::vector<std::string_view> kChunks;
   static const std::vector<std::string_view> kOdd;
 
   std::string_view Pick(const std::vector<std::string_view>& of) { return of[Index(of.size())]; }
@@ -149,9 +149,9 @@ class Texts {
   void Blanks() {
     while (OneIn(8)) text_.push_back(" \t\r\n"[Index(4)]);
   }
-  void String(int64_t pieces) {
+  void String(int64_t chunks) {
     Add("\"");
-    for (int64_t i = random_.Between(0, pieces); i > 0; --i) Add(Pick(kPieces));
+    for (int64_t i = random_.Between(0, chunks); i > 0; --i) Add(Pick(kChunks));
     Add("\"");
   }
   void Member(int depth) {
@@ -173,7 +173,7 @@ const std::vector<std::string_view> Texts::kNumbers = {
     // The limits of 64 bits, and numbers beyond them.
     "9223372036854775807", "9223372036854775808", "-9223372036854775808", "-9223372036854775809",
     "18446744073709551615", "18446744073709551616", "123456789012345678901234567890"};
-const std::vector<std::string_view> Texts::kPieces = {"a",
+const std::vector<std::string_view> Texts::kChunks = {"a",
                                                       "b",
                                                       "x, y: z",
                                                       "[{",

@@ -76,10 +76,10 @@ Texts Describe(const raft::WrongIncarnation&) { return {"WrongIncarnation", ""};
 Texts Describe(const raft::WrongCluster&) { return {"WrongCluster", ""}; }
 
 Texts Describe(const raft::InstallSnapshot& body) {
-  const raft::SnapshotPiece& piece = body.piece;
+  const raft::SnapshotChunk& chunk = body.chunk;
   return {"InstallSnapshot",
-          Concat(" term ", body.term.value(), ", of ", TextOf(piece.snapshot.last_included),
-                 ", bytes ", piece.offset, " to ", piece.end(), ", probe ", body.probe)};
+          Concat(" term ", body.term.value(), ", of ", TextOf(chunk.snapshot.last_included),
+                 ", bytes ", chunk.offset, " to ", chunk.end(), ", probe ", body.probe)};
 }
 
 Texts Describe(const raft::InstallReply& body) {

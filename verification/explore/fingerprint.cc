@@ -154,9 +154,9 @@ void raft::StateView::Add(const OwnElection& election) const {
 }
 
 void raft::StateView::Add(const IncomingSnapshot& incoming) const {
-  const auto& [snapshot, last_message, received, written, unwritten_pieces, failed] = incoming;
+  const auto& [snapshot, last_message, received, written, unwritten_chunks, failed] = incoming;
   const auto& [leader, echo] = last_message;
-  digest->Add(snapshot).Add(leader).Add(echo).Add(received).Add(written).Add(unwritten_pieces);
+  digest->Add(snapshot).Add(leader).Add(echo).Add(received).Add(written).Add(unwritten_chunks);
   digest->Add(uint64_t{failed});
 }
 

@@ -82,14 +82,14 @@ void CheckResponses(std::string_view output) {
   }
 }
 
-// Returns the requests that reach the node if the input comes in pieces of this size.
-std::vector<std::string> Converse(std::string_view input, size_t piece) {
+// Returns the requests that reach the node if the input comes in chunks of this size.
+std::vector<std::string> Converse(std::string_view input, size_t chunk) {
   static const auto* const site = new http::Site{.node = "n1"};
   http::FakeChannel client(site);
   client.max_body_bytes = 256;
   std::vector<std::string> lines;
-  for (; !input.empty(); input.remove_prefix(std::min(piece, input.size()))) {
-    client.Send(input.substr(0, piece));
+  for (; !input.empty(); input.remove_prefix(std::min(chunk, input.size()))) {
+    client.Send(input.substr(0, chunk));
     while (lines.size() < client.asked.size()) {
       const protocol::ClientRequest request = client.asked[lines.size()];
       lines.push_back(CheckedLine(request));

@@ -96,7 +96,7 @@ void Fuzzer::BeginCluster() {
   options_.raft.max_log_bytes = static_cast<uint64_t>(random_.Between(5'000, 100'000));
   options_.raft.max_entries_per_message = static_cast<size_t>(random_.Between(1, 64));
   options_.raft.max_inflight_messages = static_cast<size_t>(random_.Between(1, 32));
-  options_.raft.snapshot_piece_bytes = static_cast<uint64_t>(random_.Between(100, 50'000));
+  options_.raft.snapshot_chunk_bytes = static_cast<uint64_t>(random_.Between(100, 50'000));
   disk_ = server::testing::MemoryDisk(self_.incarnation);
   cluster_ends_ = counts_.steps + static_cast<uint64_t>(random_.Between(1'000, 8'000));
   DrawPhase();

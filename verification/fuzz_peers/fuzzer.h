@@ -91,7 +91,7 @@ class Fuzzer {
   void LeadOn();
   void SendEntries();
   void SendNotice();
-  void SendPiece();
+  void SendChunk();
   void Stand();
   void Ask();
   void Lie();

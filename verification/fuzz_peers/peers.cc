@@ -161,7 +161,7 @@ void Fuzzer::LeadOn() {
     Post(leader_, server::StateHash{log_->committed(), hash});
     if (words_ == Words::kAccuse) Post(1 - leader_, server::StateHash{log_->committed(), hash});
   }
-  if (next_ <= log_->base().index || transfer_) return SendPiece();
+  if (next_ <= log_->base().index || transfer_) return SendChunk();
   if (Chance(20)) SendNotice();
   SendEntries();
   if (Chance(2)) Post(leader_, raft::Body(raft::TimeoutNow{lead_term_, log_->last()}));
@@ -201,7 +201,7 @@ void Fuzzer::SendEntries() {
   Post(leader_, raft::Body(std::move(append)));
 }
 
-void Fuzzer::SendPiece() {
+void Fuzzer::SendChunk() {
   if (!transfer_) {
     if (log_->committed() == Index()) return;
     transfer_ = Transfer{log_->Snapshot(), 0};
@@ -215,10 +215,10 @@ void Fuzzer::SendPiece() {
   install.term = lead_term_;
   install.probe = ++round_;
   install.boot_id = raft::BootId(boot_id_[leader_]);
-  install.piece = {file.snapshot, std::min<uint64_t>(offset, file.bytes.size()), {}};
-  install.piece.bytes = file.bytes.substr(install.piece.offset, size);
-  if (Chance(1) && !install.piece.bytes.empty()) install.piece.bytes[0] ^= 1;
-  if (offset == transfer_->offset) transfer_->offset = install.piece.end();
+  install.chunk = {file.snapshot, std::min<uint64_t>(offset, file.bytes.size()), {}};
+  install.chunk.bytes = file.bytes.substr(install.chunk.offset, size);
+  if (Chance(1) && !install.chunk.bytes.empty()) install.chunk.bytes[0] ^= 1;
+  if (offset == transfer_->offset) transfer_->offset = install.chunk.end();
   Post(leader_, raft::Body(std::move(install)));
 }
 

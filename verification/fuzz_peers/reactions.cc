@@ -140,25 +140,25 @@ void Fuzzer::Hear(size_t /*peer*/, const raft::WrongCluster& /*wrong*/) {}
 void Fuzzer::Hear(size_t peer, const raft::InstallSnapshot& install) {
   term_ = std::max(term_, install.term);
   if (phase_ == Phase::kDeaf) return;
-  const raft::SnapshotPiece& piece = install.piece;
+  const raft::SnapshotChunk& chunk = install.chunk;
   uint64_t& written = written_[peer];
-  if (piece.offset == 0) written = 0;
-  if (piece.offset == written && Chance(95)) written = piece.end();
-  written = std::min(written, piece.snapshot.bytes);
-  if (written == piece.snapshot.bytes) {
+  if (chunk.offset == 0) written = 0;
+  if (chunk.offset == written && Chance(95)) written = chunk.end();
+  written = std::min(written, chunk.snapshot.bytes);
+  if (written == chunk.snapshot.bytes) {
     ++counts_.sent;
     lacks_ = false;
     return Post(peer,
                 raft::Body(raft::AppendReply{install.term, Echo({install.boot_id, install.term, 0}),
-                                             raft::Appended{piece.snapshot.last_included.index}}));
+                                             raft::Appended{chunk.snapshot.last_included.index}}));
   }
   raft::InstallReply reply;
   reply.term = install.term;
   const raft::RoundEcho echo = Echo({install.boot_id, install.term, install.probe});
   reply.echo = {echo.boot_id, echo.term, echo.round};
-  reply.last_included = piece.snapshot.last_included;
-  reply.bytes = piece.snapshot.bytes;
-  reply.checksum = piece.snapshot.checksum + (Chance(1) ? 1 : 0);
+  reply.last_included = chunk.snapshot.last_included;
+  reply.bytes = chunk.snapshot.bytes;
+  reply.checksum = chunk.snapshot.checksum + (Chance(1) ? 1 : 0);
   reply.offset = written;
   reply.written =
       Chance(95) ? written : static_cast<uint64_t>(Below(static_cast<int64_t>(written) + 1));

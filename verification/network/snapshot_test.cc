@@ -79,7 +79,7 @@ TEST_F(SnapshotTest, IsSentSlowlyAndOnce) {
 }
 
 // Without n2, each linearizable read needs n3's answer to a new heartbeat. If heartbeats waited
-// behind the snapshot's pieces, the snapshot would be complete before the last read.
+// behind the snapshot's chunks, the snapshot would be complete before the last read.
 TEST_F(SnapshotTest, HeartbeatsOvertakeTheSnapshot) {
   ASSERT_NO_FATAL_FAILURE(LeaveN3Behind(kLowestBytesPerSecond));
   cluster_.process("n2").Kill();

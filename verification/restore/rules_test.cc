@@ -67,7 +67,7 @@ class Backups : public testing::Test {
     EXPECT_EQ(file.status(), absl::OkStatus());
     return file.value_or("");
   }
-  // Writes what takes three pieces even when it is compressed.
+  // Writes what takes three chunks even when it is compressed.
   void Fill() {
     Random random(1);
     for (int key = 0; key < 900; ++key) {
@@ -129,9 +129,9 @@ TEST_F(Backups, KeepTheirFileFromTheLatestPieceUntilTheLastOne) {
   uint64_t checksum = 0;
   while (!slow.complete()) {
     site_->Run(Duration::Millis(290'000));
-    const auto piece = std::get<protocol::BackupOk>(Ask(slow.request()).body);
-    checksum = piece.checksum;
-    EXPECT_LE(slow.Take(piece).value().size(), 192u << 10);
+    const auto chunk = std::get<protocol::BackupOk>(Ask(slow.request()).body);
+    checksum = chunk.checksum;
+    EXPECT_LE(slow.Take(chunk).value().size(), 192u << 10);
   }
   EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{checksum, 1})), Reason::kCompacted);
 }
@@ -172,9 +172,9 @@ TEST_F(Backups, FailOnAFullDiskUntilThereIsRoom) {
 }
 
 TEST_F(Backups, ThatChangeOnTheNodesDiskDoNotComplete) {
-  auto piece = std::get<protocol::BackupOk>(Ask(protocol::BackupRequest{}).body);
-  piece.data[20] = piece.data[20] == 'A' ? 'B' : 'A';
-  EXPECT_TRUE(absl::IsDataLoss(protocol::BackupPieces().Take(piece).status()));
+  auto chunk = std::get<protocol::BackupOk>(Ask(protocol::BackupRequest{}).body);
+  chunk.data[20] = chunk.data[20] == 'A' ? 'B' : 'A';
+  EXPECT_TRUE(absl::IsDataLoss(protocol::BackupPieces().Take(chunk).status()));
 }
 
 using Restores = Backups;

@@ -75,7 +75,7 @@ class Generations {
     site_ = std::make_unique<TestCluster>(names, random_.Next());
     site_->options()->snapshot_log_bytes = static_cast<uint64_t>(Draw(0, 1) * Draw(500, 5'000));
     site_->options()->raft.keep_log_bytes = static_cast<uint64_t>(Draw(0, 2'000));
-    site_->options()->raft.snapshot_piece_bytes = static_cast<uint64_t>(Draw(200, 2'000));
+    site_->options()->raft.snapshot_chunk_bytes = static_cast<uint64_t>(Draw(200, 2'000));
     site_->set_loss_permille(Draw(0, 150));
     cluster_ = 0;
     acknowledged_.clear();

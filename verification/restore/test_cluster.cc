@@ -188,16 +188,16 @@ std::optional<protocol::Reply> TestCluster::Ask(const NodeId& name,
 }
 
 absl::StatusOr<std::string> TestCluster::Backup(const NodeId& name) {
-  protocol::BackupPieces pieces;
+  protocol::BackupPieces chunks;
   std::string file;
-  while (!pieces.complete()) {
-    const std::optional<protocol::Reply> reply = Ask(name, {.body = pieces.request()});
+  while (!chunks.complete()) {
+    const std::optional<protocol::Reply> reply = Ask(name, {.body = chunks.request()});
     if (!reply) return absl::UnavailableError("no answer");
     if (const auto* error = std::get_if<protocol::Error>(&reply->body)) {
       return absl::UnavailableError(error->text);
     }
     const absl::StatusOr<std::string> bytes =
-        pieces.Take(std::get<protocol::BackupOk>(reply->body));
+        chunks.Take(std::get<protocol::BackupOk>(reply->body));
     if (!bytes.ok()) return bytes.status();
     file += *bytes;
   }

@@ -12,8 +12,8 @@ struct ConsensusKind {
   MessageGroup operator()(const raft::Ping&) const { return kAppends; }
   MessageGroup operator()(const raft::Pong&) const { return kAppendAnswers; }
   MessageGroup operator()(const raft::AppendReply&) const { return kAppendAnswers; }
-  MessageGroup operator()(const raft::InstallSnapshot&) const { return kPieces; }
-  MessageGroup operator()(const raft::InstallReply&) const { return kPieceAnswers; }
+  MessageGroup operator()(const raft::InstallSnapshot&) const { return kChunks; }
+  MessageGroup operator()(const raft::InstallReply&) const { return kChunkAnswers; }
   MessageGroup operator()(const raft::RequestVote&) const { return kCandidacies; }
   MessageGroup operator()(const raft::RequestBootstrap&) const { return kCandidacies; }
   MessageGroup operator()(const raft::Vote&) const { return kVotes; }

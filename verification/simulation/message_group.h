@@ -12,8 +12,8 @@ namespace tidemark::simulation {
 enum MessageGroup : uint32_t {
   kAppends = 1u << 0,        // AppendEntries, CommitNotice, TimeoutNow, Ping
   kAppendAnswers = 1u << 1,  // AppendReply, NewerTerm, Pong
-  kPieces = 1u << 2,         // InstallSnapshot
-  kPieceAnswers = 1u << 3,   // InstallReply
+  kChunks = 1u << 2,         // InstallSnapshot
+  kChunkAnswers = 1u << 3,   // InstallReply
   kCandidacies = 1u << 4,    // RequestVote, RequestBootstrap
   kVotes = 1u << 5,
   kQuestions = 1u << 6,  // on behalf of clients

@@ -59,7 +59,7 @@ struct KindOfRaft {
   }
   MessageKind operator()(const raft::WrongCluster&) const { return MessageKind::kWrongCluster; }
   MessageKind operator()(const raft::InstallSnapshot& install) const {
-    return install.piece.bytes.empty() ? MessageKind::kSnapshotProbe : MessageKind::kSnapshotPiece;
+    return install.chunk.bytes.empty() ? MessageKind::kSnapshotProbe : MessageKind::kSnapshotChunk;
   }
   MessageKind operator()(const raft::InstallReply&) const { return MessageKind::kInstallReply; }
   MessageKind operator()(const raft::NewerTerm&) const { return MessageKind::kNewerTerm; }

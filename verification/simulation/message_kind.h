@@ -27,7 +27,7 @@ enum class MessageKind : uint8_t {
   kWrongIncarnation,
   kWrongCluster,
   kSnapshotProbe,  // InstallSnapshot without bytes
-  kSnapshotPiece,
+  kSnapshotChunk,
   kInstallReply,
   kNewerTerm,
   kUnlisted,

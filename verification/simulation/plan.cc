@@ -101,7 +101,7 @@ void DrawClientBehavior(const Settings& settings, Plan* plan) {
   }
 }
 
-// Snapshots are so frequent that a run has many, and pieces so small that a snapshot has many.
+// Snapshots are so frequent that a run has many, and chunks so small that a snapshot has many.
 void DrawSnapshots(const Settings& settings, server::Options* options) {
   Random random = Chance(settings.seed, 11, 0);
   if (ChancePercent(&random, 25)) return;
@@ -109,7 +109,7 @@ void DrawSnapshots(const Settings& settings, server::Options* options) {
   options->raft.keep_log_bytes = static_cast<uint64_t>(random.Between(0, 10'000));
   options->raft.max_log_bytes =
       options->raft.keep_log_bytes + static_cast<uint64_t>(random.Between(1, 50'000));
-  options->raft.snapshot_piece_bytes = static_cast<uint64_t>(random.Between(100, 10'000));
+  options->raft.snapshot_chunk_bytes = static_cast<uint64_t>(random.Between(100, 10'000));
   options->raft.snapshot_window = static_cast<size_t>(random.Between(1, 4));
   if (!ChancePercent(&random, 80)) return;
   // Most seeds run the default mode, as without --snapshot-log-bytes. The states are tiny, so it

@@ -26,7 +26,7 @@ void KeepSmallSizes(const Plan& plan, server::Options* options) {
   options->snapshot_log_bytes = drawn.snapshot_log_bytes;
   options->raft.keep_log_bytes = drawn.raft.keep_log_bytes;
   options->raft.max_log_bytes = drawn.raft.max_log_bytes;
-  options->raft.snapshot_piece_bytes = drawn.raft.snapshot_piece_bytes;
+  options->raft.snapshot_chunk_bytes = drawn.raft.snapshot_chunk_bytes;
 }
 
 // Picks one or two machines at random. They need not be members of the cluster.

@@ -167,12 +167,12 @@ class FakeSnapshots final : public storage::SnapshotStore {
   absl::StatusOr<raft::SentEntries> ReadEntries(Index /*first*/) override {
     return absl::UnavailableError("too many open files");
   }
-  absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& read) override {
+  absl::StatusOr<raft::SnapshotChunk> Read(const raft::SnapshotRead& read) override {
     if (absl::Status status = next_status(); !status.ok()) return status;
-    return raft::SnapshotPiece{read.snapshot, read.offset, std::string(read.bytes, 'b')};
+    return raft::SnapshotChunk{read.snapshot, read.offset, std::string(read.bytes, 'b')};
   }
   void Keep(std::vector<raft::Snapshot> /*snapshots*/) override { calls.push_back("keep"); }
-  absl::Status Receive(const raft::SnapshotPiece& /*piece*/) override {
+  absl::Status Receive(const raft::SnapshotChunk& /*chunk*/) override {
     calls.push_back("receive");
     return next_status();
   }
@@ -213,9 +213,9 @@ inline server::Output WithSlice(uint64_t index, bool first, bool last) {
   return out;
 }
 
-inline server::Output WithPiece(const raft::Snapshot& snapshot, uint64_t offset, size_t bytes) {
+inline server::Output WithChunk(const raft::Snapshot& snapshot, uint64_t offset, size_t bytes) {
   server::Output out;
-  out.snapshot_pieces.push_back({snapshot, offset, std::string(bytes, 'p')});
+  out.snapshot_chunks.push_back({snapshot, offset, std::string(bytes, 'p')});
   return out;
 }
 
@@ -235,9 +235,9 @@ inline std::string Word(const server::Input& input) {
                    return taken.snapshot ? "snapshot taken" : "no room for the snapshot";
                  },
                  [](const server::SnapshotBytes& bytes) {
-                   return "read " + std::to_string(bytes.piece.bytes.size());
+                   return "read " + std::to_string(bytes.chunk.bytes.size());
                  },
-                 [](const server::PieceWritten& written) {
+                 [](const server::ChunkWritten& written) {
                    return written.had_space ? "written to " + std::to_string(written.end)
                                             : "no room for the piece";
                  },

@@ -38,13 +38,13 @@ server::PeerMessage ToN2(server::PeerBody body) {
   return {{{"n1", Incarnation(5)}, {"n2", Incarnation(5)}, {}}, std::move(body)};
 }
 
-server::PeerMessage PieceOf(size_t bytes) {
+server::PeerMessage ChunkOf(size_t bytes) {
   raft::InstallSnapshot install;
   install.term = Term(1);
-  install.piece.snapshot.last_included = {Term(1), Index(9)};
-  install.piece.snapshot.configuration = {ClusterId(1), {Member{"n1", Incarnation(5)}}};
-  install.piece.snapshot.bytes = bytes;
-  install.piece.bytes = std::string(bytes, 'x');
+  install.chunk.snapshot.last_included = {Term(1), Index(9)};
+  install.chunk.snapshot.configuration = {ClusterId(1), {Member{"n1", Incarnation(5)}}};
+  install.chunk.snapshot.bytes = bytes;
+  install.chunk.bytes = std::string(bytes, 'x');
   return ToN2(raft::Body(std::move(install)));
 }
 
@@ -99,7 +99,7 @@ class OutgoingTest : public ::testing::Test {
     Connect();
     const int fd = AcceptAndSendHello(Purpose::kSnapshots);
     EXPECT_TRUE(Await([&] {
-      n1_.Send({PieceOf(1)});
+      n1_.Send({ChunkOf(1)});
       return AwaitReadable(fd, Now() + Duration::Millis(10));
     }));
     return fd;
@@ -157,7 +157,7 @@ TEST_F(OutgoingTest, DropsWhatAPeerDoesNotRead) {
   n1_.context.options.liveness = kTimeout;
   ASSERT_GE(ConnectForSnapshots(), 0);
   // The system buffers some MiB for the two sockets.
-  for (int i = 0; i < 100; ++i) n1_.Send({PieceOf(size_t{1} << 20)});
+  for (int i = 0; i < 100; ++i) n1_.Send({ChunkOf(size_t{1} << 20)});
   EXPECT_TRUE(n1_.AwaitLog("further messages to it are dropped"));
 }
 
@@ -240,7 +240,7 @@ TEST_F(OutgoingTest, SendsADelayedCommitNoticeEvenIfNothingFollowsIt) {
 }
 
 TEST_F(OutgoingTest, SendsSnapshotsNoFasterThanAllowed) {
-  constexpr size_t kPieces = 16;
+  constexpr size_t kChunks = 16;
   constexpr size_t kPieceBytes = 250'000;
   n1_.context.options.snapshot_bytes_per_s = 4'000'000;
   // Slow is not dead.
@@ -248,9 +248,9 @@ TEST_F(OutgoingTest, SendsSnapshotsNoFasterThanAllowed) {
   const int fd = ConnectForSnapshots();
   ASSERT_GE(fd, 0);
   const Time begun_at = Now();
-  for (size_t i = 0; i < kPieces; ++i) n1_.Send({PieceOf(kPieceBytes)});
+  for (size_t i = 0; i < kChunks; ++i) n1_.Send({ChunkOf(kPieceBytes)});
   std::vector<char> buffer(1 << 16);
-  for (size_t received = 0; received < kPieces * kPieceBytes;) {
+  for (size_t received = 0; received < kChunks * kPieceBytes;) {
     const ssize_t got = recv(fd, buffer.data(), buffer.size(), 0);
     ASSERT_GT(got, 0) << "the connection broke after " << received << " bytes";
     received += static_cast<size_t>(got);

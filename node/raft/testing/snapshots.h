@@ -14,14 +14,14 @@ inline Snapshot Taken(uint64_t term = 1, uint64_t index = 5, uint64_t checksum =
   return {At(term, index), {kCluster, {kN1, kN2, kN3}}, 100, checksum};
 }
 
-inline SnapshotPiece PieceOf(const Snapshot& snapshot, uint64_t offset, uint64_t bytes = 10) {
+inline SnapshotChunk ChunkOf(const Snapshot& snapshot, uint64_t offset, uint64_t bytes = 10) {
   return {snapshot, offset, std::string(bytes, 'x')};
 }
 
-// Options with pieces of 10 bytes, and a log that keeps nothing after a snapshot.
+// Options with chunks of 10 bytes, and a log that keeps nothing after a snapshot.
 inline Options Small() {
   Options options;
-  options.snapshot_piece_bytes = 10;
+  options.snapshot_chunk_bytes = 10;
   options.keep_log_bytes = 0;
   return options;
 }

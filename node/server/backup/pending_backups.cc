@@ -118,22 +118,22 @@ void PendingBackups::Read(ClientRef&& from, File* file, uint64_t offset) {
   reading_.push_back({std::move(from), read, file->covers});
 }
 
-bool PendingBackups::TakePiece(const raft::SnapshotPiece& piece) {
-  const auto found = std::ranges::find_if(reading_, [&piece](const Reading& one) {
-    return one.read.offset == piece.offset && one.read.snapshot == piece.snapshot &&
-           (piece.bytes.empty() || piece.bytes.size() == one.read.bytes);
+bool PendingBackups::TakeChunk(const raft::SnapshotChunk& chunk) {
+  const auto found = std::ranges::find_if(reading_, [&chunk](const Reading& one) {
+    return one.read.offset == chunk.offset && one.read.snapshot == chunk.snapshot &&
+           (chunk.bytes.empty() || chunk.bytes.size() == one.read.bytes);
   });
   if (found == reading_.end()) return false;
   Reading request = std::move(*found);
   reading_.erase(found);
-  const raft::Snapshot& snapshot = piece.snapshot;
-  if (piece.bytes.empty() || piece.end() == snapshot.bytes) Release(snapshot.checksum);
-  if (piece.bytes.empty()) {
+  const raft::Snapshot& snapshot = chunk.snapshot;
+  if (chunk.bytes.empty() || chunk.end() == snapshot.bytes) Release(snapshot.checksum);
+  if (chunk.bytes.empty()) {
     clients_.Reply(std::move(request.from), BackupIsGone(node_));
   } else {
     clients_.Reply(std::move(request.from),
-                   BackupOk{request.covers, snapshot.bytes, snapshot.checksum, piece.offset,
-                            absl::Base64Escape(piece.bytes)});
+                   BackupOk{request.covers, snapshot.bytes, snapshot.checksum, chunk.offset,
+                            absl::Base64Escape(chunk.bytes)});
   }
   return true;
 }

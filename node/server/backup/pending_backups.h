@@ -1,4 +1,4 @@
-// Serves a snapshot file as a backup (docs/backup.md). The client requests each piece, so a slow
+// Serves a snapshot file as a backup (docs/backup.md). The client requests each chunk, so a slow
 // client costs only the disk space of the file that is kept for it.
 #ifndef TIDEMARK_NODE_SERVER_BACKUP_PENDING_BACKUPS_H_
 #define TIDEMARK_NODE_SERVER_BACKUP_PENDING_BACKUPS_H_
@@ -21,7 +21,7 @@ namespace tidemark::server {
 class PendingBackups {
  public:
   static constexpr uint64_t kPieceBytes = uint64_t{192} << 10;
-  // A backup's file is released when no client has requested a piece of it for this long.
+  // A backup's file is released when no client has requested a chunk of it for this long.
   static constexpr Duration kKeptFor = Duration::Millis(300'000);
   static constexpr size_t kMaxFiles = 8;
   static constexpr size_t kMaxOpen = 64;
@@ -37,8 +37,8 @@ class PendingBackups {
   Index wanted() const { return wanted_; }
   // Fails the backups that wait for a snapshot, because the disk had no space for it.
   void SnapshotFailed();
-  // Sends `piece` to the backup client that waits for it. Returns false if there is none.
-  bool TakePiece(const raft::SnapshotPiece& piece);
+  // Sends `chunk` to the backup client that waits for it. Returns false if there is none.
+  bool TakeChunk(const raft::SnapshotChunk& chunk);
   // Adds the backups' files to Output::kept_snapshots, beside those that Raft needs.
   void EndStep() {
     if (files_changed_ || out_.kept_snapshots) UniteKeptFiles();
@@ -56,7 +56,7 @@ class PendingBackups {
   size_t bytes() const { return size() * sizeof(Reading); }
 
  private:
-  // A request for the first piece of a backup.
+  // A request for the first chunk of a backup.
   struct Beginning {
     protocol::ClientRef from;
     Moment arrived;
@@ -74,7 +74,7 @@ class PendingBackups {
   struct File {
     raft::Snapshot snapshot;
     protocol::Session covers;
-    size_t receivers = 0;  // the clients that have not received the last piece yet
+    size_t receivers = 0;  // the clients that have not received the last chunk yet
     Time until;
   };
 
@@ -86,7 +86,7 @@ class PendingBackups {
   void Read(protocol::ClientRef&& from, File* file, uint64_t offset);
   void Release(uint64_t checksum);
   void UniteKeptFiles();
-  // Replies with `error` to each first-piece request for which `ends` returns true.
+  // Replies with `error` to each first-chunk request for which `ends` returns true.
   void EndBeginning(const auto& ends, const protocol::Error& error);
   Time Earliest() const;
 

@@ -78,7 +78,7 @@ class LinkShare {
   void ProbeIsLate() { backlog_.NoteQueue(now(), true); }
   // Records that the log entries up to `index` have arrived. See Backlog::EntriesArrived.
   void EntriesArrived(int64_t bytes, protocol::LogIndex index, bool link_limits);
-  // Records the arrival of a piece of a snapshot, or of keys for a copy that a replica is loading.
+  // Records the arrival of a chunk of a snapshot, or of keys for a copy that a replica is loading.
   void StateArrived(int64_t bytes) { Earn(bytes); }
 
   LinkStatus status() const { return {backlog_.exists(now()), waiting_.size()}; }

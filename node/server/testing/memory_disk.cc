@@ -154,7 +154,7 @@ std::vector<Input> MemoryDisk::Perform(const Output& out) {
   for (const LoadDecision& decision : out.load_decisions) {
     if (decision.load && !loads_hang) news.push_back(std::move(Load().front()));
   }
-  for (const raft::SnapshotPiece& piece : out.snapshot_pieces) Take(piece, &news);
+  for (const raft::SnapshotChunk& chunk : out.snapshot_chunks) Take(chunk, &news);
   for (const raft::SnapshotRead& read : out.snapshot_reads) Read(read, &news);
   for (const raft::LogRead& read : out.log_reads) news.emplace_back(Read(read));
   return news;
@@ -190,14 +190,14 @@ void MemoryDisk::Take(const StateSlice& slice, std::vector<Input>* news) {
   news->push_back(SnapshotTaken{snapshot_});
 }
 
-void MemoryDisk::Take(const raft::SnapshotPiece& piece, std::vector<Input>* news) {
-  if (piece.offset == 0) arriving_ = {piece.snapshot, {}};
-  TM_ASSERT(arriving_.snapshot == piece.snapshot);
-  TM_ASSERT(arriving_.bytes.size() == piece.offset);
-  arriving_.bytes += piece.bytes;
-  news->push_back(PieceWritten{piece.snapshot, piece.end()});
-  if (piece.end() < piece.snapshot.bytes) return;
-  news->push_back(two_states_fit ? std::move(Load().front()) : SnapshotStored{piece.snapshot});
+void MemoryDisk::Take(const raft::SnapshotChunk& chunk, std::vector<Input>* news) {
+  if (chunk.offset == 0) arriving_ = {chunk.snapshot, {}};
+  TM_ASSERT(arriving_.snapshot == chunk.snapshot);
+  TM_ASSERT(arriving_.bytes.size() == chunk.offset);
+  arriving_.bytes += chunk.bytes;
+  news->push_back(ChunkWritten{chunk.snapshot, chunk.end()});
+  if (chunk.end() < chunk.snapshot.bytes) return;
+  news->push_back(two_states_fit ? std::move(Load().front()) : SnapshotStored{chunk.snapshot});
 }
 
 std::vector<Input> MemoryDisk::Load() {
@@ -208,12 +208,12 @@ std::vector<Input> MemoryDisk::Load() {
 }
 
 void MemoryDisk::Read(const raft::SnapshotRead& read, std::vector<Input>* news) const {
-  raft::SnapshotPiece piece{read.snapshot, read.offset, {}};
+  raft::SnapshotChunk chunk{read.snapshot, read.offset, {}};
   for (const auto& [snapshot, bytes] : kept_) {
-    if (snapshot == read.snapshot) piece.bytes = bytes.substr(read.offset, read.bytes);
+    if (snapshot == read.snapshot) chunk.bytes = bytes.substr(read.offset, read.bytes);
   }
-  if (snapshot_ == read.snapshot) piece.bytes = snapshot_bytes_.substr(read.offset, read.bytes);
-  news->push_back(SnapshotBytes{std::move(piece)});
+  if (snapshot_ == read.snapshot) chunk.bytes = snapshot_bytes_.substr(read.offset, read.bytes);
+  news->push_back(SnapshotBytes{std::move(chunk)});
 }
 
 LogEntries MemoryDisk::Read(const raft::LogRead& read) const {

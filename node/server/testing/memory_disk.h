@@ -70,7 +70,7 @@ class MemoryDisk {
   // Replaces the records by the fewest with the same result.
   void Compact();
   void Take(const StateSlice& slice, std::vector<Input>* news);
-  void Take(const raft::SnapshotPiece& piece, std::vector<Input>* news);
+  void Take(const raft::SnapshotChunk& chunk, std::vector<Input>* news);
   void Read(const raft::SnapshotRead& read, std::vector<Input>* news) const;
   LogEntries Read(const raft::LogRead& read) const;
   void Install(const raft::Snapshot& snapshot, std::string bytes);

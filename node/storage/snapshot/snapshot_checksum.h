@@ -1,4 +1,4 @@
-// The XXH3 checksum of bytes that arrive in pieces.
+// The XXH3 checksum of bytes that arrive in chunks.
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_CHECKSUM_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_CHECKSUM_H_
 

@@ -177,51 +177,51 @@ SnapshotDirectory::Installed* SnapshotDirectory::Find(const raft::Snapshot& snap
   return nullptr;
 }
 
-absl::StatusOr<raft::SnapshotPiece> SnapshotDirectory::Read(const raft::SnapshotRead& read) {
+absl::StatusOr<raft::SnapshotChunk> SnapshotDirectory::Read(const raft::SnapshotRead& read) {
   Installed* const from = Find(read.snapshot);
   if (from == nullptr) {
     return absl::NotFoundError(Concat("the snapshot up to entry ",
                                       read.snapshot.last_included.index.value(),
                                       " is no longer here"));
   }
-  raft::SnapshotPiece piece{read.snapshot, std::min(read.offset, read.snapshot.bytes), ""};
-  piece.bytes.resize(std::min(read.bytes, read.snapshot.bytes - piece.offset));
-  absl::Status done = from->damaged ? Unlike("it is damaged") : ReadChecked(from, &piece);
+  raft::SnapshotChunk chunk{read.snapshot, std::min(read.offset, read.snapshot.bytes), ""};
+  chunk.bytes.resize(std::min(read.bytes, read.snapshot.bytes - chunk.offset));
+  absl::Status done = from->damaged ? Unlike("it is damaged") : ReadChecked(from, &chunk);
   from->damaged = absl::IsDataLoss(done);
   if (!done.ok()) return done;
-  return piece;
+  return chunk;
 }
 
 // Reads a chunk, and verifies the whole file's checksum at the last chunk. Chunks are mostly read
 // in order, so this rarely reads anything twice.
-absl::Status SnapshotDirectory::ReadChecked(Installed* from, raft::SnapshotPiece* piece) {
-  absl::Status read = from->file->ReadAt(piece->offset, piece->bytes.size(), piece->bytes.data());
-  const bool is_last = piece->end() == from->snapshot.bytes;
-  for (std::string skipped; read.ok() && is_last && from->checked < piece->offset;) {
-    skipped.resize(std::min(kSmallBytes, piece->offset - from->checked));
+absl::Status SnapshotDirectory::ReadChecked(Installed* from, raft::SnapshotChunk* chunk) {
+  absl::Status read = from->file->ReadAt(chunk->offset, chunk->bytes.size(), chunk->bytes.data());
+  const bool is_last = chunk->end() == from->snapshot.bytes;
+  for (std::string skipped; read.ok() && is_last && from->checked < chunk->offset;) {
+    skipped.resize(std::min(kSmallBytes, chunk->offset - from->checked));
     read = from->file->ReadAt(from->checked, skipped.size(), skipped.data());
     from->checksum.Add(skipped);
     from->checked += skipped.size();
   }
-  if (!read.ok() || from->checked < piece->offset || from->checked > piece->end()) return read;
-  from->checksum.Add(std::string_view(piece->bytes).substr(from->checked - piece->offset));
-  from->checked = is_last ? 0 : piece->end();
+  if (!read.ok() || from->checked < chunk->offset || from->checked > chunk->end()) return read;
+  from->checksum.Add(std::string_view(chunk->bytes).substr(from->checked - chunk->offset));
+  from->checked = is_last ? 0 : chunk->end();
   if (!is_last || std::exchange(from->checksum, {}).value() == from->snapshot.checksum) return read;
   return Unlike("it is damaged");
 }
 
 // --- Receiving a snapshot ---
 
-absl::Status SnapshotDirectory::Receive(const raft::SnapshotPiece& piece) {
-  if (piece.offset == 0) {
-    if (absl::Status begun = BeginReceiving(piece.snapshot); !begun.ok()) return begun;
-  } else if (receiving_dropped_ && receiving_dropped_->snapshot == piece.snapshot) {
+absl::Status SnapshotDirectory::Receive(const raft::SnapshotChunk& chunk) {
+  if (chunk.offset == 0) {
+    if (absl::Status begun = BeginReceiving(chunk.snapshot); !begun.ok()) return begun;
+  } else if (receiving_dropped_ && receiving_dropped_->snapshot == chunk.snapshot) {
     return receiving_dropped_->why;
   }
-  TM_ASSERT(receiving_ && receiving_->snapshot == piece.snapshot);
-  TM_ASSERT(receiving_->draft.bytes() == piece.offset);
-  const absl::Status put = receiving_->draft.Append(piece.bytes);
-  if (put.ok()) receiving_->loader->Advance(piece.end(), spare_memory_);
+  TM_ASSERT(receiving_ && receiving_->snapshot == chunk.snapshot);
+  TM_ASSERT(receiving_->draft.bytes() == chunk.offset);
+  const absl::Status put = receiving_->draft.Append(chunk.bytes);
+  if (put.ok()) receiving_->loader->Advance(chunk.end(), spare_memory_);
   return put.ok() ? put : DropReceiving(put);
 }
 

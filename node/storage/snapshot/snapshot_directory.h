@@ -41,13 +41,13 @@ class SnapshotDirectory final : public SnapshotStore {
   absl::StatusOr<raft::Snapshot> Finish() override;
   void Abandon() override;
 
-  absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& read) override;
+  absl::StatusOr<raft::SnapshotChunk> Read(const raft::SnapshotRead& read) override;
   void Keep(std::vector<raft::Snapshot> snapshots) override;
   absl::StatusOr<raft::SentEntries> ReadEntries(Index first) override {
     return entries_.Read(first);
   }
 
-  absl::Status Receive(const raft::SnapshotPiece& piece) override;
+  absl::Status Receive(const raft::SnapshotChunk& chunk) override;
   void SetSpareMemory(uint64_t bytes) override { spare_memory_ = bytes; }
   uint64_t loading_bytes() const override { return loading_bytes_; }
   absl::StatusOr<bool> Fits(const raft::Snapshot& snapshot) override;
@@ -68,7 +68,7 @@ class SnapshotDirectory final : public SnapshotStore {
     SnapshotDraft draft;
     std::unique_ptr<SnapshotLoader> loader;  // builds the state while the snapshot's chunks arrive
   };
-  // A snapshot that was dropped while it was being received, and why. More of its pieces may still
+  // A snapshot that was dropped while it was being received, and why. More of its chunks may still
   // arrive.
   struct Dropped {
     raft::Snapshot snapshot;
@@ -84,7 +84,7 @@ class SnapshotDirectory final : public SnapshotStore {
   void MakeRoomFor(uint64_t bytes);
   bool Wants(const raft::Snapshot& snapshot) const;
   Installed* Find(const raft::Snapshot& snapshot);
-  static absl::Status ReadChecked(Installed* from, raft::SnapshotPiece* piece);
+  static absl::Status ReadChecked(Installed* from, raft::SnapshotChunk* chunk);
   // Replaces the installed snapshot by the file `draft`, which must be complete and on disk.
   absl::Status PutInPlace(const char* draft, const raft::Snapshot& snapshot);
   // Removes the incomplete file `draft` if `why` is a full disk or damage. On a full disk, also

@@ -42,7 +42,7 @@ class SnapshotStore {
   // Returns a chunk of the snapshot's file; the last one may be short. Errors: NotFound (the
   // snapshot is gone), DataLoss (the file is damaged, detected at the last chunk). After DataLoss,
   // Finish replaces the file even if the new snapshot has the same index.
-  virtual absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& read) = 0;
+  virtual absl::StatusOr<raft::SnapshotChunk> Read(const raft::SnapshotRead& read) = 0;
   // Keeps `snapshots` readable until the next call, even when newer ones are installed. This has no
   // effect on a snapshot that is already gone. Low disk space or a restart can still drop them.
   virtual void Keep(std::vector<raft::Snapshot> snapshots) = 0;
@@ -53,13 +53,13 @@ class SnapshotStore {
   // --- Receiving a snapshot ---
   // Writes a chunk of a snapshot that another node sends. A chunk at offset zero starts a new
   // snapshot and drops an unfinished one. Chunks must come in order and without gaps (asserted).
-  virtual absl::Status Receive(const raft::SnapshotPiece& piece) = 0;
+  virtual absl::Status Receive(const raft::SnapshotChunk& chunk) = 0;
   // Limits the memory used to load a snapshot while it is still being received, that is, before
   // Install. There is no limit by default.
   virtual void SetSpareMemory(uint64_t bytes) = 0;
   // Returns the memory used so far to load the snapshot being received. Any thread may call this.
   virtual uint64_t loading_bytes() const { return 0; }
-  // Call this after receiving the snapshot's last piece. Returns whether the loaded snapshot fits
+  // Call this after receiving the snapshot's last chunk. Returns whether the loaded snapshot fits
   // within the limit set by SetSpareMemory. If it does not fit, the file is also checked against
   // the sender's checksum and synced. Returns the same errors as Install.
   virtual absl::StatusOr<bool> Fits(const raft::Snapshot& snapshot) = 0;

@@ -53,22 +53,22 @@ absl::Status SnapshotWork::Write(const EncodedSlice& slice) {
   return absl::OkStatus();
 }
 
-absl::Status SnapshotWork::DoOne(const raft::SnapshotPiece& piece,
+absl::Status SnapshotWork::DoOne(const raft::SnapshotChunk& chunk,
                                  std::vector<server::Input>* news) {
-  if (piece.offset == 0) refused_ = stored_ = std::nullopt;
-  if (refused_ == piece.snapshot) {
-    RefusePieces(piece.snapshot, news);
+  if (chunk.offset == 0) refused_ = stored_ = std::nullopt;
+  if (refused_ == chunk.snapshot) {
+    RefuseChunks(chunk.snapshot, news);
     return absl::OkStatus();
   }
-  absl::Status received = store_->Receive(piece);
+  absl::Status received = store_->Receive(chunk);
   if (absl::IsResourceExhausted(received)) {
-    RefusePieces(piece.snapshot, news);
+    RefuseChunks(chunk.snapshot, news);
     return absl::OkStatus();
   }
   if (!received.ok()) return received;
-  news->emplace_back(server::PieceWritten{piece.snapshot, piece.end()});
-  if (piece.end() < piece.snapshot.bytes) return absl::OkStatus();
-  return Install(piece.snapshot, news);
+  news->emplace_back(server::ChunkWritten{chunk.snapshot, chunk.end()});
+  if (chunk.end() < chunk.snapshot.bytes) return absl::OkStatus();
+  return Install(chunk.snapshot, news);
 }
 
 absl::Status SnapshotWork::Install(const raft::Snapshot& snapshot,
@@ -86,7 +86,7 @@ absl::Status SnapshotWork::Install(const raft::Snapshot& snapshot,
     return absl::OkStatus();
   }
   if (absl::IsResourceExhausted(machine.status())) {
-    RefusePieces(snapshot, news);
+    RefuseChunks(snapshot, news);
     return absl::OkStatus();
   }
   if (!absl::IsDataLoss(machine.status())) return machine.status();
@@ -120,9 +120,9 @@ absl::Status SnapshotWork::DoOne(const SpareMemory& spare, std::vector<server::I
   return absl::OkStatus();
 }
 
-void SnapshotWork::RefusePieces(const raft::Snapshot& snapshot, std::vector<server::Input>* news) {
+void SnapshotWork::RefuseChunks(const raft::Snapshot& snapshot, std::vector<server::Input>* news) {
   refused_ = snapshot;
-  news->emplace_back(server::PieceWritten{snapshot, 0, /*had_space=*/false});
+  news->emplace_back(server::ChunkWritten{snapshot, 0, /*had_space=*/false});
 }
 
 absl::Status SnapshotWork::DoOne(const KeptSnapshots& kept, std::vector<server::Input>* /*news*/) {
@@ -138,12 +138,12 @@ absl::Status SnapshotWork::DoOne(const AbandonedTransfer& /*abandoned*/,
 }
 
 absl::Status SnapshotWork::DoOne(const raft::SnapshotRead& read, std::vector<server::Input>* news) {
-  raft::SnapshotPiece gone{read.snapshot, read.offset, ""};
-  absl::StatusOr<raft::SnapshotPiece> piece = store_->Read(read);
-  const bool damaged = absl::IsDataLoss(piece.status());
-  if (!damaged && !piece.ok() && !absl::IsNotFound(piece.status())) return piece.status();
+  raft::SnapshotChunk gone{read.snapshot, read.offset, ""};
+  absl::StatusOr<raft::SnapshotChunk> chunk = store_->Read(read);
+  const bool damaged = absl::IsDataLoss(chunk.status());
+  if (!damaged && !chunk.ok() && !absl::IsNotFound(chunk.status())) return chunk.status();
   news->emplace_back(
-      server::SnapshotBytes{piece.ok() ? *std::move(piece) : std::move(gone), damaged});
+      server::SnapshotBytes{chunk.ok() ? *std::move(chunk) : std::move(gone), damaged});
   return absl::OkStatus();
 }
 

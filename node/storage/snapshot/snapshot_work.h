@@ -45,17 +45,17 @@ struct SpareMemory {
   uint64_t bytes = 0;
 };
 
-using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::SnapshotRead,
+using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotChunk, raft::SnapshotRead,
                                   raft::LogRead, KeptSnapshots, ReplacedState, AbandonedTransfer,
                                   SpareMemory, server::LoadDecision>;
 
 // Executes snapshot tasks in the given order, and appends their results to `news`:
 // - For the last batch (slice) of the node's own snapshot: SnapshotTaken, which has no snapshot if
 //   the disk was full. The caller sends SliceAccepted, because it knows how many batches wait.
-// - For each received chunk (piece): PieceWritten, and after the last one also SnapshotReceived. If
-//   the disk was full, that chunk and all later ones are refused, each by its own PieceWritten,
+// - For each received chunk (chunk): ChunkWritten, and after the last one also SnapshotReceived. If
+//   the disk was full, that chunk and all later ones are refused, each by its own ChunkWritten,
 //   until the snapshot starts again. If the disk was too full to install the snapshot, a second
-//   PieceWritten says so. If the snapshot's state does not fit into the spare memory,
+//   ChunkWritten says so. If the snapshot's state does not fit into the spare memory,
 //   SnapshotStored is appended instead of SnapshotReceived.
 // - For a LoadDecision with `load` set: SnapshotReceived.
 // - For each read: SnapshotBytes or LogEntries.
@@ -70,7 +70,7 @@ class SnapshotWork {
 
  private:
   absl::Status DoOne(const EncodedSlice& slice, std::vector<server::Input>* news);
-  absl::Status DoOne(const raft::SnapshotPiece& piece, std::vector<server::Input>* news);
+  absl::Status DoOne(const raft::SnapshotChunk& chunk, std::vector<server::Input>* news);
   absl::Status DoOne(const raft::SnapshotRead& read, std::vector<server::Input>* news);
   absl::Status DoOne(const raft::LogRead& read, std::vector<server::Input>* news);
   absl::Status DoOne(const KeptSnapshots& kept, std::vector<server::Input>* news);
@@ -83,7 +83,7 @@ class SnapshotWork {
   }
   absl::Status Write(const EncodedSlice& slice);
   absl::Status Install(const raft::Snapshot& snapshot, std::vector<server::Input>* news);
-  void RefusePieces(const raft::Snapshot& snapshot, std::vector<server::Input>* news);
+  void RefuseChunks(const raft::Snapshot& snapshot, std::vector<server::Input>* news);
 
   SnapshotStore* store_;
   bool no_space_ = false;                  // the disk filled up during the current snapshot

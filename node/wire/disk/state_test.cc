@@ -32,7 +32,7 @@ std::string Encoded(const kv::StatePart& part) {
   return bytes;
 }
 
-// Decodes `bytes` in pieces of `cut`, and encodes the result again.
+// Decodes `bytes` in chunks of `cut`, and encodes the result again.
 absl::StatusOr<std::string> Recoded(std::string_view bytes, size_t cut) {
   std::string again;
   StateReader reader([&](const kv::StatePart& part) {

@@ -371,8 +371,8 @@ void Describe(Visitor& /*visit*/, FieldRef<Visitor, WrongCluster> /*no fields*/)
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, InstallSnapshot> install) {
-  auto& [term, probe, piece, boot_id, history] = install;
-  auto& [snapshot, offset, bytes] = piece;
+  auto& [term, probe, chunk, boot_id, history] = install;
+  auto& [snapshot, offset, bytes] = chunk;
   auto& [last_included, configuration, file_bytes, checksum] = snapshot;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);

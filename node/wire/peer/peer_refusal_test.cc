@@ -146,7 +146,7 @@ TEST(PeerMessage, IsRefusedWhereItSaysWhatNoNodeMeans) {
 }
 
 TEST(InstallSnapshot, IsRefusedWhereItsPieceIsNoneOfItsFile) {
-  const auto refusal = [](std::string_view last, std::string_view bytes, std::string_view piece) {
+  const auto refusal = [](std::string_view last, std::string_view bytes, std::string_view chunk) {
     return PeerRefusal(
         "install_snapshot",
         Concat(
@@ -155,7 +155,7 @@ TEST(InstallSnapshot, IsRefusedWhereItsPieceIsNoneOfItsFile) {
             R"("level": 1, "members": [{"node_id": "n1", "incarnation": "0000000000000001", "role": "voter"}], )",
             R"("limits": {"max_line_bytes": 1048576, "max_key_bytes": 1048576, )",
             R"("max_value_bytes": 1048576, "max_answer_bytes": 2097152}}, )", R"("bytes": )", bytes,
-            R"(, "checksum": "0000000000000001", )", piece));
+            R"(, "checksum": "0000000000000001", )", chunk));
   };
   const std::string_view kLast = R"("last_term": 3, "last_index": 9)";
   EXPECT_EQ(refusal(kLast, "10", R"("offset": 7, "piece": "AP8Q")"), "taken");

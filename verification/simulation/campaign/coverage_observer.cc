@@ -52,7 +52,7 @@ StepOutcome OutcomeOf(const Machine& machine, Role role_before, const server::Ou
     return StepOutcome::kDeposed;
   if (raft.term() > machine.seen.term) return StepOutcome::kTermRose;
   if (raft.commit_index() > machine.seen.commit_index) return StepOutcome::kCommitted;
-  if (!out.records.empty() || !out.snapshot_pieces.empty()) return StepOutcome::kWrote;
+  if (!out.records.empty() || !out.snapshot_chunks.empty()) return StepOutcome::kWrote;
   const bool answers = !out.send_now.empty() || !out.send_durable.empty() || !out.replies.empty();
   return answers || !out.snapshot_reads.empty() ? StepOutcome::kAnswered : StepOutcome::kNothing;
 }
@@ -188,7 +188,7 @@ void CoverageObserver::BeforeStep(const Machine& machine, absl::Span<const serve
   const auto* install = RaftBody<raft::InstallSnapshot>(*message);
   if (install == nullptr || install->term < raft.term()) return;
   Notes& notes = NotesOf(machine);
-  notes.is_sent = install->piece.snapshot.last_included.index;
+  notes.is_sent = install->chunk.snapshot.last_included.index;
   notes.is_sent_by = message->header.from.id;
   notes.is_sent_in = install->term;
 }

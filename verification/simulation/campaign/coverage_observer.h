@@ -54,7 +54,7 @@ struct Notes {
   std::optional<Index> is_sent;
   NodeId is_sent_by;
   Term is_sent_in;
-  Term sends_snapshot_in;     // the last term in which it read pieces of one to send them
+  Term sends_snapshot_in;     // the last term in which it read chunks of one to send them
   bool transfers = false;     // it handed its leadership over when the step began
   bool was_in_doubt = false;  // it told a client so in this boot
   Index proved;               // the highest index that it has served by a proof in this boot

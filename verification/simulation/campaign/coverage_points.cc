@@ -290,15 +290,15 @@ constexpr CoveragePoint kOfSnapshots[] = {
     Arrives<raft::InstallSnapshot>("a new leader continued to send a snapshot",
                                    [](const Observation& s, const raft::InstallSnapshot& install) {
                                      return s.notes.is_sent ==
-                                                install.piece.snapshot.last_included.index &&
+                                                install.chunk.snapshot.last_included.index &&
                                             s.notes.is_sent_in < install.term &&
                                             s.notes.is_sent_by != s.message->header.from.id;
                                    }),
     Arrives<raft::InstallSnapshot>(
         "a piece of a snapshot arrived that was older than the node's state",
         [](const Observation& s, const raft::InstallSnapshot& install) {
-          return !install.piece.bytes.empty() &&
-                 install.piece.snapshot.last_included.index <= s.machine.server->applied();
+          return !install.chunk.bytes.empty() &&
+                 install.chunk.snapshot.last_included.index <= s.machine.server->applied();
         }),
     Arrives<raft::InstallSnapshot>("a piece of a snapshot arrived from an older term",
                                    [](const Observation& s, const raft::InstallSnapshot& install) {

@@ -60,9 +60,9 @@ constexpr Row kRows[] = {
     {Kind::kSnapshotProbe, kOlder, "A", "", "A"},
     {Kind::kSnapshotProbe, kSame, "AN", "N", ""},
     {Kind::kSnapshotProbe, kNewer, "T", "D", "D"},
-    {Kind::kSnapshotPiece, kOlder, "A", "", "A"},
-    {Kind::kSnapshotPiece, kSame, "WA", "N", ""},
-    {Kind::kSnapshotPiece, kNewer, "T", "", ""},
+    {Kind::kSnapshotChunk, kOlder, "A", "", "A"},
+    {Kind::kSnapshotChunk, kSame, "WA", "N", ""},
+    {Kind::kSnapshotChunk, kNewer, "T", "", ""},
     // A node that has appended entries is in the term in which it was asked to.
     {Kind::kAppended, kOlder, "N", "N", "N"},
     {Kind::kAppended, kSame, "N", "N", "CAN"},

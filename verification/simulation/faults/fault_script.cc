@@ -19,14 +19,14 @@ constexpr int64_t kElectionUs = 3'000 * kMs;
 
 uint32_t DrawSaid(Random* random) {
   constexpr uint32_t kSome[] = {kAppends,           kAppends,    kAppends,
-                                kAppends | kPieces, kPieces,     kAppends | kCandidacies,
+                                kAppends | kChunks, kChunks,     kAppends | kCandidacies,
                                 kAnswers,           kAllMessages};
   return kSome[random->Between(0, std::ssize(kSome) - 1)];
 }
 
 uint32_t DrawAnswered(Random* random) {
   constexpr uint32_t kSome[] = {
-      kAppendAnswers, kAppendAnswers, kAppendAnswers,          kAppendAnswers | kPieceAnswers,
+      kAppendAnswers, kAppendAnswers, kAppendAnswers,          kAppendAnswers | kChunkAnswers,
       kVotes,         kQuestions,     kAppendAnswers | kVotes, kAllMessages};
   return kSome[random->Between(0, std::ssize(kSome) - 1)];
 }

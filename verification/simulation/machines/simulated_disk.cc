@@ -267,7 +267,7 @@ bool SimulatedDisk::BeginWork(const server::Output& out) {
     if (!out.slice->abandoned) work.news.emplace_back(server::SliceAccepted{});
   }
   for (const server::LoadDecision& decision : out.load_decisions) Do(decision, &work);
-  for (const raft::SnapshotPiece& piece : out.snapshot_pieces) Do(piece, &work);
+  for (const raft::SnapshotChunk& chunk : out.snapshot_chunks) Do(chunk, &work);
   for (const raft::SnapshotRead& read : out.snapshot_reads) Do(read, &work);
   for (const raft::LogRead& read : out.log_reads) Do(read, &work);
   if (work.news.empty()) return false;
@@ -300,7 +300,7 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                         },
                         // These install nothing.
                         [](const server::SliceAccepted&) {}, [](const server::SnapshotBytes&) {},
-                        [](const server::LogEntries&) {}, [](const server::PieceWritten&) {},
+                        [](const server::LogEntries&) {}, [](const server::ChunkWritten&) {},
                         [](const server::Persisted&) {}, [](const server::FreeSpace&) {},
                         [](const server::DeadlinePassed&) {}, [](const protocol::ClientRequest&) {},
                         [](const server::PeerMessage&) {}, [](const server::PeerConnected&) {},
