@@ -462,7 +462,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, MemberRefused> refused) {
 }
 
 // The wire tag and name of the leader's answer to a forwarded write.
-// node/wire/peer/question_fields.h has the other answers.
+// node/wire/peer/peer_request_fields.h has the other answers.
 constexpr CaseLabel LabelOf(const ApplyResult*) { return {64, "outcome"}; }
 
 template <typename Visitor>

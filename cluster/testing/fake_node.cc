@@ -169,7 +169,7 @@ class FakeNode {
     static const auto& handlers = *new std::map<std::string_view, Handler>{
         {"init", &FakeNode::Init},       {"echo", &FakeNode::Echo},
         {"advance", &FakeNode::Advance}, {"remind", &FakeNode::Remind},
-        {"ask", &FakeNode::Ask},         {"question", &FakeNode::Question},
+        {"ask", &FakeNode::Ask},         {"question", &FakeNode::PeerRequest},
         {"answer", &FakeNode::Answer},   {"gossip", &FakeNode::Gossip},
         {"rumour", &FakeNode::Rumour},   {"heard", &FakeNode::Heard},
         {"flood", &FakeNode::Flood},     {"start", &FakeNode::Start},
@@ -234,11 +234,11 @@ class FakeNode {
                                    {"client_msg_id", Member(request, "msg_id")}});
   }
 
-  void Question(const Message& question) {
-    Send(question.src, {{"type", Text("answer")},
-                        {"echo", Member(question, "echo")},
-                        {"client", Member(question, "client")},
-                        {"client_msg_id", Member(question, "client_msg_id")}});
+  void PeerRequest(const Message& peer_request) {
+    Send(peer_request.src, {{"type", Text("answer")},
+                            {"echo", Member(peer_request, "echo")},
+                            {"client", Member(peer_request, "client")},
+                            {"client_msg_id", Member(peer_request, "client_msg_id")}});
   }
 
   void Answer(const Message& answer) {

@@ -16,7 +16,7 @@ constexpr Duration kLongestProbation = Duration::Millis(36'000);
 // Detects flapping upstreams. If an upstream becomes a candidate again within this time after its
 // last test, it must stay healthy twice as long before the next test.
 constexpr Duration kFlapsWithin = Duration::Millis(30'000);
-constexpr Duration kBetweenQuestions = Duration::Millis(1'000);
+constexpr Duration kBetweenQueries = Duration::Millis(1'000);
 constexpr Duration kAnswerHoldsFor = Duration::Millis(3'000);
 constexpr Duration kTrialTimeout = Duration::Millis(10'000);
 constexpr Duration kBetweenGains = Duration::Millis(30'000);
@@ -70,10 +70,10 @@ void Failback::Advance() {
     if (candidate.connection(Lane::kFeed) != 0) {
       has_trial = true;
       if (port_.IsDue(*probation.tried_at + kTrialTimeout)) candidate.Close(Lane::kFeed);
-    } else if (is_wanted && upstreams_.Reach(&candidate, kBetweenQuestions)) {
+    } else if (is_wanted && upstreams_.Reach(&candidate, kBetweenQueries)) {
       Observe(&candidate, is_better);
     } else {
-      probation.question = 0;
+      probation.query = 0;
       probation.renewed_until = Time();
       probation.first_index = 0;
       probation.is_ahead = false;
@@ -86,7 +86,7 @@ Candidate* Failback::FindPreferred() {
   if (!subscription_.lag().IsDueToLink()) return nullptr;
   for (Candidate& candidate : upstreams_.all()) {
     if (&candidate == upstreams_.feeder()) break;
-    if (upstreams_.Avoids(candidate) || !upstreams_.Reach(&candidate, kBetweenQuestions)) continue;
+    if (upstreams_.Avoids(candidate) || !upstreams_.Reach(&candidate, kBetweenQueries)) continue;
     // Skip a candidate that gets its data from this replica, because it cannot have newer data.
     if (candidate.probation.is_downstream) continue;
     candidate.CheckLeader(kAnswerHoldsFor);
@@ -125,9 +125,9 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   } else if (outruns) {
     BeginTrial(better);
     probation.outruns = true;
-  } else if (probation.question == 0 && port_.IsDue(probation.next_question)) {
-    probation.next_question = now + kBetweenQuestions;
-    probation.question =
+  } else if (probation.query == 0 && port_.IsDue(probation.next_query)) {
+    probation.next_query = now + kBetweenQueries;
+    probation.query =
         better->Send(Lane::kControl, {.body = FeedRequest{.kind = FeedRequest::Kind::kFreshness,
                                                           .prefix = options_.prefix,
                                                           .max_age = freshness_.UsualMaxAge()}});
@@ -150,7 +150,7 @@ void Failback::BeginTrial(Candidate* better) {
   probation = {.doublings = probation.doublings, .tried_at = port_.now()};
   // If the replica lags, delay the next freshness query to this upstream. Each good reply would
   // start another test subscription at once, so the tests would run back to back.
-  if (lags()) probation.next_question = port_.now() + kBetweenQuestions;
+  if (lags()) probation.next_query = port_.now() + kBetweenQueries;
   probation.trial =
       better->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
                                                      .prefix = PrefixOfTrial(options_.prefix),
@@ -198,7 +198,7 @@ bool Failback::Handle(const UpstreamReply& input) {
   const protocol::Reply& reply = input.reply;
   for (Candidate& candidate : upstreams_.all()) {
     Probation& probation = candidate.probation;
-    if (reply.to.request == probation.question) {
+    if (reply.to.request == probation.query) {
       TakeAnswer(reply.body, &probation);
       return true;
     }
@@ -212,7 +212,7 @@ bool Failback::Handle(const UpstreamReply& input) {
 void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probation) {
   const Time now = port_.now();
   const auto* const ok = std::get_if<protocol::FreshnessOk>(&answer);
-  probation->question = 0;
+  probation->query = 0;
   probation->is_downstream = ok != nullptr && freshness_.IsCycle(*ok);
   const protocol::LogIndex index =
       ok != nullptr && !probation->is_downstream ? ok->position.index : 0;

@@ -9,7 +9,7 @@ namespace tidemark::replica {
 namespace {
 
 constexpr Duration kLongestInterval = Duration::Millis(1'000);
-constexpr size_t kMaxOpenQuestions = 8;
+constexpr size_t kMaxOpenQueries = 8;
 constexpr size_t kMaxClaims = 64;
 constexpr size_t kLongestChain = 64;
 // A freshness reply counts as late after this margin plus 1.5 times the usual reply time. The
@@ -81,12 +81,12 @@ server::Confirmation Freshness::Confirm(server::Moment arrival) {
 }
 
 void Freshness::Advance() {
-  if (store_.now() >= NextQuestionAt()) Ask();
-  deadline_ = NextQuestionAt();
+  if (store_.now() >= NextQueryAt()) Ask();
+  deadline_ = NextQueryAt();
 }
 
-Time Freshness::NextQuestionAt() const {
-  if (upstream_ == nullptr || asked_.size() >= kMaxOpenQuestions) return Time::Never();
+Time Freshness::NextQueryAt() const {
+  if (upstream_ == nullptr || asked_.size() >= kMaxOpenQueries) return Time::Never();
   const bool confirms = confirmation_wanted_ > confirmation_asked_;
   if (!last_asked_ || (confirms && asked_.empty())) return store_.now();
   const Duration interval = Interval();
@@ -105,14 +105,13 @@ void Freshness::Ask() {
   // Ask for a read index if a linearizable read needs one. Also keep asking after such a request
   // has failed, to notice when the upstream recovers.
   const bool confirm = confirmation_wanted_ > confirmation_asked_ || !confirms_;
-  const protocol::FeedRequest question{.kind = protocol::FeedRequest::Kind::kFreshness,
-                                       .prefix = options_.prefix,
-                                       .max_age = max_age,
-                                       .confirm = confirm};
-  ++questions_;
-  if (confirm) confirmation_asked_ = questions_;
-  asked_[upstream_->Send(Lane::kFeed, {.body = question})] = {now, max_age,
-                                                              confirm ? questions_ : 0};
+  const protocol::FeedRequest query{.kind = protocol::FeedRequest::Kind::kFreshness,
+                                    .prefix = options_.prefix,
+                                    .max_age = max_age,
+                                    .confirm = confirm};
+  ++queries_;
+  if (confirm) confirmation_asked_ = queries_;
+  asked_[upstream_->Send(Lane::kFeed, {.body = query})] = {now, max_age, confirm ? queries_ : 0};
   last_asked_ = now;
   asked_for_ = std::max(asked_for_.value_or(now - max_age), now - max_age);
   unrenewed_since_ = unrenewed_since();
@@ -146,10 +145,10 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
 }
 
 Freshness::Finding Freshness::Answered(int64_t request, protocol::FreshnessOk&& answer) {
-  const Question question = asked_.extract(request).mapped();
+  const FreshnessQuery query = asked_.extract(request).mapped();
   if (IsCycle(answer)) return Finding::kCycle;
-  Measure(question.asked_at, answer);
-  if (question.confirms != 0) confirms_ = answer.confirmed;
+  Measure(query.asked_at, answer);
+  if (query.confirms != 0) confirms_ = answer.confirmed;
   chain_ = std::move(answer.chain);
   level_ = answer.level;
   leader_ = std::move(answer.leader);
@@ -159,9 +158,9 @@ Freshness::Finding Freshness::Answered(int64_t request, protocol::FreshnessOk&& 
   // Count the age from when the query was sent, because the reply may have been delayed
   // arbitrarily.
   claims_.push_back(
-      {answer.position, question.asked_at - *answer.age, answer.confirmed ? question.confirms : 0});
+      {answer.position, query.asked_at - *answer.age, answer.confirmed ? query.confirms : 0});
   if (claims_.size() > kMaxClaims) claims_.erase(claims_.begin() + kMaxClaims / 2);
-  if (*answer.age > question.max_age) return Finding::kTooOld;
+  if (*answer.age > query.max_age) return Finding::kTooOld;
   const auto later = asked_.upper_bound(request);
   unrenewed_since_ = later == asked_.end() ? Time::Never() : later->second.asked_at;
   has_renewed_ = true;

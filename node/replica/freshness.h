@@ -85,12 +85,12 @@ class Freshness final : public server::FreshnessSource {
   // server::FreshnessSource overrides:
   std::optional<Time> FreshAsOf() const override { return fresh_as_of_; }
   void WantFreshAsOf(Time time) override;
-  server::Moment Arrival() const override { return {store_.now(), questions_ + 1}; }
+  server::Moment Arrival() const override { return {store_.now(), queries_ + 1}; }
   server::Confirmation Confirm(server::Moment arrival) override;
   void DescribeSource(protocol::FreshnessOk* answer) const override;
 
  private:
-  struct Question {
+  struct FreshnessQuery {
     Time asked_at;
     Duration max_age;
     uint64_t confirms = 0;  // the query's serial number if it asks for a read index, else 0
@@ -102,7 +102,7 @@ class Freshness final : public server::FreshnessSource {
   };
 
   Duration Interval() const;
-  Time NextQuestionAt() const;
+  Time NextQueryAt() const;
   void Ask();
   void Measure(Time asked_at, const protocol::FreshnessOk& answer);
 
@@ -114,7 +114,7 @@ class Freshness final : public server::FreshnessSource {
   Upstream* upstream_ = nullptr;
   // Whether a fresh enough reply has arrived since the replica last had no upstream to query.
   bool has_renewed_ = false;
-  std::map<int64_t, Question> asked_;
+  std::map<int64_t, FreshnessQuery> asked_;
   std::optional<Time> last_asked_;
   // The latest time as of which a query has asked this upstream for fresh data. Avoids duplicate
   // queries.
@@ -133,7 +133,7 @@ class Freshness final : public server::FreshnessSource {
 
   // The number of freshness queries sent. A linearizable read needs a query that was sent after it
   // arrived. This counter decides that, because timestamps can be equal.
-  uint64_t questions_ = 0;
+  uint64_t queries_ = 0;
   uint64_t confirmation_wanted_ = 0;
   // The serial number of the last query that asked this upstream for a read index.
   uint64_t confirmation_asked_ = 0;

@@ -138,7 +138,7 @@ TEST_F(ReplicaFreshness, AReadThatFindsOutAboutAnOutageGetsTheStaleAnswer) {
   // The last question that is answered has left just before the read, and the next one after it.
   int64_t last = 0;
   fleet_.on_request = [&](const Ends&, const protocol::ClientRequest& request) {
-    if (last == 0 && IsQuestion(request)) last = request.from.request;
+    if (last == 0 && IsQuery(request)) last = request.from.request;
   };
   ASSERT_TRUE(fleet_.AdvanceUntil([&] { return last != 0; }));
   fleet_.holds = [&](const Ends&, const Reply& reply) { return reply.to.request > last; };

@@ -80,9 +80,9 @@ void Freshness::CheckInvariants() const {
   TM_ASSERT(index_ <= store_.applied().value());
   TM_ASSERT(store_.applied() || !fresh_as_of_);
   TM_ASSERT(fresh_as_of_ || confirmed_ == 0);
-  TM_ASSERT(confirmed_ <= questions_);
-  TM_ASSERT(confirmation_asked_ <= questions_);
-  TM_ASSERT(confirmation_wanted_ <= questions_ + 1);
+  TM_ASSERT(confirmed_ <= queries_);
+  TM_ASSERT(confirmation_asked_ <= queries_);
+  TM_ASSERT(confirmation_wanted_ <= queries_ + 1);
   for (const Claim& claim : claims_) {
     TM_ASSERT(!store_.applied() || claim.position.index > store_.applied().value());
     TM_ASSERT(claim.as_of <= store_.now());

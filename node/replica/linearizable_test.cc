@@ -18,15 +18,15 @@ class ReplicaLinearizable : public ReplicaFixture {
 };
 
 TEST_F(ReplicaLinearizable, ReadsShareAQuestionAndAreServedFromTheCopy) {
-  int questions = 0;
+  int queries = 0;
   fleet_.on_request = [&](const Ends& ends, const protocol::ClientRequest& request) {
-    questions += ends.replica == "r2" && IsQuestion(request) ? 1 : 0;
+    queries += ends.replica == "r2" && IsQuery(request) ? 1 : 0;
   };
   Set("x", "1");
   std::vector<int64_t> reads(50);
   for (int64_t& read : reads) read = Send("r2", read_);
   for (const int64_t read : reads) EXPECT_EQ(Listed(Await(read).body), "1");
-  EXPECT_LE(questions, 2);
+  EXPECT_LE(queries, 2);
   EXPECT_EQ(StatisticsOf("r2").forwarded_reads, 0u);
 }
 

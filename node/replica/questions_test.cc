@@ -36,7 +36,7 @@ class FreshnessQuestions : public ::testing::Test {
     return (now() - start).us;
   }
   int64_t last() const { return std::ssize(out_.requests); }
-  const protocol::FeedRequest& question() const {
+  const protocol::FeedRequest& query() const {
     return std::get<protocol::FeedRequest>(out_.requests.back().request.body);
   }
   Finding Answer(int64_t number, protocol::FreshnessOk answer = {
@@ -64,7 +64,7 @@ TEST_F(FreshnessQuestions, ComeFourTimesWithinTheBoundAndAtMostEightAreOpen) {
   for (const auto& [bound, ms] : {std::pair{1'000, 250}, {1, 10}, {9'000, 1'000}, {0, 1'000}}) {
     options_.max_staleness = Ms(bound);
     EXPECT_EQ(Await(), ms * 1'000);
-    EXPECT_TRUE(question().max_age == Ms(ms) && !question().confirm);
+    EXPECT_TRUE(query().max_age == Ms(ms) && !query().confirm);
   }
   for (int i = 0; i < 9; ++i) Await();
   EXPECT_EQ(last(), 8);
@@ -79,7 +79,7 @@ TEST_F(FreshnessQuestions, FollowTheSmallestBoundOfTheLastFiveSeconds) {
   Pass(4'975);
   freshness_.Expect(Ms(400));
   Await();
-  EXPECT_EQ(question().max_age, Ms(25));
+  EXPECT_EQ(query().max_age, Ms(25));
   EXPECT_EQ(Await(), 250'000);
   freshness_.Expect(Ms(400));
   EXPECT_EQ(Await(), 100'000);
@@ -88,7 +88,7 @@ TEST_F(FreshnessQuestions, FollowTheSmallestBoundOfTheLastFiveSeconds) {
 TEST_F(FreshnessQuestions, ComeEarlyOnlyForATimeThatNoneHasAskedFor) {
   for (const int64_t ago : {30, 10, 20}) freshness_.WantFreshAsOf(now() - Ms(ago));
   EXPECT_EQ(Await(), 1'000);
-  EXPECT_EQ(question().max_age, Ms(11));
+  EXPECT_EQ(query().max_age, Ms(11));
   const Time asked_for = now() - Ms(11);
   freshness_.Confirm(freshness_.Arrival());
   Await();
@@ -103,7 +103,7 @@ TEST_F(FreshnessQuestions, ComeEarlyOnlyForATimeThatNoneHasAskedFor) {
   freshness_.WantFreshAsOf(now());
   Pass(900);
   Await();
-  EXPECT_EQ(question().max_age, Ms(250));
+  EXPECT_EQ(query().max_age, Ms(250));
 }
 
 TEST_F(FreshnessQuestions, ForConfirmationsOverlapFourToAnAnswer) {
@@ -111,7 +111,7 @@ TEST_F(FreshnessQuestions, ForConfirmationsOverlapFourToAnAnswer) {
     EXPECT_EQ(freshness_.Confirm(freshness_.Arrival()), kPending);
     freshness_.Confirm({now(), 1});
     const int64_t us = Await();
-    EXPECT_TRUE(question().confirm);
+    EXPECT_TRUE(query().confirm);
     return us;
   };
   EXPECT_EQ(confirm(), 250);
@@ -122,7 +122,7 @@ TEST_F(FreshnessQuestions, ForConfirmationsOverlapFourToAnAnswer) {
   for (const int64_t number : {1, 3, 4}) Answer(number);
   EXPECT_EQ(confirm(), 0);
   EXPECT_EQ(Await(), 250'000);
-  EXPECT_FALSE(question().confirm);
+  EXPECT_FALSE(query().confirm);
 }
 
 TEST_F(FreshnessQuestions, ConfirmOnlyIfBothSidesSaySo) {
@@ -154,7 +154,7 @@ TEST_F(FreshnessQuestions, AreAskedAgainAtANewUpstream) {
   EXPECT_EQ(freshness_.Confirm(arrival), kPending);
   freshness_.WantFreshAsOf(arrival.at);
   EXPECT_EQ(Await(), 0);
-  EXPECT_TRUE(question().confirm && question().max_age == now() - arrival.at);
+  EXPECT_TRUE(query().confirm && query().max_age == now() - arrival.at);
   protocol::FreshnessOk own;
   freshness_.DescribeSource(&own);
   EXPECT_EQ(own.chain.size(), 1);

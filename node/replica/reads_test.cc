@@ -134,18 +134,18 @@ TEST_F(ReplicaReads, IfBehindMeansWhatItDoesAtAFollower) {
 TEST_F(ReplicaReads, WaitingReadsShareAQuestionThatHasNoneOfTheirTokens) {
   Session made_up = *CopyOf("r1")->position();
   made_up.index += 1'000;
-  int questions = 0;
+  int queries = 0;
   fleet_.on_request = [&](const Ends&, const protocol::ClientRequest& request) {
     const auto* const feed = std::get_if<protocol::FeedRequest>(&request.body);
     if (feed == nullptr || feed->kind != protocol::FeedRequest::Kind::kFreshness) return;
-    ++questions;
+    ++queries;
     EXPECT_FALSE(request.session || feed->since);
   };
   std::vector<int64_t> reads(50);
   for (int64_t& read : reads)
     read = Send("r1", ReadOf("x", {.if_behind = IfBehind::kWait}), made_up);
   fleet_.Advance(20);
-  EXPECT_EQ(questions, 1);
+  EXPECT_EQ(queries, 1);
   EXPECT_EQ(StatisticsOf("r1").forwarded_reads, 50u) << "the answer shows that they wait in vain";
   EXPECT_EQ(Listed(Ask("r1", ReadOf("x"), Set("x", "1")).body), "1");
   for (const int64_t read : reads)

@@ -224,7 +224,7 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
   // balancer, only a new connection can reach a different server.
   if (at_->IsSuspectFor(kReconnectsIfSuspectFor) && MayRetire(*at_, Lane::kControl)) {
     at_->Retire(Lane::kControl, store_.now() + options_.request_timeout);
-    at_->probation.question = 0;
+    at_->probation.query = 0;
     CloseRetired(at_);
   }
   at_->tried = then != Then::kSameAfterPause && (then != Then::kRetry || !has_worked_);

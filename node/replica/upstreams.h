@@ -23,9 +23,9 @@ namespace tidemark::replica {
 
 // What the class Failback has observed about an upstream that may be better than the current one.
 struct Probation {
-  int64_t question = 0;  // id of the outstanding freshness query, or 0
+  int64_t query = 0;  // id of the outstanding freshness query, or 0
   int64_t trial = 0;
-  Time next_question;
+  Time next_query;
   // The candidate upstream counts as healthy until this time. Each reply with fresh data extends
   // it. If it passes, the observation period starts over.
   Time renewed_until;

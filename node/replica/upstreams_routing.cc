@@ -160,7 +160,7 @@ void Upstreams::CheckConnections(Candidate* candidate) {
     const bool fails_again = candidate->IsUnprovenReplacement(lane);
     candidate->Replace(lane, store_.now() + options_.request_timeout, cluster_);
     if (lane == Lane::kControl) {
-      candidate->probation.question = 0;
+      candidate->probation.query = 0;
       control_changed_ = control_changed_ || feeds;
     }
     if (fails_again && feeds && all_.size() > 1)

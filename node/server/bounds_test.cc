@@ -179,7 +179,7 @@ class RepliesInPieces : public ::testing::Test {
     size_t output = 0;
     for (const Reply& reply : out.replies) output += AnswerBytes(reply.body);
     for (const PeerMessage& message : out.send_now) {
-      const auto* answer = std::get_if<Answer>(&message.body);
+      const auto* answer = std::get_if<PeerReply>(&message.body);
       if (answer == nullptr) continue;
       output += std::visit([](const auto& result) { return AnswerBytes(result); }, answer->result);
     }
@@ -240,7 +240,7 @@ TEST_F(RepliesInPieces, ReadsThatOneRoundConfirmsAreAnsweredInPieces) {
 }
 
 TEST_F(RepliesInPieces, ReadsThatAFollowerConfirmsAreAnsweredInPieces) {
-  Keep<server::Answer>("n2");
+  Keep<server::PeerReply>("n2");
   const auto asked = AskMany("n2", ReadRequest{"x"});
   cluster_.Advance(20);
   DeliverKept("n2");
@@ -250,7 +250,7 @@ TEST_F(RepliesInPieces, ReadsThatAFollowerConfirmsAreAnsweredInPieces) {
 
 TEST_F(RepliesInPieces, ALeaderAnswersForwardedReadsInPieces) {
   const uint64_t index = cluster_.node("n1").applied().value();
-  Keep<Question>("n1");
+  Keep<PeerRequest>("n1");
   const auto asked = AskMany("n3", RywReadRequest{"x", Index(index), false, {}});
   DeliverKept("n1");
   ExpectAllAnswered(asked);
@@ -280,7 +280,7 @@ TEST_F(RepliesInPieces, TransactionsThatAreCommittedTogetherAreAppliedInPieces) 
 TEST_F(RepliesInPieces, RepeatedOutcomeQueriesAreAnsweredInPieces) {
   std::vector<Input> again;
   cluster_.on_send = [&](const PeerMessage& message) {
-    if (std::holds_alternative<Question>(message.body)) again.emplace_back(message);
+    if (std::holds_alternative<PeerRequest>(message.body)) again.emplace_back(message);
   };
   const auto asked =
       AskMany("n2", WriteRequest{protocol::Txn{{{protocol::TxnOp::Kind::kRead, "x", ""}}}, {}});
@@ -341,8 +341,8 @@ class Forwarded : public ::testing::Test {
     cluster_.Write("n2", "x", "0");
     cluster_.Advance(200);
     cluster_.lose = [this](const PeerMessage& message) {
-      const auto* question = std::get_if<Question>(&message.body);
-      const auto* write = question ? std::get_if<ForwardWrite>(&question->ask) : nullptr;
+      const auto* peer_request = std::get_if<PeerRequest>(&message.body);
+      const auto* write = peer_request ? std::get_if<ForwardWrite>(&peer_request->ask) : nullptr;
       if (write == nullptr) return false;
       forwarded_ += write->command.size();
       return loses_;

@@ -207,8 +207,8 @@ TEST(Forwarding, ALostQuestionIsAskedAgainOneIntervalLater) {
   cluster.Advance(100);
   std::vector<int64_t> asked_at;
   cluster.on_send = [&](const PeerMessage& message) {
-    const auto* question = std::get_if<Question>(&message.body);
-    if (question != nullptr) asked_at.push_back(cluster.now_ms());
+    const auto* peer_request = std::get_if<PeerRequest>(&message.body);
+    if (peer_request != nullptr) asked_at.push_back(cluster.now_ms());
   };
   cluster.Send("n2", WriteRequest{protocol::Write{"x", "1"}});
   cluster.Partition({{"n1", "n3"}, {"n2"}});
@@ -228,10 +228,10 @@ TEST(Forwarding, AWriteUnderWayIsNotAppendedAgain) {
   ASSERT_EQ(cluster.leader(), "n1");
   PeerMessage asked;
   cluster.on_send = [&](const PeerMessage& message) {
-    if (std::holds_alternative<Question>(message.body)) asked = message;
+    if (std::holds_alternative<PeerRequest>(message.body)) asked = message;
   };
   cluster.Send("n2", WriteRequest{protocol::Write{"x", "1"}});
-  ASSERT_TRUE(std::holds_alternative<Question>(asked.body));
+  ASSERT_TRUE(std::holds_alternative<PeerRequest>(asked.body));
   cluster.on_send = nullptr;
   cluster.Partition({{"n1"}, {"n2"}, {"n3"}});
   const uint64_t before = cluster.node("n1").raft().log().last_index().value();

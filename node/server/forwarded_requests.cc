@@ -68,8 +68,8 @@ ForwardedRequests::ForwardedRequests(const NodeView* node, PeerPort* peers, LogP
       history_(*history),
       budget_(*budget) {}
 
-void ForwardedRequests::Asked(const NodeId& from, const Question& question) {
-  const Requester requester{from, question.boot_id, question.number};
+void ForwardedRequests::Asked(const NodeId& from, const PeerRequest& peer_request) {
+  const Requester requester{from, peer_request.boot_id, peer_request.number};
   if (!node_.leads()) return Answer(requester, NotLeader{node_.leader()});
   if (waiting_.contains(requester)) return;
   std::visit(Overloaded{[&](const ForwardWrite& ask) { ProposeFor(requester, ask); },
@@ -79,11 +79,11 @@ void ForwardedRequests::Asked(const NodeId& from, const Question& question) {
                         [&](const ForwardTransfer& ask) {
                           if (!log_.HandOver(ask.to)) Answer(requester, TransferRefused{});
                         }},
-             question.ask);
+             peer_request.ask);
 }
 
-void ForwardedRequests::Decline(const NodeId& from, const Question& question) {
-  Answer({from, question.boot_id, question.number}, NotLeader{});
+void ForwardedRequests::Decline(const NodeId& from, const PeerRequest& peer_request) {
+  Answer({from, peer_request.boot_id, peer_request.number}, NotLeader{});
 }
 
 void ForwardedRequests::Suspend() {

@@ -31,10 +31,10 @@ class ForwardedRequests {
   // Handles a peer's request; the reply, if any, may come later. A non-leader replies NotLeader, so
   // nothing is forwarded twice. A retry of a pending request (same node, boot id and number) is
   // stored only once.
-  void Asked(const NodeId& from, const Question& question);
+  void Asked(const NodeId& from, const PeerRequest& peer_request);
 
   // Refuses a peer's request, because this node's state cannot be trusted.
-  void Decline(const NodeId& from, const Question& question);
+  void Decline(const NodeId& from, const PeerRequest& peer_request);
   // Refuses the pending reads and leaves the pending writes unanswered, because this node's state
   // cannot be trusted. Their senders will retry.
   void Suspend();

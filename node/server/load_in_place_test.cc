@@ -121,16 +121,16 @@ TEST_F(LoadInPlace, AReadWaitingForFreshnessIsServedOnlyAfterTheLoad) {
 
 TEST_F(LoadInPlace, ALinearizableReadWaitsUntilTheSnapshotIsLoaded) {
   BeginLoad();
-  Question question;
+  PeerRequest peer_request;
   cluster_.lose = [&](const PeerMessage& message) {
     if (!Asks<ReadIndexRequest>(message)) return false;
-    question = std::get<Question>(message.body);
+    peer_request = std::get<PeerRequest>(message.body);
     return true;
   };
   const int64_t asked = cluster_.Send("n3", Get());
-  cluster_.Deliver(
-      "n3", {cluster_.node("n1").raft().HeaderFor("n3"),
-             Answer{question.boot_id, question.number, ReadIndexReply{Loader().applied(), {}}}});
+  cluster_.Deliver("n3", {cluster_.node("n1").raft().HeaderFor("n3"),
+                          PeerReply{peer_request.boot_id, peer_request.number,
+                                    ReadIndexReply{Loader().applied(), {}}}});
   EXPECT_EQ(cluster_.Answer(asked), nullptr);
   EndLoad();
   EXPECT_EQ(ValueOf(Await(asked)), "1");
@@ -138,18 +138,18 @@ TEST_F(LoadInPlace, ALinearizableReadWaitsUntilTheSnapshotIsLoaded) {
 
 TEST_F(LoadInPlace, TheLoadingNodeRelaysTheLeadersCompactedErrorToAWatcher) {
   BeginLoad();
-  Question question;
+  PeerRequest peer_request;
   cluster_.lose = [&](const PeerMessage& message) {
     if (!Asks<ForwardRead>(message)) return false;
-    question = std::get<Question>(message.body);
+    peer_request = std::get<PeerRequest>(message.body);
     return true;
   };
   const int64_t asked = cluster_.Send("n3", ChangesOf("", old_position_));
-  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return question.number != 0; }));
-  cluster_.Deliver("n3",
-                   {cluster_.node("n1").raft().HeaderFor("n3"),
-                    Answer{question.boot_id, question.number,
-                           ReadServed{.session = old_position_, .compacted = Loader().applied()}}});
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return peer_request.number != 0; }));
+  cluster_.Deliver(
+      "n3", {cluster_.node("n1").raft().HeaderFor("n3"),
+             PeerReply{peer_request.boot_id, peer_request.number,
+                       ReadServed{.session = old_position_, .compacted = Loader().applied()}}});
   EXPECT_EQ(AsError(Await(asked, 10)).reason, protocol::Reason::kCompacted);
 }
 
@@ -319,7 +319,7 @@ TEST_F(LoadInPlace, AFormerLeaderDoesNotServePostponedReadsWithoutKeys) {
   std::vector<Input> inputs = SuddenSnapshotFor("n1");
   for (uint64_t number = 1; number <= 5; ++number) {
     inputs.insert(inputs.begin(), PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
-                                              Question{1, number, ForwardRead{"x"}}});
+                                              PeerRequest{1, number, ForwardRead{"x"}}});
   }
   int served = 0;
   cluster_.on_send = [&](const PeerMessage& message) { served += Tells<ReadServed>(message); };

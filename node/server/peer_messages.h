@@ -63,13 +63,13 @@ struct ForwardTransfer {
 };
 
 // A request from one node to another. `boot_id` identifies the sender's process run, and `number`
-// the request within that run. The Answer repeats both, so that a restarted node ignores replies to
-// its earlier requests.
-struct Question {
+// the request within that run. The PeerReply repeats both, so that a restarted node ignores replies
+// to its earlier requests.
+struct PeerRequest {
   uint64_t boot_id = 0;
   uint64_t number = 0;
   std::variant<ForwardWrite, ForwardRead, ReadIndexRequest, CatchUpRequest, ForwardTransfer> ask;
-  bool operator==(const Question&) const = default;
+  bool operator==(const PeerRequest&) const = default;
 };
 
 struct ReadServed {
@@ -133,13 +133,13 @@ struct TransferRefused {
   bool operator==(const TransferRefused&) const = default;
 };
 
-struct Answer {
+struct PeerReply {
   uint64_t boot_id = 0;
   uint64_t number = 0;
   std::variant<protocol::ApplyResult, ReadServed, ReadRefused, ReadIndexReply, CatchUpReply,
                NotLeader, CannotAppend, TransferRefused>
       result;
-  bool operator==(const Answer&) const = default;
+  bool operator==(const PeerReply&) const = default;
 };
 
 // The hash of the sender's state after the entry at `index`.
@@ -149,7 +149,7 @@ struct StateHash {
   bool operator==(const StateHash&) const = default;
 };
 
-using PeerBody = std::variant<raft::Body, Question, Answer, StateHash>;
+using PeerBody = std::variant<raft::Body, PeerRequest, PeerReply, StateHash>;
 
 struct PeerMessage {
   // Defined out of line, because inline they add half a second to each file's compile time.

@@ -45,20 +45,20 @@ void ReplyPort::Reply(ClientRef&& to, ReplyBody&& body,
 }
 
 void PeerPort::Send(const NodeId& peer, StateHash hash) { SendBody(peer, hash); }
-void PeerPort::Send(const NodeId& peer, Question&& question) {
-  if (auto* const request = std::get_if<ReadIndexRequest>(&question.ask)) {
+void PeerPort::Send(const NodeId& peer, PeerRequest&& peer_request) {
+  if (auto* const request = std::get_if<ReadIndexRequest>(&peer_request.ask)) {
     request->follower = raft_->follower_state();
   }
   // Attach this follower's Raft state to a read with a staleness bound. It may prove that the
   // leader still led when the request was sent, which saves a heartbeat round. That is not enough
   // for a watch, whose staleness is measured at the time of the reply.
-  auto* const read = std::get_if<ForwardRead>(&question.ask);
+  auto* const read = std::get_if<ForwardRead>(&peer_request.ask);
   if (read != nullptr && read->max_staleness && !read->watch) {
     read->follower = raft_->follower_state();
   }
-  SendBody(peer, std::move(question));
+  SendBody(peer, std::move(peer_request));
 }
-void PeerPort::Send(const NodeId& peer, server::Answer&& answer) {
+void PeerPort::Send(const NodeId& peer, server::PeerReply&& answer) {
   SendBody(peer, std::move(answer));
 }
 void PeerPort::SendBody(const NodeId& peer, PeerBody&& body) {

@@ -33,20 +33,20 @@ class PeerPort {
   uint64_t NewNumber() { return next_number_++; }
   template <typename What>
   void Ask(const NodeId& peer, uint64_t number, What ask) {
-    Send(peer, Question{raft_->identity().boot_id.value(), number, std::move(ask)});
+    Send(peer, PeerRequest{raft_->identity().boot_id.value(), number, std::move(ask)});
   }
   // Replies to the request `number` that `peer` sent during its process run `boot_id`.
   template <typename Result>
   void Answer(const NodeId& peer, uint64_t boot_id, uint64_t number, Result result) {
-    Send(peer, server::Answer{boot_id, number, std::move(result)});
+    Send(peer, server::PeerReply{boot_id, number, std::move(result)});
   }
   void Send(const NodeId& peer, StateHash hash);
 
  private:
   // Separate overloads instead of one that takes a PeerBody: that conversion in the templates above
   // would add half a second to each including file's compile time.
-  void Send(const NodeId& peer, Question&& question);
-  void Send(const NodeId& peer, server::Answer&& answer);
+  void Send(const NodeId& peer, PeerRequest&& peer_request);
+  void Send(const NodeId& peer, server::PeerReply&& answer);
   void SendBody(const NodeId& peer, PeerBody&& body);
 
   const raft::Raft* const raft_;

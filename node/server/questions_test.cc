@@ -31,7 +31,7 @@ class RepeatedQuestion : public testing::Sessions {
   RepeatedQuestion() {
     cluster_.Write("n2", "x", "0");
     cluster_.on_send = [this](const PeerMessage& message) {
-      const auto* answer = std::get_if<server::Answer>(&message.body);
+      const auto* answer = std::get_if<server::PeerReply>(&message.body);
       answers_ += answer != nullptr && answer->boot_id == kBootId;
     };
   }
@@ -40,7 +40,7 @@ class RepeatedQuestion : public testing::Sessions {
   template <typename Ask>
   void AskN1(Ask ask) {
     cluster_.Deliver("n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
-                                       Question{kBootId, 1, std::move(ask)}});
+                                       PeerRequest{kBootId, 1, std::move(ask)}});
   }
   // Repeats a question while n1 gets no answers, but not for so long that it steps down.
   template <typename Ask>
@@ -88,7 +88,7 @@ TEST_F(RepeatedQuestion, ForAWriteThatIsAppliedAppendsNothing) {
   ASSERT_TRUE(std::holds_alternative<protocol::Write>(kv::CommandIn(command).operation));
   protocol::ApplyResult reported;
   cluster_.on_send = [&](const PeerMessage& message) {
-    const auto* answer = std::get_if<server::Answer>(&message.body);
+    const auto* answer = std::get_if<server::PeerReply>(&message.body);
     if (answer == nullptr || answer->boot_id != kBootId) return;
     ++answers_;
     reported = std::get<protocol::ApplyResult>(answer->result);
@@ -126,7 +126,7 @@ TEST_F(RepeatedQuestion, IsNotAskedAboutAWriteInTheOwnLog) {
   std::vector<PeerMessage> appends;
   int asked = 0;
   cluster_.lose = [&](const PeerMessage& message) {
-    asked += std::holds_alternative<Question>(message.body);
+    asked += std::holds_alternative<PeerRequest>(message.body);
     if (message.header.to.id != "n2") return false;
     if (testing::In<raft::AppendEntries>(message) != nullptr) appends.push_back(message);
     return true;
@@ -162,7 +162,7 @@ TEST(RepeatedWrite, IsAskedForIfOnlyAFormerLeaderHasAppendedIt) {
   int asked = 0;
   cluster.lose = [&](const PeerMessage& message) {
     const bool to_leader = message.header.to.id == cluster.leader();
-    return to_leader && std::holds_alternative<Question>(message.body) && ++asked == 1;
+    return to_leader && std::holds_alternative<PeerRequest>(message.body) && ++asked == 1;
   };
   cluster.Heal();
   ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(write) != nullptr; }));
@@ -213,17 +213,18 @@ TEST_F(RepeatedQuestion, ReadIndexIsRequestedAgainInAnotherCluster) {
   const raft::AppendEntries heartbeat{Term(1), last, {}, last.index, 1, raft::BootId(5)};
   cluster_.Deliver("n4", PeerMessage{strangers, raft::Body(heartbeat)});
   std::vector<NodeId> asked;
-  Question question;
+  PeerRequest peer_request;
   cluster_.on_send = [&](const PeerMessage& message) {
-    const auto* sent = std::get_if<Question>(&message.body);
+    const auto* sent = std::get_if<PeerRequest>(&message.body);
     if (sent == nullptr || message.header.from.id != "n4") return;
-    question = *sent;
+    peer_request = *sent;
     asked.push_back(message.header.to.id);
   };
   const int64_t read = cluster_.Send("n4", Get());
   ASSERT_EQ(asked, std::vector<NodeId>{"n2"});
-  cluster_.Deliver("n4", PeerMessage{strangers, server::Answer{question.boot_id, question.number,
-                                                               ReadIndexReply{Index(1)}}});
+  cluster_.Deliver(
+      "n4", PeerMessage{strangers, server::PeerReply{peer_request.boot_id, peer_request.number,
+                                                     ReadIndexReply{Index(1)}}});
   protocol::ChangeMember joins;
   joins.node = "n4";
   cluster_.Ask("n1", WriteRequest{joins});

@@ -55,16 +55,16 @@ void Server::Receive(const raft::Header& header, raft::Body& consensus) {
   consensus_.Change()->Receive(node_.now(), header, std::move(consensus));
 }
 
-void Server::Receive(const raft::Header& header, Question& question) {
-  if (!sound()) return forwarded_.Decline(header.from.id, question);
-  forwarded_.Asked(header.from.id, question);
+void Server::Receive(const raft::Header& header, PeerRequest& peer_request) {
+  if (!sound()) return forwarded_.Decline(header.from.id, peer_request);
+  forwarded_.Asked(header.from.id, peer_request);
 }
 
 void Server::Receive(const raft::Header& header, StateHash& hash) {
   state_check_.Received(header.from, hash);
 }
 
-void Server::Receive(const raft::Header& header, Answer& answer) {
+void Server::Receive(const raft::Header& header, PeerReply& answer) {
   // Ignore a reply to an earlier run of this process, whose clients no longer wait. Ignore all
   // replies while this node's state is not trusted.
   if (answer.boot_id != raft_.identity().boot_id.value() || !sound()) return;

@@ -21,7 +21,7 @@ class TimeoutCause : public Queries {
   explicit TimeoutCause(Options options = {}, int64_t timeout_ms = 800)
       : Queries({.options = OnANetwork(std::move(options), timeout_ms)}) {
     cluster_.lose = [this](const PeerMessage& message) {
-      if (std::holds_alternative<Question>(message.body))
+      if (std::holds_alternative<PeerRequest>(message.body))
         return Asks<ForwardRead>(message) ? loses_forwarded_reads_ : loses_questions_;
       const auto* const append = In<raft::AppendEntries>(message);
       return starves_n2_ && message.header.to.id == "n2" && append != nullptr &&

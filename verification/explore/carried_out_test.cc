@@ -229,7 +229,7 @@ class NodePair {
         {}, protocol::OpenWriter{Concat("w", writes_), 1, 1, 1}, false, {}};
     const server::ForwardWrite write{kv::Encode(command)};
     hosted_[n]->Give(server::PeerMessage{{MemberOf(other), MemberOf(n), ClusterId(0xc1)},
-                                         server::Question{1, writes_, write}});
+                                         server::PeerRequest{1, writes_, write}});
     Compare(n, "gets a write", std::move(out));
   }
 

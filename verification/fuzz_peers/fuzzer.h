@@ -104,9 +104,9 @@ class Fuzzer {
   // reactions.cc: how the peers react to the node's messages
   void Hear(const server::PeerMessage& message);
   void Hear(size_t peer, const raft::Body& body);
-  void Hear(size_t peer, const server::Question& question);
+  void Hear(size_t peer, const server::PeerRequest& peer_request);
   server::ReadServed Serve(const server::ForwardRead& read);
-  void Hear(size_t peer, const server::Answer& answer);
+  void Hear(size_t peer, const server::PeerReply& answer);
   void Hear(size_t peer, const server::StateHash& hash_of_peer);
   void Hear(size_t peer, const raft::RequestVote& ask);
   void Hear(size_t peer, const raft::RequestBootstrap& ask);
@@ -169,7 +169,7 @@ class Fuzzer {
   Index match_;
   uint64_t round_ = 0;
   std::optional<Transfer> transfer_;
-  std::map<Index, std::pair<size_t, server::Question>> requesters_;
+  std::map<Index, std::pair<size_t, server::PeerRequest>> requesters_;
   std::array<uint64_t, 2> written_{};  // of the snapshot that the node sends
   bool lacks_ = false;                 // the second peer has an empty log
   std::array<uint64_t, 2> boot_id_{};

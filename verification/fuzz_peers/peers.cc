@@ -136,10 +136,10 @@ void Fuzzer::Commit(Index index) {
   for (const PeersLog::Done& done : log_->Commit(index)) {
     auto it = requesters_.find(done.index);
     if (it == requesters_.end()) continue;
-    const auto [peer, question] = it->second;
+    const auto [peer, peer_request] = it->second;
     requesters_.erase(it);
     if (done.applied && Chance(90)) {
-      Post(peer, server::Answer{question.boot_id, question.number, *done.applied});
+      Post(peer, server::PeerReply{peer_request.boot_id, peer_request.number, *done.applied});
     }
   }
   if (Chance(2)) log_->Trim(static_cast<size_t>(Below(200)));
@@ -242,13 +242,13 @@ void Fuzzer::Stand() {
 
 void Fuzzer::Ask() {
   const size_t peer = AnyPeer();
-  server::Question question{boot_id_[peer], next_number_++, server::ReadIndexRequest{}};
-  if (Chance(10)) question.number -= std::min<uint64_t>(question.number - 1, 5);
+  server::PeerRequest peer_request{boot_id_[peer], next_number_++, server::ReadIndexRequest{}};
+  if (Chance(10)) peer_request.number -= std::min<uint64_t>(peer_request.number - 1, 5);
   const uint64_t applied = node_->applied().value();
   switch (Below(4)) {
     case 0:
     case 1:
-      question.ask = server::ForwardWrite{PeersCommand()};
+      peer_request.ask = server::ForwardWrite{PeersCommand()};
       break;
     case 2: {
       server::ForwardRead read{.need = Index(applied + static_cast<uint64_t>(Below(6)))};
@@ -261,17 +261,17 @@ void Fuzzer::Ask() {
         read.key = std::to_string(Below(20));
         read.meta = Chance(30);
       }
-      question.ask = std::move(read);
+      peer_request.ask = std::move(read);
       break;
     }
     default:
       if (Chance(50)) {
-        question.ask = server::CatchUpRequest{Index(applied + static_cast<uint64_t>(Below(6)))};
+        peer_request.ask = server::CatchUpRequest{Index(applied + static_cast<uint64_t>(Below(6)))};
       } else if (Chance(10)) {
-        question.ask = server::ForwardTransfer{Chance(50) ? peers_[peer].id : ""};
+        peer_request.ask = server::ForwardTransfer{Chance(50) ? peers_[peer].id : ""};
       }
   }
-  Post(peer, std::move(question));
+  Post(peer, std::move(peer_request));
 }
 
 // Sends any well-formed message, in a term close to the present one.
@@ -280,7 +280,8 @@ void Fuzzer::Lie() {
   server::PeerMessage lie = wire::RandomPeerMessage(&random_);
   if (auto* body = std::get_if<raft::Body>(&lie.body))
     SetTerm(Chance(1) ? FarTerm() : NearTerm(), body);
-  if (auto* question = std::get_if<server::Question>(&lie.body)) question->boot_id = boot_id_[0];
+  if (auto* peer_request = std::get_if<server::PeerRequest>(&lie.body))
+    peer_request->boot_id = boot_id_[0];
   Member to = self_;
   if (Chance(10)) to.incarnation = Incarnation(random_.NextIdentity());
   Send(AnyPeer(), std::move(lie.body), std::move(to), Chance(90) ? cluster_ : lie.header.cluster);

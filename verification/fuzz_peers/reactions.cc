@@ -172,13 +172,14 @@ void Fuzzer::Hear(size_t peer, const raft::InstallReply& reply) {
   transfer_->offset = std::min<uint64_t>(reply.offset, transfer_->file.bytes.size());
 }
 
-void Fuzzer::Hear(size_t peer, const server::Question& question) {
+void Fuzzer::Hear(size_t peer, const server::PeerRequest& peer_request) {
   if (Chance(5) || phase_ == Phase::kDeaf) return;
-  server::Answer answer{question.boot_id, question.number, server::NotLeader{peers_[leader_].id}};
+  server::PeerReply answer{peer_request.boot_id, peer_request.number,
+                           server::NotLeader{peers_[leader_].id}};
   if (Chance(1)) ++answer.number;
   if (!PeersLead() || Chance(5)) return Post(peer, std::move(answer));
   const Index committed = log_->committed();
-  if (const auto* ask = std::get_if<server::ForwardWrite>(&question.ask)) {
+  if (const auto* ask = std::get_if<server::ForwardWrite>(&peer_request.ask)) {
     if (Chance(3)) {
       answer.result = server::CannotAppend{Chance(40)   ? server::Obstacle::kDisk
                                            : Chance(50) ? server::Obstacle::kTail
@@ -187,20 +188,20 @@ void Fuzzer::Hear(size_t peer, const server::Question& question) {
     }
     const raft::LogPosition at{lead_term_, log_->last().index.Next()};
     log_->Append(std::make_shared<const raft::Entry>(raft::Entry{at, ask->command}));
-    requesters_[at.index] = {peer, question};
+    requesters_[at.index] = {peer, peer_request};
     return;
   }
-  if (std::holds_alternative<server::ReadIndexRequest>(question.ask)) {
+  if (std::holds_alternative<server::ReadIndexRequest>(peer_request.ask)) {
     answer.result = server::ReadIndexReply{committed};
-  } else if (std::holds_alternative<server::ForwardTransfer>(question.ask)) {
+  } else if (std::holds_alternative<server::ForwardTransfer>(peer_request.ask)) {
     if (Chance(50)) return;  // the leader hands over
     answer.result = server::TransferRefused{};
-  } else if (const auto* pull = std::get_if<server::CatchUpRequest>(&question.ask)) {
+  } else if (const auto* pull = std::get_if<server::CatchUpRequest>(&peer_request.ask)) {
     answer.result = server::CatchUpReply{committed, cluster_, pull->need > committed || Chance(10)};
   } else if (Chance(20)) {
     answer.result = server::ReadRefused{protocol::Verdict::kFromFuture, committed};
   } else {
-    answer.result = Serve(std::get<server::ForwardRead>(question.ask));
+    answer.result = Serve(std::get<server::ForwardRead>(peer_request.ask));
   }
   Post(peer, std::move(answer));
 }
@@ -223,7 +224,7 @@ server::ReadServed Fuzzer::Serve(const server::ForwardRead& read) {
   return served;
 }
 
-void Fuzzer::Hear(size_t /*peer*/, const server::Answer& /*answer*/) {}
+void Fuzzer::Hear(size_t /*peer*/, const server::PeerReply& /*answer*/) {}
 
 void Fuzzer::Hear(size_t peer, const server::StateHash& hash_of_peer) {
   if (phase_ == Phase::kDeaf || Chance(10)) return;

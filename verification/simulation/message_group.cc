@@ -30,8 +30,8 @@ struct BodyGroup {
   MessageGroup operator()(const raft::Body& body) const {
     return std::visit(ConsensusKind(), body);
   }
-  MessageGroup operator()(const server::Question&) const { return kQuestions; }
-  MessageGroup operator()(const server::Answer&) const { return kAnswers; }
+  MessageGroup operator()(const server::PeerRequest&) const { return kQuestions; }
+  MessageGroup operator()(const server::PeerReply&) const { return kAnswers; }
   MessageGroup operator()(const server::StateHash&) const { return kHashes; }
 };
 

@@ -73,10 +73,10 @@ struct KindOfRaft {
 
 struct KindOfBody {
   MessageKind operator()(const raft::Body& body) const { return std::visit(KindOfRaft(), body); }
-  MessageKind operator()(const server::Question& question) const {
-    return std::visit(KindOfAsk(), question.ask);
+  MessageKind operator()(const server::PeerRequest& peer_request) const {
+    return std::visit(KindOfAsk(), peer_request.ask);
   }
-  MessageKind operator()(const server::Answer& answer) const {
+  MessageKind operator()(const server::PeerReply& answer) const {
     return std::visit(KindOfResult(), answer.result);
   }
   MessageKind operator()(const server::StateHash&) const { return MessageKind::kStateHash; }

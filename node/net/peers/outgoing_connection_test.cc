@@ -163,7 +163,7 @@ TEST_F(OutgoingTest, DropsWhatAPeerDoesNotRead) {
 
 server::PeerMessage QuestionOf(uint64_t number, size_t bytes) {
   const server::ForwardRead read{std::string(bytes, 'x'), Index(1), {}};
-  return ToN2(server::Question{1, number, read});
+  return ToN2(server::PeerRequest{1, number, read});
 }
 
 // Reads from a connection with a peer's messages.
@@ -222,7 +222,7 @@ TEST_F(OutgoingTest, LargeQuestionsWaitWhileThePeerHasMuchToRead) {
       [](const server::PeerBody& body) { return std::holds_alternative<raft::Body>(body); });
   EXPECT_LT(before, kQuestions / 2) << "messages of consensus overtake them";
   const size_t after = reader.CountBefore([](const server::PeerBody& body) {
-    return std::get<server::Question>(body).number == kQuestions;
+    return std::get<server::PeerRequest>(body).number == kQuestions;
   });
   EXPECT_LT(before + after, 2 * kQuestions) << "they are repeated";
 }

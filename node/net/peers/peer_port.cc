@@ -20,7 +20,7 @@ namespace {
 // replies may be dropped, because the request is then resent.
 size_t LongAnswerBytes(const server::PeerMessage& message) {
   constexpr size_t kLongAnswer = size_t{4} << 10;
-  const auto* const answer = std::get_if<server::Answer>(&message.body);
+  const auto* const answer = std::get_if<server::PeerReply>(&message.body);
   if (answer == nullptr) return 0;
   const size_t bytes =
       std::visit([](const auto& one) { return server::AnswerBytes(one); }, answer->result);
@@ -122,7 +122,7 @@ void PeerPort::Handle(MailboxContents* contents) {
   for (const Task& task : std::exchange(contents->tasks, {})) task();
   for (const server::Input& input : contents->inputs) {
     const auto* const message = std::get_if<server::PeerMessage>(&input);
-    if (message == nullptr || !std::holds_alternative<server::Question>(message->body)) continue;
+    if (message == nullptr || !std::holds_alternative<server::PeerRequest>(message->body)) continue;
     notices_.Asked(Now(), message->header.from.id);
   }
   if (links_->deadline() != Time::Never()) links_->PassDeadline(Now());

@@ -25,7 +25,7 @@ namespace tidemark::net {
 inline constexpr size_t kAheadInProcess = size_t{64} << 10;
 inline constexpr size_t kAheadInSystem = size_t{128} << 10;
 
-// Identifies a forwarded request (server::Question), or the reply to one.
+// Identifies a forwarded request (server::PeerRequest), or the reply to one.
 struct ExchangeId {
   bool is_answer = false;
   uint64_t boot_id = 0;  // the requesting node's boot id
@@ -42,10 +42,10 @@ struct ExchangeId {
 inline std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
   using Id = std::optional<ExchangeId>;
   return std::visit(Overloaded{[](const raft::Body&) { return Id(); },
-                               [](const server::Question& question) {
-                                 return Id({false, question.boot_id, question.number});
+                               [](const server::PeerRequest& peer_request) {
+                                 return Id({false, peer_request.boot_id, peer_request.number});
                                },
-                               [](const server::Answer& answer) {
+                               [](const server::PeerReply& answer) {
                                  return Id({true, answer.boot_id, answer.number});
                                },
                                [](const server::StateHash&) { return Id(); }},

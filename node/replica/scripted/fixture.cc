@@ -19,7 +19,7 @@ Kind KindOf(const ClientRequest& request) {
   const auto& feed = std::get<FeedRequest>(request.body);
   if (feed.kind == FeedRequest::Kind::kSubscribe) return kSubscribe;
   if (feed.kind == FeedRequest::Kind::kCredit) return kCredit;
-  return feed.reports.empty() ? kQuestion : kReport;
+  return feed.reports.empty() ? kQuery : kReport;
 }
 
 }  // namespace
@@ -162,7 +162,7 @@ UpstreamReply Fixture::UsualAnswer(const Sent& sent) {
                           .header = header_};
     if (page.loaded) page.keys = {{.index = 5, .key = Quoted("x"), .value = "0"}};
     answer.body = page;
-  } else if (sent.kind == kQuestion || sent.kind == kReport) {
+  } else if (sent.kind == kQuery || sent.kind == kReport) {
     protocol::FreshnessOk ok = script.freshness;
     if (ok.position.index == 0) ok.position = position;
     ok.confirmed = ok.confirmed && sent.feed().confirm;

@@ -52,8 +52,8 @@ protocol::ChangesOk ChangesUpTo(uint64_t last, const std::vector<uint64_t>& inde
 ::testing::AssertionResult Has(const std::string& text, const std::string& part);
 
 // The kinds of request that a replica sends. kCheck is a linearizable read, kProbe validates the
-// replica's log position, and kQuestion is a freshness query.
-enum Kind { kStatus, kPing, kCheck, kProbe, kSubscribe, kCredit, kQuestion, kReport, kForward };
+// replica's log position, and kQuery is a freshness query.
+enum Kind { kStatus, kPing, kCheck, kProbe, kSubscribe, kCredit, kQuery, kReport, kForward };
 
 struct Sent {
   Kind kind;

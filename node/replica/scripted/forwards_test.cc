@@ -184,7 +184,7 @@ TEST_F(Forwarding, DoesNotBlameAFormerUpstreamForARequestThatWentToAnother) {
   options_.upstreams = {"a", "b"};
   options_.request_timeout = Ms(100);
   StartAnew();
-  scripts_["b"].ignores = {kQuestion};
+  scripts_["b"].ignores = {kQuery};
   Kill("a");
   ASSERT_TRUE(AdvanceUntil([this] { return statistics().upstream == "b"; }));
   Send(Put());

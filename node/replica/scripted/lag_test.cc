@@ -218,8 +218,7 @@ TEST_F(LaggingFeed, StaysAtASlowFallbackIfTheHubReachesNoLeader) {
 TEST_F(LaggingFeed, WaitsForAHubThatLoadsAndThenLoadsFromIt) {
   FallBackInVain();
   lagging_.clear();
-  scripts_["a"].replies[kSubscribe] = scripts_["a"].replies[kQuestion] =
-      Unavailable(Reason::kBehind);
+  scripts_["a"].replies[kSubscribe] = scripts_["a"].replies[kQuery] = Unavailable(Reason::kBehind);
   ASSERT_LE(SecondsUntil(""), 16);
   Mark();
   Advance(5'000);
@@ -229,7 +228,7 @@ TEST_F(LaggingFeed, WaitsForAHubThatLoadsAndThenLoadsFromIt) {
   EXPECT_EQ(Last(kForward).upstream, "a") << "the hub decides what its link carries";
   EXPECT_EQ(Try(Get("x"), At(10)), "0 after 0") << "the old copy is kept";
   scripts_["a"].replies[kSubscribe] = Unavailable(Reason::kCompacted);
-  scripts_["a"].replies.erase(kQuestion);
+  scripts_["a"].replies.erase(kQuery);
   Next(kSubscribe);
   scripts_.clear();
   EXPECT_TRUE(Has(Next(kSubscribe), "a@"));
@@ -332,7 +331,7 @@ TEST_F(LaggingFeed, IsNotWhereTheNextCopyIsLoaded) {
     was_loading ? StartALoad() : Start();
     if (!was_loading) Write(5);
     scripts_["b"].replies[kSubscribe] = Unavailable(Reason::kCompacted);
-    scripts_["b"].ignores = {kQuestion};
+    scripts_["b"].ignores = {kQuery};
     Feed(Unavailable(Reason::kCompacted));
     Next(kSubscribe);
     scripts_.clear();

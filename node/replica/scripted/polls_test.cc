@@ -54,13 +54,13 @@ TEST_F(PollAtReplica, WithoutAPositionBeginsAtTheCopyOrAtWhatItsClientHasSeen) {
 }
 
 TEST_F(PollAtReplica, WhoseConfirmationIsOverdueBeginsWhereItHasArrived) {
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   const int64_t plain = Send(Poll({}, 5'000, {Ms(0)}));
   const int64_t of_token = Send(Poll({}, 5'000, {Ms(0)}), At(11));
   const int64_t of_index = SendWhole({.body = Poll({}, 5'000, {Ms(0)}), .seen_index = Index(12)});
   Advance(100);
   for (int i = 0; i < 3; ++i) Push("x");
-  AnswerAsUsual(Last(kQuestion));
+  AnswerAsUsual(Last(kQuery));
   EXPECT_EQ(Result(plain), "[11,12,13] to 13");
   EXPECT_EQ(Result(of_token), "[12,13] to 13");
   EXPECT_EQ(Result(of_index), "[13] to 13");
@@ -77,7 +77,7 @@ TEST_F(PollAtReplica, ThatIsLinearizableIsConfirmedAgainBeforeItReportsNoChange)
 
 TEST_F(PollAtReplica, ThatIsLinearizableReportsAChangeWithoutAnotherQuestion) {
   const int64_t poll = Send(Poll(At(10), 500, {Ms(0)}));
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   Advance(50);
   Push("x");
   EXPECT_EQ(Result(poll), "[11] to 11");
@@ -99,19 +99,19 @@ TEST_F(PollAtReplica, WithABoundLeavesACopyThatStaysBehind) {
 }
 
 TEST_F(PollAtReplica, AwaitsNoConfirmationFromAnUpstreamThatHasLongGivenNone) {
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   Advance(3'240);
   EXPECT_EQ(Try(Poll(At(10), 9'000, {Ms(0)})), "forwarded after 0");
 }
 
 TEST_F(PollAtReplica, IsCompleteOnlyIfItsBoundHoldsWhenItIsAnswered) {
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   for (const int64_t took : {9, 10}) {
     Advance(20);
     const int64_t poll = Send(Poll(At(10), 0, {Ms(10), IfBehind::kWait}));
-    const Sent question = Last(kQuestion);
-    now_ = question.at + Ms(took);
-    AnswerAsUsual(question);
+    const Sent query = Last(kQuery);
+    now_ = query.at + Ms(took);
+    AnswerAsUsual(query);
     EXPECT_EQ(Result(poll), took == 9 ? "[] to 10" : "[] to 10 incomplete");
     EXPECT_EQ(std::get<protocol::ChangesOk>(reply().body).bounds.max_staleness, Ms(10));
   }

@@ -31,7 +31,7 @@ class ReadAtReplica : public Fixture {
   void Enter(State state) {
     StartAnew();
     if (state == kLagging) ++upstream_index_;
-    if (state == kMute || state == kLongMute) scripts_["a"].ignores = {kQuestion};
+    if (state == kMute || state == kLongMute) scripts_["a"].ignores = {kQuery};
     if (state == kCutOff || state == kLongCutOff) CutOff("a");
     constexpr int64_t kAges[] = {50, 2'000, 50, 2'000, 500, 1'500};
     Advance(kAges[state]);
@@ -136,16 +136,16 @@ TEST_F(ReadAtReplica, ThatPrefersTheLeaderIsServedOnlyInAnOutage) {
 }
 
 TEST_F(ReadAtReplica, CausesQuestionsOnlyIfTheCopyMayServeIt) {
-  const auto questions = [&](bool prefer_follower, const ReadBounds& bounds) {
+  const auto queries = [&](bool prefer_follower, const ReadBounds& bounds) {
     Enter(kFresh);
     Try(ScanRequest{.prefer_follower = prefer_follower, .bounds = bounds});
     Advance(160);
-    return Times(kQuestion);
+    return Times(kQuery);
   };
-  EXPECT_EQ(questions(true, {Ms(400)}), "a@50 a@150");
-  EXPECT_EQ(questions(false, {Ms(400), {}, Ms(900)}), "a@50 a@150");
-  EXPECT_EQ(questions(false, {Ms(400)}), "");
-  EXPECT_EQ(questions(false, {Ms(0)}), "");
+  EXPECT_EQ(queries(true, {Ms(400)}), "a@50 a@150");
+  EXPECT_EQ(queries(false, {Ms(400), {}, Ms(900)}), "a@50 a@150");
+  EXPECT_EQ(queries(false, {Ms(400)}), "");
+  EXPECT_EQ(queries(false, {Ms(0)}), "");
 }
 
 TEST_F(ReadAtReplica, WaitsLongerOnALongLink) {
@@ -190,23 +190,23 @@ TEST_F(ReadAtReplica, IsServedAsSoonAsTheCopyHasAllItsIndexes) {
 TEST_F(ReadAtReplica, IsServedAsSoonAsTheCopyIsFreshAsOfItsArrival) {
   Enter(kMute);
   const int64_t read = Send(Get("x", {Ms(10), IfBehind::kWait}));
-  const Sent question = Last(kQuestion);
-  EXPECT_EQ(question.feed().max_age, Ms(9));
+  const Sent query = Last(kQuery);
+  EXPECT_EQ(query.feed().max_age, Ms(9));
   Advance(60);
   scripts_["a"].freshness.age = Ms(9);
-  AnswerAsUsual(question);
+  AnswerAsUsual(query);
   EXPECT_EQ(Result(read), "0");
 }
 
 TEST_F(ReadAtReplica, IsNotConfirmedByAQuestionFromBeforeItsArrival) {
   Enter(kMute);
   const int64_t first = Send(ReadRequest{Quoted("x")});
-  const Sent question = Last(kQuestion);
+  const Sent query = Last(kQuery);
   const int64_t second = Send(ReadRequest{Quoted("x")});
-  AnswerAsUsual(question);
+  AnswerAsUsual(query);
   EXPECT_EQ(Result(first), "0");
   ++upstream_index_;
-  AnswerAsUsual(Last(kQuestion));
+  AnswerAsUsual(Last(kQuery));
   EXPECT_EQ(Result(second), "open");
   Push("x", "1");
   EXPECT_EQ(Result(second), "1");
@@ -357,7 +357,7 @@ TEST_F(ReadAtReplica, OfABatchIsForwardedBelowItsLevel) {
   Advance(1'000);
   EXPECT_EQ(Times(kForward), "a@0");
   EXPECT_EQ(ForwardReasons(), "no_copy=1");
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   Start();
   EXPECT_EQ(Try(ScanRequest()), "1 keys after 0") << "no upstream has told the level yet";
 }
@@ -399,7 +399,7 @@ TEST_F(ReadAtReplica, ThatIsLazyGetsTheOldestStateThatItAllows) {
   Send(Get(""), At(10));
   EXPECT_EQ(reply().session, At(10));
   EXPECT_EQ(replica_->lazy_report()->without_token, 1);
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   Send(Get("x"));
   Advance(300);
   EXPECT_EQ(Try(Get("x"), At(11)), "1 after 700") << "it waits for the feed until an outage";

@@ -153,7 +153,7 @@ TEST_F(ReplicaItself, IsReadyWhileItsCopyMeetsTheBound) {
 
 TEST_F(ReplicaItself, StaysReadyForTheTimeOfAFailoverIfItCanForward) {
   Start();
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   Advance(3'249);
   EXPECT_EQ(WhyNotReady(), "");
   EXPECT_NE(WhyNotReady({Ms(249)}), "") << "it was too old before";

@@ -27,7 +27,7 @@ TEST_F(Subscribing, NamesThePrefixAndAcknowledgesPages) {
   Start();
   EXPECT_TRUE((Last(kSubscribe).feed() ==
                FeedRequest{.prefix = Quoted("x"), .loads = true, .deltas = true}));
-  EXPECT_EQ(Last(kQuestion).feed().prefix, Quoted("x"));
+  EXPECT_EQ(Last(kQuery).feed().prefix, Quoted("x"));
   EXPECT_EQ(All(kCredit).size(), 47);
   Push("x", std::string(500'000, '1'));
   const FeedRequest credit = Last(kCredit).feed();
@@ -111,7 +111,7 @@ TEST_F(Subscribing, KeepsTheCopyIfAProbeFailsWithoutAVerdict) {
 
 TEST_F(Subscribing, ReloadsOnlyIfEveryUpstreamLacksTheChanges) {
   options_.upstreams = {"a", "b"};
-  scripts_["a"].ignores = scripts_["b"].ignores = {kQuestion};
+  scripts_["a"].ignores = scripts_["b"].ignores = {kQuery};
   Start();
   const Error compacted = Unavailable(Reason::kCompacted);
   Feed(compacted);
@@ -185,17 +185,17 @@ TEST_F(Subscribing, GivesASecondChanceOnlyToAFeedThatHasEnded) {
 
 TEST_F(Subscribing, LeavesAnUpstreamThatSendsNonsense) {
   const auto after = [&](Kind asked, const ReplyBody& body) {
-    scripts_["a"].ignores = {kQuestion};
+    scripts_["a"].ignores = {kQuery};
     Start();
     Mark();
     Answer(Last(asked), body);
     return NextEvent(0);
   };
-  EXPECT_TRUE(Has(after(kQuestion, protocol::WriteOk()), "nobody has asked for"));
+  EXPECT_TRUE(Has(after(kQuery, protocol::WriteOk()), "nobody has asked for"));
   EXPECT_TRUE(Has(after(kCredit, protocol::FreshnessOk{At(10)}), "nobody has asked for"));
-  EXPECT_TRUE(Has(after(kQuestion, protocol::FreshnessOk{LostAt(10)}), "has another history"));
-  EXPECT_EQ(after(kQuestion, protocol::FreshnessOk{At(9)}), "never");
-  EXPECT_TRUE(Has(after(kQuestion, protocol::FreshnessOk{.position = At(10), .chain = {64, "r"}}),
+  EXPECT_TRUE(Has(after(kQuery, protocol::FreshnessOk{LostAt(10)}), "has another history"));
+  EXPECT_EQ(after(kQuery, protocol::FreshnessOk{At(9)}), "never");
+  EXPECT_TRUE(Has(after(kQuery, protocol::FreshnessOk{.position = At(10), .chain = {64, "r"}}),
                   "is itself fed by this replica"));
   EXPECT_TRUE(Has(after(kCredit, protocol::FeedOk{11, At(12)}), "a page that is refused"));
   const protocol::FeedChange delta{.index = 11, .key = Quoted("x"), .ttl_ms = 5, .base = 4};
@@ -228,14 +228,14 @@ TEST_F(Subscribing, TakesAnyPageForProgressWhileAnAnswerIsAwaited) {
   Start();
   Mark();
   CutOff("a");
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   Advance(1'007);
   Push("x");
   EXPECT_TRUE(Has(NextEvent(), "2507: "));
 }
 
 TEST_F(Subscribing, WaitsLongerForTheFirstPageAfterEachRound) {
-  for (const Kind also_ignored : {kSubscribe, kQuestion}) {
+  for (const Kind also_ignored : {kSubscribe, kQuery}) {
     scripts_["a"].ignores = {kSubscribe, also_ignored};
     Start();
     for (const int64_t ms : {1'500, 3'000, 6'000, 6'000}) {

@@ -108,7 +108,7 @@ TEST_F(ThrottledReads, ReplicaForwardsWaitingReadsOneSecondAfterCongestionEnds) 
 
 TEST_F(ThrottledReads, ReplicaStartsThrottlingWhenReplicationTrafficDelaysAFreshnessCheck) {
   upstream_index_ = 100;
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   Advance(400);
   Push("y");
   SendMany(40, Get("long"), At(100));

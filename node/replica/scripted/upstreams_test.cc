@@ -190,7 +190,7 @@ TEST_F(ChoiceOfUpstream, TakesCompactedForAnAcceptedAccessToken) {
 TEST_F(ChoiceOfUpstream, AsksNoOtherWhileALaggingFeederReachesALeader) {
   Start();
   Mark();
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   Advance(1'000);
   EXPECT_EQ(Times(kCheck), "a@350 a@600 a@850");
 }
@@ -215,13 +215,13 @@ TEST_F(ChoiceOfUpstream, RoutesAroundAFeederOnlyWhileThatReachesNoLeader) {
 
 TEST_F(ChoiceOfUpstream, RoutesToANewFeederOnlyWhenThatHasRenewed) {
   options_.upstreams = {"a", "b", "c"};
-  scripts_["b"] = {.round_trip = Ms(2), .ignores = {kQuestion}};
+  scripts_["b"] = {.round_trip = Ms(2), .ignores = {kQuery}};
   Start();
   Advance(10);
   Kill("a");
   ASSERT_TRUE(AwaitFeeder("b"));
   EXPECT_EQ(Route(), "c");
-  AnswerAsUsual(Last(kQuestion));
+  AnswerAsUsual(Last(kQuery));
   EXPECT_EQ(Route(), "b");
 }
 
@@ -278,7 +278,7 @@ TEST_F(ChoiceOfUpstream, KeepsItsFeederWhenAFormerOneHangs) {
 }
 
 TEST_F(ChoiceOfUpstream, LeavesOneThatRefusesTheConnectionOfTheFeed) {
-  scripts_["a"].ignores = {kSubscribe, kQuestion};
+  scripts_["a"].ignores = {kSubscribe, kQuery};
   Start();
   Break(Last(kSubscribe));
   EXPECT_TRUE(AwaitFeeder("b", 20));
@@ -302,7 +302,7 @@ TEST_F(ChoiceOfUpstream, ForgetsASuspicionWhenTheFeederRenews) {
   scripts_.clear();
   Advance(1'000);
   Mark();
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   Advance(1'000);
   EXPECT_EQ(Times(kCheck, "b"), "");
 }
@@ -372,11 +372,10 @@ class GoingBack : public ChoiceOfUpstream {
 
 TEST_F(GoingBack, FollowsAProbationAndATrial) {
   Advance(2'500);
-  EXPECT_EQ(Times(kQuestion, "a"), "a@1000 a@2000");
-  EXPECT_TRUE(
-      (All(kQuestion, "a").at(0).feed() == FeedRequest{.kind = FeedRequest::Kind::kFreshness,
-                                                       .prefix = Quoted("x"),
-                                                       .max_age = Ms(250)}));
+  EXPECT_EQ(Times(kQuery, "a"), "a@1000 a@2000");
+  EXPECT_TRUE((All(kQuery, "a").at(0).feed() == FeedRequest{.kind = FeedRequest::Kind::kFreshness,
+                                                            .prefix = Quoted("x"),
+                                                            .max_age = Ms(250)}));
   scripts_["a"].ignores = {kSubscribe};
   scripts_["a"].freshness.age = Ms(250);
   ExpectTrialAfter(9'000);
@@ -412,7 +411,7 @@ TEST_F(GoingBack, BeginsAgainAfterOneBadAnswer) {
                                           protocol::FreshnessOk{.age = Ms(0), .chain = {64, "r"}}};
   for (const ReplyBody& answer : answers) {
     Advance(7'000);
-    scripts_["a"].replies[kQuestion] = answer;
+    scripts_["a"].replies[kQuery] = answer;
     Advance(1'000);
     scripts_.clear();
   }
@@ -421,9 +420,9 @@ TEST_F(GoingBack, BeginsAgainAfterOneBadAnswer) {
 }
 
 TEST_F(GoingBack, BeginsAgainAfterSilenceOrALostConnection) {
-  scripts_["a"].ignores = {kQuestion};
+  scripts_["a"].ignores = {kQuery};
   EXPECT_EQ(Next(kSubscribe, 15'000), "never");
-  EXPECT_EQ(Times(kQuestion, "a"), "a@1000");
+  EXPECT_EQ(Times(kQuery, "a"), "a@1000");
   Kill("a");
   Advance(2'500);
   EXPECT_EQ(Times(kStatus, "a"), "a@15000 a@16000 a@17000");
@@ -444,7 +443,7 @@ TEST_F(GoingBack, EndsATrialThatFailsOrGetsNoPage) {
   Advance(1);
   EXPECT_LT(ConnectionsTo("a"), 2);
   Next(kSubscribe);
-  Break(All(kQuestion, "a").back());
+  Break(All(kQuery, "a").back());
   AnswerAsUsual(Last(kSubscribe));
   EXPECT_EQ(NextEvent(0), "never");
 }
@@ -453,7 +452,7 @@ TEST_F(GoingBack, IsNotTriedWithAnUnsuitableUpstreamOrDuringALoad) {
   scripts_["a"].status.knows_level = 2;
   Start();
   Advance(2'000);
-  EXPECT_EQ(Times(kQuestion, "a"), "");
+  EXPECT_EQ(Times(kQuery, "a"), "");
   StartAnew();
   scripts_["a"].replies[kSubscribe] = Unavailable(Reason::kCompacted);
   LeaveA();

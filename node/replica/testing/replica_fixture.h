@@ -32,7 +32,7 @@ inline protocol::WriteRequest WriteOf(const std::string& key, const std::string&
 inline std::string LongText(size_t bytes) { return Text(std::string(bytes, 'v')); }
 
 // Whether it is a replica's question about freshness on its feed.
-inline bool IsQuestion(const protocol::ClientRequest& request) {
+inline bool IsQuery(const protocol::ClientRequest& request) {
   const auto* const feed = std::get_if<protocol::FeedRequest>(&request.body);
   return feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kFreshness &&
          feed->reports.empty();

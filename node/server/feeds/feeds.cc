@@ -18,7 +18,7 @@ using protocol::Reason;
 namespace {
 
 constexpr size_t kMaxSubscribers = 1'024;
-constexpr size_t kMaxQuestions = 8 * kMaxSubscribers;
+constexpr size_t kMaxQueries = 8 * kMaxSubscribers;
 constexpr size_t kMaxFeedTextBytes = size_t{32} << 10;
 // When all subscribers together have this many unacknowledged bytes, each may have only the minimum
 // number of bytes in flight.
@@ -86,7 +86,7 @@ void Feeds::Add(ClientRef&& from, FeedRequest&& request) {
     case FeedRequest::Kind::kCredit:
       return AddCredit(std::move(from), request);
     case FeedRequest::Kind::kFreshness:
-      return AddQuestion(std::move(from), std::move(request));
+      return AddQuery(std::move(from), std::move(request));
     case FeedRequest::Kind::kReplicas:
       return ListReplicas(std::move(from), request);
   }
@@ -139,14 +139,14 @@ void Feeds::AddCredit(ClientRef&& from, const FeedRequest& request) {
   }
 }
 
-void Feeds::AddQuestion(ClientRef&& from, FeedRequest&& request) {
+void Feeds::AddQuery(ClientRef&& from, FeedRequest&& request) {
   if (!request.reports.empty()) reports_.Add(store_.now(), std::move(request.reports));
-  if (questions_.size() >= kMaxQuestions) {
+  if (queries_.size() >= kMaxQueries) {
     return clients_.Reply(std::move(from), Unavailable(Reason::kOverloaded,
                                                        "has too many open questions of replicas"));
   }
-  questions_.push_back({std::move(from), store_.now(), store_.now() - request.max_age});
-  if (request.confirm) questions_.back().to_confirm = freshness_.Arrival();
+  queries_.push_back({std::move(from), store_.now(), store_.now() - request.max_age});
+  if (request.confirm) queries_.back().to_confirm = freshness_.Arrival();
 }
 
 // Replies with the list of read replicas. Only a client that may read all keys may see the list.
@@ -171,7 +171,7 @@ protocol::FreshnessOk Feeds::AnswerTo(Time arrived) const {
 
 bool Feeds::Advance() {
   deadline_ = Time::Never();
-  if (subscribers_.empty() && questions_.empty()) return false;
+  if (subscribers_.empty() && queries_.empty()) return false;
   auto at = subscribers_.lower_bound(first_);
   for (size_t left = subscribers_.size(); left > 0; --left) {
     if (at == subscribers_.end()) at = subscribers_.begin();
@@ -184,29 +184,29 @@ bool Feeds::Advance() {
     at = error ? End(at, *error) : std::next(at);
   }
   CheckSubscribers(subscribers_, credits_, unacknowledged_bytes_);
-  return AnswerQuestions();
+  return AnswerQueries();
 }
 
-bool Feeds::AnswerQuestions() {
-  if (questions_.empty()) return false;
+bool Feeds::AnswerQueries() {
+  if (queries_.empty()) return false;
   const std::optional<Time> fresh_as_of = freshness_.FreshAsOf();
   std::optional<Time> wanted;
   bool has_asked = false;
-  for (Question& question : std::exchange(questions_, {})) {
-    const Time expires = question.arrived + protocol::kFreshnessTimeout;
+  for (FreshnessQuery& query : std::exchange(queries_, {})) {
+    const Time expires = query.arrived + protocol::kFreshnessTimeout;
     const Confirmation confirmation =
-        question.to_confirm ? freshness_.Confirm(*question.to_confirm) : Confirmation::kUnavailable;
+        query.to_confirm ? freshness_.Confirm(*query.to_confirm) : Confirmation::kUnavailable;
     const bool is_pending = confirmation == Confirmation::kPending;
     has_asked = has_asked || is_pending;
-    if ((is_pending || fresh_as_of < question.needs) && store_.now() < expires) {
-      if (!is_pending) wanted = std::max(wanted.value_or(question.needs), question.needs);
+    if ((is_pending || fresh_as_of < query.needs) && store_.now() < expires) {
+      if (!is_pending) wanted = std::max(wanted.value_or(query.needs), query.needs);
       WakeAt(std::min(expires, store_.now() + kAskAgainAfter));
-      questions_.push_back(std::move(question));
+      queries_.push_back(std::move(query));
       continue;
     }
-    protocol::FreshnessOk answer = AnswerTo(question.arrived);
+    protocol::FreshnessOk answer = AnswerTo(query.arrived);
     answer.confirmed = confirmation == Confirmation::kConfirmed;
-    clients_.Reply(std::move(question.from), std::move(answer));
+    clients_.Reply(std::move(query.from), std::move(answer));
   }
   if (wanted) freshness_.WantFreshAsOf(*wanted);
   return has_asked || wanted.has_value();
@@ -329,8 +329,8 @@ void Feeds::EndAll(const std::string& why) { EndAllWith(Unavailable(Reason::kCan
 
 void Feeds::EndAllWith(const Error& error) {
   while (!subscribers_.empty()) End(subscribers_.begin(), error);
-  for (Question& question : std::exchange(questions_, {})) {
-    clients_.Reply(std::move(question.from), Error(error));
+  for (FreshnessQuery& query : std::exchange(queries_, {})) {
+    clients_.Reply(std::move(query.from), Error(error));
   }
   deadline_ = Time::Never();
 }

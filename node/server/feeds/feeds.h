@@ -61,7 +61,7 @@ class Feeds {
 
   Time deadline() const { return deadline_; }
   size_t subscribers() const { return subscribers_.size(); }
-  size_t open_requests() const { return credits_ + questions_.size(); }
+  size_t open_requests() const { return credits_ + queries_.size(); }
   Reports& reports() { return reports_; }
   const Reports& reports() const { return reports_; }
 
@@ -80,7 +80,7 @@ class Feeds {
     uint64_t history_hash = 0;
     Limits limits;
   };
-  struct Question {
+  struct FreshnessQuery {
     protocol::ClientRef from;
     Time arrived;
     Time needs;
@@ -90,11 +90,11 @@ class Feeds {
 
   void Subscribe(protocol::ClientRef&& from, protocol::FeedRequest&& request);
   void AddCredit(protocol::ClientRef&& from, const protocol::FeedRequest& request);
-  void AddQuestion(protocol::ClientRef&& from, protocol::FeedRequest&& request);
+  void AddQuery(protocol::ClientRef&& from, protocol::FeedRequest&& request);
   void ListReplicas(protocol::ClientRef&& from, const protocol::FeedRequest& request);
   protocol::FreshnessOk AnswerTo(Time arrived) const;
   bool HasCapacity(const Subscriber& subscriber) const;
-  bool AnswerQuestions();
+  bool AnswerQueries();
   // Sends at most one page. Returns an error if the subscription has to end.
   std::optional<protocol::Error> Push(Subscriber* subscriber);
   std::optional<protocol::Error> SendPage(Subscriber* subscriber);
@@ -116,7 +116,7 @@ class Feeds {
   size_t credits_ = 0;
   size_t unacknowledged_bytes_ = 0;  // the sum over all subscribers
   Reports reports_;
-  std::deque<Question> questions_;
+  std::deque<FreshnessQuery> queries_;
   Time deadline_ = Time::Never();
 };
 

@@ -11,10 +11,10 @@ class FeedingNode : public Queries {
  protected:
   static protocol::FreshnessOk AskAt(Cluster* cluster, const NodeId& node, int64_t max_age_ms,
                                      bool confirm = false) {
-    const protocol::FeedRequest question{.kind = protocol::FeedRequest::Kind::kFreshness,
-                                         .max_age = Duration::Millis(max_age_ms),
-                                         .confirm = confirm};
-    return std::get<protocol::FreshnessOk>(cluster->Ask(node, question));
+    const protocol::FeedRequest peer_request{.kind = protocol::FeedRequest::Kind::kFreshness,
+                                             .max_age = Duration::Millis(max_age_ms),
+                                             .confirm = confirm};
+    return std::get<protocol::FreshnessOk>(cluster->Ask(node, peer_request));
   }
 };
 

@@ -115,12 +115,12 @@ TEST_F(Listings, AScanAtAnEmptyNodeGoesToTheLeaderOnceThereIsALog) {
 
 TEST_F(Listings, AnAnswerOfAnotherShapeIsIgnored) {
   cluster_.lose = [this](const PeerMessage& message) {
-    if (Asks<ForwardRead>(message)) pull_ = std::get<Question>(message.body);
+    if (Asks<ForwardRead>(message)) pull_ = std::get<PeerRequest>(message.body);
     return Asks<ForwardRead>(message);
   };
   const int64_t scan = cluster_.Send("n2", ScanRequest{.prefer_follower = false});
   cluster_.Deliver("n2", PeerMessage{cluster_.node("n1").raft().HeaderFor("n2"),
-                                     Answer{pull_.boot_id, pull_.number, ReadServed{"1"}}});
+                                     PeerReply{pull_.boot_id, pull_.number, ReadServed{"1"}}});
   cluster_.lose = nullptr;
   EXPECT_EQ(Listed(Await(scan)), "x=0 ");
 }

@@ -69,7 +69,7 @@ TEST_F(Outage, BeginsAfterTwoElectionTimeoutsAndEndsWithARenewal) {
 
 TEST_F(Outage, AReadThatLacksOnlyEntriesDoesNotBlameTheLeader) {
   cluster_.lose = [](const PeerMessage& message) {
-    return std::holds_alternative<Question>(message.body);
+    return std::holds_alternative<PeerRequest>(message.body);
   };
   RywReadRequest read = GetWith(OrStale(), /*index=*/99);
   read.max_wait = Duration::Millis(60'000);

@@ -125,7 +125,7 @@ TEST_F(ReadPath, ASharedCatchUpRequestHasTheLargestIndex) {
   std::vector<uint64_t> needs;
   cluster_.lose = [&](const PeerMessage& message) {
     if (!Asks<CatchUpRequest>(message)) return false;
-    needs.push_back(std::get<CatchUpRequest>(std::get<Question>(message.body).ask).need.value());
+    needs.push_back(std::get<CatchUpRequest>(std::get<PeerRequest>(message.body).ask).need.value());
     return true;
   };
   for (const uint64_t index : {500, 999, 700})
@@ -180,7 +180,7 @@ TEST_F(ReadPath, AReadThatPrefersTheLeaderKeepsOnlyTheLeaderFresh) {
 
 TEST_F(ReadPath, TheErrorSaysWhatTheReadHasWaitedFor) {
   cluster_.lose = [](const PeerMessage& message) {
-    return std::holds_alternative<Question>(message.body);
+    return std::holds_alternative<PeerRequest>(message.body);
   };
   const auto expect = [&](protocol::RywReadRequest read, int64_t max_wait_ms, Reason reason,
                           int64_t after_ms) {
@@ -217,7 +217,7 @@ TEST_F(ReadPath, TheLeaderGetsHalfTheBoundOfAPoll) {
   cluster_.on_send = [&](const PeerMessage& message) {
     if (!Asks<ForwardRead>(message)) return;
     bounds.push_back(
-        std::get<ForwardRead>(std::get<Question>(message.body).ask).max_staleness->ToMillis());
+        std::get<ForwardRead>(std::get<PeerRequest>(message.body).ask).max_staleness->ToMillis());
   };
   Lose<ReadIndexRequest>();
   cluster_.Ask("n2", GetWith(Within(200)));

@@ -175,10 +175,10 @@ TEST_F(LeadsTwice, AQuestionAskedAgainIsNotConfirmedByAnswersToTheFirst) {
   HoldAnswers();
   LeadAgain();
   Depose();
-  Question asked{7, 1, ReadIndexRequest{}};
+  PeerRequest asked{7, 1, ReadIndexRequest{}};
   bool confirmed = false;
   cluster_.on_send = [&](const PeerMessage& message) {
-    const auto* answer = std::get_if<Answer>(&message.body);
+    const auto* answer = std::get_if<PeerReply>(&message.body);
     confirmed = confirmed || (answer != nullptr && answer->boot_id == asked.boot_id &&
                               std::holds_alternative<ReadIndexReply>(answer->result));
   };

@@ -22,15 +22,16 @@ class Staleness : public Queries {
 
   void LoseQuestions() {
     cluster_.lose = [](const PeerMessage& message) {
-      return std::holds_alternative<Question>(message.body);
+      return std::holds_alternative<PeerRequest>(message.body);
     };
   }
   void CountQuestions() {
     cluster_.on_send = [this](const PeerMessage& message) {
-      if (Asks<ReadIndexRequest>(message)) questions_.push_back(std::get<Question>(message.body));
+      if (Asks<ReadIndexRequest>(message))
+        questions_.push_back(std::get<PeerRequest>(message.body));
     };
   }
-  std::vector<Question> questions_;
+  std::vector<PeerRequest> questions_;
 };
 
 TEST_F(Staleness, AFollowerThatIsCutOffServesOnlyWithinTheBound) {
@@ -125,8 +126,9 @@ TEST_F(Staleness, AReadIndexOfAnotherHistoryCountsForNothing) {
   const int64_t read = cluster_.Send("n2", GetWith(Within(1'000)));
   ASSERT_EQ(questions_.size(), 1u);
   const ReadIndexReply other{cluster_.node("n2").applied(), raft::HistoryHash(1)};
-  cluster_.Deliver("n2", PeerMessage{cluster_.node("n1").raft().HeaderFor("n2"),
-                                     Answer{questions_[0].boot_id, questions_[0].number, other}});
+  cluster_.Deliver("n2",
+                   PeerMessage{cluster_.node("n1").raft().HeaderFor("n2"),
+                               PeerReply{questions_[0].boot_id, questions_[0].number, other}});
   ExpectUnavailable(Await(read), Reason::kStale);
 }
 

@@ -27,8 +27,9 @@ class Waiting : public Sessions {};
 TEST_F(Waiting, WaitingReadersShareOneQuestionARoundTrip) {
   int pulls = 0;
   cluster_.on_send = [&](const PeerMessage& message) {
-    const auto* question = std::get_if<Question>(&message.body);
-    if (question != nullptr && std::holds_alternative<CatchUpRequest>(question->ask)) ++pulls;
+    const auto* peer_request = std::get_if<PeerRequest>(&message.body);
+    if (peer_request != nullptr && std::holds_alternative<CatchUpRequest>(peer_request->ask))
+      ++pulls;
   };
   const uint64_t far = cluster_.node("n1").applied().value() + 50;
   for (int i = 0; i < 50; ++i) cluster_.Send("n2", GetOwn(far));
@@ -51,7 +52,7 @@ TEST_F(Waiting, UnconfirmedCatchUpReplyRejectsNoRead) {
 TEST_F(Waiting, CatchUpReplyRejectsOnlyReadsOlderThanItsRequest) {
   RecordPulls();
   const int64_t before = cluster_.Send("n2", GetOwn(1000));
-  const Question asked = pull_;
+  const PeerRequest asked = pull_;
   const int64_t after = cluster_.Send("n2", GetOwn(1000));
   CutOffLeader();
   TellN2ThatThereIsNothing(asked, true);
@@ -64,10 +65,10 @@ TEST_F(Waiting, PartitionedLeaderDoesNotAnswerForAMissingIndex) {
   CutOffLeader();
   bool reported = false;
   cluster_.on_send = [&](const PeerMessage& message) {
-    reported = reported || std::holds_alternative<server::Answer>(message.body);
+    reported = reported || std::holds_alternative<server::PeerReply>(message.body);
   };
   cluster_.Deliver("n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
-                                     Question{7, 8, CatchUpRequest{Index(1000)}}});
+                                     PeerRequest{7, 8, CatchUpRequest{Index(1000)}}});
   ASSERT_TRUE(cluster_.node("n1").raft().leads());
   cluster_.Advance(20);
   EXPECT_FALSE(reported);

@@ -53,12 +53,12 @@ inline std::string Listed(const protocol::ReplyBody& body) {
 
 template <typename Ask>
 bool Asks(const PeerMessage& message) {
-  const auto* const question = std::get_if<Question>(&message.body);
-  return question != nullptr && std::holds_alternative<Ask>(question->ask);
+  const auto* const peer_request = std::get_if<PeerRequest>(&message.body);
+  return peer_request != nullptr && std::holds_alternative<Ask>(peer_request->ask);
 }
 template <typename Result>
 bool Tells(const PeerMessage& message) {
-  const auto* const answer = std::get_if<Answer>(&message.body);
+  const auto* const answer = std::get_if<PeerReply>(&message.body);
   return answer != nullptr && std::holds_alternative<Result>(answer->result);
 }
 

@@ -149,21 +149,22 @@ class Sessions : public ::testing::Test {
   // Records the last catch-up request of n2.
   void RecordPulls() {
     cluster_.on_send = [this](const PeerMessage& message) {
-      const auto* question = std::get_if<Question>(&message.body);
-      if (question == nullptr || !std::holds_alternative<CatchUpRequest>(question->ask)) return;
-      if (message.header.from.id == "n2") pull_ = *question;
+      const auto* peer_request = std::get_if<PeerRequest>(&message.body);
+      if (peer_request == nullptr || !std::holds_alternative<CatchUpRequest>(peer_request->ask))
+        return;
+      if (message.header.from.id == "n2") pull_ = *peer_request;
     };
   }
   // Tells n2, in n1's name, that nothing is committed beyond what n2 has.
-  void TellN2ThatThereIsNothing(const Question& asked, bool confirmed) {
+  void TellN2ThatThereIsNothing(const PeerRequest& asked, bool confirmed) {
     const CatchUpReply news{cluster_.node("n2").applied(), cluster_.node("n2").raft().cluster(),
                             confirmed};
     cluster_.Deliver("n2", PeerMessage{cluster_.node("n1").raft().HeaderFor("n2"),
-                                       server::Answer{asked.boot_id, asked.number, news}});
+                                       server::PeerReply{asked.boot_id, asked.number, news}});
   }
 
   Cluster cluster_;
-  Question pull_;
+  PeerRequest pull_;
 };
 
 }  // namespace tidemark::server::testing

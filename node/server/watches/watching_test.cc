@@ -43,7 +43,7 @@ class Watching : public Queries {
   }
   void LoseAllQuestions() {
     cluster_.lose = [](const PeerMessage& message) {
-      return std::holds_alternative<Question>(message.body);
+      return std::holds_alternative<PeerRequest>(message.body);
     };
   }
 

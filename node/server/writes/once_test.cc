@@ -306,7 +306,7 @@ TEST_F(Once, FollowerAnswersFromItsLogIfTheLeaderForgotTheOutcome) {
   bool is_lost = false;
   cluster_.route = [&](const PeerMessage& message) -> std::vector<Duration> {
     if (message.header.to.id != "n3") return {Duration{}};
-    if (std::holds_alternative<Answer>(message.body) && !std::exchange(is_lost, true)) return {};
+    if (std::holds_alternative<PeerReply>(message.body) && !std::exchange(is_lost, true)) return {};
     const auto* const consensus = std::get_if<raft::Body>(&message.body);
     const bool of_log = consensus != nullptr && !raft::IsUrgent(*consensus);
     return {Duration::Millis(of_log ? 1'000 : 0)};
@@ -346,7 +346,7 @@ class OnceWithSnapshots : public Sessions {
     Fill();
     // Its questions reach nobody any more.
     cluster_.lose = [](const PeerMessage& message) {
-      return message.header.from.id == "n3" && std::holds_alternative<Question>(message.body);
+      return message.header.from.id == "n3" && std::holds_alternative<PeerRequest>(message.body);
     };
     EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }, 5'000));
     return cluster_.Answer(asked) == nullptr ? ReplyBody() : *cluster_.Answer(asked);
@@ -373,7 +373,7 @@ TEST_F(OnceWithSnapshots, WriteOfAClientNewerThanTheSnapshotSucceeds) {
   const int64_t asked = cluster_.Send("n3", PutOnce("1", client.Id(1, 1)));
   // Only the log tells it the outcome.
   cluster_.lose = [](const PeerMessage& message) {
-    return message.header.to.id == "n3" && std::holds_alternative<Answer>(message.body);
+    return message.header.to.id == "n3" && std::holds_alternative<PeerReply>(message.body);
   };
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }, 5'000));
   EXPECT_NE(IndexOf(*cluster_.Answer(asked)), 0u) << AsError(*cluster_.Answer(asked)).text;
@@ -419,7 +419,7 @@ TEST_F(OnceWithFewAnswers, OutcomeForgottenBeforeItsReplyIsIndefinite) {
   cluster_.Advance(100);
   Fill();
   cluster_.lose = [](const PeerMessage& message) {
-    return message.header.from.id == "n3" && std::holds_alternative<Question>(message.body);
+    return message.header.from.id == "n3" && std::holds_alternative<PeerRequest>(message.body);
   };
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked[0]) != nullptr; }, 5'000));
   EXPECT_NE(IndexOf(cluster_.Ask("n1", PutOnce("2", client.Id(4, 4)))), 0u);
@@ -535,7 +535,7 @@ TEST_F(OpenOutcomesOfReads, FollowerAnswersFromItsLogIfTheLeaderForgotTheReads) 
   bool is_lost = false;
   cluster_.route = [&](const PeerMessage& message) -> std::vector<Duration> {
     if (message.header.to.id != "n3") return {Duration{}};
-    if (std::holds_alternative<Answer>(message.body) && !std::exchange(is_lost, true)) return {};
+    if (std::holds_alternative<PeerReply>(message.body) && !std::exchange(is_lost, true)) return {};
     const auto* const consensus = std::get_if<raft::Body>(&message.body);
     const bool of_log = consensus != nullptr && !raft::IsUrgent(*consensus);
     return {Duration::Millis(of_log ? 1'000 : 0)};

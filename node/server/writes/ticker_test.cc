@@ -119,7 +119,7 @@ TEST_F(Ticks, ResumeWhenADeposedLeaderIsReelected) {
   for (uint64_t i = 1; i <= 200; ++i) {
     const ForwardWrite write{kv::Encode({{2, 1'000 + i, 1}, protocol::Write{"y", "1"}})};
     cluster_.Deliver(
-        "n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"), Question{1, i, write}});
+        "n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"), PeerRequest{1, i, write}});
   }
   cluster_.Advance(100);
   ASSERT_EQ(TicksOf("n1", before.Plus(200)).size(), 1u);
@@ -214,7 +214,7 @@ TEST_F(Ticks, AreDroppedIfForwarded) {
   cluster_.Advance(50);
   cluster_.Deliver(
       "n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
-                        Question{1, 1, ForwardWrite{kv::Encode({{}, protocol::Tick{99'000}})}}});
+                        PeerRequest{1, 1, ForwardWrite{kv::Encode({{}, protocol::Tick{99'000}})}}});
   cluster_.Advance(50);
   EXPECT_TRUE(Has("n1"));
 }
@@ -286,7 +286,7 @@ class AtLevel1 : public Sessions {
 TEST_F(AtLevel1, NewWritesAreRefusedAndGoNowhere) {
   const Index last = Log("n1").last_index();
   cluster_.on_send = [](const PeerMessage& message) {
-    EXPECT_FALSE(std::holds_alternative<Question>(message.body));
+    EXPECT_FALSE(std::holds_alternative<PeerRequest>(message.body));
   };
   const protocol::Txn txn{{{protocol::TxnOp::Kind::kIfIndex, "x", "0"}}};
   for (const RequestBody& request :
@@ -306,7 +306,7 @@ TEST_F(AtLevel1, ANodeWithoutALogForwardsNoNewWrite) {
   cluster_.Kill("n3");
   cluster_.Restart("n3", /*wipe=*/true);
   cluster_.on_send = [](const PeerMessage& message) {
-    EXPECT_FALSE(std::holds_alternative<Question>(message.body));
+    EXPECT_FALSE(std::holds_alternative<PeerRequest>(message.body));
   };
   const ReplyBody reply =
       cluster_.Ask("n3", WriteRequest{protocol::Write{"x", "1", {}, 5}, client.Id(1)});

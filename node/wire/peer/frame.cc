@@ -40,11 +40,11 @@ uint8_t FirstVersionOfKind(uint8_t number) {
 // Returns whether `body` is a forwarded read, or its reply, that uses fields of feature level 2. An
 // older protocol version would drop those fields, which would change the message's meaning.
 bool NeedsLevel2(const server::PeerBody& body) {
-  if (const auto* const question = std::get_if<server::Question>(&body)) {
-    const auto* const read = std::get_if<server::ForwardRead>(&question->ask);
+  if (const auto* const peer_request = std::get_if<server::PeerRequest>(&body)) {
+    const auto* const read = std::get_if<server::ForwardRead>(&peer_request->ask);
     return read != nullptr && read->needs_level_2();
   }
-  const auto* const answer = std::get_if<server::Answer>(&body);
+  const auto* const answer = std::get_if<server::PeerReply>(&body);
   const auto* const served = answer ? std::get_if<server::ReadServed>(&answer->result) : nullptr;
   return served != nullptr && served->needs_level_2();
 }

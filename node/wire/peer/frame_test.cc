@@ -21,7 +21,7 @@
 #include "node/server/peer_messages.h"
 #include "node/wire/peer/consensus_fields.h"
 #include "node/wire/peer/messages.h"
-#include "node/wire/peer/question_fields.h"
+#include "node/wire/peer/peer_request_fields.h"
 #include "node/wire/testing/random_messages.h"
 #include "node/wire/testing/sealed_frame.h"
 #include "protocol/command_fields.h"

@@ -14,13 +14,13 @@
 namespace tidemark::wire {
 namespace {
 
-using Ask = decltype(server::Question::ask);
-using Result = decltype(server::Answer::result);
+using Ask = decltype(server::PeerRequest::ask);
+using Result = decltype(server::PeerReply::result);
 
 // Wraps a message into the alternative of PeerBody that contains it.
 server::PeerBody Carrying(raft::Body message) { return message; }
-server::PeerBody Carrying(Ask ask) { return server::Question{0, 0, std::move(ask)}; }
-server::PeerBody Carrying(Result result) { return server::Answer{0, 0, std::move(result)}; }
+server::PeerBody Carrying(Ask ask) { return server::PeerRequest{0, 0, std::move(ask)}; }
+server::PeerBody Carrying(Result result) { return server::PeerReply{0, 0, std::move(result)}; }
 server::PeerBody Carrying(server::StateHash state) { return state; }
 
 template <typename Message>
@@ -76,8 +76,10 @@ CaseLabel LabelOfBody(const server::PeerBody& body) {
   return std::visit(
       Overloaded{
           [&](const raft::Body& consensus) { return std::visit(kWordOf, consensus); },
-          [&](const server::Question& question) { return std::visit(kWordOf, question.ask); },
-          [&](const server::Answer& answer) { return std::visit(kWordOf, answer.result); },
+          [&](const server::PeerRequest& peer_request) {
+            return std::visit(kWordOf, peer_request.ask);
+          },
+          [&](const server::PeerReply& answer) { return std::visit(kWordOf, answer.result); },
           [&](const server::StateHash& state) { return kWordOf(state); }},
       body);
 }

@@ -12,7 +12,7 @@
 #include "node/raft/messages.h"
 #include "node/server/peer_messages.h"
 #include "node/wire/peer/consensus_fields.h"
-#include "node/wire/peer/question_fields.h"
+#include "node/wire/peer/peer_request_fields.h"
 
 namespace tidemark::wire {
 
@@ -34,10 +34,11 @@ template <typename Visitor>
 void DescribeBody(Visitor& visit, FieldRef<Visitor, server::PeerBody> body) {
   const auto describe = [&visit](auto& part) { Describe(visit, part); };
   std::visit(
-      Overloaded{[&](FieldRef<Visitor, raft::Body> consensus) { std::visit(describe, consensus); },
-                 [&](FieldRef<Visitor, server::Question> question) { describe(question); },
-                 [&](FieldRef<Visitor, server::Answer> answer) { describe(answer); },
-                 [&](FieldRef<Visitor, server::StateHash> state) { describe(state); }},
+      Overloaded{
+          [&](FieldRef<Visitor, raft::Body> consensus) { std::visit(describe, consensus); },
+          [&](FieldRef<Visitor, server::PeerRequest> peer_request) { describe(peer_request); },
+          [&](FieldRef<Visitor, server::PeerReply> answer) { describe(answer); },
+          [&](FieldRef<Visitor, server::StateHash> state) { describe(state); }},
       body);
 }
 

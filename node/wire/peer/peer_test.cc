@@ -69,14 +69,14 @@ std::string OfQuestion(std::string_view type, std::string_view fields) {
   return Concat(R"({"type": ")", type, R"(", "incarnation": "00000000000000a1", )",
                 R"("boot_id": "0123456789abcdef", "number": 7)", fields, "}");
 }
-void ExpectQuestion(decltype(server::Question::ask) ask, std::string_view type,
+void ExpectQuestion(decltype(server::PeerRequest::ask) ask, std::string_view type,
                     std::string_view fields) {
-  ExpectGolden(kStrangers, server::Question{0x0123456789abcdef, 7, std::move(ask)},
+  ExpectGolden(kStrangers, server::PeerRequest{0x0123456789abcdef, 7, std::move(ask)},
                OfQuestion(type, fields));
 }
-void ExpectAnswer(decltype(server::Answer::result) result, std::string_view type,
+void ExpectAnswer(decltype(server::PeerReply::result) result, std::string_view type,
                   std::string_view fields) {
-  ExpectGolden(kStrangers, server::Answer{0x0123456789abcdef, 7, std::move(result)},
+  ExpectGolden(kStrangers, server::PeerReply{0x0123456789abcdef, 7, std::move(result)},
                OfQuestion(type, fields));
 }
 
@@ -537,8 +537,8 @@ TEST(PeerMessage, MayBeWrittenByHand) {
       R"({"body":{"need":3,"key":{"b":1, "a":2},"boot_id":"0000000000000001","number":1,)"
       R"("incarnation":"00000000000000a1","type":"forward_read"},"id":4,"dest":"n2","src":"n1"})");
   ASSERT_TRUE(decoded);
-  const auto& question = std::get<server::Question>(decoded->body);
-  EXPECT_EQ(std::get<server::ForwardRead>(question.ask).key, R"({"a":2,"b":1})");
+  const auto& peer_request = std::get<server::PeerRequest>(decoded->body);
+  EXPECT_EQ(std::get<server::ForwardRead>(peer_request.ask).key, R"({"a":2,"b":1})");
 }
 }  // namespace
 }  // namespace tidemark::wire

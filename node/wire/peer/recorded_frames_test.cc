@@ -98,14 +98,15 @@ TEST(RecordedFramesOfVersion3, HaveWhatCameWithLevel2) {
 // An older leader would ignore them, and answer another question.
 TEST(RecordedFramesOfVersion3, AreNeededForTheFieldsOfLevel2) {
   using server::ForwardRead;
-  EXPECT_EQ(FirstVersionOf(server::Question{1, 1, ForwardRead{"1"}}), 1);
+  EXPECT_EQ(FirstVersionOf(server::PeerRequest{1, 1, ForwardRead{"1"}}), 1);
   for (const ForwardRead& read :
        {ForwardRead{.key = "1", .meta = true}, ForwardRead{.key = "1", .max_staleness = Duration()},
         ForwardRead{.scan = protocol::Scan()}, ForwardRead{.watch = protocol::Watch()}}) {
-    EXPECT_EQ(FirstVersionOf(server::Question{1, 1, read}), 3);
+    EXPECT_EQ(FirstVersionOf(server::PeerRequest{1, 1, read}), 3);
   }
-  EXPECT_EQ(FirstVersionOf(server::Answer{1, 1, server::ReadServed{"1"}}), 1);
-  EXPECT_EQ(FirstVersionOf(server::Answer{1, 1, server::ReadServed{.page = protocol::Page()}}), 3);
+  EXPECT_EQ(FirstVersionOf(server::PeerReply{1, 1, server::ReadServed{"1"}}), 1);
+  EXPECT_EQ(FirstVersionOf(server::PeerReply{1, 1, server::ReadServed{.page = protocol::Page()}}),
+            3);
 }
 
 TEST(RecordedFramesOfVersion4, HaveAFollowersStateWhichOlderOnesLeaveOut) {

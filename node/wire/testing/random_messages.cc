@@ -41,11 +41,11 @@ bool SameBody(const server::PeerBody& a, const server::PeerBody& b) {
   if (const auto* consensus = std::get_if<raft::Body>(&a)) {
     return SameVariant(*consensus, std::get<raft::Body>(b));
   }
-  if (const auto* question = std::get_if<server::Question>(&a)) {
-    return *question == std::get<server::Question>(b);
+  if (const auto* peer_request = std::get_if<server::PeerRequest>(&a)) {
+    return *peer_request == std::get<server::PeerRequest>(b);
   }
-  if (const auto* answer = std::get_if<server::Answer>(&a)) {
-    return *answer == std::get<server::Answer>(b);
+  if (const auto* answer = std::get_if<server::PeerReply>(&a)) {
+    return *answer == std::get<server::PeerReply>(b);
   }
   return std::get<server::StateHash>(a) == std::get<server::StateHash>(b);
 }

@@ -10,7 +10,7 @@ namespace tidemark::mutants {
 
 using protocol::ReadRequest;
 using server::PeerMessage;
-using server::Question;
+using server::PeerRequest;
 using server::ReadIndexReply;
 using server::ReadIndexRequest;
 
@@ -21,20 +21,20 @@ TEST(AnswerToAFormerBoot, ConfirmsNoRead) {
   cluster.Write("n1", "x", "1");
   ASSERT_EQ(cluster.leader(), "n1");
   cluster.Advance(1'000);
-  Question asked;
+  PeerRequest asked;
   cluster.lose = [&](const PeerMessage& message) {
-    const auto* question = std::get_if<Question>(&message.body);
-    if (question != nullptr) asked = *question;
-    return question != nullptr;
+    const auto* peer_request = std::get_if<PeerRequest>(&message.body);
+    if (peer_request != nullptr) asked = *peer_request;
+    return peer_request != nullptr;
   };
   const int64_t read = cluster.Send("n2", ReadRequest{"x"});
   cluster.Advance(5);
   ASSERT_TRUE(std::holds_alternative<ReadIndexRequest>(asked.ask));
   const raft::Header header = cluster.node("n1").raft().HeaderFor("n2");
-  const server::Answer late{asked.boot_id + 1, asked.number, ReadIndexReply{Index(1)}};
+  const server::PeerReply late{asked.boot_id + 1, asked.number, ReadIndexReply{Index(1)}};
   cluster.Deliver("n2", {header, late});
   EXPECT_EQ(cluster.Answer(read), nullptr);
-  const server::Answer right{asked.boot_id, asked.number, ReadIndexReply{Index(1)}};
+  const server::PeerReply right{asked.boot_id, asked.number, ReadIndexReply{Index(1)}};
   cluster.Deliver("n2", {header, right});
   EXPECT_NE(cluster.Answer(read), nullptr);
 }

@@ -11,7 +11,7 @@ namespace tidemark::mutants {
 
 using server::NotLeader;
 using server::PeerMessage;
-using server::Question;
+using server::PeerRequest;
 using server::ReadIndexRequest;
 
 namespace {
@@ -24,14 +24,14 @@ TEST(Forwarding, EndsAtTheFirstNode) {
   bool reported = false;
   int asked = 0;
   cluster.on_send = [&](const PeerMessage& message) {
-    if (std::holds_alternative<Question>(message.body)) ++asked;
-    const auto* answer = std::get_if<server::Answer>(&message.body);
+    if (std::holds_alternative<PeerRequest>(message.body)) ++asked;
+    const auto* answer = std::get_if<server::PeerReply>(&message.body);
     const auto* not_leader = answer == nullptr ? nullptr : std::get_if<NotLeader>(&answer->result);
     reported = reported || (not_leader != nullptr && not_leader->leader == "n1");
   };
-  PeerMessage question{cluster.node("n3").raft().HeaderFor("n2"),
-                       Question{7, 8, ReadIndexRequest{}}};
-  cluster.Deliver("n2", question);
+  PeerMessage peer_request{cluster.node("n3").raft().HeaderFor("n2"),
+                           PeerRequest{7, 8, ReadIndexRequest{}}};
+  cluster.Deliver("n2", peer_request);
   cluster.Advance(10);
   EXPECT_TRUE(reported) << "n2 has not said who leads";
   EXPECT_EQ(asked, 0) << "n2 has passed the question on";

@@ -20,7 +20,7 @@ class NoopTest : public ::testing::Test {
  protected:
   NoopTest() : cluster_({.fate = [this](Random*) { return Fate(); }}) {
     cluster_.on_send = [this](const PeerMessage& message) {
-      const auto* answer = std::get_if<server::Answer>(&message.body);
+      const auto* answer = std::get_if<server::PeerReply>(&message.body);
       answered_ = answered_ || (answer != nullptr && message.header.to.id == "n2");
       is_news_ = IsNews(message);
     };

@@ -15,7 +15,7 @@ using protocol::ReplyBody;
 using protocol::WriteOk;
 using protocol::WriteRequest;
 using server::ForwardWrite;
-using server::Question;
+using server::PeerRequest;
 
 namespace {
 
@@ -25,7 +25,7 @@ using server::testing::Cluster;
 void FillIndex2(Cluster* cluster) {
   const protocol::Command command{{1, 1, 1}, protocol::Write{"y", "0"}};
   const ForwardWrite ask{kv::Encode(command)};
-  cluster->Deliver("n1", {cluster->node("n3").raft().HeaderFor("n1"), Question{7, 8, ask}});
+  cluster->Deliver("n1", {cluster->node("n3").raft().HeaderFor("n1"), PeerRequest{7, 8, ask}});
 }
 
 TEST(Writer, IsUsedOnlyOnceItsOpeningIsApplied) {

@@ -346,13 +346,13 @@ constexpr CoveragePoint kOfReads[] = {
      [](const Observation& s) {
        return s.inputs == 1 && LeadsHere(s) && !s.out->replies.empty() && IsSucceeded(s);
      }},
-    Arrives<server::Question>("a question arrived at a node that no longer led",
-                              [](const Observation& s, const server::Question&) {
-                                return !LeadsHere(s) && !s.notes.led.empty();
-                              }),
-    Arrives<server::Answer>(
+    Arrives<server::PeerRequest>("a question arrived at a node that no longer led",
+                                 [](const Observation& s, const server::PeerRequest&) {
+                                   return !LeadsHere(s) && !s.notes.led.empty();
+                                 }),
+    Arrives<server::PeerReply>(
         "an answer arrived to a question that the node had asked before a restart",
-        [](const Observation& s, const server::Answer& answer) {
+        [](const Observation& s, const server::PeerReply& answer) {
           return answer.boot_id != s.notes.boot_id;
         }),
     {"a client got the error token_from_future", When::kReplies,

@@ -49,11 +49,11 @@ void BlameCheck::Arrived(const protocol::ClientRequest& request) {
 // A forwarded write does not count, because no error may say that nothing was done about that
 // write.
 void BlameCheck::SentToPeer(const server::PeerMessage& message) {
-  const auto* const question = std::get_if<server::Question>(&message.body);
-  if (question == nullptr) return;
-  if (const auto* const read = std::get_if<server::ForwardRead>(&question->ask)) {
+  const auto* const peer_request = std::get_if<server::PeerRequest>(&message.body);
+  if (peer_request == nullptr) return;
+  if (const auto* const read = std::get_if<server::ForwardRead>(&peer_request->ask)) {
     sent_[{message.header.to.id, SubjectOf(server::QueryIn(*read))}] = arrivals_;
-  } else if (std::holds_alternative<server::ReadIndexRequest>(question->ask)) {
+  } else if (std::holds_alternative<server::ReadIndexRequest>(peer_request->ask)) {
     sent_[{message.header.to.id, kReadIndexSubject}] = arrivals_;
   }
 }

@@ -15,7 +15,7 @@ std::optional<check::Violation> JudgeHeldScan(raft::Behavior behavior) {
   cluster.Write("n1", "x", "1");
   cluster.Advance(500);
   cluster.lose = [](const server::PeerMessage& message) {
-    return std::holds_alternative<server::Question>(message.body);
+    return std::holds_alternative<server::PeerRequest>(message.body);
   };
   const protocol::ScanRequest scan{.scan = protocol::Scan{.keys_only = true},
                                    .prefer_follower = false};

@@ -9,8 +9,9 @@ namespace tidemark::simulation {
 namespace {
 
 bool RequestsReadIndex(const server::PeerMessage& message) {
-  const auto* const question = std::get_if<server::Question>(&message.body);
-  return question != nullptr && std::holds_alternative<server::ReadIndexRequest>(question->ask);
+  const auto* const peer_request = std::get_if<server::PeerRequest>(&message.body);
+  return peer_request != nullptr &&
+         std::holds_alternative<server::ReadIndexRequest>(peer_request->ask);
 }
 
 bool IsStaleAnswer(const protocol::Reply& reply) {
@@ -27,7 +28,7 @@ bool IsStaleAnswer(const protocol::Reply& reply) {
 void OutageCheck::BeforeStep(const server::Server& node, absl::Span<const server::Input> inputs) {
   gets_read_index_ = std::ranges::any_of(inputs, [&](const server::Input& input) {
     const auto* const message = std::get_if<server::PeerMessage>(&input);
-    const auto* const answer = message ? std::get_if<server::Answer>(&message->body) : nullptr;
+    const auto* const answer = message ? std::get_if<server::PeerReply>(&message->body) : nullptr;
     return answer != nullptr && std::holds_alternative<server::ReadIndexReply>(answer->result) &&
            answer->boot_id == node.raft().identity().boot_id.value() &&
            message->header.from.id == node.raft().leader() &&

@@ -1,7 +1,7 @@
 // Describe() functions (common/base/described.h) for forwarded requests and their replies. They
 // define the JSON names, the binary type numbers, and the field order of both encodings.
-#ifndef TIDEMARK_NODE_WIRE_PEER_QUESTION_FIELDS_H_
-#define TIDEMARK_NODE_WIRE_PEER_QUESTION_FIELDS_H_
+#ifndef TIDEMARK_NODE_WIRE_PEER_PEER_REQUEST_FIELDS_H_
+#define TIDEMARK_NODE_WIRE_PEER_PEER_REQUEST_FIELDS_H_
 
 #include <cstdint>
 #include <string_view>
@@ -79,8 +79,8 @@ void DescribeNumber(Visitor& visit, FieldRef<Visitor, uint64_t> boot_id,
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Question> question) {
-  auto& [boot_id, number, ask] = question;
+void Describe(Visitor& visit, FieldRef<Visitor, PeerRequest> peer_request) {
+  auto& [boot_id, number, ask] = peer_request;
   DescribeNumber(visit, boot_id, number);
   std::visit([&visit](auto& one) { Describe(visit, one); }, ask);
 }
@@ -162,7 +162,7 @@ template <typename Visitor>
 void Describe(Visitor& /*visit*/, FieldRef<Visitor, TransferRefused> /*no fields*/) {}
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Answer> answer) {
+void Describe(Visitor& visit, FieldRef<Visitor, PeerReply> answer) {
   auto& [boot_id, number, result] = answer;
   DescribeNumber(visit, boot_id, number);
   std::visit([&visit](auto& one) { Describe(visit, one); }, result);
@@ -181,4 +181,4 @@ void Describe(Visitor& visit, FieldRef<Visitor, StateHash> state) {
 
 }  // namespace tidemark::server
 
-#endif  // TIDEMARK_NODE_WIRE_PEER_QUESTION_FIELDS_H_
+#endif  // TIDEMARK_NODE_WIRE_PEER_PEER_REQUEST_FIELDS_H_
