@@ -16,7 +16,7 @@ namespace {
 constexpr protocol::LogIndex kHighestIndex = protocol::LogIndex{1} << 52;
 
 // Returns why the backup cannot be restored, or null.
-const char* Obstacle(const Backup& backup) {
+const char* RefusalReason(const Backup& backup) {
   const kv::History& history = backup.state->history();
   const Term term = backup.snapshot.last_included.term;
   if (history.empty() || history.cluster() == 0 || history.terms().back().term > term.value()) {
@@ -44,8 +44,8 @@ absl::StatusOr<Backup> ReadBackup(storage::FileSystem* files, const std::string&
   absl::StatusOr<storage::LoadedSnapshot> loaded = storage::LoadSnapshot(files, path);
   if (!loaded.ok()) return loaded.status();
   Backup backup{*std::move(loaded->snapshot), std::move(loaded->machine)};
-  if (const char* obstacle = Obstacle(backup)) {
-    return absl::FailedPreconditionError(Concat(path, " cannot be restored: ", obstacle));
+  if (const char* refusal_reason = RefusalReason(backup)) {
+    return absl::FailedPreconditionError(Concat(path, " cannot be restored: ", refusal_reason));
   }
   return backup;
 }

@@ -118,26 +118,26 @@ absl::StatusOr<storage::NodeStorage> NodeStart::Open() {
   absl::StatusOr<storage::NodeStorage> opened =
       OpenDirectory(options_.force_new_cluster.has_value());
   if (!opened.ok()) return opened;
-  const std::string obstacle = Obstacle(opened->recovered);
+  const std::string refusal_reason = RefusalReason(opened->recovered);
   const server::RolledBack mark = opened->recovered.rolled_back;
-  if (obstacle.empty() && mark.lost.index) {
+  if (refusal_reason.empty() && mark.lost.index) {
     *opened = {};  // releases the directory's lock
     return OpenAnew(mark);
   }
-  if (obstacle.empty()) return opened;
+  if (refusal_reason.empty()) return opened;
   // Do not move the only voter's data aside: a leftover --join flag could discard the cluster's
   // only copy.
   if (IsOnlyVoter(owner_.node_id, *storage::LatestConfiguration(opened->recovered))) {
     return CannotStart(absl::FailedPreconditionError(
-        Concat(obstacle,
+        Concat(refusal_reason,
                ", of which it is the only voter: perhaps nobody else has this data. Start "
                "it without --join, or move the directory away yourself")));
   }
   *opened = {};
-  return OpenToJoin(obstacle);
+  return OpenToJoin(refusal_reason);
 }
 
-std::string NodeStart::Obstacle(const server::Recovered& recovered) const {
+std::string NodeStart::RefusalReason(const server::Recovered& recovered) const {
   const ClusterId cluster = storage::ClusterOf(recovered);
   if (!options_.join || !cluster) return "";
   std::string name;
@@ -147,17 +147,17 @@ std::string NodeStart::Obstacle(const server::Recovered& recovered) const {
   return "";
 }
 
-absl::StatusOr<storage::NodeStorage> NodeStart::OpenToJoin(const std::string& obstacle) {
-  TM_ASSERT(!options_.directory.empty() && !obstacle.empty());
+absl::StatusOr<storage::NodeStorage> NodeStart::OpenToJoin(const std::string& refusal_reason) {
+  TM_ASSERT(!options_.directory.empty() && !refusal_reason.empty());
   const absl::StatusOr<std::string> moved =
       storage::MoveAside(files_, options_.directory, owner_.node_id, storage::Aside::kFormer);
   if (!moved.ok()) return CannotStart(moved.status());
   absl::StatusOr<storage::NodeStorage> opened = OpenDirectory(/*forces=*/false);
   if (!opened.ok()) return opened;
-  opened->notices.insert(
-      opened->notices.begin(),
-      Concat(owner_.node_id, " cannot join with its data: ", obstacle, ". The data was moved to ",
-             *moved, ", and ", owner_.node_id, " begins with an empty directory (--join)"));
+  opened->notices.insert(opened->notices.begin(),
+                         Concat(owner_.node_id, " cannot join with its data: ", refusal_reason,
+                                ". The data was moved to ", *moved, ", and ", owner_.node_id,
+                                " begins with an empty directory (--join)"));
   return opened;
 }
 

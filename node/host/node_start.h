@@ -105,8 +105,8 @@ class NodeStart {
  private:
   absl::StatusOr<storage::NodeStorage> OpenDirectory(bool forces);
   // Returns why the node cannot join its cluster with this data, or an empty string.
-  std::string Obstacle(const server::Recovered& recovered) const;
-  absl::StatusOr<storage::NodeStorage> OpenToJoin(const std::string& obstacle);
+  std::string RefusalReason(const server::Recovered& recovered) const;
+  absl::StatusOr<storage::NodeStorage> OpenToJoin(const std::string& refusal_reason);
   // Sets had_data(). If the node had data but its directory is new, records that fact in the log.
   absl::Status RememberFormerData(storage::NodeStorage* opened);
   absl::Status FindRestored(const server::Recovered& recovered);

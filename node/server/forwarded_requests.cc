@@ -144,12 +144,12 @@ bool ForwardedRequests::AnswersFromState(const Requester& requester, const raft:
 }
 
 void ForwardedRequests::RefuseOrWaitForSpace(const Requester& requester, const ForwardWrite& ask) {
-  if (const auto obstacle = log_.ObstacleTo(ask.command)) {
-    return Answer(requester, CannotAppend{*obstacle});
+  if (const auto refusal_reason = log_.WhyRefused(ask.command)) {
+    return Answer(requester, CannotAppend{*refusal_reason});
   }
   // Drop a command that re-adds a member whose removal is still pending. Its sender retries.
   if (log_.AwaitsRemoval(ask.command)) return;
-  if (!MayWaitForSpace(ask)) return Answer(requester, CannotAppend{Obstacle::kTail});
+  if (!MayWaitForSpace(ask)) return Answer(requester, CannotAppend{RefusalReason::kTail});
   waiting_for_space_.emplace_back(requester, ask);
   waiting_bytes_ += ask.command.size();
   waiting_.insert(requester);

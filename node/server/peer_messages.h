@@ -116,7 +116,7 @@ struct NotLeader {
 };
 
 // Why a leader cannot append a command at the moment.
-enum class Obstacle {
+enum class RefusalReason {
   kDisk,    // the leader's disk is full
   kTail,    // the leader has too many uncommitted entries or waiting writes
   kLevel,   // a member runs an older release that lacks this command
@@ -124,7 +124,7 @@ enum class Obstacle {
 };
 // The leader cannot append the command and has done nothing. The request may be retried.
 struct CannotAppend {
-  Obstacle obstacle = Obstacle::kDisk;
+  RefusalReason refusal_reason = RefusalReason::kDisk;
   bool operator==(const CannotAppend&) const = default;
 };
 

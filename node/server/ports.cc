@@ -71,21 +71,21 @@ bool LogPort::CanAppend(const raft::Payload& command) const {
          !AwaitsRemoval(command);
 }
 
-std::optional<Obstacle> LogPort::ObstacleTo(const raft::Payload& command) const {
-  if (!Allows(command)) return Obstacle::kLevel;
-  if (!KeepsQuorum(command)) return Obstacle::kQuorum;
-  if (disk_full_ && !raft_->transfers() && !DiskHasSpaceFor(command)) return Obstacle::kDisk;
+std::optional<RefusalReason> LogPort::WhyRefused(const raft::Payload& command) const {
+  if (!Allows(command)) return RefusalReason::kLevel;
+  if (!KeepsQuorum(command)) return RefusalReason::kQuorum;
+  if (disk_full_ && !raft_->transfers() && !DiskHasSpaceFor(command)) return RefusalReason::kDisk;
   // The limit on uncommitted entries applies only once this term's first entry is committed. Before
   // that, the leader does not know how many entries are committed.
   const bool tail = !raft_->TailHasSpaceFor(command.size()) && raft_->term_has_begun();
-  return tail ? std::optional(Obstacle::kTail) : std::nullopt;
+  return tail ? std::optional(RefusalReason::kTail) : std::nullopt;
 }
 
-std::optional<Obstacle> LogPort::ObstacleToAny() const {
+std::optional<RefusalReason> LogPort::WhyAllAreRefused() const {
   const bool full = disk_full_ && !raft_->HasSpaceForCommands(kMinSpace);
-  if (full && !raft_->transfers()) return Obstacle::kDisk;
+  if (full && !raft_->transfers()) return RefusalReason::kDisk;
   const bool tail = !raft_->TailHasSpaceFor(0) && raft_->term_has_begun();
-  return tail ? std::optional(Obstacle::kTail) : std::nullopt;
+  return tail ? std::optional(RefusalReason::kTail) : std::nullopt;
 }
 
 bool LogPort::Allows(const raft::Payload& command) const {

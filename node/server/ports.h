@@ -66,10 +66,10 @@ class LogPort {
   // Returns why `command` cannot be appended. Returns nullopt if it can, or if it only has to wait,
   // for example for disk space that is being allocated, for this term's first entry to be
   // committed, or for a leadership transfer to end.
-  std::optional<Obstacle> ObstacleTo(const raft::Payload& command) const;
+  std::optional<RefusalReason> WhyRefused(const raft::Payload& command) const;
   // Returns why not even a short command can be appended. Returns nullopt if one can, or only has
   // to wait.
-  std::optional<Obstacle> ObstacleToAny() const;
+  std::optional<RefusalReason> WhyAllAreRefused() const;
   // Returns whether `command` must wait because it re-adds a member whose removal is still pending.
   // No event signals the end of that wait.
   bool AwaitsRemoval(const raft::Payload& command) const;

@@ -228,15 +228,15 @@ Error TooManyWithOneId(const NodeView& node, size_t max) {
           .retry_after_ms = node.options().follower_wait.ToMillis()};
 }
 
-Error NotAppended(const NodeView& node, Obstacle obstacle) {
-  switch (obstacle) {
-    case Obstacle::kDisk:
+Error NotAppended(const NodeView& node, RefusalReason refusal_reason) {
+  switch (refusal_reason) {
+    case RefusalReason::kDisk:
       return DiskFull(node);
-    case Obstacle::kTail:
+    case RefusalReason::kTail:
       return TailFull(node);
-    case Obstacle::kLevel:
+    case RefusalReason::kLevel:
       return MemberTooOld(node);
-    case Obstacle::kQuorum:
+    case RefusalReason::kQuorum:
       return QuorumLost(node);
   }
   TM_ASSERT(false && "every obstacle is told");

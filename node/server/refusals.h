@@ -37,7 +37,7 @@ protocol::Error TooManyOpen(const NodeView& node);
 // Returns the error for a request whose write id already has `max` open requests.
 protocol::Error TooManyWithOneId(const NodeView& node, size_t max);
 // Returns the error for a write that the leader cannot append.
-protocol::Error NotAppended(const NodeView& node, Obstacle obstacle);
+protocol::Error NotAppended(const NodeView& node, RefusalReason refusal_reason);
 // Returns the error for a membership `change` that the leader has refused because too few voters
 // would be reachable after it. A duplicate of the request may still be accepted, so the outcome is
 // unknown.

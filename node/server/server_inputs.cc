@@ -73,7 +73,9 @@ void Server::Receive(const raft::Header& header, PeerReply& answer) {
   std::visit(
       Overloaded{
           [&](const protocol::ApplyResult& applied) { writes_.Answered(number, applied); },
-          [&](const CannotAppend& refused) { writes_.CannotAppend(number, refused.obstacle); },
+          [&](const CannotAppend& refused) {
+            writes_.CannotAppend(number, refused.refusal_reason);
+          },
           [&](ReadServed& served) { ryw_reads_.Served(number, from, std::move(served)); },
           [&](const ReadRefused& refused) { ryw_reads_.Refused(number, from, refused); },
           [&](const CatchUpReply& reply) { ryw_reads_.CatchUpAnswered(number, from, reply); },

@@ -181,9 +181,9 @@ void Fuzzer::Hear(size_t peer, const server::PeerRequest& peer_request) {
   const Index committed = log_->committed();
   if (const auto* ask = std::get_if<server::ForwardWrite>(&peer_request.ask)) {
     if (Chance(3)) {
-      answer.result = server::CannotAppend{Chance(40)   ? server::Obstacle::kDisk
-                                           : Chance(50) ? server::Obstacle::kTail
-                                                        : server::Obstacle::kQuorum};
+      answer.result = server::CannotAppend{Chance(40)   ? server::RefusalReason::kDisk
+                                           : Chance(50) ? server::RefusalReason::kTail
+                                                        : server::RefusalReason::kQuorum};
       return Post(peer, std::move(answer));
     }
     const raft::LogPosition at{lead_term_, log_->last().index.Next()};

@@ -51,7 +51,7 @@ bool OwnWriter::Persisted(uint64_t sequence) {
   return true;
 }
 
-std::optional<Obstacle> OwnWriter::Propose() {
+std::optional<RefusalReason> OwnWriter::Propose() {
   TM_ASSERT(opening_);
   if (!number_durable_) return std::nullopt;
   // If the writer's registration has arrived in a snapshot, it is already in the state, and no
@@ -64,7 +64,7 @@ std::optional<Obstacle> OwnWriter::Propose() {
       kv::Encode({{}, protocol::OpenWriter{self.id, self.incarnation.value(), number_, bits_}});
   if (node_.leads()) {
     if (appended_in_ == node_.raft().term()) return std::nullopt;
-    if (!log_.CanAppend(command)) return log_.ObstacleTo(command);
+    if (!log_.CanAppend(command)) return log_.WhyRefused(command);
     appended_in_ = node_.raft().term();
     log_.Propose(std::move(command));
     return std::nullopt;

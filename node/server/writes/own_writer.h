@@ -41,7 +41,7 @@ class OwnWriter {
   // nothing until the registration's number is on disk. May be called repeatedly. Returns the
   // obstacle if this node leads and cannot append it.
   // REQUIRES: opening().
-  std::optional<Obstacle> Propose();
+  std::optional<RefusalReason> Propose();
   // Call this when any node's writer registration was applied. May detect that this node's disk was
   // rolled back.
   void Applied(const protocol::OpenWriter& opening, const protocol::Outcome& outcome);

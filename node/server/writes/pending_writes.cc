@@ -55,16 +55,16 @@ void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& t
   }
   if (IsAboveLevel(node_, request.operation) && !(has_clients_id && MayBeInALog(*request.once))) {
     return clients_.Reply(std::move(from),
-                          OfThisTry(NotAppended(node_, Obstacle::kLevel), has_clients_id));
+                          OfThisTry(NotAppended(node_, RefusalReason::kLevel), has_clients_id));
   }
   if (has_clients_id && HasManyOpen(*request.once)) {
     return clients_.Reply(std::move(from),
                           OfThisTry(TooManyWithOneId(node_, kMaxWithOneId), has_clients_id));
   }
-  const std::optional<Obstacle> obstacle = KnownObstacle();
-  if (obstacle && !(has_clients_id && MayBeInALog(*request.once))) {
+  const std::optional<RefusalReason> refusal_reason = KnownRefusal();
+  if (refusal_reason && !(has_clients_id && MayBeInALog(*request.once))) {
     return clients_.Reply(std::move(from),
-                          OfThisTry(NotAppended(node_, *obstacle), has_clients_id));
+                          OfThisTry(NotAppended(node_, *refusal_reason), has_clients_id));
   }
   if (auto* opening = std::get_if<protocol::OpenClient>(&request.operation)) {
     opening->bits = random_bits_.Draw();
@@ -119,8 +119,8 @@ void PendingWrites::ProposeOrForward(Pending* write) {
   // not parse it, and would close the connection.
   if (!log_.MayForward(write->payload)) {
     const bool refuses =
-        node_.log().configuration() != nullptr && MayRefuse(*write, Obstacle::kLevel);
-    return refuses ? Refuse(write, Obstacle::kLevel)
+        node_.log().configuration() != nullptr && MayRefuse(*write, RefusalReason::kLevel);
+    return refuses ? Refuse(write, RefusalReason::kLevel)
                    : pending_.ScheduleRetry(write, node_.NextRetry());
   }
   const size_t size = write->payload.size();
@@ -134,8 +134,8 @@ void PendingWrites::ProposeOrForward(Pending* write) {
   // too.
   const bool may_fit =
       log_.disk_full() && node_.raft().HasSpaceForCommands(size) && StoresNoValue(write->payload);
-  if (!may_fit && node_.now() < no_space_until_ && MayRefuse(*write, reported_obstacle_)) {
-    return Refuse(write, reported_obstacle_);
+  if (!may_fit && node_.now() < no_space_until_ && MayRefuse(*write, reported_refusal_)) {
+    return Refuse(write, reported_refusal_);
   }
   SetMayBeInALog(write);
   pending_.ScheduleRetry(write, window_.NextRetry(size));
@@ -148,10 +148,10 @@ void PendingWrites::ProposeOwn(Pending* write) {
   TM_ASSERT(node_.leads());
   if (QueueBehindEarlier(*write)) return;
   if (!log_.CanAppend(write->payload)) {
-    const std::optional<Obstacle> obstacle = log_.ObstacleTo(write->payload);
-    if (obstacle && MayRefuse(*write, *obstacle)) return Refuse(write, *obstacle);
+    const std::optional<RefusalReason> refusal_reason = log_.WhyRefused(write->payload);
+    if (refusal_reason && MayRefuse(*write, *refusal_reason)) return Refuse(write, *refusal_reason);
     waiting_for_space_.insert(write->number);
-    const bool polls = obstacle == Obstacle::kTail || log_.AwaitsRemoval(write->payload);
+    const bool polls = refusal_reason == RefusalReason::kTail || log_.AwaitsRemoval(write->payload);
     if (polls) pending_.ScheduleRetry(write, node_.NextRetry());
     return;
   }
@@ -323,7 +323,7 @@ void PendingWrites::LeaderChanged() {
 void PendingWrites::ForwardNext() {
   if (node_.leads() || node_.leader().empty()) return;
   // The leader has just reported too many uncommitted entries, and would refuse more writes.
-  if (node_.now() < no_space_until_ && reported_obstacle_ == Obstacle::kTail) return;
+  if (node_.now() < no_space_until_ && reported_refusal_ == RefusalReason::kTail) return;
   while (const std::optional<uint64_t> next = window_.Next()) {
     ProposeOrForward(pending_.Find(*next));
   }
@@ -372,38 +372,38 @@ void PendingWrites::Replaced() {
   });
 }
 
-std::optional<Obstacle> PendingWrites::KnownObstacle() const {
-  if (node_.leads()) return log_.ObstacleToAny();
-  return node_.now() < no_space_until_ ? std::optional(reported_obstacle_) : std::nullopt;
+std::optional<RefusalReason> PendingWrites::KnownRefusal() const {
+  if (node_.leads()) return log_.WhyAllAreRefused();
+  return node_.now() < no_space_until_ ? std::optional(reported_refusal_) : std::nullopt;
 }
 
 // Returns whether the write may be refused as not executed. That requires that it is in no log. A
 // write that has already queued for forwarding keeps waiting if the obstacle is just too many
 // uncommitted entries.
-bool PendingWrites::MayRefuse(const Pending& write, Obstacle obstacle) {
-  return !write.may_be_in_a_log && (!write.has_waited || obstacle != Obstacle::kTail);
+bool PendingWrites::MayRefuse(const Pending& write, RefusalReason refusal_reason) {
+  return !write.may_be_in_a_log && (!write.has_waited || refusal_reason != RefusalReason::kTail);
 }
 
-void PendingWrites::Refuse(Pending* write, Obstacle obstacle) {
+void PendingWrites::Refuse(Pending* write, RefusalReason refusal_reason) {
   TM_ASSERT(!write->may_be_in_a_log);
-  GiveUp(write, NotAppended(node_, obstacle));
+  GiveUp(write, NotAppended(node_, refusal_reason));
 }
 
-void PendingWrites::RefuseWithoutId(Obstacle obstacle) {
+void PendingWrites::RefuseWithoutId(RefusalReason refusal_reason) {
   for (const uint64_t number : std::exchange(without_id_, {})) {
-    GiveUp(pending_.Find(number), NotAppended(node_, obstacle));
+    GiveUp(pending_.Find(number), NotAppended(node_, refusal_reason));
   }
 }
 
 // Handles the leader's reply that it cannot append. The forwarded write stays pending, because
 // another copy of it may still be appended. For a while, new writes are refused without being
 // forwarded.
-void PendingWrites::CannotAppend(uint64_t number, Obstacle obstacle) {
-  if (obstacle == Obstacle::kQuorum) return RefusedByLeader(number);
-  if (obstacle == Obstacle::kLevel) return;  // specific to this command, so no backoff
+void PendingWrites::CannotAppend(uint64_t number, RefusalReason refusal_reason) {
+  if (refusal_reason == RefusalReason::kQuorum) return RefusedByLeader(number);
+  if (refusal_reason == RefusalReason::kLevel) return;  // specific to this command, so no backoff
   no_space_until_ = node_.NextRetry();
-  reported_obstacle_ = obstacle;
-  if (writer_.asked_as(number)) RefuseWithoutId(obstacle);
+  reported_refusal_ = refusal_reason;
+  if (writer_.asked_as(number)) RefuseWithoutId(refusal_reason);
 }
 
 // Fails a membership change that the leader has refused. It does not wait for voters that may never
@@ -436,7 +436,8 @@ void PendingWrites::Persisted(uint64_t sequence) {
 
 void PendingWrites::ProposeOpening() {
   if (!writer_.opening()) return;
-  if (const std::optional<Obstacle> obstacle = writer_.Propose()) RefuseWithoutId(*obstacle);
+  if (const std::optional<RefusalReason> refusal_reason = writer_.Propose())
+    RefuseWithoutId(*refusal_reason);
   GiveIdsToWaiting();
 }
 

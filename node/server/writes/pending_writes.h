@@ -52,7 +52,7 @@ class PendingWrites {
   // The leader has replied to request `number` with the outcome of the write.
   void Answered(uint64_t number, const protocol::ApplyResult& applied);
   // The leader has replied to request `number` that it cannot append the write.
-  void CannotAppend(uint64_t number, Obstacle obstacle);
+  void CannotAppend(uint64_t number, RefusalReason refusal_reason);
   // If this node leads, retries the writes that it could not append, and may refuse them. Call it
   // when the free space or the backpressure has changed, the term's first entry was committed, or a
   // leadership transfer failed.
@@ -141,15 +141,15 @@ class PendingWrites {
     if (has_queued_) RetryAppending();
   }
   void SetMayBeInALog(Pending* write);
-  std::optional<Obstacle> KnownObstacle() const;
-  static bool MayRefuse(const Pending& write, Obstacle obstacle);
+  std::optional<RefusalReason> KnownRefusal() const;
+  static bool MayRefuse(const Pending& write, RefusalReason refusal_reason);
   // Refuses a write that was never proposed.
-  void Refuse(Pending* write, Obstacle obstacle);
+  void Refuse(Pending* write, RefusalReason refusal_reason);
   // The leader has refused the membership change `number`, because too few voters would be
   // reachable.
   void RefusedByLeader(uint64_t number);
   // Refuses all writes that still wait for this node's writer registration.
-  void RefuseWithoutId(Obstacle obstacle);
+  void RefuseWithoutId(RefusalReason refusal_reason);
 
   // Answers the client with the outcome of `command`, which is the decoded write.
   void Finish(Pending* pending, const protocol::Command& command,
@@ -185,7 +185,7 @@ class PendingWrites {
   // The leader has reported that it cannot append. Until this time, new writes are refused without
   // being forwarded.
   Time no_space_until_;
-  Obstacle reported_obstacle_ = Obstacle::kDisk;
+  RefusalReason reported_refusal_ = RefusalReason::kDisk;
   // Client-chosen ids that this node proposed or forwarded, and whose outcome is unknown. With the
   // ids in the log, they show which writes may still be executed, even if a retry is refused.
   std::set<protocol::WriteName> open_ids_;

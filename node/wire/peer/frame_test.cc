@@ -186,7 +186,8 @@ std::string NumbersOf(const Cases& cases) {
 TEST(Frame, HasTheseNumbersForGood) {
   EXPECT_EQ(NumbersOf(raft::kElectionKinds), "1 pre_vote, 2 election, 3 bootstrap, 4 transfer");
   EXPECT_EQ(NumbersOf(raft::kEntryBodies), "1 no_op, 2 configuration, 3 command");
-  EXPECT_EQ(NumbersOf(server::kObstacles), "1 no_room, 2 overloaded, 3 older_member, 4 no_quorum");
+  EXPECT_EQ(NumbersOf(server::kRefusalReasons),
+            "1 no_room, 2 overloaded, 3 older_member, 4 no_quorum");
   EXPECT_EQ(NumbersOf(kMemberRoles), "1 voter, 2 learner");
   EXPECT_EQ(NumbersOf(kLimits),
             "1 max_line_bytes, 2 max_key_bytes, 3 max_value_bytes, 4 max_answer_bytes");

@@ -89,20 +89,20 @@ void Describe(Visitor& visit, FieldRef<Visitor, PeerRequest> peer_request) {
 
 // Returns the number and name that peer messages use for a reason why the leader cannot accept a
 // write.
-constexpr CaseLabel LabelOf(Obstacle obstacle) {
-  switch (obstacle) {
-    case Obstacle::kDisk:
+constexpr CaseLabel LabelOf(RefusalReason refusal_reason) {
+  switch (refusal_reason) {
+    case RefusalReason::kDisk:
       return {1, "no_room"};
-    case Obstacle::kTail:
+    case RefusalReason::kTail:
       return {2, "overloaded"};
-    case Obstacle::kLevel:
+    case RefusalReason::kLevel:
       return {3, "older_member"};
-    case Obstacle::kQuorum:
+    case RefusalReason::kQuorum:
       return {4, "no_quorum"};
   }
   return {};
 }
-inline constexpr Cases<Obstacle> kObstacles(LabelOf);
+inline constexpr Cases<RefusalReason> kRefusalReasons(LabelOf);
 
 constexpr CaseLabel LabelOf(const ReadServed*) { return {65, "read_served"}; }
 constexpr CaseLabel LabelOf(const ReadRefused*) { return {66, "read_refused"}; }
@@ -154,8 +154,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, NotLeader> not_leader) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, CannotAppend> refused) {
-  auto& [obstacle] = refused;
-  DescribeCase(visit, "reason", obstacle, kObstacles);
+  auto& [refusal_reason] = refused;
+  DescribeCase(visit, "reason", refusal_reason, kRefusalReasons);
 }
 
 template <typename Visitor>

@@ -335,11 +335,11 @@ TEST(PeerMessage, AnswersWithBootIdAndNumber) {
                R"(, "committed": 0, "of_cluster": null, "confirmed": false)");
   ExpectAnswer(server::NotLeader{"n3"}, "not_leader", R"(, "leader": "n3")");
   ExpectAnswer(server::NotLeader{}, "not_leader", R"(, "leader": null)");
-  ExpectAnswer(server::CannotAppend{server::Obstacle::kDisk}, "no_room",
+  ExpectAnswer(server::CannotAppend{server::RefusalReason::kDisk}, "no_room",
                R"(, "reason": "no_room")");
-  ExpectAnswer(server::CannotAppend{server::Obstacle::kTail}, "no_room",
+  ExpectAnswer(server::CannotAppend{server::RefusalReason::kTail}, "no_room",
                R"(, "reason": "overloaded")");
-  ExpectAnswer(server::CannotAppend{server::Obstacle::kQuorum}, "no_room",
+  ExpectAnswer(server::CannotAppend{server::RefusalReason::kQuorum}, "no_room",
                R"(, "reason": "no_quorum")");
   ExpectAnswer(server::TransferRefused{}, "transfer_refused", "");
 }
