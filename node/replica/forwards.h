@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "node/replica/polls.h"
-#include "node/server/reads/waiting_reads.h"
+#include "node/server/reads/waiting_table.h"
 #include "node/server/reply_port.h"
 
 namespace tidemark::replica {
@@ -89,9 +89,9 @@ class Forwards {
   Polls& polls_;
   server::LinkShare& share_;
 
-  server::WaitingReads<Forward> open_;
-  server::WaitingReads<Forward>::Queue<Time> by_time_{&open_};
-  server::WaitingReads<Forward>::Queue<std::string> polls_by_client_{&open_};
+  server::WaitingTable<Forward> open_;
+  server::WaitingTable<Forward>::Queue<Time> by_time_{&open_};
+  server::WaitingTable<Forward>::Queue<std::string> polls_by_client_{&open_};
   std::map<std::string, OpenWrites> writes_by_client_;
   std::vector<OpenRequest> returned_;
   // The connections that have carried reads counted by LinkShare, the bandwidth limiter.

@@ -73,7 +73,7 @@ void Freshness::WantFreshAsOf(Time time) {
   if (!IsFreshAsOf(time) && asked_for_ < time) wanted_ = std::max(wanted_.value_or(time), time);
 }
 
-server::Confirmation Freshness::Confirm(server::Moment arrival) {
+server::Confirmation Freshness::Confirm(server::StepTime arrival) {
   if (confirmed_ >= arrival.step) return server::Confirmation::kConfirmed;
   if (!confirms_) return server::Confirmation::kUnavailable;
   confirmation_wanted_ = std::max(confirmation_wanted_, arrival.step);

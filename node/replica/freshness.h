@@ -85,8 +85,8 @@ class Freshness final : public server::FreshnessSource {
   // server::FreshnessSource overrides:
   std::optional<Time> FreshAsOf() const override { return fresh_as_of_; }
   void WantFreshAsOf(Time time) override;
-  server::Moment Arrival() const override { return {store_.now(), queries_ + 1}; }
-  server::Confirmation Confirm(server::Moment arrival) override;
+  server::StepTime Arrival() const override { return {store_.now(), queries_ + 1}; }
+  server::Confirmation Confirm(server::StepTime arrival) override;
   void DescribeSource(protocol::FreshnessOk* answer) const override;
 
  private:

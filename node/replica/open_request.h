@@ -37,9 +37,9 @@ struct Poll : server::Poll {
 struct OpenRequest {
   protocol::ClientRequest request;
   Time expires;
-  Time arrived;               // arrival time; reset on a retry, and when a long poll wakes up
-  server::Moment to_confirm;  // a linearizable read must see all writes before this moment
-  int64_t number = 0;         // the request's key in the table where it waits
+  Time arrived;                 // arrival time; reset on a retry, and when a long poll wakes up
+  server::StepTime to_confirm;  // a linearizable read must see all writes before this moment
+  int64_t number = 0;           // the request's key in the table where it waits
   // If this is a write that arrived while a long poll had no start point yet, its id in
   // LaterWrites. Otherwise 0.
   uint64_t later_write = 0;

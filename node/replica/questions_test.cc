@@ -126,7 +126,7 @@ TEST_F(FreshnessQuestions, ForConfirmationsOverlapFourToAnAnswer) {
 }
 
 TEST_F(FreshnessQuestions, ConfirmOnlyIfBothSidesSaySo) {
-  const server::Moment arrival = freshness_.Arrival();
+  const server::StepTime arrival = freshness_.Arrival();
   Await();
   Answer(2);
   Answer(1, {At(10), Ms(0)});
@@ -142,7 +142,7 @@ TEST_F(FreshnessQuestions, ConfirmOnlyIfBothSidesSaySo) {
 }
 
 TEST_F(FreshnessQuestions, AreAskedAgainAtANewUpstream) {
-  const server::Moment arrival = freshness_.Arrival();
+  const server::StepTime arrival = freshness_.Arrival();
   freshness_.Confirm(arrival);
   freshness_.WantFreshAsOf(arrival.at);
   Await();

@@ -77,7 +77,7 @@ void Reads::Decide(OpenRequest* open) {
   // At a lazy replica (which serves outdated data on purpose), wait for a read index first, so that
   // the replica has caught up. Otherwise timing would decide whether the read gets outdated data or
   // is forwarded.
-  if (const server::Moment arrival = open->to_confirm; IsLazy(read)) {
+  if (const server::StepTime arrival = open->to_confirm; IsLazy(read)) {
     const Time until =
         std::min({open->arrived + options_.outage_after, freshness_.outage_at(), open->expires});
     if (store_.now() < until && freshness_.Confirm(arrival) == server::Confirmation::kPending)
@@ -430,7 +430,7 @@ void Reads::Advance() {
       DecideAgain(postponed_.Find(kind));
   }
   const auto is_fresh = [this](Time time) { return freshness_.IsFreshAsOf(time); };
-  const auto is_answered = [this](server::Moment arrival) {
+  const auto is_answered = [this](server::StepTime arrival) {
     return freshness_.Confirm(arrival) != server::Confirmation::kPending;
   };
   while (OpenRequest* const open = by_index_.TakeUpTo(store_.applied())) DecideAgain(open);

@@ -55,7 +55,7 @@ class Reads {
  private:
   using Read = server::Read;
   template <typename Key>
-  using Queue = server::WaitingReads<OpenRequest>::Queue<Key>;
+  using Queue = server::WaitingTable<OpenRequest>::Queue<Key>;
 
   // These answer, forward or queue `open`, which must not be in `waiting_`. `read` points into
   // `open`.
@@ -104,11 +104,11 @@ class Reads {
   LazyCopy* const lazy_;
 
   int64_t next_number_ = 0;
-  server::WaitingReads<OpenRequest> waiting_;
+  server::WaitingTable<OpenRequest> waiting_;
   Queue<Time> by_time_{&waiting_};
   Queue<Index> by_index_{&waiting_};
   Queue<Time> by_freshness_{&waiting_};
-  Queue<server::Moment> by_confirmation_{&waiting_};
+  Queue<server::StepTime> by_confirmation_{&waiting_};
   Queue<uint64_t> by_write_{&waiting_};  // polls that wait for a write's result
   // Reads that wait because this step has used up its budget of reply bytes.
   Queue<server::RequestClass> postponed_{&waiting_};

@@ -181,21 +181,33 @@ ReplyBody WriteReply(const protocol::Command& command, const protocol::Outcome& 
 
 namespace {
 
-enum class Asks { kWrite, kCas, kDelete, kTxn, kWriter, kClient, kFate, kMember, kTick, kLimit };
+enum class OperationKind {
+  kWrite,
+  kCas,
+  kDelete,
+  kTxn,
+  kWriter,
+  kClient,
+  kFate,
+  kMember,
+  kTick,
+  kLimit
+};
 
-Asks WhatIsAsked(const protocol::Operation& operation) {
-  return std::visit(Overloaded{[](const protocol::Write&) { return Asks::kWrite; },
-                               [](const protocol::Cas&) { return Asks::kCas; },
-                               [](const protocol::Delete&) { return Asks::kDelete; },
-                               [](const protocol::Txn&) { return Asks::kTxn; },
-                               [](const protocol::OpenWriter&) { return Asks::kWriter; },
-                               [](const protocol::OpenClient&) { return Asks::kClient; },
-                               [](const protocol::Fate&) { return Asks::kFate; },
-                               [](const protocol::ChangeMember&) { return Asks::kMember; },
-                               [](const protocol::SetLimit&) { return Asks::kLimit; },
-                               [](const protocol::LimitKeptReads&) { return Asks::kLimit; },
-                               [](const protocol::Tick&) { return Asks::kTick; }},
-                    operation);
+OperationKind KindOfOperation(const protocol::Operation& operation) {
+  return std::visit(
+      Overloaded{[](const protocol::Write&) { return OperationKind::kWrite; },
+                 [](const protocol::Cas&) { return OperationKind::kCas; },
+                 [](const protocol::Delete&) { return OperationKind::kDelete; },
+                 [](const protocol::Txn&) { return OperationKind::kTxn; },
+                 [](const protocol::OpenWriter&) { return OperationKind::kWriter; },
+                 [](const protocol::OpenClient&) { return OperationKind::kClient; },
+                 [](const protocol::Fate&) { return OperationKind::kFate; },
+                 [](const protocol::ChangeMember&) { return OperationKind::kMember; },
+                 [](const protocol::SetLimit&) { return OperationKind::kLimit; },
+                 [](const protocol::LimitKeptReads&) { return OperationKind::kLimit; },
+                 [](const protocol::Tick&) { return OperationKind::kTick; }},
+      operation);
 }
 
 bool HasCondition(const protocol::Operation& operation, uint32_t op) {
@@ -211,16 +223,17 @@ bool HasCondition(const protocol::Operation& operation, uint32_t op) {
 }  // namespace
 
 bool CanComeOf(const protocol::Operation& operation, const protocol::Result& result) {
-  const Asks asks = WhatIsAsked(operation);
-  const bool cas = asks == Asks::kCas;
-  const bool txn = asks == Asks::kTxn;
-  const bool deletes = asks == Asks::kDelete;
-  const bool puts = asks == Asks::kWrite || cas;
+  const OperationKind asks = KindOfOperation(operation);
+  const bool cas = asks == OperationKind::kCas;
+  const bool txn = asks == OperationKind::kTxn;
+  const bool deletes = asks == OperationKind::kDelete;
+  const bool puts = asks == OperationKind::kWrite || cas;
   return std::visit(
       Overloaded{[&](const protocol::Done&) {
-                   return puts || deletes || asks == Asks::kMember || asks == Asks::kLimit;
+                   return puts || deletes || asks == OperationKind::kMember ||
+                          asks == OperationKind::kLimit;
                  },
-                 [&](const protocol::MemberRefused&) { return asks == Asks::kMember; },
+                 [&](const protocol::MemberRefused&) { return asks == OperationKind::kMember; },
                  [&](const protocol::TxnDone&) { return txn; },
                  [&](const protocol::ReadsForgotten&) { return txn; },
                  [&](const protocol::KeyMissing&) { return cas || deletes; },
@@ -232,8 +245,8 @@ bool CanComeOf(const protocol::Operation& operation, const protocol::Result& res
                  },
                  [&](const protocol::TooLarge&) { return puts || txn; },
                  [&](const protocol::DataFull&) { return puts || txn; },
-                 [&](const protocol::Opened&) { return asks == Asks::kClient; },
-                 [&](const protocol::Fated&) { return asks == Asks::kFate; },
+                 [&](const protocol::Opened&) { return asks == OperationKind::kClient; },
+                 [&](const protocol::Fated&) { return asks == OperationKind::kFate; },
                  [](const protocol::OpeningVoid&) { return false; },
                  [](const protocol::WriterClosed&) { return true; },
                  [](const protocol::OutcomeForgotten&) { return true; },

@@ -99,13 +99,13 @@ bool SessionGate::AdmitSlowly(ClientRequest* request) {
       !node_.state().history().Skipped(poll->last_write_index.value())) {
     poll->last_write_index = *request->seen_index;
   }
-  const Moment now = freshness_.RequiredFreshness(Duration());
+  const StepTime now = freshness_.RequiredFreshness(Duration());
   const Decision decision = Judge(request, now);
   if (decision == Decision::kWaits) Wait({std::move(*request), now, node_.NewExpiry()});
   return decision == Decision::kAdmitted;
 }
 
-SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived) {
+SessionGate::Decision SessionGate::Judge(ClientRequest* request, StepTime arrived) {
   // Hold back writes while a long poll without `since` waits for this node to apply its first
   // entries. The poll will report only changes after those entries, so it would miss a write among
   // them.
@@ -144,7 +144,8 @@ SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived)
 // Handles a request that needs an unapplied index. Waits until this node is up to date as of the
 // request's arrival. If `need` is still not applied then, the client cannot have seen it, so the
 // request is refused.
-SessionGate::Decision SessionGate::JudgeAhead(ClientRequest* request, Index need, Moment arrived) {
+SessionGate::Decision SessionGate::JudgeAhead(ClientRequest* request, Index need,
+                                              StepTime arrived) {
   if (!freshness_.IsFreshAsOf(arrived)) {
     freshness_.Want(arrived);
     retry_at_ = std::min(retry_at_, node_.NextRetry());

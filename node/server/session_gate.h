@@ -48,15 +48,15 @@ class SessionGate {
  private:
   struct Waiting {
     protocol::ClientRequest request;
-    Moment arrived;
+    StepTime arrived;
     Time expires;
   };
   enum class Decision { kAdmitted, kRefused, kWaits };
 
   bool AdmitSlowly(protocol::ClientRequest* request);
-  Decision Judge(protocol::ClientRequest* request, Moment arrived);
+  Decision Judge(protocol::ClientRequest* request, StepTime arrived);
   // Decides on a request whose session needs an index that this node has not applied.
-  Decision JudgeAhead(protocol::ClientRequest* request, Index need, Moment arrived);
+  Decision JudgeAhead(protocol::ClientRequest* request, Index need, StepTime arrived);
   bool HasChanged() const;
   void Wait(Waiting&& waiting);
   Waiting TakeFirst();

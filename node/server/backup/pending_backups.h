@@ -59,7 +59,7 @@ class PendingBackups {
   // A request for the first chunk of a backup.
   struct Beginning {
     protocol::ClientRef from;
-    Moment arrived;
+    StepTime arrived;
     // When the request times out. This applies only until `need` is known; waiting for the snapshot
     // has no time limit.
     Time expires;

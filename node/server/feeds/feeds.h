@@ -33,11 +33,11 @@ class FreshnessSource {
   virtual std::optional<Time> FreshAsOf() const = 0;
   // Signals that a request waits for the data to be fresh as of `time`. May be called repeatedly.
   virtual void WantFreshAsOf(Time time) = 0;
-  // Returns the Moment to record for a request that arrives now.
-  virtual Moment Arrival() const = 0;
+  // Returns the StepTime to record for a request that arrives now.
+  virtual StepTime Arrival() const = 0;
   // Returns whether the data is confirmed as fresh by an upstream request that was sent after
   // `arrival`. Sends such a request if none is in flight.
-  virtual Confirmation Confirm(Moment arrival) = 0;
+  virtual Confirmation Confirm(StepTime arrival) = 0;
   // Fills in the `level`, `leader` and `chain` fields of `answer`, as far as they apply.
   virtual void DescribeSource(protocol::FreshnessOk* answer) const = 0;
 };
@@ -84,7 +84,7 @@ class Feeds {
     protocol::ClientRef from;
     Time arrived;
     Time needs;
-    std::optional<Moment> to_confirm;
+    std::optional<StepTime> to_confirm;
   };
   using Subscribers = std::map<std::string, Subscriber>;  // keyed by the client's name
 

@@ -31,8 +31,8 @@ class Feeding : public ::testing::Test, public FreshnessSource {
 
   std::optional<Time> FreshAsOf() const override { return fresh_as_of_; }
   void WantFreshAsOf(Time time) override { wanted_ = time; }
-  Moment Arrival() const override { return {store_.now(), 1}; }
-  Confirmation Confirm(Moment arrival) override {
+  StepTime Arrival() const override { return {store_.now(), 1}; }
+  Confirmation Confirm(StepTime arrival) override {
     to_confirm_ = arrival;
     return confirmation_;
   }
@@ -91,7 +91,7 @@ class Feeding : public ::testing::Test, public FreshnessSource {
   size_t answered_ = 0;
   bool has_asked_ = false;
   std::optional<Time> fresh_as_of_, wanted_;
-  Moment to_confirm_;
+  StepTime to_confirm_;
   Confirmation confirmation_ = Confirmation::kPending;
 };
 
@@ -327,7 +327,7 @@ TEST_F(Feeding, AnswersAfterASecondWithWhatItKnows) {
 
 TEST_F(Feeding, ConfirmsOnlyWhatItsSourceHasConfirmedSinceTheQuestion) {
   for (const Confirmation result : {Confirmation::kUnavailable, Confirmation::kConfirmed}) {
-    const Moment arrival = Arrival();
+    const StepTime arrival = Arrival();
     fresh_as_of_ = store_.now();
     confirmation_ = Confirmation::kPending;
     Add({.kind = Kind::kFreshness, .confirm = true});

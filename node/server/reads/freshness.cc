@@ -9,21 +9,21 @@ Freshness::Freshness(const NodeView* node, PeerPort* peers, ReadIndexPort* read_
 
 Freshness::~Freshness() = default;
 
-Moment Freshness::RequiredFreshness(Duration bound) const {
+StepTime Freshness::RequiredFreshness(Duration bound) const {
   if (bound == Duration()) return {node_.now(), step_};
   return {node_.now() - OnOwnClock(bound), 0};
 }
 
-bool Freshness::IsFreshAsOf(Moment moment) const {
+bool Freshness::IsFreshAsOf(StepTime moment) const {
   return (fresh_as_of_ && *fresh_as_of_ >= moment) || DecidesAlone();
 }
 
-bool Freshness::AwaitsLeaderFor(Moment moment) const {
+bool Freshness::AwaitsLeaderFor(StepTime moment) const {
   const bool is_answered = !known_.empty() && moment <= asked_.at(known_.rbegin()->second).moment;
   return last_asked_ && *last_asked_ >= moment && !is_answered && !IsFreshAsOf(moment);
 }
 
-Confirmation Freshness::Confirm(Moment arrival) {
+Confirmation Freshness::Confirm(StepTime arrival) {
   if (IsFreshAsOf(arrival)) return Confirmation::kConfirmed;
   Want(arrival);
   return Confirmation::kPending;
@@ -45,7 +45,7 @@ bool Freshness::DecidesAlone() const {
          node_.applied() == raft.commit_index();
 }
 
-void Freshness::Want(Moment moment) {
+void Freshness::Want(StepTime moment) {
   const bool in_flight = last_asked_ && *last_asked_ >= moment &&
                          node_.now() < last_asked_->at + node_.retry_interval();
   if (!in_flight && !node_.leader().empty()) Ask();

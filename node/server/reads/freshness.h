@@ -28,17 +28,17 @@ class Freshness final : public FreshnessSource {
 
   // For a read that arrives now with this staleness bound, returns the moment up to which the state
   // must include all acknowledged writes.
-  Moment RequiredFreshness(Duration bound) const;
-  bool IsFreshAsOf(Moment moment) const;
+  StepTime RequiredFreshness(Duration bound) const;
+  bool IsFreshAsOf(StepTime moment) const;
   // Whether the node has sent the current leader a request that will make it fresh as of `moment`,
   // and is still waiting for the answer.
-  bool AwaitsLeaderFor(Moment moment) const;
+  bool AwaitsLeaderFor(StepTime moment) const;
   // The latest confirmed read index that this node has applied.
   Index read_index() const { return read_index_applied_; }
 
   // Call this while a read waits for IsFreshAsOf(moment). Requests a read index, unless no leader
   // is known or a recent request already covers `moment`.
-  void Want(Moment moment);
+  void Want(StepTime moment);
   // A read with this staleness bound has arrived. For the next few seconds, the node requests read
   // indexes often enough that further reads with this bound need not wait.
   void Expect(Duration bound);
@@ -54,8 +54,8 @@ class Freshness final : public FreshnessSource {
   // The implementation of FreshnessSource.
   std::optional<Time> FreshAsOf() const override;
   void WantFreshAsOf(Time time) override { Want({time, 0}); }
-  Moment Arrival() const override { return RequiredFreshness(Duration()); }
-  Confirmation Confirm(Moment arrival) override;
+  StepTime Arrival() const override { return RequiredFreshness(Duration()); }
+  Confirmation Confirm(StepTime arrival) override;
   void DescribeSource(protocol::FreshnessOk* answer) const override;
 
   // These three functions report the result of a read index request, like those in PendingReads.
@@ -77,7 +77,7 @@ class Freshness final : public FreshnessSource {
 
  private:
   struct Asked {
-    Moment moment;
+    StepTime moment;
     uint64_t read_id = 0;             // Raft's read id if this node led; otherwise zero
     std::optional<Index> read_index;  // set once the leader has confirmed it
     raft::HistoryHash read_hash;
@@ -98,14 +98,14 @@ class Freshness final : public FreshnessSource {
   ReadIndexPort& reads_;
 
   uint64_t step_ = 0;
-  std::optional<Moment> fresh_as_of_;
+  std::optional<StepTime> fresh_as_of_;
   Index read_index_applied_;
 
   // The read index requests sent after `fresh_as_of_`, by request number.
   std::map<uint64_t, Asked> asked_;
   std::map<uint64_t, uint64_t> by_read_id_;
   std::set<std::pair<Index, uint64_t>> known_;  // read indexes that are not applied yet
-  std::optional<Moment> last_asked_;            // when the current leader was last asked
+  std::optional<StepTime> last_asked_;          // when the current leader was last asked
 
   Duration expected_;  // the smallest staleness bound of recent reads
   Time expected_until_;

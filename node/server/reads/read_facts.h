@@ -22,15 +22,15 @@ class ReadFacts {
         confirmations_(*confirmations),
         staleness_(*staleness) {}
 
-  RywSituation SituationOf(const OpenRead& read) const;
+  RywSituation SituationOf(const PendingRywRead& read) const;
   // Returns the error for a read that times out now. REQUIRES: it has not been removed yet.
-  protocol::Error WhyExpired(const OpenRead& read) const;
+  protocol::Error WhyExpired(const PendingRywRead& read) const;
 
  private:
-  bool WaitingHelps(const OpenRead& read) const;
-  bool DefersRedirect(const OpenRead& read) const;
-  bool DefersStaleError(const OpenRead& read) const;
-  Awaited AwaitedBy(const OpenRead& read) const;
+  bool WaitingHelps(const PendingRywRead& read) const;
+  bool DefersRedirect(const PendingRywRead& read) const;
+  bool DefersStaleError(const PendingRywRead& read) const;
+  Awaited AwaitedBy(const PendingRywRead& read) const;
 
   const NodeView& node_;
   const LeaderRequests& requests_;

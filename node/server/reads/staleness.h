@@ -14,13 +14,13 @@ namespace tidemark::server {
 // A clock time plus a step number. The number orders steps that have the same clock time, because a
 // write may be acknowledged between them. A read index request is sent when its step ends, so it
 // comes after all client requests of that step.
-struct Moment {
+struct StepTime {
   Time at;
   uint64_t step = 0;
-  auto operator<=>(const Moment&) const = default;
+  auto operator<=>(const StepTime&) const = default;
 };
 
-// Whether a state is known to include all writes that were acknowledged before a Moment.
+// Whether a state is known to include all writes that were acknowledged before a StepTime.
 enum class Confirmation { kConfirmed, kPending, kUnavailable };
 
 // How long the node keeps requesting read indexes after the last read with a staleness bound.

@@ -5,16 +5,16 @@
 namespace tidemark::server {
 namespace {
 
-bool AcceptsStale(const OpenRead& read) {
+bool AcceptsStale(const PendingRywRead& read) {
   return read.demand.bounds->stale_if_error && read.bound() > Duration();
 }
 
 }  // namespace
 
-StalenessBounds::StalenessBounds(const NodeView* node, Freshness* freshness, OpenReads* waiting)
+StalenessBounds::StalenessBounds(const NodeView* node, Freshness* freshness, WaitingReads* waiting)
     : node_(*node), freshness_(*freshness), by_freshness_(waiting->table()) {}
 
-void StalenessBounds::Arrived(OpenRead* read) {
+void StalenessBounds::Arrived(PendingRywRead* read) {
   const Duration bound = *read->bound();
   const Demand& demand = read->demand;
   read->fresh_as_of = freshness_.RequiredFreshness(bound);
@@ -34,7 +34,7 @@ void StalenessBounds::Arrived(OpenRead* read) {
   read->ends.for_freshness = may_be_stale ? std::max(end, freshness_.outage_at()) : end;
 }
 
-bool StalenessBounds::AwaitFreshness(OpenRead* read) {
+bool StalenessBounds::AwaitFreshness(PendingRywRead* read) {
   if (!MayBeTooOld(*read) || !(read->demand.prefer_follower || node_.leads())) return false;
   by_freshness_.Set(read, read->fresh_as_of);
   freshness_.Want(read->fresh_as_of);
@@ -42,7 +42,7 @@ bool StalenessBounds::AwaitFreshness(OpenRead* read) {
   return true;
 }
 
-bool StalenessBounds::AwaitOutage(const OpenRead& read) {
+bool StalenessBounds::AwaitOutage(const PendingRywRead& read) {
   if (!AcceptsStale(read) || read.demand.prefer_follower || node_.leads()) return false;
   if (!node_.rules().probes_for_outage) return false;
   // A leader that answers the first forwarded request is not also asked for a read index.
@@ -50,16 +50,17 @@ bool StalenessBounds::AwaitOutage(const OpenRead& read) {
   return true;
 }
 
-OpenRead* StalenessBounds::TakeFresh() {
-  return by_freshness_.TakeIf([this](Moment moment) { return freshness_.IsFreshAsOf(moment); });
+PendingRywRead* StalenessBounds::TakeFresh() {
+  return by_freshness_.TakeIf([this](StepTime moment) { return freshness_.IsFreshAsOf(moment); });
 }
 
-std::optional<protocol::ReadBounds> StalenessBounds::BoundsIfStale(const OpenRead& read) const {
+std::optional<protocol::ReadBounds> StalenessBounds::BoundsIfStale(
+    const PendingRywRead& read) const {
   if (!read.demand.bounds->stale_if_error || !freshness_.in_outage()) return std::nullopt;
   return StaleBounds(*read.demand.bounds, freshness_.FreshAsOf(), node_.now());
 }
 
-bool StalenessBounds::AwaitsReadIndex(const OpenRead& read) const {
+bool StalenessBounds::AwaitsReadIndex(const PendingRywRead& read) const {
   return by_freshness_.Has(&read) && MayBeTooOld(read) &&
          freshness_.AwaitsLeaderFor(read.fresh_as_of);
 }

@@ -1,163 +1,128 @@
-// A table of the requests that wait at a node or a read replica, with sorted queues that index the
-// table. Removing a request from the table removes it from all queues.
+// A read between its arrival and its reply, and the table of the reads that have to wait.
 #ifndef TIDEMARK_NODE_SERVER_READS_WAITING_READS_H_
 #define TIDEMARK_NODE_SERVER_READS_WAITING_READS_H_
 
-#include <limits>
-#include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
-#include "common/base/assert.h"
-#include "common/base/time.h"
-#include "node/server/watches/watched_keys.h"
+#include "node/server/node_view.h"
+#include "node/server/reads/staleness.h"
+#include "node/server/reads/verdict.h"
+#include "node/server/reads/waiting_table.h"
+#include "node/server/watches/poll.h"
 
 namespace tidemark::server {
 
-// Each `T` has a unique `number`, and a pointer `poll` that is null except in a request for
-// changes. Pointers to a T are valid until it is removed.
-template <typename T>
+struct PendingRywRead : Read {
+  enum class Asked { kNothing, kForEntries, kToServe };
+
+  // Starts a read for the request `incoming`. `what` points into that request.
+  PendingRywRead(const NodeView& node, protocol::ClientRequest* incoming, const Read& what,
+                 std::unique_ptr<Poll>&& new_poll, uint64_t new_number, RequestClass reply_kind);
+
+  const Token& token() const { return request->session; }
+  const std::optional<Duration>& bound() const { return demand.bounds->max_staleness; }
+  const KeyRead* get() const { return std::get_if<KeyRead>(&query); }
+  bool HasBounds() const {
+    return bound() || demand.bounds->if_behind || demand.bounds->stale_if_error;
+  }
+  bool NeedsLevel2() const { return get() == nullptr || get()->meta || HasBounds(); }
+  bool NeedsCluster() const { return request->from.in_session || get() == nullptr || bound(); }
+  // Returns the token to check against the cluster's history: the session's token, or a long poll's
+  // `since`.
+  const Token& Judged(const NodeView& node) const {
+    return Deciding(node, token(), WatchIn(query));
+  }
+  // Returns the part of the reply that says that `follower` served this read: its name, its applied
+  // index, and how long the read has waited.
+  protocol::ServedByFollower ServedBy(const NodeView& follower,
+                                      std::optional<Index> proved = {}) const {
+    return {follower.self(), follower.applied(), (follower.now() - arrived).ToMillis(), proved};
+  }
+
+  protocol::ClientRequest* request;
+  std::unique_ptr<Poll> poll;  // null, except in a request for changes
+  uint64_t number;             // also identifies the read's requests to the leader
+  RequestClass kind;           // the class whose budget pays for the reply
+  Time arrived;
+  Time expiry;
+  Index need;  // the log index that must be applied to serve this read
+  Waits<Time> ends;
+
+  // Each of the following fields is changed by only one class, which its comment names.
+
+  // Set by WaitingReads: owns `request` while the read waits.
+  std::unique_ptr<protocol::ClientRequest> kept;
+  bool wait_was_shortened = false;  // set by WaitingReads::ShortenWait
+  StepTime fresh_as_of;             // set by StalenessBounds: the freshness that the bound requires
+  struct {
+    Asked asked = Asked::kNothing;  // the unanswered request to the leader
+    protocol::Reason reason = protocol::Reason::kFollowerBehind;  // why the read was forwarded
+    bool is_held_back = false;  // the bandwidth limit delays the forwarding
+    bool was_sent = false;      // forwarded to the current leader
+    Time first_forwarded = Time::Never();
+  } to_leader;  // set by LeaderRequests
+  struct {
+    std::optional<protocol::Explanation> explanation;
+    std::optional<protocol::LogIndex> mod_index_before;  // the key's version before the wait
+  } observed;                                            // set by ReadReplies
+};
+
+// Owns the waiting reads, and tracks when their indexes are applied and when they time out.
 class WaitingReads {
-  using Number = decltype(T::number);
-  struct AnyQueue {
-    AnyQueue() = default;
-    AnyQueue(const AnyQueue&) = delete;
-    virtual ~AnyQueue() = default;
-    virtual void Erase(const T* read) = 0;
-    virtual void CheckInvariants(const WaitingReads& table) const = 0;
-  };
-
  public:
-  // A subset of the table's requests, sorted by a key and then by number. A request is in a queue
-  // at most once.
+  using Table = WaitingTable<PendingRywRead>;
   template <typename Key>
-  class Queue final : AnyQueue {
-   public:
-    explicit Queue(WaitingReads* table) { table->queues_.push_back(this); }
+  using Queue = Table::Queue<Key>;
 
-    void Set(T* read, const Key& key) {
-      Erase(read);
-      places_[read] = order_.emplace(std::pair(key, read->number), read).first;
-    }
-    void Erase(const T* read) override {
-      if (empty()) return;
-      if (const auto place = places_.extract(read)) order_.erase(place.mapped());
-    }
-    // Takes the first request out of this queue if `is_due(its key)`. Otherwise returns null.
-    T* TakeIf(const auto& is_due) {
-      if (empty() || !is_due(order_.begin()->first.first)) return nullptr;
-      T* const read = order_.begin()->second;
-      Erase(read);
-      return read;
-    }
-    T* TakeUpTo(const Key& last) {
-      return TakeIf([&](const Key& key) { return key <= last; });
-    }
-    // Returns the first request with this key, or null.
-    T* Find(const Key& key) const {
-      const auto at = order_.lower_bound({key, std::numeric_limits<Number>::min()});
-      return at != order_.end() && at->first.first == key ? at->second : nullptr;
-    }
-    // Returns the requests with keys from `first` to `last`, both included.
-    std::vector<T*> Between(const Key& first, const Key& last) const {
-      std::vector<T*> reads;
-      auto at = order_.lower_bound({first, std::numeric_limits<Number>::min()});
-      for (; at != order_.end() && at->first.first <= last; ++at) reads.push_back(at->second);
-      return reads;
-    }
-    bool Has(const T* read) const { return places_.contains(read); }
-    const Key& KeyOf(const T* read) const { return places_.at(read)->first.first; }
-    bool empty() const { return order_.empty(); }
-    T* last() const { return empty() ? nullptr : order_.rbegin()->second; }
-    Time deadline() const { return empty() ? Time::Never() : order_.begin()->first.first; }
+  explicit WaitingReads(const NodeView* node);
+  // Returns the table, for constructing a Queue on it. Removing a read from the table removes it
+  // from all queues.
+  Table* table() { return &table_; }
 
-   private:
-    using Order = std::map<std::pair<Key, Number>, T*>;
-    void CheckInvariants(const WaitingReads& table) const override {
-      TM_ASSERT(order_.size() == places_.size());
-      for (const auto& [key, read] : order_) TM_ASSERT(table.Find(key.second) == read && Has(read));
-    }
+  PendingRywRead* Add(PendingRywRead&& incoming);
+  std::unique_ptr<PendingRywRead> Remove(PendingRywRead* read);
+  PendingRywRead* Find(uint64_t number) const { return table_.Find(number); }
+  std::vector<PendingRywRead*> All() const { return table_.All(); }
 
-    Order order_;
-    absl::flat_hash_map<const T*, typename Order::iterator> places_;
-  };
-  struct Usage {
-    size_t count = 0;
-    size_t bytes = 0;
-  };
+  void RaiseNeed(PendingRywRead* read, Index need);
+  // Returns the next read whose required index (`need`) or session token index has now been
+  // applied, or null.
+  PendingRywRead* TakeApplied();
+  // Returns the reads whose session token names an unapplied entry from `first` to `last`.
+  std::vector<PendingRywRead*> WithTokenIn(Index first, Index last) const;
 
-  T* Add(T&& read, size_t bytes) {
-    Entry& entry = entries_[read.number];
-    TM_ASSERT(entry.read == nullptr);
-    entry.usage = read.poll != nullptr ? &polls_ : &others_;
-    ++entry.usage->count;
-    entry.usage->bytes += entry.bytes = bytes;
-    entry.read = std::make_unique<T>(std::move(read));
-    return entry.read.get();
-  }
-  std::unique_ptr<T> Remove(const T* read) {
-    LeaveQueues(read);
-    Entry entry = std::move(entries_.extract(read->number).mapped());
-    --entry.usage->count;
-    entry.usage->bytes -= entry.bytes;
-    return std::move(entry.read);
-  }
-  void LeaveQueues(const T* read) {
-    for (AnyQueue* const queue : queues_) queue->Erase(read);
-    if (read->poll == nullptr) return;
-    if (const auto* watch = std::exchange(entries_.at(read->number).watch, nullptr))
-      by_key_.Remove(*watch, read->number);
-  }
+  // Ends the read's wait for entries at `end`, if that is earlier. Only the first call counts.
+  void ShortenWait(PendingRywRead* read, Time end);
+  // Returns the next read for which one of the time limits in `ends` has passed, or null.
+  PendingRywRead* TakeEndedWait();
+  // Returns the oldest read if it times out at or before `until`, and otherwise null.
+  PendingRywRead* FirstExpired(Time until) const;
+  // Returns the earliest timeout or timer of a waiting read. REQUIRES: !empty().
+  Time deadline() const;
 
-  // Registers `read` so that Watching finds it. `watch` must point into `read`.
-  void AwaitChange(const T* read, const protocol::Watch* watch) {
-    entries_.at(read->number).watch = watch;
-    by_key_.Add(*watch, read->number);
-  }
-  bool AwaitsChange(const T* read) const { return entries_.at(read->number).watch != nullptr; }
-  // Returns the numbers of the requests that wait for a change of `key`.
-  std::vector<uint64_t> Watching(std::string_view key) const { return by_key_.Find(key); }
-
-  // Find() and first() return null if there is no such request.
-  T* Find(Number number) const {
-    const auto found = entries_.find(number);
-    return found == entries_.end() ? nullptr : found->second.read.get();
-  }
-  T* first() const { return entries_.empty() ? nullptr : entries_.begin()->second.read.get(); }
-  std::vector<T*> All() const {
-    std::vector<T*> reads;
-    reads.reserve(size());
-    for (const auto& [number, entry] : entries_) reads.push_back(entry.read.get());
-    return reads;
-  }
-  size_t size() const { return entries_.size(); }
-  size_t bytes() const { return polls_.bytes + others_.bytes; }
-  // Polls for changes are counted apart from other requests, because they have their own limits.
-  const Usage& polls() const { return polls_; }
-  const Usage& others() const { return others_; }
-
-  void CheckInvariants() const {
-    size_t sum = 0;
-    for (const auto& [number, entry] : entries_) sum += entry.bytes;
-    TM_ASSERT(sum == bytes() && polls_.count + others_.count == size());
-    for (const AnyQueue* const queue : queues_) queue->CheckInvariants(*this);
-  }
+  bool empty() const { return table_.size() == 0; }
+  // full(), size() and bytes() leave out long polls, which have their own limits.
+  bool full() const;
+  size_t size() const { return table_.others().count; }
+  size_t bytes() const { return table_.others().bytes; }
+  const Table::Usage& polls() const { return table_.polls(); }
+  // The number of reads that cannot be answered before a cluster is bootstrapped, because their
+  // reply contains the cluster's id or they have a staleness bound.
+  size_t need_cluster() const { return need_cluster_; }
+  void CheckInvariants() const;
 
  private:
-  struct Entry {
-    std::unique_ptr<T> read;
-    Usage* usage = nullptr;
-    size_t bytes = 0;
-    const protocol::Watch* watch = nullptr;  // set while the request is in by_key_
-  };
+  void SetTimer(PendingRywRead* read, Time after);
 
-  std::map<Number, Entry> entries_;
-  std::vector<AnyQueue*> queues_;
-  WatchedKeys by_key_;
-  Usage polls_;
-  Usage others_;
+  const NodeView& node_;
+  Table table_;
+  Queue<Index> by_need_;   // reads whose `need` is not applied yet
+  Queue<Index> by_token_;  // reads whose token's index is not applied yet
+  Queue<Time> by_timer_;   // ordered by each read's next time limit in `ends`
+  size_t need_cluster_ = 0;
 };
 
 }  // namespace tidemark::server

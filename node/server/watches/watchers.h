@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/server/reads/waiting_reads.h"
+#include "node/server/reads/waiting_table.h"
 #include "node/server/watches/poll.h"
 
 namespace tidemark::server {
@@ -58,11 +58,11 @@ class Watchers {
 
   const StoreView& node_;
   uint64_t next_number_ = 0;
-  WaitingReads<Watcher> all_;
-  WaitingReads<Watcher>::Queue<Time> by_time_;
-  WaitingReads<Watcher>::Queue<std::string> by_client_;
-  WaitingReads<Watcher>::Queue<uint64_t> evictable_;  // watchers whose clients left, oldest first
-  WaitingReads<Watcher>::Queue<uint64_t> woken_;      // in the order of waking
+  WaitingTable<Watcher> all_;
+  WaitingTable<Watcher>::Queue<Time> by_time_;
+  WaitingTable<Watcher>::Queue<std::string> by_client_;
+  WaitingTable<Watcher>::Queue<uint64_t> evictable_;  // watchers whose clients left, oldest first
+  WaitingTable<Watcher>::Queue<uint64_t> woken_;      // in the order of waking
   // The clients that have left most recently, and whether each can still read replies.
   std::map<std::string, bool> left_;
   std::deque<std::string> left_in_order_;

@@ -1,4 +1,4 @@
-#include "node/server/reads/open_reads.h"
+#include "node/server/reads/waiting_reads.h"
 
 #include <algorithm>
 
@@ -6,8 +6,9 @@
 
 namespace tidemark::server {
 
-OpenRead::OpenRead(const NodeView& node, protocol::ClientRequest* incoming, const Read& what,
-                   std::unique_ptr<Poll>&& new_poll, uint64_t new_number, RequestClass reply_kind)
+PendingRywRead::PendingRywRead(const NodeView& node, protocol::ClientRequest* incoming,
+                               const Read& what, std::unique_ptr<Poll>&& new_poll,
+                               uint64_t new_number, RequestClass reply_kind)
     : Read(what),
       request(incoming),
       poll(std::move(new_poll)),
@@ -22,10 +23,10 @@ OpenRead::OpenRead(const NodeView& node, protocol::ClientRequest* incoming, cons
   ends = {wait_ends, demand.max_wait ? wait_ends : Time::Never(), Time::Never()};
 }
 
-OpenReads::OpenReads(const NodeView* node)
+WaitingReads::WaitingReads(const NodeView* node)
     : node_(*node), by_need_(&table_), by_token_(&table_), by_timer_(&table_) {}
 
-OpenRead* OpenReads::Add(OpenRead&& incoming) {
+PendingRywRead* WaitingReads::Add(PendingRywRead&& incoming) {
   // The fixed overhead in bytes that a waiting read counts against max_waiting_bytes. It is a
   // constant, not a sizeof, so that recorded runs replay unchanged. Long polls count no overhead,
   // because their number is limited.
@@ -33,7 +34,7 @@ OpenRead* OpenReads::Add(OpenRead&& incoming) {
   constexpr size_t kBytesOfScan = 1'056;
   const size_t fixed = incoming.poll ? 0 : incoming.get() != nullptr ? kBytesOfGet : kBytesOfScan;
   const size_t bytes = fixed + HeldBytes(*incoming.request);
-  OpenRead* const read = table_.Add(std::move(incoming), bytes);
+  PendingRywRead* const read = table_.Add(std::move(incoming), bytes);
   read->kept = std::make_unique<protocol::ClientRequest>(std::move(*read->request));
   read->request = read->kept.get();
   static_cast<Read&>(*read) = *ReadIn(read->request->body);
@@ -45,59 +46,62 @@ OpenRead* OpenReads::Add(OpenRead&& incoming) {
   return read;
 }
 
-std::unique_ptr<OpenRead> OpenReads::Remove(OpenRead* read) {
+std::unique_ptr<PendingRywRead> WaitingReads::Remove(PendingRywRead* read) {
   need_cluster_ -= read->NeedsCluster() ? 1 : 0;
   return table_.Remove(read);
 }
 
-void OpenReads::RaiseNeed(OpenRead* read, Index need) {
+void WaitingReads::RaiseNeed(PendingRywRead* read, Index need) {
   read->need = std::max(read->need, need);
   by_need_.Set(read, read->need);
 }
 
-OpenRead* OpenReads::TakeApplied() {
-  OpenRead* const read = by_need_.TakeUpTo(node_.applied());
+PendingRywRead* WaitingReads::TakeApplied() {
+  PendingRywRead* const read = by_need_.TakeUpTo(node_.applied());
   return read != nullptr ? read : by_token_.TakeUpTo(node_.applied());
 }
 
-std::vector<OpenRead*> OpenReads::WithTokenIn(Index first, Index last) const {
+std::vector<PendingRywRead*> WaitingReads::WithTokenIn(Index first, Index last) const {
   return by_token_.Between(first, last);
 }
 
-void OpenReads::ShortenWait(OpenRead* read, Time end) {
+void WaitingReads::ShortenWait(PendingRywRead* read, Time end) {
   if (std::exchange(read->wait_was_shortened, true)) return;
   read->ends.before_redirect = std::min(read->ends.before_redirect, end);
   SetTimer(read, node_.now());
 }
 
-void OpenReads::SetTimer(OpenRead* read, Time after) {
+void WaitingReads::SetTimer(PendingRywRead* read, Time after) {
   by_timer_.Set(read, FirstAfter(after, {read->ends.before_redirect, read->ends.for_freshness}));
 }
 
-OpenRead* OpenReads::TakeEndedWait() {
+PendingRywRead* WaitingReads::TakeEndedWait() {
   const Time due = by_timer_.deadline();
   if (due > node_.now()) return nullptr;
-  OpenRead* const read = by_timer_.Find(due);
+  PendingRywRead* const read = by_timer_.Find(due);
   SetTimer(read, due);
   return read;
 }
 
-OpenRead* OpenReads::FirstExpired(Time until) const {
+PendingRywRead* WaitingReads::FirstExpired(Time until) const {
   return !empty() && table_.first()->expiry <= until ? table_.first() : nullptr;
 }
 
-Time OpenReads::deadline() const { return std::min(table_.first()->expiry, by_timer_.deadline()); }
+Time WaitingReads::deadline() const {
+  return std::min(table_.first()->expiry, by_timer_.deadline());
+}
 
-bool OpenReads::full() const {
+bool WaitingReads::full() const {
   return size() >= node_.options().max_waiting_reads ||
          bytes() >= node_.options().max_waiting_bytes;
 }
 
-void OpenReads::CheckInvariants() const {
+void WaitingReads::CheckInvariants() const {
   table_.CheckInvariants();
-  const std::vector<OpenRead*> all = All();
-  TM_ASSERT(std::cmp_equal(std::ranges::count_if(all, &OpenRead::NeedsCluster), need_cluster_));
-  for (const OpenRead* const read : all)
+  const std::vector<PendingRywRead*> all = All();
+  TM_ASSERT(
+      std::cmp_equal(std::ranges::count_if(all, &PendingRywRead::NeedsCluster), need_cluster_));
+  for (const PendingRywRead* const read : all)
     TM_ASSERT(by_need_.Has(read) == (read->need > node_.applied()));
 }
 
