@@ -19,18 +19,21 @@ class DataLimit {
   uint64_t max_bytes() const { return max_bytes_; }
   // The size of the cluster's data as last reported, including keys that this replica lacks.
   uint64_t data_bytes() const { return data_bytes_; }
-  // Call this when the upstream or its control connection has changed. `feeder` may be null.
-  void UpstreamChanged(const Upstream* feeder) {
+  // Call this when the upstream or its control connection has changed. `current_upstream` may be
+  // null.
+  void UpstreamChanged(const Upstream* current_upstream) {
     request_ = 0;
     next_ = port_.now() + kInterval;
-    if (feeder != nullptr && feeder->status()) Take(*feeder->status());
+    if (current_upstream != nullptr && current_upstream->status())
+      Take(*current_upstream->status());
   }
   // Fetches the data size limit sooner. Call this after a log entry that changed no key, since that
   // entry may have set the limit.
   void AskSoon() { next_ = std::min(next_, asked_at_ + kShortestInterval); }
-  void Advance(Upstream* feeder) {
-    if (feeder == nullptr || request_ != 0 || !port_.IsDue(next_)) return;
-    request_ = feeder->Send(Lane::kControl, {.body = protocol::StatusRequest{.meta = true}});
+  void Advance(Upstream* current_upstream) {
+    if (current_upstream == nullptr || request_ != 0 || !port_.IsDue(next_)) return;
+    request_ =
+        current_upstream->Send(Lane::kControl, {.body = protocol::StatusRequest{.meta = true}});
     asked_at_ = port_.now();
     next_ = asked_at_ + kInterval;
   }

@@ -49,7 +49,7 @@ void Failback::Advance() {
   size_t others = 0;
   bool has_trial = false;
   for (Candidate& candidate : upstreams_.all()) {
-    if (&candidate == upstreams_.feeder()) {
+    if (&candidate == upstreams_.current_upstream()) {
       is_better = false;
       continue;
     }
@@ -85,7 +85,7 @@ void Failback::Advance() {
 Candidate* Failback::FindPreferred() {
   if (!subscription_.lag().IsDueToLink()) return nullptr;
   for (Candidate& candidate : upstreams_.all()) {
-    if (&candidate == upstreams_.feeder()) break;
+    if (&candidate == upstreams_.current_upstream()) break;
     if (upstreams_.Avoids(candidate) || !upstreams_.Reach(&candidate, kBetweenQueries)) continue;
     // Skip a candidate that gets its data from this replica, because it cannot have newer data.
     if (candidate.probation.is_downstream) continue;
@@ -98,13 +98,13 @@ Candidate* Failback::FindPreferred() {
 // Switches to `preferred`, and marks all less preferred upstreams as slow so that they are avoided.
 // Their traffic may share a link with that of `preferred`, and keep it from catching up.
 void Failback::ReturnTo(Candidate* preferred) {
-  BlameFeeder();
-  const Candidate& feeder = *upstreams_.feeder();
+  BlameCurrentUpstream();
+  const Candidate& current_upstream = *upstreams_.current_upstream();
   for (Candidate& fallback : upstreams_.all() | std::views::reverse) {
     if (&fallback == preferred) break;
     fallback.slow = true;
-    fallback.backoff_ends = feeder.backoff_ends;
-    fallback.backoff_doublings = feeder.backoff_doublings;
+    fallback.backoff_ends = current_upstream.backoff_ends;
+    fallback.backoff_doublings = current_upstream.backoff_doublings;
   }
   upstreams_.MoveTo(preferred);
 }
@@ -170,7 +170,7 @@ void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
                      error->reason == protocol::Reason::kCompacted;
   // Switch only if the replica still lags, or if `better` is preferred over the current upstream.
   const auto is_either = [&](const Candidate& one) {
-    return &one == better || &one == upstreams_.feeder();
+    return &one == better || &one == upstreams_.current_upstream();
   };
   const bool is_wanted = lags() || &*std::ranges::find_if(upstreams_.all(), is_either) == better;
   const bool has_caught_up = better->probation.outruns && !subscription_.lag().IsDueToLink();
@@ -179,13 +179,13 @@ void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
     return better->Close(Lane::kFeed);
   if (loads) subscription_.LoadAtNextUpstream();
   if (better->probation.outruns) return ReturnTo(better);
-  if (lags()) BlameFeeder();
+  if (lags()) BlameCurrentUpstream();
   upstreams_.MoveTo(better);
 }
 
-void Failback::BlameFeeder() {
+void Failback::BlameCurrentUpstream() {
   const bool is_slow = subscription_.lag().IsDueToLink();
-  if (is_slow) upstreams_.MarkFeederAsSlow();
+  if (is_slow) upstreams_.MarkCurrentUpstreamAsSlow();
   port_.Report(Event::Kind::kUpstreamLost,
                Concat("the upstream ", upstreams_.name(),
                       is_slow ? " sends the changes more slowly than they are written"

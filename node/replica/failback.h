@@ -40,7 +40,7 @@ class Failback {
   bool Outruns(const Candidate& hub) const;
   void BeginTrial(Candidate* better);
   void EndTrial(const protocol::ReplyBody& answer, Candidate* better);
-  void BlameFeeder();
+  void BlameCurrentUpstream();
   void TakeAnswer(const protocol::ReplyBody& answer, Probation* probation);
 
   const Options& options_;

@@ -23,7 +23,7 @@ class ReplicaFailover : public ReplicaFixture {
     for (const int64_t read : reads)
       ASSERT_EQ(Listed(Await(read, 2'000).body), "0") << fleet_.log(name);
   }
-  NodeId FeederOf(const NodeId& name) {
+  NodeId UpstreamOf(const NodeId& name) {
     return fleet_.replica(name).replicas(fleet_.now()).at(0).upstream;
   }
 };
@@ -206,7 +206,7 @@ TEST_F(ReplicaFailover, SiblingsSpreadOverTheAddressesOfANameAndLeaveOneThatHang
   const auto shares_after = [&](int64_t ms) {
     fleet_.Advance(ms);
     std::map<NodeId, int> shares;
-    for (int i = 0; i < 30; ++i) ++shares[FeederOf(Concat("r", i))];
+    for (int i = 0; i < 30; ++i) ++shares[UpstreamOf(Concat("r", i))];
     return shares;
   };
   for (int i = 0; i < 30; ++i) fleet_.Start({.name = Concat("r", i), .upstreams = {"db"}});

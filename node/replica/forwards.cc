@@ -43,13 +43,13 @@ bool IsLarge(const protocol::WriteRequest& write) {
 
 // Whether the answer to `open` may be large. A poll that waits for changes at the upstream counts
 // as large, because its answer's size is neither estimated nor limited.
-bool MayBeLarge(const OpenRequest& open) {
+bool MayBeLarge(const PendingRequest& open) {
   return open.cost ? open.cost->guess.may_be_large : open.poll && !open.LacksPosition();
 }
 
 // Whether to retry a forwarded read. The error in `reply` must look temporary, as during a failover
 // or shutdown, and the read must have retries left.
-bool IsWorthRepeating(const OpenRequest& open, const ReplyBody& reply) {
+bool IsWorthRepeating(const PendingRequest& open, const ReplyBody& reply) {
   using protocol::Reason;
   const auto* const error = std::get_if<protocol::Error>(&reply);
   if (error == nullptr || error->code != ErrorCode::kUnavailable) return false;
@@ -137,7 +137,7 @@ Forwards::Forwards(const Options* options, const server::StoreView* store,
       polls_(*polls),
       share_(*share) {}
 
-void Forwards::Add(OpenRequest&& open) {
+void Forwards::Add(PendingRequest&& open) {
   if (open.request.hops >= kMaxHops) {
     return Fail({std::move(open)},
                 Concat("the request has passed ", kMaxHops, " replicas without reaching a node"));
@@ -282,8 +282,9 @@ void Forwards::RepeatOrFail(Forward&& forward, const std::string& why) {
   returned_.push_back(std::move(forward));
 }
 
-std::vector<OpenRequest> Forwards::TakeIf(const std::function<bool(const OpenRequest&)>& selects) {
-  std::vector<OpenRequest> taken;
+std::vector<PendingRequest> Forwards::TakeIf(
+    const std::function<bool(const PendingRequest&)>& selects) {
+  std::vector<PendingRequest> taken;
   for (const Forward* const open : open_.All()) {
     if (selects(*open)) taken.push_back(Remove(open));
   }
@@ -316,7 +317,7 @@ void Forwards::Handle(UpstreamReply&& input) {
   if (IsWorthRepeating(forward, reply.body)) {
     const Time at = store_.now() +
                     ExponentialBackoff(kFirstRepeatAfter, kLongestRepeatAfter, forward.repeats++);
-    OpenRequest& open = forward;
+    PendingRequest& open = forward;
     if (at < open.expires) return Enter({std::move(open)}, at);
   }
   // Omit the `explain` details if the upstream gave none, as when it rejects a session token at
@@ -325,7 +326,7 @@ void Forwards::Handle(UpstreamReply&& input) {
   Reply(&forward, std::move(reply));
 }
 
-void Forwards::Reply(OpenRequest* open, protocol::Reply&& reply) {
+void Forwards::Reply(PendingRequest* open, protocol::Reply&& reply) {
   polls_.Finish(open, &reply);
   clients_.Reply(std::move(open->request.from), std::move(reply.body), reply.session,
                  open->explanation);

@@ -22,16 +22,16 @@ class Forwards {
            const Upstreams* upstreams, Polls* polls, server::LinkShare* share);
 
   // Forwards the request, or queues it until an upstream is available. Fails it at the hop limit.
-  void Add(OpenRequest&& open);
+  void Add(PendingRequest&& open);
   // Call this when the upstream for forwarded requests has changed, or has gained or lost contact
   // with a leader.
   void RouteChanged();
   // Removes and returns the requests that the caller must dispatch again: unsent requests, retries,
   // and long polls that continue. RouteChanged, Handle and Expire produce them.
-  std::vector<OpenRequest> TakeReturned() { return std::exchange(returned_, {}); }
+  std::vector<PendingRequest> TakeReturned() { return std::exchange(returned_, {}); }
   // Removes and returns the requests that `selects` accepts. Their upstream replies will be
   // ignored.
-  std::vector<OpenRequest> TakeIf(const std::function<bool(const OpenRequest&)>& selects);
+  std::vector<PendingRequest> TakeIf(const std::function<bool(const PendingRequest&)>& selects);
   // Fails this client's forwarded polls for changes.
   void EndWatchesOf(const std::string& client);
   void Handle(UpstreamReply&& input);
@@ -47,7 +47,7 @@ class Forwards {
   void RefuseWaiting(const std::string& problem);
   // Sends the client an error or an upstream's reply. Replies served from the local copy do not
   // pass through here.
-  void Reply(OpenRequest* open, protocol::Reply&& reply);
+  void Reply(PendingRequest* open, protocol::Reply&& reply);
 
   Time deadline() const { return by_time_.deadline(); }
   size_t size() const { return open_.size(); }
@@ -60,7 +60,7 @@ class Forwards {
  private:
   // A forwarded request. Its `number` is its request id at the upstream, or negative while it is
   // unsent.
-  struct Forward : OpenRequest {
+  struct Forward : PendingRequest {
     Upstream* upstream = nullptr;
     ConnectionId connection = 0;  // zero while unsent
     Time sent_at;
@@ -93,7 +93,7 @@ class Forwards {
   server::WaitingTable<Forward>::Queue<Time> by_time_{&open_};
   server::WaitingTable<Forward>::Queue<std::string> polls_by_client_{&open_};
   std::map<std::string, OpenWrites> writes_by_client_;
-  std::vector<OpenRequest> returned_;
+  std::vector<PendingRequest> returned_;
   // The connections that have carried reads counted by LinkShare, the bandwidth limiter.
   std::set<ConnectionId> reads_connections_;
   int64_t next_unsent_ = INT64_MIN;

@@ -31,9 +31,9 @@ void Upstreams::CheckInvariants(size_t forwarded) const {
   };
   TM_ASSERT(phase_ == Phase::kPausing ? at_ == nullptr : is_known(at_));
   TM_ASSERT(route_ == nullptr ? !can_forward_ : is_known(route_));
-  TM_ASSERT(feeder() == nullptr || route_ != nullptr);
-  TM_ASSERT(feeder() == nullptr || feeder()->status());
-  TM_ASSERT(feeder() != nullptr || !has_worked_);
+  TM_ASSERT(current_upstream() == nullptr || route_ != nullptr);
+  TM_ASSERT(current_upstream() == nullptr || current_upstream()->status());
+  TM_ASSERT(current_upstream() != nullptr || !has_worked_);
   TM_ASSERT(!has_worked_ || failures_ == 0);
   TM_ASSERT((failures_ == 0) == problem_.empty());
   TM_ASSERT(failures_ <= attempts_);
@@ -43,11 +43,11 @@ void Upstreams::CheckInvariants(size_t forwarded) const {
     forwarded -= candidate.forwarded;
     // Only the current upstream has a connection for streaming changes, unless Failback is testing
     // another one.
-    TM_ASSERT(candidate.connection(Lane::kFeed) == 0 || &candidate == feeder() ||
+    TM_ASSERT(candidate.connection(Lane::kFeed) == 0 || &candidate == current_upstream() ||
               candidate.probation.trial != 0);
   }
   // The other components have consumed all notifications from this class.
-  TM_ASSERT(!feeder_changed_);
+  TM_ASSERT(!upstream_changed_);
   TM_ASSERT(!control_changed_);
   TM_ASSERT(!route_changed_);
   TM_ASSERT(lost_.empty());
@@ -67,10 +67,10 @@ void Subscription::CheckInvariants() const {
 
   // With an upstream, the replica is either checking its last log entry against that upstream
   // (`probe_`) or subscribed to it (`feed_`).
-  const Upstream* const feeder = upstreams_.feeder();
-  TM_ASSERT((feeder != nullptr) == (probe_ != 0 || feed_ != 0));
+  const Upstream* const current_upstream = upstreams_.current_upstream();
+  TM_ASSERT((current_upstream != nullptr) == (probe_ != 0 || feed_ != 0));
   TM_ASSERT(probe_ == 0 || feed_ == 0);
-  TM_ASSERT(feeder == nullptr || feed_ == feeder->connection(Lane::kFeed));
+  TM_ASSERT(current_upstream == nullptr || feed_ == current_upstream->connection(Lane::kFeed));
   TM_ASSERT(feed_ != 0 ? Target() != nullptr : !receives());
 }
 

@@ -6,7 +6,7 @@ namespace tidemark::replica {
 
 constexpr Duration kLongestWaitForPosition = Duration::Millis(1'000);
 
-void Polls::Arrived(OpenRequest* open) {
+void Polls::Arrived(PendingRequest* open) {
   protocol::ClientRequest& request = open->request;
   if (std::holds_alternative<protocol::WriteRequest>(request.body) &&
       writes_.Arrived(++last_write_))
@@ -32,7 +32,7 @@ void Polls::Arrived(OpenRequest* open) {
     poll.begins_by = store_.now() + kLongestWaitForPosition;
 }
 
-bool Polls::BeginsWith(const protocol::ChangePage& page, OpenRequest* open) const {
+bool Polls::BeginsWith(const protocol::ChangePage& page, PendingRequest* open) const {
   Poll& poll = *open->poll;
   poll.position_due = poll.begins_by = Time::Never();
   // Before it starts, a long poll may have to wait for the log indexes of writes that arrived after
@@ -48,7 +48,7 @@ bool Polls::BeginsWith(const protocol::ChangePage& page, OpenRequest* open) cons
 // Starts the long poll at `position_at_arrival` if finding the cluster's latest log entry takes too
 // long. The poll may then report a change from just before it arrived, which is better than missing
 // a later one.
-bool Polls::TakePositionIfOverdue(OpenRequest* open) const {
+bool Polls::TakePositionIfOverdue(PendingRequest* open) const {
   const Poll& poll = *open->poll;
   const bool is_useful = poll.position_due != Time::Never() && !subscription_.may_reload();
   const bool is_late = store_.now() >= poll.position_due || open->repeats > 0;
@@ -57,7 +57,7 @@ bool Polls::TakePositionIfOverdue(OpenRequest* open) const {
   return true;
 }
 
-bool Polls::GoesOn(OpenRequest* open, protocol::Reply* reply) const {
+bool Polls::GoesOn(PendingRequest* open, protocol::Reply* reply) const {
   Poll& poll = *open->poll;
   if (const auto* const error = std::get_if<protocol::Error>(&reply->body)) {
     if (error->reason == protocol::Reason::kCompacted) return GoesOnAfterCompacted(open, reply);
@@ -87,7 +87,7 @@ bool Polls::GoesOn(OpenRequest* open, protocol::Reply* reply) const {
 
 // Handles a `compacted` error from the upstream by trying the replica's own history, which may
 // still have the changes.
-bool Polls::GoesOnAfterCompacted(OpenRequest* open, protocol::Reply* reply) const {
+bool Polls::GoesOnAfterCompacted(PendingRequest* open, protocol::Reply* reply) const {
   Poll& poll = *open->poll;
   protocol::Watch& watch = open->changes().watch;
   if (!watch.since) return false;
@@ -118,7 +118,7 @@ bool Polls::GoesOnAfterCompacted(OpenRequest* open, protocol::Reply* reply) cons
 // Adjusts `reply` before it is sent. If a long poll fails as `unavailable` after making progress,
 // the client may get an empty page with the newer `since` instead. Otherwise it would retry with
 // its old `since`, which the replica may be unable to serve.
-void Polls::Finish(OpenRequest* open, protocol::Reply* reply) {
+void Polls::Finish(PendingRequest* open, protocol::Reply* reply) {
   if (open->later_write != 0) writes_.Answered(open->later_write, reply->body, reply->session);
   const auto* const error = std::get_if<protocol::Error>(&reply->body);
   if (error == nullptr || error->code != protocol::ErrorCode::kUnavailable) return;
@@ -136,7 +136,7 @@ void Polls::Finish(OpenRequest* open, protocol::Reply* reply) {
 }
 
 protocol::Reply Polls::ReplyOf(protocol::ChangePage page, const protocol::Session& state,
-                               OpenRequest* open) const {
+                               PendingRequest* open) const {
   const protocol::ServedByFollower served{options_.name, Index(state.index),
                                           (store_.now() - open->arrived).ToMillis()};
   return {{}, protocol::ChangesOk{std::move(page), served, open->changes().bounds}, state};

@@ -3,7 +3,7 @@
 #ifndef TIDEMARK_NODE_REPLICA_POLLS_H_
 #define TIDEMARK_NODE_REPLICA_POLLS_H_
 
-#include "node/replica/open_request.h"
+#include "node/replica/pending_request.h"
 #include "node/replica/subscription.h"
 
 namespace tidemark::replica {
@@ -25,20 +25,20 @@ class Polls {
         subscription_(*subscription) {}
 
   // Call this once for each client request, in the order of arrival.
-  void Arrived(OpenRequest* open);
+  void Arrived(PendingRequest* open);
   // Sets the start point of a long poll that names none (no `since`) to `page.since`. Returns
   // false, and sets none, if the poll could then miss a write that arrived after it.
-  bool BeginsWith(const protocol::ChangePage& page, OpenRequest* open) const;
+  bool BeginsWith(const protocol::ChangePage& page, PendingRequest* open) const;
   // A long poll without `since` should start at the cluster's latest log entry. If finding that
   // entry takes too long, this starts the poll at the entry recorded on its arrival, and returns
   // true.
-  bool TakePositionIfOverdue(OpenRequest* open) const;
+  bool TakePositionIfOverdue(PendingRequest* open) const;
   // Handles the upstream's `reply` to a poll. Returns true if the poll continues, instead of being
   // answered.
-  bool GoesOn(OpenRequest* open, protocol::Reply* reply) const;
+  bool GoesOn(PendingRequest* open, protocol::Reply* reply) const;
   // Records a write's result for waiting long polls, and may turn a long poll's error into an empty
   // page. Call this before sending a client an error or an upstream's reply.
-  void Finish(OpenRequest* open, protocol::Reply* reply);
+  void Finish(PendingRequest* open, protocol::Reply* reply);
 
   // Stops polls from waiting for changes, for shutdown. Returns false if already draining.
   bool Drain() { return !std::exchange(draining_, true); }
@@ -48,9 +48,9 @@ class Polls {
   std::vector<uint64_t> TakeAnsweredWrites() { return writes_.TakeAnswered(); }
 
  private:
-  bool GoesOnAfterCompacted(OpenRequest* open, protocol::Reply* reply) const;
+  bool GoesOnAfterCompacted(PendingRequest* open, protocol::Reply* reply) const;
   protocol::Reply ReplyOf(protocol::ChangePage page, const protocol::Session& state,
-                          OpenRequest* open) const;
+                          PendingRequest* open) const;
 
   const Options& options_;
   const server::StoreView& store_;

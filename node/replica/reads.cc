@@ -49,7 +49,7 @@ Reads::Reads(const Options* options, const server::StoreView* store,
       share_(*share),
       lazy_(lazy) {}
 
-void Reads::Add(OpenRequest&& open) {
+void Reads::Add(PendingRequest&& open) {
   const std::optional<Read> read = server::ReadIn(open.request.body);
   if (!read) return forwards_.Add(std::move(open));
   open.number = next_number_++;
@@ -63,7 +63,7 @@ void Reads::Add(OpenRequest&& open) {
   Decide(&open);
 }
 
-void Reads::Decide(OpenRequest* open) {
+void Reads::Decide(PendingRequest* open) {
   if (open->LacksPosition()) {
     if (open->poll->start->has_present()) return AwaitLaterWrites(open);
     polls_.TakePositionIfOverdue(open);
@@ -112,7 +112,7 @@ void Reads::Decide(OpenRequest* open) {
   }
 }
 
-bool Reads::HasCopyFor(const OpenRequest& open, const Read& read) const {
+bool Reads::HasCopyFor(const PendingRequest& open, const Read& read) const {
   // While the replica reloads its data, the old copy gets no more changes. So that copy cannot
   // serve a long poll that starts at the latest log entry, or after the copy's last entry.
   if (open.poll && subscription_.may_reload() && store_.now() < freshness_.outage_at()) {
@@ -126,7 +126,7 @@ bool Reads::HasCopyFor(const OpenRequest& open, const Read& read) const {
          (level == server::kQueryLevel || freshness_.level() >= level.value());
 }
 
-server::Waits<Time> Reads::EndsOfWaits(const OpenRequest& open,
+server::Waits<Time> Reads::EndsOfWaits(const PendingRequest& open,
                                        const server::Demand& demand) const {
   const ReadBounds& bounds = *demand.bounds;
   // The default time to wait for missing changes. A round trip may be added, since the changes can
@@ -164,7 +164,7 @@ server::Waits<Time> Reads::EndsOfWaits(const OpenRequest& open,
           std::min(stale_at, open.expires)};
 }
 
-ReadSituation Reads::SituationOf(const OpenRequest& open, const server::Demand& demand,
+ReadSituation Reads::SituationOf(const PendingRequest& open, const server::Demand& demand,
                                  Index need) {
   const Time now = store_.now();
   const ReadBounds& bounds = *demand.bounds;
@@ -188,7 +188,7 @@ ReadSituation Reads::SituationOf(const OpenRequest& open, const server::Demand& 
   return situation;
 }
 
-void Reads::Await(ReadDecision::Action what, OpenRequest* open, const Read& read, Index need) {
+void Reads::Await(ReadDecision::Action what, PendingRequest* open, const Read& read, Index need) {
   if (read.demand.explain) Explain(Decision::kWait, need, open);
   const server::Waits<Time> ends = EndsOfWaits(*open, read.demand);
   const auto enter = [&](auto... also_at) {
@@ -213,7 +213,7 @@ void Reads::Await(ReadDecision::Action what, OpenRequest* open, const Read& read
 
 // Fills in the reply's `explain` details. A replica has no log, so it reports its applied index in
 // place of the log's index.
-void Reads::Explain(Decision decision, Index need, OpenRequest* open) const {
+void Reads::Explain(Decision decision, Index need, PendingRequest* open) const {
   const Index applied = store_.applied();
   open->explanation = {decision, applied, need, applied, applied >= need, freshness_.round_trip()};
 }
@@ -223,7 +223,7 @@ bool Reads::IsLazy(const Read& read) const {
          read.demand.bounds->max_staleness != Duration();
 }
 
-const server::StoreView& Reads::StateFor(const OpenRequest& open, const Read& read, Index need) {
+const server::StoreView& Reads::StateFor(const PendingRequest& open, const Read& read, Index need) {
   if (!IsLazy(read) || (IsProbe(read.query) && need > lazy_->applied())) return store_;
   std::optional<Time> oldest;
   if (const auto& bound = read.demand.bounds->max_staleness)
@@ -232,7 +232,7 @@ const server::StoreView& Reads::StateFor(const OpenRequest& open, const Read& re
   return state != nullptr ? *state : store_;
 }
 
-void Reads::Serve(OpenRequest* open, const Read& read, Index need, const ReadBounds& bounds) {
+void Reads::Serve(PendingRequest* open, const Read& read, Index need, const ReadBounds& bounds) {
   server::ReplyPort port = clients_.For(ClassOf(read.query));
   if (port.output_full()) return postponed_.Set(Enter(open, Time::Never()), port.kind());
   if (open->poll) return ServePoll(open, need);
@@ -250,7 +250,7 @@ void Reads::Serve(OpenRequest* open, const Read& read, Index need, const ReadBou
   Reply(open, read.query, &found, bounds);
 }
 
-void Reads::Reply(OpenRequest* open, const server::Query& query, server::ReadServed* found,
+void Reads::Reply(PendingRequest* open, const server::Query& query, server::ReadServed* found,
                   const ReadBounds& bounds) {
   const auto served = [&] {
     return protocol::ServedByFollower{options_.name, Index(found->session->index),
@@ -264,7 +264,7 @@ void Reads::Reply(OpenRequest* open, const server::Query& query, server::ReadSer
       .ReplyWith(std::move(open->request.from), body, found->session, open->explanation);
 }
 
-void Reads::ServePoll(OpenRequest* open, Index need) {
+void Reads::ServePoll(PendingRequest* open, Index need) {
   Poll& poll = *open->poll;
   const Read read = server::AsRead(open->changes());
   const std::optional<Duration> bound = read.demand.bounds->max_staleness;
@@ -300,7 +300,7 @@ void Reads::ServePoll(OpenRequest* open, Index need) {
   watched_to_ = page.since;
 }
 
-void Reads::AwaitLaterWrites(OpenRequest* open) {
+void Reads::AwaitLaterWrites(PendingRequest* open) {
   Poll& poll = *open->poll;
   if (const std::optional<uint64_t> write = poll.start->AwaitedWrite())
     return by_write_.Set(Enter(open, poll.start->until()), *write);
@@ -311,7 +311,7 @@ void Reads::AwaitLaterWrites(OpenRequest* open) {
   clients_.Reply(std::move(open->request.from), server::NoPosition(options_.name));
 }
 
-void Reads::Forward(OpenRequest* open, const Read& read, ForwardReason reason) {
+void Reads::Forward(PendingRequest* open, const Read& read, ForwardReason reason) {
   if (!Admit(open, read, reason)) return Hold(open, read, reason);
   if (open->poll) {
     const Duration left = std::max(polls_.WaitEnds(*open->poll) - store_.now(), Duration());
@@ -339,20 +339,20 @@ void Reads::Forward(OpenRequest* open, const Read& read, ForwardReason reason) {
 void Reads::RecallForwarded() {
   if (forwards_.size() == 0 || store_.now() < next_recall_) return;
   next_recall_ = store_.now() + kRecallAfter;
-  const auto can_serve = [this](const OpenRequest& open) {
+  const auto can_serve = [this](const PendingRequest& open) {
     if (!open.copy_may_catch_up || store_.now() < open.arrived + kRecallAfter) return false;
     const Read read = *server::ReadIn(open.request.body);
     const auto need = HasCopyFor(open, read) ? NeedIn(store_, open.request, read) : std::nullopt;
     return need &&
            DecideRead(SituationOf(open, read.demand, *need)).action == ReadDecision::Action::kServe;
   };
-  for (OpenRequest& open : forwards_.TakeIf(can_serve)) {
+  for (PendingRequest& open : forwards_.TakeIf(can_serve)) {
     open.number = next_number_++;
     Decide(&open);
   }
 }
 
-void Reads::Refuse(OpenRequest* open, Reason reason, const std::string& why,
+void Reads::Refuse(PendingRequest* open, Reason reason, const std::string& why,
                    std::optional<Index> need) {
   const protocol::Error error{
       .code = protocol::ErrorCode::kUnavailable,
@@ -367,7 +367,7 @@ void Reads::Refuse(OpenRequest* open, Reason reason, const std::string& why,
   forwards_.Reply(open, {.body = error});
 }
 
-OpenRequest* Reads::Enter(OpenRequest* open, Time until) {
+PendingRequest* Reads::Enter(PendingRequest* open, Time until) {
   const size_t bytes = server::HeldBytes(open->request);
   open = waiting_.Add(std::move(*open), bytes);
   by_time_.Set(open, until);
@@ -377,7 +377,7 @@ OpenRequest* Reads::Enter(OpenRequest* open, Time until) {
 
 // Removes `open` from `waiting_`. If it is a poll that was waiting for a change, resets its arrival
 // time to now.
-std::unique_ptr<OpenRequest> Reads::Remove(OpenRequest* open) {
+std::unique_ptr<PendingRequest> Reads::Remove(PendingRequest* open) {
   if (open->poll && waiting_.AwaitsChange(open)) {
     open->poll->quiet_to = watched_to_;
     open->arrived = store_.now();
@@ -389,7 +389,7 @@ std::unique_ptr<OpenRequest> Reads::Remove(OpenRequest* open) {
 
 void Reads::CopyAdvanced(const protocol::FeedOk& page) {
   if (watches() == 0) return;
-  std::vector<std::unique_ptr<OpenRequest>> woken;
+  std::vector<std::unique_ptr<PendingRequest>> woken;
   for (const protocol::FeedChange& change : page.changes) {
     for (const uint64_t number : waiting_.Watching(change.key))
       woken.push_back(Remove(waiting_.Find(static_cast<int64_t>(number))));
@@ -402,25 +402,25 @@ void Reads::CopyAdvanced(const protocol::FeedOk& page) {
 // poll advances `watched_to_`. Polls still in the queue would then skip changes that they have not
 // seen.
 void Reads::DecideAll() {
-  std::vector<std::unique_ptr<OpenRequest>> all;
+  std::vector<std::unique_ptr<PendingRequest>> all;
   while (size() > 0) all.push_back(Remove(waiting_.first()));
   for (const auto& open : all) Decide(open.get());
 }
 
 void Reads::RouteChanged() {
-  for (OpenRequest* const open : by_freshness_.Between({INT64_MIN}, Time::Never()))
+  for (PendingRequest* const open : by_freshness_.Between({INT64_MIN}, Time::Never()))
     DecideAgain(open);
 }
 
 void Reads::Advance() {
   RecallForwarded();
   for (const uint64_t write : polls_.TakeAnsweredWrites()) {
-    while (OpenRequest* const open = by_write_.Find(write)) DecideAgain(open);
+    while (PendingRequest* const open = by_write_.Find(write)) DecideAgain(open);
   }
   // When a full reload becomes likely, re-evaluate the long polls that have no start point yet.
   // They are waiting for the replica's old data to catch up, which it will not do.
   if (!std::exchange(expects_reload_, subscription_.may_reload()) && expects_reload_) {
-    for (OpenRequest* const open : waiting_.All()) {
+    for (PendingRequest* const open : waiting_.All()) {
       if (open->LacksPosition()) DecideAgain(open);
     }
   }
@@ -433,19 +433,19 @@ void Reads::Advance() {
   const auto is_answered = [this](server::StepTime arrival) {
     return freshness_.Confirm(arrival) != server::Confirmation::kPending;
   };
-  while (OpenRequest* const open = by_index_.TakeUpTo(store_.applied())) DecideAgain(open);
-  while (OpenRequest* const open = by_freshness_.TakeIf(is_fresh)) DecideAgain(open);
-  while (OpenRequest* const open = by_confirmation_.TakeIf(is_answered)) DecideAgain(open);
+  while (PendingRequest* const open = by_index_.TakeUpTo(store_.applied())) DecideAgain(open);
+  while (PendingRequest* const open = by_freshness_.TakeIf(is_fresh)) DecideAgain(open);
+  while (PendingRequest* const open = by_confirmation_.TakeIf(is_answered)) DecideAgain(open);
   while (by_time_.deadline() <= store_.now()) DecideAgain(by_time_.Find(by_time_.deadline()));
   ReleaseHeld();
 }
 
 void Reads::EndWatchesOf(const std::string& client) {
-  while (OpenRequest* const open = polls_by_client_.Find(client)) {
+  while (PendingRequest* const open = polls_by_client_.Find(client)) {
     const int64_t number = open->number;
     open->poll->wait_for_change_ends = store_.now();
     DecideAgain(open);
-    if (OpenRequest* const waits = waiting_.Find(number)) {
+    if (PendingRequest* const waits = waiting_.Find(number)) {
       Refuse(Remove(waits).get(), Reason::kCancelled,
              "has ended the wait of a client that has left");
     }
@@ -454,9 +454,10 @@ void Reads::EndWatchesOf(const std::string& client) {
 
 void Reads::Drain() {
   if (!polls_.Drain()) return;
-  auto forwarded = forwards_.TakeIf([](const OpenRequest& open) { return open.poll != nullptr; });
+  auto forwarded =
+      forwards_.TakeIf([](const PendingRequest& open) { return open.poll != nullptr; });
   DecideAll();
-  for (OpenRequest& open : forwarded) Add(std::move(open));
+  for (PendingRequest& open : forwarded) Add(std::move(open));
 }
 
 void Reads::Stop() {
@@ -475,7 +476,7 @@ Time Reads::deadline() const {
 
 void Reads::CheckInvariants() const {
   waiting_.CheckInvariants();
-  for (const OpenRequest* const open : waiting_.All()) {
+  for (const PendingRequest* const open : waiting_.All()) {
     TM_ASSERT(postponed_.Has(open) || by_time_.KeyOf(open) <= open->expires);
     TM_ASSERT(!by_index_.Has(open) || by_index_.KeyOf(open) > store_.applied());
     TM_ASSERT(!waiting_.AwaitsChange(open) || watched_to_ == store_.session());

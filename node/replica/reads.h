@@ -24,7 +24,7 @@ class Reads {
         Forwards* forwards, server::LinkShare* share, LazyCopy* lazy);
 
   // Answers, queues or forwards the request.
-  void Add(OpenRequest&& open);
+  void Add(PendingRequest&& open);
   // Wakes the watchers of the keys in `page`, which was just applied to the replica's copy.
   void CopyAdvanced(const protocol::FeedOk& page);
   void DecideAll();
@@ -55,39 +55,40 @@ class Reads {
  private:
   using Read = server::Read;
   template <typename Key>
-  using Queue = server::WaitingTable<OpenRequest>::Queue<Key>;
+  using Queue = server::WaitingTable<PendingRequest>::Queue<Key>;
 
   // These answer, forward or queue `open`, which must not be in `waiting_`. `read` points into
   // `open`.
-  void Decide(OpenRequest* open);
-  void Serve(OpenRequest* open, const Read& read, Index need, const protocol::ReadBounds& bounds);
-  void ServePoll(OpenRequest* open, Index need);
-  void AwaitLaterWrites(OpenRequest* open);
-  void Await(ReadDecision::Action what, OpenRequest* open, const Read& read, Index need);
-  void Forward(OpenRequest* open, const Read& read, ForwardReason reason);
+  void Decide(PendingRequest* open);
+  void Serve(PendingRequest* open, const Read& read, Index need,
+             const protocol::ReadBounds& bounds);
+  void ServePoll(PendingRequest* open, Index need);
+  void AwaitLaterWrites(PendingRequest* open);
+  void Await(ReadDecision::Action what, PendingRequest* open, const Read& read, Index need);
+  void Forward(PendingRequest* open, const Read& read, ForwardReason reason);
   // Returns whether the bandwidth limiter (LinkShare) allows forwarding the read now. If not, the
   // caller must call Hold.
-  bool Admit(OpenRequest* open, const Read& read, ForwardReason reason);
-  void Hold(OpenRequest* open, const Read& read, ForwardReason reason);
+  bool Admit(PendingRequest* open, const Read& read, ForwardReason reason);
+  void Hold(PendingRequest* open, const Read& read, ForwardReason reason);
   bool UpstreamLimitsReads() const;
-  void Refuse(OpenRequest* open, protocol::Reason reason, const std::string& why,
+  void Refuse(PendingRequest* open, protocol::Reason reason, const std::string& why,
               std::optional<Index> need = {});
   // Moves `open` into `waiting_`, to be re-evaluated at `until` at the latest. Returns its new
   // address.
-  OpenRequest* Enter(OpenRequest* open, Time until);
+  PendingRequest* Enter(PendingRequest* open, Time until);
 
-  bool HasCopyFor(const OpenRequest& open, const Read& read) const;
-  server::Waits<Time> EndsOfWaits(const OpenRequest& open, const server::Demand& demand) const;
-  ReadSituation SituationOf(const OpenRequest& open, const server::Demand& demand, Index need);
+  bool HasCopyFor(const PendingRequest& open, const Read& read) const;
+  server::Waits<Time> EndsOfWaits(const PendingRequest& open, const server::Demand& demand) const;
+  ReadSituation SituationOf(const PendingRequest& open, const server::Demand& demand, Index need);
   bool IsLazy(const Read& read) const;
   // Returns the state from which the read is served: the current one, or an older one at a lazy
   // replica.
-  const server::StoreView& StateFor(const OpenRequest& open, const Read& read, Index need);
-  void Reply(OpenRequest* open, const server::Query& query, server::ReadServed* found,
+  const server::StoreView& StateFor(const PendingRequest& open, const Read& read, Index need);
+  void Reply(PendingRequest* open, const server::Query& query, server::ReadServed* found,
              const protocol::ReadBounds& bounds);
-  void Explain(protocol::Explanation::Decision decision, Index need, OpenRequest* open) const;
-  std::unique_ptr<OpenRequest> Remove(OpenRequest* open);
-  void DecideAgain(OpenRequest* open) { Decide(Remove(open).get()); }
+  void Explain(protocol::Explanation::Decision decision, Index need, PendingRequest* open) const;
+  std::unique_ptr<PendingRequest> Remove(PendingRequest* open);
+  void DecideAgain(PendingRequest* open) { Decide(Remove(open).get()); }
   void RecallForwarded();
   void ReleaseHeld();
 
@@ -104,7 +105,7 @@ class Reads {
   LazyCopy* const lazy_;
 
   int64_t next_number_ = 0;
-  server::WaitingTable<OpenRequest> waiting_;
+  server::WaitingTable<PendingRequest> waiting_;
   Queue<Time> by_time_{&waiting_};
   Queue<Index> by_index_{&waiting_};
   Queue<Time> by_freshness_{&waiting_};

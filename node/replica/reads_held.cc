@@ -46,7 +46,7 @@ bool Reads::UpstreamLimitsReads() const {
 // - Long polls that have no start point yet. Their answer is short and urgent.
 // - Long polls that may wait at the upstream, where they would block other reads if counted. A poll
 //   forwarded because of lag may wait only after the upstream has reported no changes.
-bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
+bool Reads::Admit(PendingRequest* open, const Read& read, ForwardReason reason) {
   open->cost.reset();
   Cause cause = CauseOf(read.demand, reason);
   const bool may_wait_upstream = open->poll && (open->poll->is_quiet || cause != Cause::kLag);
@@ -59,7 +59,7 @@ bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
   return true;
 }
 
-void Reads::Hold(OpenRequest* open, const Read& read, ForwardReason reason) {
+void Reads::Hold(PendingRequest* open, const Read& read, ForwardReason reason) {
   const Time now = store_.now();
   const auto number = static_cast<uint64_t>(open->number);
   const protocol::ReadBounds& bounds = *read.demand.bounds;

@@ -88,7 +88,7 @@ void Replica::Advance() {
   failback_.Advance();
   UpdateUpstream();
   if (reporter_.IsDue()) Report();
-  data_limit_.Advance(subscription_.receives() ? upstreams_.feeder() : nullptr);
+  data_limit_.Advance(subscription_.receives() ? upstreams_.current_upstream() : nullptr);
   reads_.Advance();
   // Expire forwarded requests again, because a read may just have been forwarded at its deadline.
   forwards_.Expire(store_.now());
@@ -99,11 +99,11 @@ void Replica::Advance() {
 }
 
 void Replica::UpdateUpstream() {
-  const bool has_other_feeder = upstreams_.TakeFeederChange();
-  if (has_other_feeder) subscription_.UpstreamChanged();
-  if (upstreams_.TakeControlChange() || has_other_feeder) {
+  const bool has_other_upstream = upstreams_.TakeUpstreamChange();
+  if (has_other_upstream) subscription_.UpstreamChanged();
+  if (upstreams_.TakeControlChange() || has_other_upstream) {
     reporter_.UpstreamChanged();
-    data_limit_.UpstreamChanged(upstreams_.feeder());
+    data_limit_.UpstreamChanged(upstreams_.current_upstream());
   }
   for (const ConnectionLost& lost : upstreams_.TakeLost()) forwards_.Handle(lost);
   if (const std::optional<std::string> why = upstreams_.TakeReasonToDrop())
@@ -112,13 +112,14 @@ void Replica::UpdateUpstream() {
     forwards_.RouteChanged();
     reads_.RouteChanged();
   }
-  for (OpenRequest& open : forwards_.TakeReturned()) reads_.Add(std::move(open));
+  for (PendingRequest& open : forwards_.TakeReturned()) reads_.Add(std::move(open));
 }
 
 void Replica::Report() {
   const Statistics all = statistics(store_.now());
-  Upstream* const feeder = subscription_.receives() ? upstreams_.feeder() : nullptr;
-  const Member above = feeder != nullptr ? feeder->status()->node : Member();
+  Upstream* const current_upstream =
+      subscription_.receives() ? upstreams_.current_upstream() : nullptr;
+  const Member above = current_upstream != nullptr ? current_upstream->status()->node : Member();
   protocol::ReplicaReport own{
       .name = self_.id,
       .incarnation = self_.incarnation,
@@ -133,7 +134,7 @@ void Replica::Report() {
   reporter_.Record(
       std::move(own), reads_.total(),
       std::accumulate(all.forward_reasons.begin(), all.forward_reasons.end(), uint64_t{0}));
-  if (feeder != nullptr) reporter_.Send(feeder, subscription_.limits()->line);
+  if (current_upstream != nullptr) reporter_.Send(current_upstream, subscription_.limits()->line);
 }
 
 void Replica::Handle(UpstreamReply& reply) {
@@ -260,7 +261,7 @@ void Replica::Pass(ClientRequest& request) {
   if (request.time_left > Duration() &&
       std::holds_alternative<protocol::WriteRequest>(request.body))
     expires = std::min(expires, store_.now() + request.time_left);
-  OpenRequest open{.request = std::move(request), .expires = expires, .arrived = store_.now()};
+  PendingRequest open{.request = std::move(request), .expires = expires, .arrived = store_.now()};
   polls_.Arrived(&open);
   reads_.Add(std::move(open));
 }

@@ -56,16 +56,18 @@ void Subscription::UpstreamChanged() {
   too_old_ = false;
   reached_leader_at_ = advanced_at_ = Time();
   if (loading_ != nullptr && !loading_->position()) loading_.reset();
-  const Candidate* const feeder = upstreams_.feeder();
-  lag_ = feeder != nullptr ? lag_.ForNextFeed(feeder->slow, feeder->entry() > 0) : Lag();
+  const Candidate* const current_upstream = upstreams_.current_upstream();
+  lag_ = current_upstream != nullptr
+             ? lag_.ForNextFeed(current_upstream->slow, current_upstream->entry() > 0)
+             : Lag();
   // Subscribe at once if Failback has just tested this upstream. That test has already checked the
   // replica's last log entry against it.
-  if (feeder != nullptr && feeder->HasAnswered(Lane::kFeed)) {
+  if (current_upstream != nullptr && current_upstream->HasAnswered(Lane::kFeed)) {
     compacted_at_.reset();
     return Subscribe(Target()->position());
   }
   freshness_.Use(nullptr);
-  if (feeder != nullptr) Probe();
+  if (current_upstream != nullptr) Probe();
 }
 
 // If the replica has data, checks that its last log entry is still in the cluster's log, by sending
@@ -85,7 +87,7 @@ void Subscription::Probe() {
   } else {
     return Subscribe(std::nullopt);
   }
-  probe_ = upstreams_.feeder()->Send(Lane::kControl, std::move(probe));
+  probe_ = upstreams_.current_upstream()->Send(Lane::kControl, std::move(probe));
 }
 
 void Subscription::Probed(const protocol::Reply& reply) {
@@ -109,18 +111,19 @@ void Subscription::Subscribe(const std::optional<protocol::Session>& at_least) {
   if (std::exchange(must_load_, false) || Target() == nullptr || reloads)
     port_.Discard(std::exchange(loading_, std::make_shared<Copy>()));
   const Copy& target = *Target();
-  Upstream* const feeder = upstreams_.feeder();
-  feeder->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
-                                                 .prefix = options_.prefix,
-                                                 .since = at_least,
-                                                 .resumes = target.position().has_value(),
-                                                 .loads = !target.loaded(),
-                                                 .after = target.loaded() ? "" : target.loaded_to(),
-                                                 .deltas = true}});
-  feed_ = feeder->connection(Lane::kFeed);
+  Upstream* const current_upstream = upstreams_.current_upstream();
+  current_upstream->Send(Lane::kFeed,
+                         {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
+                                              .prefix = options_.prefix,
+                                              .since = at_least,
+                                              .resumes = target.position().has_value(),
+                                              .loads = !target.loaded(),
+                                              .after = target.loaded() ? "" : target.loaded_to(),
+                                              .deltas = true}});
+  feed_ = current_upstream->connection(Lane::kFeed);
   subscribed_at_ = progress_at_ = store_.now();
   seconds_without_page_ = 0;
-  freshness_.Use(feeder);
+  freshness_.Use(current_upstream);
   SendCredits();
 }
 
@@ -257,20 +260,22 @@ void Subscription::Take(const protocol::Error& error) {
   if (compacted) upstreams_.Admitted();
   // Mark the upstream as slow if it compacted unsent changes while this replica was loading, or
   // lagging because of the link. A reload over the same link would fall behind too.
-  if (compacted && receives() && (loads() || lag_.IsDueToLink())) upstreams_.MarkFeederAsSlow();
+  if (compacted && receives() && (loads() || lag_.IsDueToLink()))
+    upstreams_.MarkCurrentUpstreamAsSlow();
   // A timeout or cancellation may merely mean that this process was paused, so retry the same
   // upstream after those.
   const bool has_ended = error.reason == Reason::kTimedOut || error.reason == Reason::kCancelled;
-  Upstreams::Then then = has_ended ? Upstreams::Then::kRetry : Upstreams::Then::kNext;
-  if (compacted) then = Upstreams::Then::kNextAfterPause;
+  Upstreams::NextUpstream next_upstream =
+      has_ended ? Upstreams::NextUpstream::kRetry : Upstreams::NextUpstream::kNext;
+  if (compacted) next_upstream = Upstreams::NextUpstream::kNextAfterPause;
   // If this upstream has compacted changes that the replica needs, and all others are slow, reload
   // all data from this one instead of switching.
   if (compacted && upstreams_.OnlyOthersAreSlow()) {
     must_load_ = true;
-    then = Upstreams::Then::kSameAfterPause;
+    next_upstream = Upstreams::NextUpstream::kSameAfterPause;
   }
   upstreams_.Leave(needs_operator ? Event::Kind::kMisconfigured : Event::Kind::kUpstreamLost,
-                   Concat("does not feed this replica: ", error.text), then);
+                   Concat("does not feed this replica: ", error.text), next_upstream);
 }
 
 void Subscription::Drop(const std::string& why) {
@@ -292,7 +297,7 @@ void Subscription::DropServedCopy(const std::string& why) {
 
 void Subscription::Advance() {
   if (copy_ != nullptr && copy_->untidy()) copy_->Defragment();
-  if (feed_ != 0 && upstreams_.ReachesLeader(*upstreams_.feeder()))
+  if (feed_ != 0 && upstreams_.ReachesLeader(*upstreams_.current_upstream()))
     reached_leader_at_ = store_.now();
   if (store_.now() >= GiveUpAt()) {
     // If the upstream timed out without sending data, it may be marked as slow, so that it does not
@@ -300,7 +305,7 @@ void Subscription::Advance() {
     // caught up with this replica.
     const bool sends_nothing = feed_ != 0 && !receives() && !too_old_;
     if (sends_nothing && std::ranges::any_of(upstreams_.all(), &Candidate::slow))
-      upstreams_.MarkFeederAsSlow();
+      upstreams_.MarkCurrentUpstreamAsSlow();
     const char* const why =
         probe_ != 0 ? "does not answer"
                     : "does not answer, or has no contact with a majority of the cluster";
@@ -324,7 +329,8 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
       lag_.AddBehind({.upstream_lags = too_old_});
     return;
   }
-  Lag::Sample sample{.upstream_lags = too_old_, .is_fallback = upstreams_.feeder()->entry() > 0};
+  Lag::Sample sample{.upstream_lags = too_old_,
+                     .is_fallback = upstreams_.current_upstream()->entry() > 0};
   sample.outpaces_writes = share_.write_rate() > 0 && feed_rate * 4 > share_.write_rate() * 5;
   // Count the missing entries, unless `upstream_index` is outdated. That happens with a new
   // upstream, which sends changes before it first reports its index.
@@ -339,7 +345,7 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
   } else {
     lag_.AddBehind(sample);
   }
-  if (lag_.KeepsUp()) upstreams_.feeder()->slow = false;
+  if (lag_.KeepsUp()) upstreams_.current_upstream()->slow = false;
   // Disconnect from a lagging upstream and retry even if it is the only one, because it may be a
   // load balancer with better servers behind it.
   if (lag_.lasting_seconds() > 0 && too_old_ && upstreams_.size() == 1)
@@ -352,7 +358,7 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
 // REQUIRES: no page has arrived yet.
 bool Subscription::IsFirstPageOverdue() const {
   const int64_t written = share_.write_rate() * (store_.now() - subscribed_at_).ToMillis() / 1'000;
-  return follows() && upstreams_.feeder()->entry() > 0 && written > kUsualPageBytes;
+  return follows() && upstreams_.current_upstream()->entry() > 0 && written > kUsualPageBytes;
 }
 
 bool Subscription::HasJustAdvanced() const {
@@ -363,12 +369,12 @@ bool Subscription::HasJustAdvanced() const {
 void Subscription::SendCredits() {
   const bool urgent = store_.now() < urgent_until_;
   for (uint64_t due = credits_.TakeDue(freshness_.round_trip(), urgent); due > 0; --due) {
-    upstreams_.feeder()->Send(Lane::kFeed, {.body = credits_.Request(options_.prefix)});
+    upstreams_.current_upstream()->Send(Lane::kFeed, {.body = credits_.Request(options_.prefix)});
   }
 }
 
 Time Subscription::GiveUpAt() const {
-  const Duration timeout = kRenewalTimeout * upstreams_.patience();
+  const Duration timeout = kRenewalTimeout * upstreams_.timeout_multiplier();
   if (probe_ != 0) return progress_at_ + std::max(kProbeTimeout, timeout);
   if (feed_ == 0) return Time::Never();
   // When the upstream's timeout starts. Until the first page of changes arrives, freshness replies
@@ -377,7 +383,8 @@ Time Subscription::GiveUpAt() const {
   const Time since =
       receives() ? std::max(freshness_.unrenewed_since(), progress_at_) : progress_at_;
   const Time usual =
-      since + timeout + std::max(freshness_.round_trip(), upstreams_.feeder()->round_trip()) * 4;
+      since + timeout +
+      std::max(freshness_.round_trip(), upstreams_.current_upstream()->round_trip()) * 4;
   const bool lags = receives() && reached_leader_at_ > freshness_.unrenewed_since();
   // Stay with a lagging upstream as long as the replica's copy keeps advancing. Failback may still
   // switch to a better upstream.

@@ -38,7 +38,7 @@ class Subscription {
                Upstreams* upstreams, Freshness* freshness, server::LinkShare* share,
                OutputPort* port, Listener* listener);
 
-  // Call this when Upstreams::feeder() has changed.
+  // Call this when Upstreams::current_upstream() has changed.
   void UpstreamChanged();
   // Handles `input` if it answers the check of the replica's last log entry, or arrived on the
   // connection that streams changes. Returns false otherwise.

@@ -131,7 +131,7 @@ void Upstream::ForgiveSilence() {
   }
 }
 
-bool Upstream::IsDead(Lane lane, int64_t patience) {
+bool Upstream::IsDead(Lane lane, int64_t timeout_multiplier) {
   const Connection& connection = At(lane);
   if (connection.id == 0) return false;
   if (connection.ping == 0) {
@@ -145,7 +145,8 @@ bool Upstream::IsDead(Lane lane, int64_t patience) {
   }
   port_.WakeAt(QuietAt());
   return port_.IsDue(*connection.waits_since +
-                     timeouts_.ForSilence(port_.now()).max * (kSilencesOfOneConnection * patience) +
+                     timeouts_.ForSilence(port_.now()).max *
+                         (kSilencesOfOneConnection * timeout_multiplier) +
                      kTimePerByte * static_cast<int64_t>(connection.largest_request));
 }
 

@@ -71,7 +71,7 @@ class Upstream {
   void ForgiveSilence();
   // Pings the lane's connection if nothing has arrived lately. Returns whether the connection has
   // been silent for too long.
-  bool IsDead(Lane lane, int64_t patience);
+  bool IsDead(Lane lane, int64_t timeout_multiplier);
   // IsQuiet returns whether a ping is overdue and the upstream has been silent on all connections.
   // Hangs returns whether that has lasted long enough to give up on the upstream.
   bool IsQuiet() const { return port_.now() >= QuietAt(); }

@@ -25,8 +25,8 @@ class OneUpstream : public ::testing::Test {
   int64_t MsUntilPing(Lane lane) {
     return MsUntil([&] { return upstream_.IsDead(lane, 1) || !out_.requests.empty(); });
   }
-  int64_t MsUntilDead(Lane lane, int64_t patience = 1) {
-    return MsUntil([&] { return upstream_.IsDead(lane, patience); });
+  int64_t MsUntilDead(Lane lane, int64_t timeout_multiplier = 1) {
+    return MsUntil([&] { return upstream_.IsDead(lane, timeout_multiplier); });
   }
   int64_t MsUntilQuiet() {
     return MsUntil([&] { return upstream_.IsDead(Lane::kControl, 1) || upstream_.IsQuiet(); });
@@ -73,7 +73,7 @@ TEST_F(OneUpstream, HasMoreTimeForALargeRequestAndWhileBytesArrive) {
   upstream_.Send(Lane::kReads, {});
   EXPECT_EQ(MsUntilDead(Lane::kReads), 3'200);
   upstream_.Heard(Lane::kReads);
-  EXPECT_EQ(MsUntilDead(Lane::kReads, /*patience=*/2), 6'400);
+  EXPECT_EQ(MsUntilDead(Lane::kReads, /*timeout_multiplier=*/2), 6'400);
   upstream_.Close(Lane::kReads);
   upstream_.Send(Lane::kReads, {.body = protocol::ReadRequest{std::string(100'000, '1')}});
   EXPECT_EQ(MsUntilDead(Lane::kReads), 4'800);

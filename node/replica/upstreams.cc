@@ -79,7 +79,7 @@ void Upstreams::Begin() {
     return std::tuple(is_skipped(one), one.tried, one.slow, one.slow ? one.backoff_ends : Time());
   });
   phase_ = Phase::kAsking;
-  phase_ends_ = store_.now() + kStatusTimeout * patience();
+  phase_ends_ = store_.now() + kStatusTimeout * timeout_multiplier();
   for (Candidate& candidate : all_) {
     // Forget the upstream's cluster id until it reports one again. But while upstreams disagree
     // about the cluster, keep the ids that cluster nodes reported. Otherwise the conflict would
@@ -101,7 +101,8 @@ void Upstreams::TakeStatus(Candidate* from) {
   if (from == at_) phase_ends_ = store_.now() + kSurveyTimeout;
   // Leave the current upstream if its new status is unsuitable. That can happen when a reconnect
   // reaches a different server.
-  if (from == feeder() && !from->suitable) Leave(Event::Kind::kMisconfigured, Unsuitable(status));
+  if (from == current_upstream() && !from->suitable)
+    Leave(Event::Kind::kMisconfigured, Unsuitable(status));
 }
 
 void Upstreams::Choose() {
@@ -127,12 +128,12 @@ void Upstreams::Choose() {
   }
   if (status.cluster) cluster_ = status.cluster;
   phase_ = Phase::kChosen;
-  feeder_changed_ = true;
+  upstream_changed_ = true;
 }
 
 // Marks the current upstream as slow, and avoids it for a random backoff time, so that a region's
 // replicas do not all retry it at once.
-void Upstreams::MarkFeederAsSlow() {
+void Upstreams::MarkCurrentUpstreamAsSlow() {
   if (store_.now() >= at_->backoff_ends + kForgetsBackoffAfter) at_->backoff_doublings = 0;
   const Duration longest =
       ExponentialBackoff(kFirstBackoff, kLongestBackoff, at_->backoff_doublings++);
@@ -149,8 +150,9 @@ bool Upstreams::OnlyOthersAreSlow() const {
 // Whether to avoid the upstream `one`, because it was slow and its backoff has not ended. No
 // upstream is avoided while the current one seems to reach no leader.
 bool Upstreams::Avoids(const Candidate& one) const {
-  const bool feeder_fails = feeder() != nullptr && at_->IsSuspectFor(kStopsAvoidingIfSuspectFor);
-  return one.slow && store_.now() < one.backoff_ends && !feeder_fails;
+  const bool current_upstream_fails =
+      current_upstream() != nullptr && at_->IsSuspectFor(kStopsAvoidingIfSuspectFor);
+  return one.slow && store_.now() < one.backoff_ends && !current_upstream_fails;
 }
 
 void Upstreams::MoveTo(Candidate* better) {
@@ -160,7 +162,7 @@ void Upstreams::MoveTo(Candidate* better) {
   }
   ++attempts_;
   has_worked_ = false;
-  feeder_changed_ = true;
+  upstream_changed_ = true;
   UpdateRoute();
 }
 
@@ -202,10 +204,10 @@ void Upstreams::Denied(const std::string& why) {
   if (!denied_at_) denied_at_ = attempts_;
   CloseAll(at_, why);
   Leave(has_worked_ ? Event::Kind::kUpstreamLost : Event::Kind::kMisconfigured,
-        Concat("refuses the access token of this replica: ", why), Then::kRetry);
+        Concat("refuses the access token of this replica: ", why), NextUpstream::kRetry);
 }
 
-void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
+void Upstreams::Leave(Event::Kind kind, const std::string& why, NextUpstream next_upstream) {
   std::string text = Concat("the upstream ", name(), " ", why);
   // Keep a configuration error as the reported problem, even if a later upstream is merely down.
   const bool needs_operator = kind == Event::Kind::kMisconfigured;
@@ -227,18 +229,20 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
     at_->probation.query = 0;
     CloseRetired(at_);
   }
-  at_->tried = then != Then::kSameAfterPause && (then != Then::kRetry || !has_worked_);
+  at_->tried = next_upstream != NextUpstream::kSameAfterPause &&
+               (next_upstream != NextUpstream::kRetry || !has_worked_);
   at_ = nullptr;
   phase_ = Phase::kPausing;
   has_worked_ = renews_ = awaits_repair_ = false;
-  feeder_changed_ = true;
+  upstream_changed_ = true;
   UpdateRoute();
   ++attempts_;
   ++failures_;
   Duration longest = kShortestPause;
   if (failures_ % all_.size() == 0)
     longest = longest * (1 << std::min(failures_ / all_.size(), kMaxDoublings));
-  if (then == Then::kNextAfterPause || then == Then::kSameAfterPause)
+  if (next_upstream == NextUpstream::kNextAfterPause ||
+      next_upstream == NextUpstream::kSameAfterPause)
     longest = std::max(longest, kSpreadPause);
   phase_ends_ = store_.now() + Duration{random_.Between(longest.us / 4, longest.us)};
   port_.WakeAt(phase_ends_);
@@ -248,7 +252,7 @@ bool Upstreams::ProblemIsAbout(const Upstream& upstream) const {
   return !problem_.empty() && problem_at_ == std::pair(upstream.entry(), upstream.address());
 }
 
-int64_t Upstreams::patience() const {
+int64_t Upstreams::timeout_multiplier() const {
   return int64_t{1} << std::min(failures_ / all_.size(), kMaxDoublingsOfPatience);
 }
 

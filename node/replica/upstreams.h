@@ -70,7 +70,7 @@ struct Candidate : Upstream {
 class Upstreams {
  public:
   // Which upstream to try after leaving one, and when.
-  enum class Then {
+  enum class NextUpstream {
     kNext,
     kNextAfterPause,  // a random pause spreads out replicas that leave together
     kSameAfterPause,
@@ -93,8 +93,8 @@ class Upstreams {
   void Advance(bool renews, Duration late_after);
 
   // The upstream that sends this replica its data, or null.
-  Candidate* feeder() const { return phase_ == Phase::kChosen ? at_ : nullptr; }
-  // The current upstream's name in Options::upstreams. REQUIRES: feeder() is not null.
+  Candidate* current_upstream() const { return phase_ == Phase::kChosen ? at_ : nullptr; }
+  // The current upstream's name in Options::upstreams. REQUIRES: current_upstream() is not null.
   const std::string& entry() const { return options_.upstreams[at_->entry()]; }
   // The current upstream's name, plus its address if the name resolves to several.
   std::string name() const { return NameOf(*at_); }
@@ -110,7 +110,8 @@ class Upstreams {
   bool CouldOvertake(const std::string& client) const;
 
   // Unsubscribes from the current upstream, and reports "the upstream NAME " followed by `why`.
-  void Leave(Event::Kind kind, const std::string& why, Then then = Then::kNext);
+  void Leave(Event::Kind kind, const std::string& why,
+             NextUpstream next_upstream = NextUpstream::kNext);
   // Records that the current upstream sends data, is fresh, and belongs to `cluster`.
   void Succeeded(ClusterId cluster);
   // Records that the current upstream's data is stale. Its reply also showed that it is not
@@ -120,7 +121,7 @@ class Upstreams {
   // that the token was accepted.
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
-  void MarkFeederAsSlow();
+  void MarkCurrentUpstreamAsSlow();
   // Whether all other upstreams are marked as slow, while the current upstream is not. Returns
   // false if there are no other upstreams.
   bool OnlyOthersAreSlow() const;
@@ -136,9 +137,9 @@ class Upstreams {
   // server behind a load balancer.
   void Disconnect(Candidate* candidate);
 
-  // Returns whether feeder() has changed since the last call. The other Take functions also report
-  // each event only once.
-  bool TakeFeederChange() { return std::exchange(feeder_changed_, false); }
+  // Returns whether current_upstream() has changed since the last call. The other Take functions
+  // also report each event only once.
+  bool TakeUpstreamChange() { return std::exchange(upstream_changed_, false); }
   // Returns whether the control connection to the current upstream was replaced since the last
   // call.
   bool TakeControlChange() { return std::exchange(control_changed_, false); }
@@ -149,7 +150,7 @@ class Upstreams {
   size_t size() const { return all_.size(); }
   // Returns a multiplier for timeouts. It grows while all upstreams keep failing, because they may
   // only be slow.
-  int64_t patience() const;
+  int64_t timeout_multiplier() const;
   // How many times the replica has left or switched its upstream.
   uint64_t attempts() const { return attempts_; }
   // Why an upstream was last left, or empty if one has worked since. A recent configuration error
@@ -221,7 +222,7 @@ class Upstreams {
   // The list index and address of the upstream that `problem_` is about.
   std::pair<size_t, std::string> problem_at_;
 
-  bool feeder_changed_ = false;
+  bool upstream_changed_ = false;
   bool control_changed_ = false;
   bool route_changed_ = false;
   std::vector<ConnectionLost> lost_;

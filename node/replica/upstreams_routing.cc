@@ -37,7 +37,7 @@ void Upstreams::Handle(const Resolved& resolved) {
       has_worked_ = false;
       phase_ = Phase::kPausing;
       phase_ends_ = store_.now();
-      feeder_changed_ = true;
+      upstream_changed_ = true;
     }
   }
   for (const std::string& address : added)
@@ -84,17 +84,19 @@ void Upstreams::Handle(const ConnectionLost& lost) {
     for (Candidate& candidate : all_) CloseRetired(&candidate, lost);
     return;
   }
-  const Then then = from->HasAnswered(lane) ? Then::kRetry : Then::kNext;
+  const NextUpstream next_upstream =
+      from->HasAnswered(lane) ? NextUpstream::kRetry : NextUpstream::kNext;
   Close(from, lane, lost.why);
-  if (IsOptional(lane) && (then == Then::kNext || lost.overloaded) && !lost.access_denied &&
-      from->HasAnswered(Lane::kControl)) {
+  if (IsOptional(lane) && (next_upstream == NextUpstream::kNext || lost.overloaded) &&
+      !lost.access_denied && from->HasAnswered(Lane::kControl)) {
     return from->NoteRefused();
   }
   from->ForgetChecks();
   if (from != at_ || (phase_ == Phase::kAsking && lane != Lane::kControl)) return UpdateRoute();
   if (lost.access_denied) return Denied(lost.why);
   Leave(Event::Kind::kUpstreamLost,
-        Concat(phase_ == Phase::kChosen ? "was lost: " : "cannot be used: ", lost.why), then);
+        Concat(phase_ == Phase::kChosen ? "was lost: " : "cannot be used: ", lost.why),
+        next_upstream);
 }
 
 void Upstreams::ForgiveSilence() {
@@ -110,7 +112,7 @@ void Upstreams::Watch(Candidate* candidate) {
     return;
   }
   for (const Lane lane : kLanes) {
-    if (candidate->IsDead(lane, patience()))
+    if (candidate->IsDead(lane, timeout_multiplier()))
       Handle(ConnectionLost{candidate->connection(lane), "it does not answer"});
   }
   if (IsUnused(*candidate) || !can_forward_ || route_ == candidate || !candidate->Hangs()) return;
@@ -152,7 +154,7 @@ void Upstreams::CloseRetired(Candidate* candidate, const ConnectionLost& lost) {
 // Replaces each connection that reaches no leader, provided that another connection to the same
 // address reaches one. Without that condition, each election would make all replicas reconnect.
 void Upstreams::CheckConnections(Candidate* candidate) {
-  const bool feeds = candidate == feeder();
+  const bool feeds = candidate == current_upstream();
   if (!feeds && candidate != route_) return;
   if (!(feeds && renews_) && !candidate->ReachesLeaderOf(cluster_)) return;
   for (const Lane lane : kLanes) {
@@ -172,7 +174,7 @@ void Upstreams::CheckConnections(Candidate* candidate) {
   }
   if (feeds && !renews_ && candidate->FailsCheck(Lane::kFeed, cluster_)) {
     Leave(Event::Kind::kUpstreamLost, "reaches no leader on the connection of the feed",
-          Then::kRetry);
+          NextUpstream::kRetry);
   }
 }
 

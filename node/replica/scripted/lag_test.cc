@@ -37,7 +37,7 @@ class LaggingFeed : public Fixture {
       ++halves_;
     }
   }
-  std::string FeederAfter(int seconds) {
+  std::string UpstreamAfter(int seconds) {
     Write(seconds);
     return statistics().upstream;
   }
@@ -85,14 +85,14 @@ TEST_F(LaggingFeed, IsLeftAfterTenSecondsForTheBestUpstreamThatIsFresh) {
   options_.upstreams = {"a", "b", "c", "d"};
   Start();
   lagging_ = {"a", "b"};
-  EXPECT_EQ(FeederAfter(11), "a");
-  EXPECT_EQ(FeederAfter(4), "c");
+  EXPECT_EQ(UpstreamAfter(11), "a");
+  EXPECT_EQ(UpstreamAfter(4), "c");
   EXPECT_TRUE(Has(Log(), "the upstream a lags, and does not catch up\nfollows c"));
   EXPECT_EQ(WhyNotReady(), "");
-  EXPECT_EQ(FeederAfter(60), "c");
+  EXPECT_EQ(UpstreamAfter(60), "c");
   lagging_.clear();
   scripts_["a"] = {};
-  EXPECT_EQ(FeederAfter(15), "a");
+  EXPECT_EQ(UpstreamAfter(15), "a");
   EXPECT_EQ(statistics().upstream_changes, 2);
   EXPECT_EQ(statistics().loads, 1);
 }
@@ -135,7 +135,7 @@ TEST_F(LaggingFeed, ReturnsToAStaleHubAfterEachFallbackHasLostGround) {
   for (const char* const next : {"d", "a"}) EXPECT_LE(SecondsUntil(next), 7) << Log();
   for (const int longest : {30, 60, 120, 240, 240}) {
     int avoided = 0;
-    while (FeederAfter(1) == "a" && avoided < 400) ++avoided;
+    while (UpstreamAfter(1) == "a" && avoided < 400) ++avoided;
     EXPECT_GE(avoided, longest / 2 - 2);
     EXPECT_LE(avoided, longest);
     EXPECT_LE(SecondsUntil("a"), 16) << "all fallbacks are avoided together";
@@ -196,7 +196,7 @@ TEST_F(LaggingFeed, StaysAtAHubThatCatchesUpInLargeSteps) {
   lagging_.clear();
   for (int64_t second = 0; second < 100; ++second) {
     scripts_["a"].freshness.age = Ms(2'400 - (second + 7) / 20 * 200 + (second + 7) % 20 * 1'000);
-    ASSERT_EQ(FeederAfter(1), "a") << second;
+    ASSERT_EQ(UpstreamAfter(1), "a") << second;
   }
 }
 
@@ -263,7 +263,7 @@ TEST_F(LaggingFeed, IsKeptWhileTheUpstreamCatchesUp) {
   Start();
   for (int64_t age = 39'000; age > 0; age -= 1'000) {
     scripts_["a"].freshness.age = Ms(age);
-    ASSERT_EQ(FeederAfter(1), "a");
+    ASSERT_EQ(UpstreamAfter(1), "a");
   }
 }
 
@@ -279,7 +279,7 @@ TEST_F(LaggingFeed, GetsANewConnectionIfThereIsNoOtherAddress) {
 TEST_F(LaggingFeed, TestsASlowLinkWithTheRealFeedAndLeavesItAtTheFirstStaleSample) {
   Start();
   rates_["a"] = 3;
-  EXPECT_EQ(FeederAfter(15), "b");
+  EXPECT_EQ(UpstreamAfter(15), "b");
   EXPECT_TRUE(Has(Log(), "a sends the changes more slowly than they are written"));
   for (const int longest : {30, 60, 120, 240, 240}) {
     const int avoided = SecondsUntil("a");
@@ -288,7 +288,7 @@ TEST_F(LaggingFeed, TestsASlowLinkWithTheRealFeedAndLeavesItAtTheFirstStaleSampl
     EXPECT_LE(SecondsUntil("b"), 3);
   }
   rates_.clear();
-  EXPECT_EQ(FeederAfter(280), "a");
+  EXPECT_EQ(UpstreamAfter(280), "a");
   EXPECT_EQ(statistics().loads, 1);
 }
 
@@ -307,9 +307,9 @@ TEST_F(LaggingFeed, ReplicaReturnsToASlowUpstreamIfTheOtherUpstreamSendsNoData) 
 TEST_F(LaggingFeed, StillUsesASlowLinkIfNoOtherIsLeft) {
   Start();
   rates_["a"] = 5;
-  ASSERT_EQ(FeederAfter(15), "b");
+  ASSERT_EQ(UpstreamAfter(15), "b");
   Kill("b");
-  EXPECT_EQ(FeederAfter(1), "a");
+  EXPECT_EQ(UpstreamAfter(1), "a");
 }
 
 TEST_F(LaggingFeed, IsLeftAlsoIfThatTakesALoad) {
@@ -344,9 +344,9 @@ TEST_F(LaggingFeed, IsKeptForALoadOnlyWhileThatGainsKeys) {
   StartALoad();
   lagging_ = {"a"};
   sends_keys_ = true;
-  EXPECT_EQ(FeederAfter(30), "a") << Log();
+  EXPECT_EQ(UpstreamAfter(30), "a") << Log();
   sends_keys_ = false;
-  EXPECT_EQ(FeederAfter(13), "b");
+  EXPECT_EQ(UpstreamAfter(13), "b");
   EXPECT_TRUE(Last(kSubscribe).feed().resumes && Last(kSubscribe).feed().loads);
 }
 

@@ -9,7 +9,7 @@ class ChoiceOfUpstream : public Fixture {
  protected:
   ChoiceOfUpstream() { options_.upstreams = {"a", "b"}; }
 
-  bool AwaitFeeder(const std::string& upstream, int64_t ms = 5'000) {
+  bool AwaitCurrentUpstream(const std::string& upstream, int64_t ms = 5'000) {
     return AdvanceUntil([&] { return statistics().upstream == upstream; }, ms);
   }
   // Where a write goes now.
@@ -40,14 +40,14 @@ TEST_F(ChoiceOfUpstream, WaitsBrieflyForTheOthersUnlessItKnowsItsCluster) {
   Start();
   EXPECT_EQ(Next(kSubscribe), "a@300");
   Break(Last(kCredit));
-  EXPECT_TRUE(AwaitFeeder("a", 20));
+  EXPECT_TRUE(AwaitCurrentUpstream("a", 20));
 }
 
 TEST_F(ChoiceOfUpstream, PassesOverOneWithoutAStatus) {
   scripts_["a"].hangs = true;
   Start();
   EXPECT_EQ(NextEvent(), "2000: the upstream a does not answer");
-  EXPECT_TRUE(AwaitFeeder("b", 320));
+  EXPECT_TRUE(AwaitCurrentUpstream("b", 320));
   scripts_["a"] = {.replies = {{kStatus, protocol::WriteOk()}}};
   Start();
   EXPECT_EQ(NextEvent(), "0: the upstream a cannot be used: it has sent no status");
@@ -83,10 +83,10 @@ TEST_F(ChoiceOfUpstream, BeginsAgainWithTheBestAfterASuccess) {
   options_.upstreams = {"a", "b", "c"};
   scripts_["a"].down = true;
   Start();
-  ASSERT_TRUE(AwaitFeeder("b"));
+  ASSERT_TRUE(AwaitCurrentUpstream("b"));
   scripts_.clear();
   Kill("b");
-  EXPECT_TRUE(AwaitFeeder("a", 20));
+  EXPECT_TRUE(AwaitCurrentUpstream("a", 20));
 }
 
 TEST_F(ChoiceOfUpstream, RefusesRequestsAtOnceWhileOnlyTheOperatorCanHelp) {
@@ -113,7 +113,7 @@ TEST_F(ChoiceOfUpstream, ForgetsAMisconfigurationAfterASuccess) {
   scripts_["a"].status = std::get<protocol::StatusOk>(reply().body);
   Start();
   EXPECT_TRUE(Has(NextEvent(), "a is this replica itself"));
-  ASSERT_TRUE(AwaitFeeder("b"));
+  ASSERT_TRUE(AwaitCurrentUpstream("b"));
   Kill("b");
   EXPECT_TRUE(Has(WhyNotReady({Ms(-1)}), "b was lost"));
   EXPECT_EQ(Route(), "nowhere");
@@ -127,13 +127,13 @@ TEST_F(ChoiceOfUpstream, UsesNeitherOfTwoClustersUntilOneIsGoneForSure) {
     scripts_["b"].status.role = role;
     scripts_["a"].round_trip = Ms(1);
     Break(Last(kCredit));
-    EXPECT_FALSE(AwaitFeeder("a", 500));
+    EXPECT_FALSE(AwaitCurrentUpstream("a", 500));
     EXPECT_TRUE(Has(WhyNotReady(), "has no copy"));
     EXPECT_TRUE(Has(WhyNotReady(), "a belongs to cluster 00000007 and b to cluster 00000008"));
     EXPECT_EQ(std::ranges::count(events_, Event::Kind::kCopyDropped, &Event::kind), 1);
     EXPECT_EQ(Route(), "nowhere");
     Kill("b");
-    EXPECT_EQ(AwaitFeeder("a"), role == protocol::Role::kReplica);
+    EXPECT_EQ(AwaitCurrentUpstream("a"), role == protocol::Role::kReplica);
     scripts_["b"] = {.status = {.knows_level = 3}};
     EXPECT_TRUE(AdvanceUntil([&] { return replica_->copy() != nullptr; }, 5'000));
   }
@@ -143,7 +143,7 @@ TEST_F(ChoiceOfUpstream, IgnoresTheRemainsOfAnotherCluster) {
   scripts_["a"].status.leader = "";
   Start();
   Break(Last(kCredit));
-  EXPECT_TRUE(AwaitFeeder("a", 20)) << "its own cluster needs no leader";
+  EXPECT_TRUE(AwaitCurrentUpstream("a", 20)) << "its own cluster needs no leader";
   scripts_ = {{"b", {.status = {.cluster = ClusterId(8), .knows_level = 3}}}};
   Start();
   EXPECT_EQ(statistics().upstream, "a");
@@ -165,7 +165,7 @@ TEST_F(ChoiceOfUpstream, DropsTheCopyWhenItsAccessTokenWasRefusedForAWholeRound)
     EXPECT_EQ(events_.back().text, "the upstream a refuses the access token of this replica: no");
     EXPECT_EQ(events_.back().kind, Event::Kind::kUpstreamLost);
     Answer(Last(kForward), Error());
-    ASSERT_TRUE(AwaitFeeder("a", 20));
+    ASSERT_TRUE(AwaitCurrentUpstream("a", 20));
   }
   scripts_["a"].replies[kStatus] = scripts_["b"].replies[kStatus] = denied;
   const int64_t write = Send(Put());
@@ -219,7 +219,7 @@ TEST_F(ChoiceOfUpstream, RoutesToANewFeederOnlyWhenThatHasRenewed) {
   Start();
   Advance(10);
   Kill("a");
-  ASSERT_TRUE(AwaitFeeder("b"));
+  ASSERT_TRUE(AwaitCurrentUpstream("b"));
   EXPECT_EQ(Route(), "c");
   AnswerAsUsual(Last(kQuery));
   EXPECT_EQ(Route(), "b");
@@ -231,11 +231,11 @@ TEST_F(ChoiceOfUpstream, RoutesThroughAStaleHubInsteadOfAcrossItsLink) {
   CutOff("b");
   Advance(1'000);
   scripts_["b"].replies.clear();
-  ASSERT_TRUE(AwaitFeeder("b"));
+  ASSERT_TRUE(AwaitCurrentUpstream("b"));
   ASSERT_EQ(Route(), "b");
   scripts_["a"] = {.freshness = {.age = Ms(5'000), .level = 3}};
   Feed(Unavailable(Reason::kOverloaded));
-  ASSERT_TRUE(AwaitFeeder("a"));
+  ASSERT_TRUE(AwaitCurrentUpstream("a"));
   Advance(500);
   EXPECT_EQ(Route(), "a");
 }
@@ -281,7 +281,7 @@ TEST_F(ChoiceOfUpstream, LeavesOneThatRefusesTheConnectionOfTheFeed) {
   scripts_["a"].ignores = {kSubscribe, kQuery};
   Start();
   Break(Last(kSubscribe));
-  EXPECT_TRUE(AwaitFeeder("b", 20));
+  EXPECT_TRUE(AwaitCurrentUpstream("b", 20));
 }
 
 TEST_F(ChoiceOfUpstream, AwaitsAStatusAlthoughAnotherConnectionBreaks) {
@@ -360,7 +360,7 @@ class GoingBack : public ChoiceOfUpstream {
   }
   void LeaveA() {
     Feed(Unavailable(Reason::kOverloaded));
-    EXPECT_TRUE(AwaitFeeder("b"));
+    EXPECT_TRUE(AwaitCurrentUpstream("b"));
     Mark();
   }
   // The probation has up to three more seconds at random.
@@ -459,7 +459,7 @@ TEST_F(GoingBack, IsNotTriedWithAnUnsuitableUpstreamOrDuringALoad) {
   scripts_["b"].replies[kSubscribe] =
       protocol::FeedOk{.after = 10, .position = At(10), .header = header_};
   Feed(Unavailable(Reason::kCompacted));
-  ASSERT_TRUE(AwaitFeeder("b"));
+  ASSERT_TRUE(AwaitCurrentUpstream("b"));
   EXPECT_TRUE(statistics().loading);
   EXPECT_EQ(Next(kSubscribe, 15'000), "never");
 }

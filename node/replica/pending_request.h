@@ -1,6 +1,6 @@
 // A client's request that a read replica has not answered yet.
-#ifndef TIDEMARK_NODE_REPLICA_OPEN_REQUEST_H_
-#define TIDEMARK_NODE_REPLICA_OPEN_REQUEST_H_
+#ifndef TIDEMARK_NODE_REPLICA_PENDING_REQUEST_H_
+#define TIDEMARK_NODE_REPLICA_PENDING_REQUEST_H_
 
 #include <memory>
 #include <optional>
@@ -34,7 +34,7 @@ struct Poll : server::Poll {
   bool is_quiet = false;                     // the upstream has reported no changes so far
 };
 
-struct OpenRequest {
+struct PendingRequest {
   protocol::ClientRequest request;
   Time expires;
   Time arrived;                 // arrival time; reset on a retry, and when a long poll wakes up
@@ -61,4 +61,4 @@ struct OpenRequest {
 
 }  // namespace tidemark::replica
 
-#endif  // TIDEMARK_NODE_REPLICA_OPEN_REQUEST_H_
+#endif  // TIDEMARK_NODE_REPLICA_PENDING_REQUEST_H_
