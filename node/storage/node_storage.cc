@@ -52,7 +52,7 @@ absl::Status CheckOwner(const std::string& node_dir, const Identity& identity, c
   return other;
 }
 
-absl::Status MakeNode(FileSystem* file_system, const LogPlace& place) {
+absl::Status MakeNode(FileSystem* file_system, const LogLocation& place) {
   if (absl::Status empty = CheckLeftovers(file_system, place.node_dir); !empty.ok()) return empty;
   if (absl::Status made = MakeLog(file_system, place); !made.ok()) return made;
   return WriteIdentity(file_system, place.node_dir, place.identity);
@@ -62,7 +62,7 @@ void Append(std::vector<std::string> more, std::vector<std::string>* notices) {
   std::move(more.begin(), more.end(), std::back_inserter(*notices));
 }
 
-absl::Status OpenStores(FileSystem* file_system, LogPlace place, const Options& options,
+absl::Status OpenStores(FileSystem* file_system, LogLocation place, const Options& options,
                         NodeStorage* storage) {
   absl::Status prepared = CheckPrepared(file_system, place.node_dir);
   if (prepared.ok()) prepared = CheckWritable(file_system, place.node_dir);
@@ -123,7 +123,7 @@ absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::
   if (!warning->empty()) storage.notices.push_back(*std::move(warning));
   storage.fresh = !identity->has_value();
   const Identity fresh{{owner.node_id, fresh_incarnation}, owner.node_ids, ClusterId()};
-  const LogPlace place = {node_dir, identity->value_or(fresh), options.segment_bytes};
+  const LogLocation place = {node_dir, identity->value_or(fresh), options.segment_bytes};
   if (storage.fresh) {
     if (absl::Status made = MakeNode(file_system, place); !made.ok()) return made;
   }

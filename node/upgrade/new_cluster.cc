@@ -72,7 +72,7 @@ absl::Status NewCluster::WriteSnapshot(storage::FileSystem* files, const std::st
 
 absl::Status NewCluster::WriteDirectory(storage::FileSystem* files, const std::string& path,
                                         const Member& member) {
-  const storage::LogPlace place{
+  const storage::LogLocation place{
       path,
       {member, names_, configuration().cluster},
       std::max(storage::Options().segment_bytes, storage::MinSegmentBytes(configuration().limits))};

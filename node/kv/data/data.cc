@@ -300,7 +300,7 @@ void Data::QueueLoaded(RunBoth run_both) {
   if (expiring_ == 0) return;
   // Items without a deadline yet fill `places` from the front, and items with a deadline from the
   // back.
-  std::vector<Deadlines::Place> places(expiring_);
+  std::vector<Deadlines::QueuePosition> places(expiring_);
   auto new_end = places.begin();
   auto fixed_begin = places.end();
   for (const Table& table : tables_) {
@@ -433,7 +433,8 @@ size_t Data::MoveTable(size_t table, BlockPool* to, BlockPool* from) {
 
 MemoryUse Data::memory() const {
   const uint64_t indexes = size_ * kIndexBytesPerKey + expiring_ * kQueueBytesPerKey;
-  const uint64_t sorting = std::max(size_ * sizeof(SortKey), expiring_ * sizeof(Deadlines::Place));
+  const uint64_t sorting =
+      std::max(size_ * sizeof(SortKey), expiring_ * sizeof(Deadlines::QueuePosition));
   return {footprint_ + indexes, sorting, aside_bytes_};
 }
 

@@ -22,11 +22,11 @@ class Deadlines {
   //
   // Searching a queue is slow: a thousand items can share a deadline, and each comparison of their
   // keys is likely to miss the cache. So this class avoids searches where it can.
-  struct Place {
+  struct QueuePosition {
     uint64_t number;
     // Mutable, so that the item can be moved in memory without being reinserted into the queue.
     mutable const Item* item;
-    bool operator<(const Place& other) const {
+    bool operator<(const QueuePosition& other) const {
       if (number != other.number) return number < other.number;
       return item != other.item && KeyBefore(item->key(), other.item->key());
     }
@@ -34,8 +34,8 @@ class Deadlines {
 
   // `nodes` must outlive this object.
   explicit Deadlines(BlockPool* nodes)
-      : queues_{NewPooledSet<Place>(nodes, std::less<>()),
-                NewPooledSet<Place>(nodes, std::less<>())} {}
+      : queues_{NewPooledSet<QueuePosition>(nodes, std::less<>()),
+                NewPooledSet<QueuePosition>(nodes, std::less<>())} {}
 
   // Adds `item` to its expiry queue. The item must not change until it is removed. REQUIRES:
   // item.expires().
@@ -46,7 +46,7 @@ class Deadlines {
   const Item** AddressOf(const Item& item);
   // Replaces the contents of a queue with `places`, and sorts `places` as a side effect. Several
   // times faster than calling Add for each item.
-  void Assign(ExpiryQueue which, std::span<Place> places, RunBoth run_both);
+  void Assign(ExpiryQueue which, std::span<QueuePosition> places, RunBoth run_both);
 
   // Returns the item after `passed` in the queue (the first item if `passed` is null), or null at
   // the end.
@@ -58,7 +58,7 @@ class Deadlines {
   // Whether `a` comes before `b` in their expiry queue. Both must belong to the same queue.
   static bool Before(const Item& a, const Item& b) { return PlaceOf(a) < PlaceOf(b); }
 
-  static Place PlaceOf(const Item& item) {
+  static QueuePosition PlaceOf(const Item& item) {
     const KeyVersion version = item.version();
     return {version.deadline_ms != 0 ? version.deadline_ms : version.mod_index, &item};
   }
@@ -67,7 +67,7 @@ class Deadlines {
   }
 
  private:
-  using Queue = PooledSet<Place, std::less<>>;
+  using Queue = PooledSet<QueuePosition, std::less<>>;
 
   Queue& QueueOf(const Item& item) { return *queues_[static_cast<size_t>(QueueFor(item))]; }
 

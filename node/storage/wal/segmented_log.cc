@@ -33,27 +33,27 @@ constexpr uint64_t kMinReserveBytes = uint64_t{16} << 10;
 constexpr uint64_t kMaxReserveBytes = uint64_t{256} << 10;
 constexpr uint64_t kMaxMarginBytes = uint64_t{64} << 10;
 
-uint64_t SegmentBytes(const LogPlace& place) {
+uint64_t SegmentBytes(const LogLocation& place) {
   const uint64_t bytes = std::max(place.segment_bytes, kMinSegmentBytes);
   return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
 }
 
-uint64_t ReserveBytes(const LogPlace& place) {
+uint64_t ReserveBytes(const LogLocation& place) {
   const uint64_t blocks = SegmentBytes(place) / 16 / kBlockBytes * kBlockBytes;
   return std::clamp(blocks, kMinReserveBytes, kMaxReserveBytes);
 }
 
 // Returns the free log space that entries may not use, because it is reserved for terms and votes.
-uint64_t MarginBytes(const LogPlace& place) {
+uint64_t MarginBytes(const LogLocation& place) {
   return std::min(SegmentBytes(place) / 16, kMaxMarginBytes);
 }
 
-std::string PathOf(const LogPlace& place, std::string_view name) {
+std::string PathOf(const LogLocation& place, std::string_view name) {
   return Concat(place.node_dir, "/", name);
 }
 
-std::string SparePath(const LogPlace& place) { return PathOf(place, "spare"); }
-std::string ReservePath(const LogPlace& place) { return PathOf(place, "reserve"); }
+std::string SparePath(const LogLocation& place) { return PathOf(place, "spare"); }
+std::string ReservePath(const LogLocation& place) { return PathOf(place, "reserve"); }
 
 bool IsEntry(const server::Record& record) { return EntryIn(record) != nullptr; }
 bool IsHint(const server::Record& record) {
@@ -156,7 +156,7 @@ absl::Status Announce(File* file, const SegmentHeader& header) {
 
 class SegmentedLog final : public LogStore {
  public:
-  SegmentedLog(FileSystem* file_system, const LogPlace& place)
+  SegmentedLog(FileSystem* file_system, const LogLocation& place)
       : file_system_(file_system), place_(place) {}
 
   // Resumes appending to the log that startup has `found`. REQUIRES: all of it is on disk, and only
@@ -481,7 +481,7 @@ class SegmentedLog final : public LogStore {
   }
 
   FileSystem* file_system_;
-  LogPlace place_;
+  LogLocation place_;
   std::deque<Segment> segments_;  // the last one is the active one
   std::unique_ptr<File> active_;
   SegmentHeader header_;
@@ -537,7 +537,8 @@ absl::Status Rewrite(File* file, const FoundLog& found, std::vector<std::string>
 }
 
 // Zeroes the bytes in the segment's unused space that have a flipped bit.
-absl::Status SetBack(FileSystem* file_system, const LogPlace& place, const FoundSegment& segment) {
+absl::Status SetBack(FileSystem* file_system, const LogLocation& place,
+                     const FoundSegment& segment) {
   if (segment.flipped.empty()) return absl::OkStatus();
   absl::StatusOr<std::unique_ptr<File>> file = file_system->Open(
       PathOf(place, SegmentName(segment.header.number)), FileSystem::Mode::kReadWrite);
@@ -549,7 +550,8 @@ absl::Status SetBack(FileSystem* file_system, const LogPlace& place, const Found
 }
 
 // Rewrites the trailer of the second-to-last segment, in case a crash or a failed sync has lost it.
-absl::Status AnnounceLast(FileSystem* file_system, const LogPlace& place, const FoundLog& found) {
+absl::Status AnnounceLast(FileSystem* file_system, const LogLocation& place,
+                          const FoundLog& found) {
   if (found.segments.size() < 2) return absl::OkStatus();
   const SegmentHeader& header = found.segments[found.segments.size() - 2].header;
   absl::StatusOr<std::unique_ptr<File>> file =
@@ -559,7 +561,7 @@ absl::Status AnnounceLast(FileSystem* file_system, const LogPlace& place, const 
 
 }  // namespace
 
-absl::Status MakeLog(FileSystem* file_system, const LogPlace& place) {
+absl::Status MakeLog(FileSystem* file_system, const LogLocation& place) {
   absl::Status reserve = MakePrepared(file_system, ReservePath(place), ReserveBytes(place));
   if (!reserve.ok()) return reserve;
   const uint64_t size = SegmentBytes(place);
@@ -578,7 +580,7 @@ absl::Status MakeLog(FileSystem* file_system, const LogPlace& place) {
   return named.ok() ? file_system->SyncDirectory(place.node_dir) : named;
 }
 
-absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const LogPlace& place,
+absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const LogLocation& place,
                                                   const FoundLog& found,
                                                   std::vector<std::string>* notices) {
   for (const FoundSegment& segment : found.segments) {

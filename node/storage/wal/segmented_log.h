@@ -19,7 +19,7 @@ namespace tidemark::storage {
 
 // The directory of the log, the identity stored beside it, and the size of its segments, which is
 // rounded up to whole blocks.
-struct LogPlace {
+struct LogLocation {
   std::string node_dir;
   Identity identity;
   uint64_t segment_bytes = 0;
@@ -30,13 +30,13 @@ struct LogPlace {
 
 // Durably creates an empty first segment, and the reserve file that holds terms and votes when the
 // disk is full.
-absl::Status MakeLog(FileSystem* file_system, const LogPlace& place);
+absl::Status MakeLog(FileSystem* file_system, const LogLocation& place);
 
 // Reopens the log that ReadLog has found. Zeroes everything after the last whole record, and
 // rewrites data that an earlier process may have left only in the page cache. Adds messages for the
 // operator to `notices`. The store later updates the identity file once an entry of a new cluster
 // is on disk.
-absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const LogPlace& place,
+absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const LogLocation& place,
                                                   const FoundLog& found,
                                                   std::vector<std::string>* notices);
 

@@ -49,11 +49,11 @@ std::vector<Address> Peer::Addresses() const {
   const auto add = [&all](const Address& address) {
     if (std::find(all.begin(), all.end(), address) == all.end()) all.push_back(address);
   };
-  for (const HeardProcess& heard : heard_.all()) {
+  for (const KnownProcess& heard : known_processes_.all()) {
     if (heard.address && context_->IsMember(heard.process.node)) add(*heard.address);
   }
   for (const Address& address : told_) add(address);
-  for (const HeardProcess& heard : heard_.all()) {
+  for (const KnownProcess& heard : known_processes_.all()) {
     const bool gone = !heard.calls() && context_->IsRemoved(heard.process.node);
     if (heard.address && !gone) add(*heard.address);
   }
@@ -85,12 +85,12 @@ void Peer::EndLinks() {
 
 void Peer::EndIncoming(bool only_of_newcomers) {
   std::vector<ConnectionId> ending;
-  for (const HeardProcess& heard : heard_.all()) {
+  for (const KnownProcess& heard : known_processes_.all()) {
     if (only_of_newcomers && (heard.has_data || context_->IsMember(heard.process.node))) continue;
     ending.insert(ending.end(), heard.connections.begin(), heard.connections.end());
   }
   for (const ConnectionId id : ending) {
-    heard_.Remove(id);
+    known_processes_.Remove(id);
     context_->End(id);
   }
 }
@@ -100,12 +100,12 @@ void Peer::EndIncoming(bool only_of_newcomers) {
 ConnectionId Peer::Accept(Time now, const Hello& theirs) {
   const ConnectionId id = context_->NewConnection(name_);
   loads_in_place_ = theirs.loads_in_place;
-  if (!heard_.Add(theirs, id)) return id;
+  if (!known_processes_.Add(theirs, id)) return id;
   context_->Log(
       logging::Level::kDebug,
       Concat(name_, " has connected, and says that others reach it at ", theirs.peer_address),
       Concat("met ", name_));
-  std::optional<Address> address = heard_.all().front().address;
+  std::optional<Address> address = known_processes_.all().front().address;
   if (!address || IsWildcard(address->host)) {
     const std::vector<Address> known = Addresses();
     if (known.empty()) return id;
@@ -135,7 +135,7 @@ void Peer::Answered(Time now, ConnectionId id, const Hello& theirs, const std::s
 }
 
 void Peer::Closed(Time now, ConnectionId id, const std::string& reason) {
-  if (heard_.Remove(id)) return;
+  if (known_processes_.Remove(id)) return;
   if (const std::optional<Attempt> attempt = TakeAttempt(id)) {
     return Fail(now, attempt->target, reason);
   }
@@ -146,7 +146,7 @@ void Peer::Closed(Time now, ConnectionId id, const std::string& reason) {
 }
 
 void Peer::AddLink(Time now, const Attempt& attempt, const Hello& theirs) {
-  heard_.Add(theirs, {});
+  known_processes_.Add(theirs, {});
   loads_in_place_ = theirs.loads_in_place;
   if (likely_ && likely_->address == attempt.target.address) likely_.reset();
   if (!theirs.members.empty() && theirs.members.size() <= kMaxMembers) named_ = theirs.members;
@@ -209,9 +209,9 @@ bool Peer::HasLinkTo(const Process& process) const {
 // Returns whether some process has connected to this node, but this node has no connection for
 // replying to it. It could be an unknown leader or candidate, or a node unaware of its removal.
 bool Peer::LacksCaller() const {
-  return std::any_of(heard_.all().begin(), heard_.all().end(), [this](const HeardProcess& heard) {
-    return heard.calls() && !HasLinkTo(heard.process);
-  });
+  return std::any_of(
+      known_processes_.all().begin(), known_processes_.all().end(),
+      [this](const KnownProcess& heard) { return heard.calls() && !HasLinkTo(heard.process); });
 }
 
 // Returns whether this node lacks a connection to the cluster member with this peer's name. If no
@@ -276,8 +276,8 @@ void Peer::Proceed(Time now) {
 // then that it can reply (it has a connection to this node), then that it is a member.
 int Peer::RankOf(const Link& link) const {
   const Process& process = link.process();
-  if (context_->IsRemoved(process.node)) return heard_.Calls(process) ? 1 : 0;
-  return 2 + (heard_.Calls(process) ? 2 : 0) + (context_->IsMember(process.node) ? 1 : 0);
+  if (context_->IsRemoved(process.node)) return known_processes_.Calls(process) ? 1 : 0;
+  return 2 + (known_processes_.Calls(process) ? 2 : 0) + (context_->IsMember(process.node) ? 1 : 0);
 }
 
 // Sorts the links best first. The sort is stable, so ties keep their order.
@@ -309,7 +309,7 @@ void Peer::NotifyCore() {
 // unknown which has the newer data.
 void Peer::WatchDuplicates(Time now) {
   const bool due = duplicates_report_at_ <= now;
-  if (heard_.callers() < 2) {
+  if (known_processes_.callers() < 2) {
     duplicates_report_at_ = Time::Never();
     return;
   }
@@ -317,7 +317,7 @@ void Peer::WatchDuplicates(Time now) {
   if (!due) return;
   std::string places;
   size_t listed = 0;
-  for (const HeardProcess& heard : heard_.all()) {
+  for (const KnownProcess& heard : known_processes_.all()) {
     if (!heard.calls() || ++listed > 2) continue;
     ConcatTo(&places, places.empty() ? "at " : " and at ",
              heard.address ? ToString(*heard.address) : "an unknown address");

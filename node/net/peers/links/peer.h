@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "node/net/peers/links/context.h"
-#include "node/net/peers/links/heard.h"
+#include "node/net/peers/links/known_processes.h"
 #include "node/net/peers/links/link.h"
 
 namespace tidemark::net {
@@ -26,7 +26,7 @@ class Peer {
   ~Peer();
 
   uint64_t met() const { return met_; }
-  bool calls() const { return heard_.callers() > 0; }
+  bool calls() const { return known_processes_.callers() > 0; }
   // The other members and their addresses, from the peer's last handshake reply that listed any.
   const std::map<NodeId, std::string>& named() const { return named_; }
   // Whether the peer's last handshake reply showed that it has a cluster's data.
@@ -86,7 +86,7 @@ class Peer {
   LinkContext* const context_;
   const NodeId name_;
   const uint64_t met_;
-  Heard heard_;
+  KnownProcesses known_processes_;
   std::map<NodeId, std::string> named_;
   bool has_cluster_ = false;
   std::optional<bool> loads_in_place_;

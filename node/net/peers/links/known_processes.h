@@ -1,6 +1,6 @@
 // Tracks the processes that have sent a hello under one node name, and their incoming connections.
-#ifndef TIDEMARK_NODE_NET_PEERS_LINKS_HEARD_H_
-#define TIDEMARK_NODE_NET_PEERS_LINKS_HEARD_H_
+#ifndef TIDEMARK_NODE_NET_PEERS_LINKS_KNOWN_PROCESSES_H_
+#define TIDEMARK_NODE_NET_PEERS_LINKS_KNOWN_PROCESSES_H_
 
 #include <optional>
 #include <vector>
@@ -9,7 +9,7 @@
 
 namespace tidemark::net {
 
-struct HeardProcess {
+struct KnownProcess {
   bool calls() const { return !connections.empty(); }
 
   Process process;
@@ -18,10 +18,10 @@ struct HeardProcess {
   std::vector<ConnectionId> connections;  // its open connections to this node
 };
 
-class Heard {
+class KnownProcesses {
  public:
   // Returns the processes, most recently heard first.
-  const std::vector<HeardProcess>& all() const { return processes_; }
+  const std::vector<KnownProcess>& all() const { return processes_; }
   // Whether `process` has a connection to this node.
   bool Calls(const Process& process) const;
   // Returns how many processes have a connection to this node.
@@ -36,9 +36,9 @@ class Heard {
  private:
   void ForgetSilent();
 
-  std::vector<HeardProcess> processes_;
+  std::vector<KnownProcess> processes_;
 };
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_PEERS_LINKS_HEARD_H_
+#endif  // TIDEMARK_NODE_NET_PEERS_LINKS_KNOWN_PROCESSES_H_
