@@ -68,8 +68,8 @@ Conversation::Conversation(const Flags& flags, NodeLinks* nodes, size_t count, S
                    IsTerminal(STDOUT_FILENO)),
       session_file_(flags.session_file),
       calls_(nodes, count),
-      pump_(&calls_, signals, /*interrupt_ends=*/!interactive_),
-      caller_(&calls_, &pump_) {
+      prompt_loop_(&calls_, signals, /*interrupt_ends=*/!interactive_),
+      caller_(&calls_, &prompt_loop_) {
   if (nodes->is_remote()) calls_.core().UseRouting(flags.route, std::random_device()());
 }
 
@@ -139,26 +139,27 @@ int Conversation::RunCommand(Shell* shell) {
   for (const std::string& word : flags_.command) words.push_back({word});
   shell->Execute(std::move(words));
   FinishCommand(*shell);
-  return pump_.ending_signal() ? kSignalled + *pump_.ending_signal() : shell->status();
+  return prompt_loop_.ending_signal() ? kSignalled + *prompt_loop_.ending_signal()
+                                      : shell->status();
 }
 
 int Conversation::RunInput(Shell* shell) {
   std::unique_ptr<LineSource> input;
   if (interactive_ && LoadLibedit()) {
-    input = std::make_unique<TerminalInput>(&pump_, HistoryPath());
+    input = std::make_unique<TerminalInput>(&prompt_loop_, HistoryPath());
   } else if (interactive_) {
     if (!flags_.json) {
       std::puts(IsBareSystem() ? "This prompt has no line editing, history or completion."
                                : "Install libedit for line editing, history and completion.");
     }
-    input = std::make_unique<PlainPrompt>(&pump_);
+    input = std::make_unique<PlainPrompt>(&prompt_loop_);
   } else if (!flags_.scripts.empty()) {
     input = std::make_unique<PlainInput>(LinesOf(flags_.scripts));
   } else {
-    input = std::make_unique<PlainInput>(&pump_);
+    input = std::make_unique<PlainInput>(&prompt_loop_);
   }
   Converse(input.get(), shell);
-  if (pump_.ending_signal()) return kSignalled + *pump_.ending_signal();
+  if (prompt_loop_.ending_signal()) return kSignalled + *prompt_loop_.ending_signal();
   if (const std::string why = input->failure(); !why.empty()) {
     PrintError("stdin cannot be read: " + why);
     return std::max(shell->status(), kFailed);
@@ -167,7 +168,7 @@ int Conversation::RunInput(Shell* shell) {
 }
 
 void Conversation::Converse(LineSource* input, Shell* shell) {
-  while (!pump_.ending_signal()) {
+  while (!prompt_loop_.ending_signal()) {
     const Input next = input->Next(shell);
     if (next.kind == Input::Kind::kEnd) return;
     if (next.kind == Input::Kind::kLine) {
@@ -185,7 +186,8 @@ void Conversation::Converse(LineSource* input, Shell* shell) {
 void Conversation::FinishCommand(const Shell& shell) {
   KeepSession();
   // If the watchdog has interrupted the command's output, the signal is still unread.
-  if (shell.status() != kOk || !StdoutHasReader() || std::ferror(stderr) != 0) pump_.TakeSignal();
+  if (shell.status() != kOk || !StdoutHasReader() || std::ferror(stderr) != 0)
+    prompt_loop_.TakeSignal();
 }
 
 void Conversation::KeepSession() {

@@ -12,7 +12,7 @@
 #include "client_cli/session_file.h"
 #include "client_cli/shell/shell.h"
 #include "client_cli/terminal/input.h"
-#include "client_cli/terminal/pump.h"
+#include "client_cli/terminal/prompt_loop.h"
 #include "client_cli/terminal/signals.h"
 #include "client_cli/waiting_caller.h"
 
@@ -48,7 +48,7 @@ class Conversation {
   SessionFile session_file_;
   bool session_kept_ = true;
   Calls calls_;
-  Pump pump_;
+  PromptLoop prompt_loop_;
   WaitingCaller caller_;
 };
 

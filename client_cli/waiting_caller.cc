@@ -20,17 +20,17 @@ client::CallResult WaitingCaller::Await(uint64_t call) {
       continue;
     }
     switch (Wait(-1, slow_at)) {
-      case Pump::Woken::kInterrupted:
-      case Pump::Woken::kEnding:
+      case PromptLoop::WakeReason::kInterrupted:
+      case PromptLoop::WakeReason::kEnding:
         calls_->Cancel(call);
         break;
-      case Pump::Woken::kDeadline:
+      case PromptLoop::WakeReason::kDeadline:
         slow_at = Time::Never();
         ReportSlow(call);
         break;
-      case Pump::Woken::kBackground:
-      case Pump::Woken::kReadable:
-      case Pump::Woken::kResumed:
+      case PromptLoop::WakeReason::kBackground:
+      case PromptLoop::WakeReason::kReadable:
+      case PromptLoop::WakeReason::kResumed:
         break;
     }
   }
@@ -39,8 +39,9 @@ client::CallResult WaitingCaller::Await(uint64_t call) {
 bool WaitingCaller::WaitForEnd(uint64_t call, const Limit& limit) {
   calls_->Work();  // collect a reply that has already arrived, even if `limit` has passed
   while (!HasEnded(call) && Now() < limit()) {
-    const Pump::Woken woken = Wait(-1, limit());
-    if (woken == Pump::Woken::kInterrupted || woken == Pump::Woken::kEnding) return false;
+    const PromptLoop::WakeReason woken = Wait(-1, limit());
+    if (woken == PromptLoop::WakeReason::kInterrupted || woken == PromptLoop::WakeReason::kEnding)
+      return false;
   }
   return true;
 }
@@ -60,23 +61,25 @@ bool WaitingCaller::IsStillSlowAt(Time time) {
   return has_waited && !interrupted_ && !HasEnded(call);
 }
 
-Pump::Woken WaitingCaller::Wait(int fd, Time time) {
-  const Pump::Woken woken = interrupted_ ? Pump::Woken::kInterrupted : pump_->Wait(fd, time);
-  interrupted_ = woken == Pump::Woken::kInterrupted || woken == Pump::Woken::kEnding;
+PromptLoop::WakeReason WaitingCaller::Wait(int fd, Time time) {
+  const PromptLoop::WakeReason woken =
+      interrupted_ ? PromptLoop::WakeReason::kInterrupted : prompt_loop_->Wait(fd, time);
+  interrupted_ =
+      woken == PromptLoop::WakeReason::kInterrupted || woken == PromptLoop::WakeReason::kEnding;
   return woken;
 }
 
 bool WaitingCaller::WaitFor(int fd, Time time) {
   while (true) {
     switch (Wait(fd, time)) {
-      case Pump::Woken::kInterrupted:
-      case Pump::Woken::kEnding:
+      case PromptLoop::WakeReason::kInterrupted:
+      case PromptLoop::WakeReason::kEnding:
         return false;
-      case Pump::Woken::kDeadline:
-      case Pump::Woken::kReadable:
+      case PromptLoop::WakeReason::kDeadline:
+      case PromptLoop::WakeReason::kReadable:
         return true;
-      case Pump::Woken::kBackground:
-      case Pump::Woken::kResumed:
+      case PromptLoop::WakeReason::kBackground:
+      case PromptLoop::WakeReason::kResumed:
         break;
     }
   }

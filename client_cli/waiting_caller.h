@@ -11,7 +11,7 @@
 
 #include "client_cli/caller.h"
 #include "client_cli/calls.h"
-#include "client_cli/terminal/pump.h"
+#include "client_cli/terminal/prompt_loop.h"
 
 namespace tidemark::cli {
 
@@ -33,7 +33,7 @@ class [[nodiscard]] SlowCallScope {
 
 class WaitingCaller final : public Caller {
  public:
-  WaitingCaller(Calls* calls, Pump* pump) : calls_(calls), pump_(pump) {}
+  WaitingCaller(Calls* calls, PromptLoop* prompt_loop) : calls_(calls), prompt_loop_(prompt_loop) {}
 
   // Sets a callback that runs once when Await has waited a second for a call. It receives the
   // endpoints that the call is waiting for. It may make its own calls, which are cancelled when the
@@ -95,12 +95,12 @@ class WaitingCaller final : public Caller {
   }
 
  private:
-  Pump::Woken Wait(int fd, Time time);
+  PromptLoop::WakeReason Wait(int fd, Time time);
   bool WaitFor(int fd, Time time);
   void ReportSlow(uint64_t call);
 
   Calls* const calls_;
-  Pump* const pump_;
+  PromptLoop* const prompt_loop_;
   OnSlowCall on_slow_;
   std::optional<uint64_t> slow_call_;  // set while on_slow_ runs
   bool interrupted_ = false;

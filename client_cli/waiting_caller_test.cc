@@ -12,7 +12,7 @@
 #include "client_cli/local/local_nodes.h"
 #include "client_cli/local/pace.h"
 #include "client_cli/local/session_transcript.h"
-#include "client_cli/terminal/pump.h"
+#include "client_cli/terminal/prompt_loop.h"
 #include "client_cli/terminal/signals.h"
 #include "cluster/real_world.h"
 #include "cluster/testing/fake_node_path.h"
@@ -58,8 +58,8 @@ class WaitingCallerTest : public ::testing::Test {
   RealPace pace_{&world_};
   LocalNodes nodes_{&world_, &pace_, kNodes, Duration::Millis(1), &transcript_};
   Calls calls_{&nodes_, kNodes.size()};
-  Pump pump_{&calls_, &signals_, /*interrupt_ends=*/true};
-  WaitingCaller caller_{&calls_, &pump_};
+  PromptLoop prompt_loop_{&calls_, &signals_, /*interrupt_ends=*/true};
+  WaitingCaller caller_{&calls_, &prompt_loop_};
 };
 
 TEST_F(WaitingCallerTest, ResultsCanBeAwaitedInAnyOrder) {

@@ -42,7 +42,7 @@ void RunList(const ListKeys& list, const ShellOptions& options, const Sender& se
     }
     if (out->format() == OutputFormat::kText && !goes_on) {
       const std::string sum = SoManyKeys(count) + (next->after ? ", and more follow" : "");
-      AddLine(RenderServed(sum, page.asked, page.ok.served), &lines);
+      AddLine(RenderServed(sum, page.context, page.ok.served), &lines);
     }
     if (!lines.empty()) out->PrintLine(lines);
     return goes_on && StdoutHasReader();
@@ -67,7 +67,7 @@ void RunCount(const CountKeys& command, const Sender& sender, client::SessionSta
     if (next->after) return true;
     std::string text = Concat(count);
     if (replies->out()->format() == OutputFormat::kText) {
-      text = RenderServed(text, part.asked, part.ok.served);
+      text = RenderServed(text, part.context, part.ok.served);
       if (index != first_index)
         ConcatTo(&text, "; counted in parts from index ", *first_index, " on");
     }
@@ -101,8 +101,8 @@ void RunBatchRead(const client::BatchRead& request, const Sender& sender,
   }
   if (replies->fails_on_missing() && found < ok->page.items.size()) out->RaiseExitStatus(kFailed);
   if (out->format() == OutputFormat::kJson) return out->PrintLine(attempts.reply->body.Spaced());
-  const Asked asked = replies->HowAsked(attempts, need);
-  if (!bare) AddLine(RenderServed(SoManyKeys(found), asked, ok->served), &lines);
+  const RequestContext context = replies->HowAsked(attempts, need);
+  if (!bare) AddLine(RenderServed(SoManyKeys(found), context, ok->served), &lines);
   out->PrintLine(lines);
 }
 

@@ -41,7 +41,7 @@ std::string_view WithoutAdvice(std::string_view text) {
 }
 
 // Returns the client's own advice for `error`, or an empty string to keep the node's advice.
-std::string OwnAdvice(const protocol::Error& error, const Asked& asked) {
+std::string OwnAdvice(const protocol::Error& error, const RequestContext& context) {
   // Keep the node's text, which explains why the change may still happen.
   if (error.reason == Reason::kNoQuorum && error.code == protocol::ErrorCode::kIndefinite)
     return "";
@@ -53,43 +53,43 @@ std::string OwnAdvice(const protocol::Error& error, const Asked& asked) {
   }
   // Do not advise a session reset if the rejected index is above the session's own. The user must
   // have typed that index.
-  if (error.reason == Reason::kTokenFromFuture && error.need > Index(asked.session_index)) {
-    return Concat("this session has seen index ", asked.session_index);
+  if (error.reason == Reason::kTokenFromFuture && error.need > Index(context.session_index)) {
+    return Concat("this session has seen index ", context.session_index);
   }
   for (const auto& [reason, advice] : kAdviceByReason) {
     if (error.reason == reason) return std::string(advice);
   }
-  if (error.code == protocol::ErrorCode::kIndefinite && error.write_id && !asked.opening) {
+  if (error.code == protocol::ErrorCode::kIndefinite && error.write_id && !context.opening) {
     const protocol::TaggedWriteName& write = *error.write_id;
     return FateCommand(write.writer, write.seq, write.tag) + " shows its outcome";
   }
   if (error.code != protocol::ErrorCode::kUnavailable) return "";
   if (error.reason == Reason::kRemoved) {
-    return asked.one_command ? "" : "`use` continues with another node";
+    return context.one_command ? "" : "`use` continues with another node";
   }
-  if (error.reason == Reason::kNotBootstrapped && !asked.own_cluster) {
+  if (error.reason == Reason::kNotBootstrapped && !context.own_cluster) {
     return "a new cluster begins when all of its nodes run with --bootstrap and reach each other";
   }
   const bool node_advises = WithoutAdvice(error.text).size() < error.text.size();
   if (error.retry_after_ms) {
     return node_advises ? "" : Concat("try again in ", *error.retry_after_ms, " ms");
   }
-  if (!asked.recovery_hint.empty()) return asked.recovery_hint;
-  if (asked.plain_nodes) return "";
+  if (!context.recovery_hint.empty()) return context.recovery_hint;
+  if (context.plain_nodes) return "";
   const bool lacks_leader = error.reason == Reason::kNoLeader || error.reason == Reason::kTimedOut;
   return node_advises && !lacks_leader ? "" : "`status` shows which nodes run and which one leads";
 }
 
 }  // namespace
 
-std::string WithAdvice(const protocol::Error& error, const Asked& asked) {
-  const std::string advice = OwnAdvice(error, asked);
+std::string WithAdvice(const protocol::Error& error, const RequestContext& context) {
+  const std::string advice = OwnAdvice(error, context);
   // Drop the node's advice if the client has its own. Also drop it if a request for a client id had
   // an unknown outcome, since the user would think that it refers to the write.
   const bool replaces =
-      !advice.empty() || (asked.opening && error.code == protocol::ErrorCode::kIndefinite);
+      !advice.empty() || (context.opening && error.code == protocol::ErrorCode::kIndefinite);
   return Concat(replaces ? WithoutAdvice(error.text) : std::string_view(error.text),
-                asked.opening
+                context.opening
                     ? "; nothing was written: the client had only asked for a client id so far"
                     : "",
                 advice.empty() ? "" : "; ", advice);

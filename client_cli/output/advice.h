@@ -5,13 +5,13 @@
 #include <cstdint>
 #include <string>
 
-#include "client_cli/output/asked.h"
+#include "client_cli/output/request_context.h"
 #include "protocol/requests.h"
 
 namespace tidemark::cli {
 
 // Returns the text of `error` with advice: the client's own if it has any, otherwise the node's.
-std::string WithAdvice(const protocol::Error& error, const Asked& asked);
+std::string WithAdvice(const protocol::Error& error, const RequestContext& context);
 
 // Returns the `fate` command that asks for a write's outcome. It includes the tag, so that it also
 // works in another client.

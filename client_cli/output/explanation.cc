@@ -17,12 +17,12 @@ bool OverrulesEstimates(const protocol::Explanation& explain) {
   return explain.decision == (waiting_is_faster ? Decision::kRedirect : Decision::kWait);
 }
 
-std::string_view WhyDecided(const protocol::Explanation& explain, const Asked& asked) {
+std::string_view WhyDecided(const protocol::Explanation& explain, const RequestContext& context) {
   using Decision = protocol::Explanation::Decision;
   if (explain.decision == Decision::kWait || explain.decision == Decision::kRedirect) {
-    if (asked.bounds_staleness && explain.applied_index >= explain.need)
+    if (context.bounds_staleness && explain.applied_index >= explain.need)
       return "its data was not known to be fresh enough";
-    if (asked.has_if_behind) return "it lacked entries, and --if-behind asks for that";
+    if (context.has_if_behind) return "it lacked entries, and --if-behind asks for that";
   }
   // The node compares the expected times of waiting and of asking the leader if it knows both;
   // otherwise only the time that has passed decides.
@@ -79,10 +79,10 @@ std::string Ms(const std::optional<Duration>& span) {
 
 }  // namespace
 
-std::string RenderExplanation(const protocol::Explanation& explain, const Asked& asked) {
+std::string RenderExplanation(const protocol::Explanation& explain, const RequestContext& context) {
   const std::optional<int64_t>& speed = explain.entries_per_second;
   std::string text = Concat("  decision: ", protocol::EnumName(explain.decision), ", because ",
-                            WhyDecided(explain, asked));
+                            WhyDecided(explain, context));
   ConcatTo(&text, "\n  needed: index ", explain.need.value(),
            explain.entry_in_log ? ", which is in its log" : ", not in its log",
            "; applied: ", explain.applied_index.value(),

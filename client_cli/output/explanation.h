@@ -4,13 +4,14 @@
 
 #include <string>
 
-#include "client_cli/output/asked.h"
+#include "client_cli/output/request_context.h"
 #include "protocol/requests.h"
 
 namespace tidemark::cli {
 
 // Returns indented lines for the user, without a newline at the end.
-std::string RenderExplanation(const protocol::Explanation& explain, const Asked& asked = {});
+std::string RenderExplanation(const protocol::Explanation& explain,
+                              const RequestContext& context = {});
 // Like RenderExplanation, but for a read replica, which has no log or leader.
 std::string RenderReplicaExplanation(const protocol::Explanation& explain);
 

@@ -25,12 +25,12 @@ Json InUtf8(const Json& value) {
   return Json::String(OneLine(value.string_value()));
 }
 
-std::string Took(const Asked& asked) { return Concat(asked.took_ms, " ms"); }
+std::string Took(const RequestContext& context) { return Concat(context.took_ms, " ms"); }
 
 // Returns the node, latency and earlier failures, as in "(n2, 3 ms; n1 ended)".
-std::string By(const Asked& asked) {
-  return OneLine(Concat("(", asked.node, ", ", Took(asked), asked.others.empty() ? "" : "; ",
-                        asked.others, ")"));
+std::string By(const RequestContext& context) {
+  return OneLine(Concat("(", context.node, ", ", Took(context), context.others.empty() ? "" : "; ",
+                        context.others, ")"));
 }
 
 // --- Tables ---
@@ -65,31 +65,31 @@ std::string InRows(const std::vector<Row>& rows) {
 
 // --- Reads ---
 
-std::string ServedBy(const Asked& asked, const protocol::ServedByFollower& follower) {
+std::string ServedBy(const RequestContext& context, const protocol::ServedByFollower& follower) {
   const Index applied = follower.follower_applied_index;
   std::string text =
-      Concat("served by ", follower.served_by.empty() ? asked.node : follower.served_by,
+      Concat("served by ", follower.served_by.empty() ? context.node : follower.served_by,
              " at index ", follower.proved_index.value_or(applied).value());
-  if (follower.proved_index && follower.waited_ms == 0 && !asked.is_stale) {
+  if (follower.proved_index && follower.waited_ms == 0 && !context.is_stale) {
     return text + ", from its log: your session token proves that this entry is committed";
   }
   ConcatTo(&text, ", waited ", follower.waited_ms, " ms");
-  if (follower.waited_ms > 0 && asked.need > 0 && !asked.bounds_staleness && !asked.is_stale)
-    ConcatTo(&text, " until it had index ", asked.need);
+  if (follower.waited_ms > 0 && context.need > 0 && !context.bounds_staleness && !context.is_stale)
+    ConcatTo(&text, " until it had index ", context.need);
   return text;
 }
 
-std::string ServedBy(const Asked& asked, const protocol::ServedByLeader& leader) {
-  if (leader.served_by.empty()) return Concat("asked ", asked.node, ", ", Took(asked));
-  if (asked.role_is_unknown) return Concat("served by ", leader.served_by, ", ", Took(asked));
+std::string ServedBy(const RequestContext& context, const protocol::ServedByLeader& leader) {
+  if (leader.served_by.empty()) return Concat("asked ", context.node, ", ", Took(context));
+  if (context.role_is_unknown) return Concat("served by ", leader.served_by, ", ", Took(context));
   std::string text = Concat("served by ", leader.served_by, " (the leader)");
-  if (asked.need > 0) ConcatTo(&text, " at index ", asked.need, " or later");
+  if (context.need > 0) ConcatTo(&text, " at index ", context.need, " or later");
   if (leader.reason == protocol::Reason::kFollowerBehind) {
-    ConcatTo(&text, ": ", asked.node, " was behind and forwarded the read");
+    ConcatTo(&text, ": ", context.node, " was behind and forwarded the read");
   } else if (leader.reason == protocol::Reason::kLeaderPreferred) {
-    ConcatTo(&text, ": ", asked.node, " was asked to let the leader answer");
+    ConcatTo(&text, ": ", context.node, " was asked to let the leader answer");
   }
-  return Concat(text, ", ", Took(asked));
+  return Concat(text, ", ", Took(context));
 }
 
 // Returns the value, followed by where it came from.
@@ -97,39 +97,40 @@ std::string WithOrigin(std::string_view value, std::string_view from) {
   return Concat(value, "   ", OneLine(from));
 }
 
-std::string WithServer(std::string_view value, const Asked& asked, const protocol::Served& served) {
+std::string WithServer(std::string_view value, const RequestContext& context,
+                       const protocol::Served& served) {
   return WithOrigin(value,
-                    std::visit([&](const auto& one) { return ServedBy(asked, one); }, served));
+                    std::visit([&](const auto& one) { return ServedBy(context, one); }, served));
 }
 
 std::string WithMeta(std::string_view value, const std::optional<protocol::KeyMeta>& meta) {
   return meta ? WithOrigin(Shown(value), RenderMeta(*meta)) : Shown(value);
 }
 
-std::string Render(const Asked& asked, const protocol::ReadOk& ok) {
+std::string Render(const RequestContext& context, const protocol::ReadOk& ok) {
   return WithOrigin(WithMeta(ok.value, ok.meta),
-                    Concat("linearizable, asked ", asked.node, ", ", Took(asked)));
+                    Concat("linearizable, asked ", context.node, ", ", Took(context)));
 }
 
-std::string Render(const Asked& asked, const protocol::RywReadOk& ok) {
-  return WithServer(WithMeta(ok.value, ok.meta), asked, ok.served);
+std::string Render(const RequestContext& context, const protocol::RywReadOk& ok) {
+  return WithServer(WithMeta(ok.value, ok.meta), context, ok.served);
 }
 
 // --- Writes ---
 
-std::string OkAt(Index index, const Asked& asked) {
-  if (!index) return "ok, but without an index, so `get` may miss it " + By(asked);
-  return Concat("ok at index ", index.value(), " ", By(asked));
+std::string OkAt(Index index, const RequestContext& context) {
+  if (!index) return "ok, but without an index, so `get` may miss it " + By(context);
+  return Concat("ok at index ", index.value(), " ", By(context));
 }
 
-std::string Render(const Asked& asked, const protocol::WriteOk& ok) {
-  return OkAt(ok.commit_index, asked);
+std::string Render(const RequestContext& context, const protocol::WriteOk& ok) {
+  return OkAt(ok.commit_index, context);
 }
-std::string Render(const Asked& asked, const protocol::CasOk& ok) {
-  return OkAt(ok.commit_index, asked);
+std::string Render(const RequestContext& context, const protocol::CasOk& ok) {
+  return OkAt(ok.commit_index, context);
 }
-std::string Render(const Asked& asked, const protocol::DeleteOk& ok) {
-  return OkAt(ok.commit_index, asked);
+std::string Render(const RequestContext& context, const protocol::DeleteOk& ok) {
+  return OkAt(ok.commit_index, context);
 }
 
 std::string RenderOperation(const protocol::TxnOp& operation) {
@@ -155,12 +156,12 @@ std::string RenderOperation(const protocol::TxnOp& operation) {
   return "";
 }
 
-std::string Render(const Asked& asked, const protocol::TxnOk& ok) {
+std::string Render(const RequestContext& context, const protocol::TxnOk& ok) {
   std::string text;
   for (const protocol::TxnOp& operation : ok.ops) {
     ConcatTo(&text, text.empty() ? "" : ", ", RenderOperation(operation));
   }
-  return WithOrigin(text, OkAt(ok.commit_index, asked));
+  return WithOrigin(text, OkAt(ok.commit_index, context));
 }
 
 // --- Outcomes of writes ---
@@ -198,30 +199,31 @@ Fared HowItFared(const protocol::Fated& fate) {
           "its outcome is no longer known: it may have happened; `read` shows the current value"};
 }
 
-std::string Render(const Asked& asked, const protocol::FateOk& ok) {
-  return Concat(HowItFared(ok.fate).text, " ", By(asked));
+std::string Render(const RequestContext& context, const protocol::FateOk& ok) {
+  return Concat(HowItFared(ok.fate).text, " ", By(context));
 }
 
 // --- Members ---
 
-std::string Render(const Asked& asked, const protocol::ChangeMemberOk& ok) {
-  if (asked.completes) return Concat("accepted at index ", ok.commit_index.value(), " ", By(asked));
-  return Concat(OkAt(ok.commit_index, asked), "; `members` shows when it is done");
+std::string Render(const RequestContext& context, const protocol::ChangeMemberOk& ok) {
+  if (context.completes)
+    return Concat("accepted at index ", ok.commit_index.value(), " ", By(context));
+  return Concat(OkAt(ok.commit_index, context), "; `members` shows when it is done");
 }
 
-std::string Render(const Asked& asked, const protocol::TransferOk& ok) {
-  return Concat(OneLine(ok.leader), " leads now ", By(asked));
+std::string Render(const RequestContext& context, const protocol::TransferOk& ok) {
+  return Concat(OneLine(ok.leader), " leads now ", By(context));
 }
 
-std::string Render(const Asked& asked, const protocol::SetLimitOk& ok) {
-  return OkAt(ok.commit_index, asked);
+std::string Render(const RequestContext& context, const protocol::SetLimitOk& ok) {
+  return OkAt(ok.commit_index, context);
 }
 
 // Renders the reply for the `limit` command.
-std::string Render(const Asked& asked, const protocol::StatusOk& ok) {
-  if (!ok.data_bytes) return Concat("this release has no limit for the data ", By(asked));
+std::string Render(const RequestContext& context, const protocol::StatusOk& ok) {
+  if (!ok.data_bytes) return Concat("this release has no limit for the data ", By(context));
   const std::string limit = ok.max_data_bytes == 0 ? "none" : Concat(ok.max_data_bytes);
-  return Concat("the data has ", *ok.data_bytes, " bytes; limit: ", limit, " ", By(asked));
+  return Concat("the data has ", *ok.data_bytes, " bytes; limit: ", limit, " ", By(context));
 }
 
 // Returns, for example, "learner, becomes a voter".
@@ -232,7 +234,7 @@ std::string RoleAndChange(const protocol::MemberState& member) {
   return Concat(RenderRole(member.role), ", becomes a ", RenderRole(member.wanted));
 }
 
-std::string Render(const Asked& asked, const protocol::MembersOk& ok) {
+std::string Render(const RequestContext& context, const protocol::MembersOk& ok) {
   std::vector<Row> rows;
   for (const protocol::MemberState& member : ok.members) {
     Row row = {member.node, RoleAndChange(member)};
@@ -242,26 +244,42 @@ std::string Render(const Asked& asked, const protocol::MembersOk& ok) {
     rows.push_back(std::move(row));
   }
   // An empty list may only mean that this node has not joined the cluster yet.
-  return rows.empty() ? Concat(asked.node, " knows no members yet") : InRows(rows);
+  return rows.empty() ? Concat(context.node, " knows no members yet") : InRows(rows);
 }
 
 // --- Errors ---
 
-std::string Render(const Asked& asked, const protocol::Error& error) {
+std::string Render(const RequestContext& context, const protocol::Error& error) {
   const std::string text =
-      Concat("error ", static_cast<int>(error.code), ": ", OneLine(WithAdvice(error, asked)));
-  return error.served ? WithServer(text, asked, *error.served) : Concat(text, " ", By(asked));
+      Concat("error ", static_cast<int>(error.code), ": ", OneLine(WithAdvice(error, context)));
+  return error.served ? WithServer(text, context, *error.served) : Concat(text, " ", By(context));
 }
 
 // Renders the reply types that no command prints directly.
-std::string Unexpected(const Asked& asked) { return "an unexpected answer " + By(asked); }
-std::string Render(const Asked& asked, const protocol::EchoOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const protocol::OpenOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const protocol::ScanOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const protocol::ChangesOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const protocol::FeedOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const protocol::FreshnessOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const protocol::BackupOk&) { return Unexpected(asked); }
+std::string Unexpected(const RequestContext& context) {
+  return "an unexpected answer " + By(context);
+}
+std::string Render(const RequestContext& context, const protocol::EchoOk&) {
+  return Unexpected(context);
+}
+std::string Render(const RequestContext& context, const protocol::OpenOk&) {
+  return Unexpected(context);
+}
+std::string Render(const RequestContext& context, const protocol::ScanOk&) {
+  return Unexpected(context);
+}
+std::string Render(const RequestContext& context, const protocol::ChangesOk&) {
+  return Unexpected(context);
+}
+std::string Render(const RequestContext& context, const protocol::FeedOk&) {
+  return Unexpected(context);
+}
+std::string Render(const RequestContext& context, const protocol::FreshnessOk&) {
+  return Unexpected(context);
+}
+std::string Render(const RequestContext& context, const protocol::BackupOk&) {
+  return Unexpected(context);
+}
 
 // --- Status ---
 
@@ -321,18 +339,18 @@ bool HasRead(const protocol::TxnOk& ok) {
 
 }  // namespace
 
-std::string RenderReply(const Asked& asked, const protocol::Reply& reply) {
-  std::string text = std::visit([&](const auto& one) { return Render(asked, one); }, reply.body);
-  if (asked.is_stale) ConcatTo(&text, "; STALE: the read asked for index ", asked.need);
+std::string RenderReply(const RequestContext& context, const protocol::Reply& reply) {
+  std::string text = std::visit([&](const auto& one) { return Render(context, one); }, reply.body);
+  if (context.is_stale) ConcatTo(&text, "; STALE: the read asked for index ", context.need);
   if (const auto& why = reply.explanation) {
     ConcatTo(&text, "\n",
-             asked.explained_by_replica ? RenderReplicaExplanation(*why)
-                                        : RenderExplanation(*why, asked));
+             context.explained_by_replica ? RenderReplicaExplanation(*why)
+                                          : RenderExplanation(*why, context));
   }
   return text;
 }
 
-std::optional<uint64_t> IndexOfStaleRead(const Asked& asked, const Json& body) {
+std::optional<uint64_t> IndexOfStaleRead(const RequestContext& context, const Json& body) {
   const std::optional<uint64_t> applied = client::UintOf(body, "follower_applied_index");
   if (!applied) return std::nullopt;
   // If a follower forwarded the read, the reply may still have that follower's applied index. A low
@@ -340,12 +358,13 @@ std::optional<uint64_t> IndexOfStaleRead(const Asked& asked, const Json& body) {
   const std::string reason = client::StringOf(body, "reason");
   const bool was_forwarded = reason == protocol::EnumName(protocol::Reason::kFollowerBehind) ||
                              reason == protocol::EnumName(protocol::Reason::kLeaderPreferred);
-  if (was_forwarded && client::StringOf(body, "served_by") != asked.node) return std::nullopt;
+  if (was_forwarded && client::StringOf(body, "served_by") != context.node) return std::nullopt;
   const uint64_t index = std::max(*applied, client::UintOf(body, "proved_index").value_or(0));
-  return index < asked.need ? std::optional(index) : std::nullopt;
+  return index < context.need ? std::optional(index) : std::nullopt;
 }
 
-std::string RenderBare(const Asked& asked, const protocol::Reply& reply, const std::string& token) {
+std::string RenderBare(const RequestContext& context, const protocol::Reply& reply,
+                       const std::string& token) {
   if (const auto* read = std::get_if<protocol::ReadOk>(&reply.body)) {
     return RenderBareValue(read->value, read->meta);
   }
@@ -359,18 +378,18 @@ std::string RenderBare(const Asked& asked, const protocol::Reply& reply, const s
     return OneLineOfJson(operations);
   }
   const auto* fate = std::get_if<protocol::FateOk>(&reply.body);
-  if (fate != nullptr && !asked.of_write) return std::string(HowItFared(fate->fate).word);
+  if (fate != nullptr && !context.of_write) return std::string(HowItFared(fate->fate).word);
   if (const auto* ok = std::get_if<protocol::TransferOk>(&reply.body)) return OneLine(ok->leader);
-  return client::CommitIndexIn(reply) > 0 ? token : RenderReply(asked, reply);
+  return client::CommitIndexIn(reply) > 0 ? token : RenderReply(context, reply);
 }
 
-std::string RenderServed(std::string_view text, const Asked& asked,
+std::string RenderServed(std::string_view text, const RequestContext& context,
                          const protocol::Served& served) {
-  return WithServer(text, asked, served);
+  return WithServer(text, context, served);
 }
 
-std::string RenderCommitted(std::string_view text, const Asked& asked, Index index) {
-  return WithOrigin(text, OkAt(index, asked));
+std::string RenderCommitted(std::string_view text, const RequestContext& context, Index index) {
+  return WithOrigin(text, OkAt(index, context));
 }
 
 std::string RenderTable(const std::vector<Row>& rows) { return InRows(rows); }

@@ -9,24 +9,25 @@
 #include <vector>
 
 #include "client/token.h"
-#include "client_cli/output/asked.h"
+#include "client_cli/output/request_context.h"
 #include "common/json/json.h"
 #include "protocol/requests.h"
 
 namespace tidemark::cli {
 
 // Renders the answer to any request, including errors.
-std::string RenderReply(const Asked& asked, const protocol::Reply& reply);
+std::string RenderReply(const RequestContext& context, const protocol::Reply& reply);
 
-// Returns the index at which a read was served, if that is below `asked.need`. Only a faulty node
+// Returns the index at which a read was served, if that is below `context.need`. Only a faulty node
 // replies like this.
-std::optional<uint64_t> IndexOfStaleRead(const Asked& asked, const json::Json& body);
+std::optional<uint64_t> IndexOfStaleRead(const RequestContext& context, const json::Json& body);
 
 // Returns `text`, followed by the node that served the read.
-std::string RenderServed(std::string_view text, const Asked& asked, const protocol::Served& served);
+std::string RenderServed(std::string_view text, const RequestContext& context,
+                         const protocol::Served& served);
 
 // Returns `text`, followed by the write's commit index.
-std::string RenderCommitted(std::string_view text, const Asked& asked, Index index);
+std::string RenderCommitted(std::string_view text, const RequestContext& context, Index index);
 
 // Returns a line for each row, aligned in columns.
 std::string RenderTable(const std::vector<std::vector<std::string>>& rows);
@@ -42,7 +43,8 @@ std::string RenderStatus(const std::vector<NodeStatus>& rows);
 
 // Renders only the result of a successful reply, for scripts. For a write that reads no values,
 // that is the session's `token`.
-std::string RenderBare(const Asked& asked, const protocol::Reply& reply, const std::string& token);
+std::string RenderBare(const RequestContext& context, const protocol::Reply& reply,
+                       const std::string& token);
 
 // Returns "voter", "learner" or "none".
 std::string RenderRole(std::optional<MemberRole> role);

@@ -196,9 +196,10 @@ TEST(Render, ErrorsSayWhatToDo) {
 
 TEST(Render, WhatWouldBringBackALeaderIsTheClientsToSay) {
   const protocol::Reply error = Typed(R"({"type": "error", "code": 11, "text": "no leader"})");
-  Asked asked{"n2", 7, 3};
-  asked.recovery_hint = "`heal` ends the partition";
-  EXPECT_EQ(RenderReply(asked, error), "error 11: no leader; `heal` ends the partition (n2, 3 ms)");
+  RequestContext context{"n2", 7, 3};
+  context.recovery_hint = "`heal` ends the partition";
+  EXPECT_EQ(RenderReply(context, error),
+            "error 11: no leader; `heal` ends the partition (n2, 3 ms)");
 }
 
 TEST(Render, RefusalsOfASessionSayWhatToDo) {

@@ -215,14 +215,14 @@ void Delivery::ReportFateNotKnown(const client::WriteId& write,
 
 void Delivery::ReportAnswer(const client::AttemptsResult& attempts, Request request) {
   const int64_t took_ms = (caller_->Now() - since_).ToMillis();
-  Asked asked{words_.names.at(attempts.reply->endpoint), 0, took_ms,
-              client::SummarizeProblems(attempts, words_)};
-  asked.opening = request == Request::kOpen;
-  asked.of_write = request == Request::kFate;
-  asked.lacks_result = asked.of_write && (reads_ || FateIn(attempts.reply->typed) !=
-                                                        protocol::Fated::Kind::kCommitted);
+  RequestContext context{words_.names.at(attempts.reply->endpoint), 0, took_ms,
+                         client::SummarizeProblems(attempts, words_)};
+  context.opening = request == Request::kOpen;
+  context.of_write = request == Request::kFate;
+  context.lacks_result = context.of_write && (reads_ || FateIn(attempts.reply->typed) !=
+                                                            protocol::Fated::Kind::kCommitted);
   commit_index_ = client::CommitIndexIn(attempts.reply->typed);
-  reporter_->ReportReply(asked, *attempts.reply);
+  reporter_->ReportReply(context, *attempts.reply);
 }
 
 }  // namespace tidemark::cli

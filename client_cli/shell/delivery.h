@@ -17,7 +17,7 @@
 #include "client/session_state.h"
 #include "client_cli/caller.h"
 #include "client_cli/exit_status.h"
-#include "client_cli/output/asked.h"
+#include "client_cli/output/request_context.h"
 #include "client_cli/shell/node_kind.h"
 #include "client_cli/shell/unsettled_writes.h"
 #include "common/base/time.h"
@@ -29,7 +29,7 @@ namespace tidemark::cli {
 class Reporter {
  public:
   virtual ~Reporter() = default;
-  virtual void ReportReply(const Asked& asked, const client::Reply& reply) = 0;
+  virtual void ReportReply(const RequestContext& context, const client::Reply& reply) = 0;
   // `reason` is a short code for programs. `unsettled` is the write whose outcome is unknown, if
   // there is one.
   virtual void ReportFailure(std::string_view reason, const std::string& text,

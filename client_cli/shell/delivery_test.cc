@@ -61,8 +61,8 @@ class DeliveryTest : public ::testing::Test, private Reporter {
   std::optional<client::WriteId> unsettled_;  // the write named by the last failure
 
  private:
-  void ReportReply(const Asked& asked, const client::Reply& reply) override {
-    told_.push_back(RenderReply(asked, reply.typed));
+  void ReportReply(const RequestContext& context, const client::Reply& reply) override {
+    told_.push_back(RenderReply(context, reply.typed));
   }
   void ReportFailure(std::string_view reason, const std::string& text,
                      const std::optional<client::WriteId>& unsettled) override {

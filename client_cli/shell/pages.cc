@@ -56,8 +56,8 @@ bool ForEachPage(client::Scan scan, bool counts, const PageHandler& handler, con
     answered = attempts.reply->endpoint;
     scan.after.reset();
     if (!ok->page.next.empty()) scan.after = client::Json::FromText(ok->page.next);
-    const Asked asked = replies->HowAsked(attempts, need);
-    if (!handler({*ok, attempts.reply->body, asked}, &scan)) break;
+    const RequestContext context = replies->HowAsked(attempts, need);
+    if (!handler({*ok, attempts.reply->body, context}, &scan)) break;
   } while (scan.after);
   return true;
 }

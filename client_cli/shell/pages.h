@@ -18,7 +18,7 @@ namespace tidemark::cli {
 struct ScanPage {
   const protocol::ScanOk& ok;
   const json::Json& body;
-  const Asked& asked;
+  const RequestContext& context;
 };
 // Handles one page, and may modify the `next` request, whose `after` is unset on the last page.
 // Returns false to stop.

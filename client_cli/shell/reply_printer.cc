@@ -96,27 +96,27 @@ void ReplyPrinter::ReportNoReply(const client::AttemptsResult& attempts, std::st
   ReportFailure(reason, text, std::nullopt);
 }
 
-void ReplyPrinter::ReportReply(const Asked& asked, const client::Reply& reply) {
+void ReplyPrinter::ReportReply(const RequestContext& context, const client::Reply& reply) {
   SaveSession();
   const bool error = client::IsError(reply.typed);
   const uint64_t commit_index = client::CommitIndexIn(reply.typed);
   NoteStaleness(reply.typed);
   const std::optional<uint64_t> stale_at =
-      client::HasSeenTheState(reply.typed) ? IndexOfStaleRead(asked, reply.body) : std::nullopt;
+      client::HasSeenTheState(reply.typed) ? IndexOfStaleRead(context, reply.body) : std::nullopt;
   if (stale_at && out_->format() != OutputFormat::kText) {
     out_->Hint(Concat(out_->Where(), "warning: this answer is stale: it was served at index ",
-                      *stale_at, ", but the read asked for index ", asked.need));
+                      *stale_at, ", but the read asked for index ", context.need));
   }
   const auto* const txn = std::get_if<protocol::TxnOk>(&reply.typed.body);
   if (std::holds_alternative<Exchange>(*line_.command) && txn != nullptr && !txn->ops.empty())
-    return ReportExchange(asked, *txn, reply.body);
-  const bool failed = error || asked.lacks_result;
+    return ReportExchange(context, *txn, reply.body);
+  const bool failed = error || context.lacks_result;
   if (out_->format() == OutputFormat::kBare && !failed) {
     const std::optional<client::Seen> seen = session_.seen();
     const std::string index = kind_.is_plain() ? Concat(commit_index) : "";
-    return out_->PrintLine(RenderBare(asked, reply.typed, seen ? client::ToText(*seen) : index));
+    return out_->PrintLine(RenderBare(context, reply.typed, seen ? client::ToText(*seen) : index));
   }
-  Asked reported = WithContext(asked, reply);
+  RequestContext reported = WithContext(context, reply);
   reported.is_stale = stale_at.has_value();
   const std::string text = Concat(error ? out_->Where() : "", RenderReply(reported, reply.typed));
   if (out_->format() == OutputFormat::kText) {
@@ -135,7 +135,7 @@ void ReplyPrinter::ReportReply(const Asked& asked, const client::Reply& reply) {
   if (failed && (!options_.terminal || out_->format() == OutputFormat::kBare)) PrintError(text);
 }
 
-void ReplyPrinter::ReportExchange(const Asked& asked, const protocol::TxnOk& ok,
+void ReplyPrinter::ReportExchange(const RequestContext& context, const protocol::TxnOk& ok,
                                   const json::Json& body) {
   const protocol::TxnOp& result = ok.ops.front();
   const bool missing = result.value.empty();
@@ -146,7 +146,7 @@ void ReplyPrinter::ReportExchange(const Asked& asked, const protocol::TxnOk& ok,
                                : Shown(result.value);
   if (out_->format() == OutputFormat::kBare)
     return missing ? PrintError(text) : out_->PrintLine(text);
-  out_->PrintLine(RenderCommitted(text, asked, ok.commit_index),
+  out_->PrintLine(RenderCommitted(text, context, ok.commit_index),
                   missing ? Tone::kError : Tone::kAnswer);
 }
 
@@ -182,21 +182,21 @@ void ReplyPrinter::HintAtSemicolon() const {
       Concat("the ; is part of \"", line_.with_semicolon, "\": a command needs none at its end"));
 }
 
-Asked ReplyPrinter::WithContext(Asked asked, const client::Reply& reply) const {
-  asked.role_is_unknown = kind_.is_plain() && reply.body.Find("reason") == nullptr;
-  asked.plain_nodes = kind_.is_plain();
-  asked.bounds_staleness = BoundsStaleness(*line_.command);
-  asked.has_if_behind = HasIfBehind(*line_.command);
-  asked.session_index = session_.index();
-  asked.completes = AwaitsItsChange(*line_.command);
-  asked.recovery_hint = sender_.cluster().RecoveryHint();
-  asked.own_cluster = options_.mode != Mode::kRemote;
-  asked.one_command = options_.one_command;
-  asked.explained_by_replica = reply.typed.explanation && sender_.IsReadReplica(reply.endpoint);
-  return asked;
+RequestContext ReplyPrinter::WithContext(RequestContext context, const client::Reply& reply) const {
+  context.role_is_unknown = kind_.is_plain() && reply.body.Find("reason") == nullptr;
+  context.plain_nodes = kind_.is_plain();
+  context.bounds_staleness = BoundsStaleness(*line_.command);
+  context.has_if_behind = HasIfBehind(*line_.command);
+  context.session_index = session_.index();
+  context.completes = AwaitsItsChange(*line_.command);
+  context.recovery_hint = sender_.cluster().RecoveryHint();
+  context.own_cluster = options_.mode != Mode::kRemote;
+  context.one_command = options_.one_command;
+  context.explained_by_replica = reply.typed.explanation && sender_.IsReadReplica(reply.endpoint);
+  return context;
 }
 
-Asked ReplyPrinter::HowAsked(const client::AttemptsResult& attempts, uint64_t need) const {
+RequestContext ReplyPrinter::HowAsked(const client::AttemptsResult& attempts, uint64_t need) const {
   return {.node = sender_.nodes()[attempts.reply->endpoint],
           .need = need,
           .took_ms = attempts.took.ToMillis(),

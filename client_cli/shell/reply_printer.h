@@ -39,7 +39,7 @@ class ReplyPrinter final : public Reporter {
   void ReportChange(const client::AttemptsResult& attempts, const std::string& doubt);
   void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
 
-  void ReportReply(const Asked& asked, const client::Reply& reply) override;
+  void ReportReply(const RequestContext& context, const client::Reply& reply) override;
   void ReportFailure(std::string_view reason, const std::string& text,
                      const std::optional<client::WriteId>& unsettled) override;
 
@@ -54,13 +54,14 @@ class ReplyPrinter final : public Reporter {
   // At a prompt, warns if a trailing semicolon has become part of a key or value.
   void HintAtSemicolon() const;
   // Returns the context for printing a multi-key read's reply. REQUIRES: `attempts` has a reply.
-  Asked HowAsked(const client::AttemptsResult& attempts, uint64_t need) const;
+  RequestContext HowAsked(const client::AttemptsResult& attempts, uint64_t need) const;
   bool fails_on_missing() const { return options_.fail_on_missing || line_.fail_on_missing; }
 
  private:
   // Adds the details of the command and the session that are needed to render the reply.
-  Asked WithContext(Asked asked, const client::Reply& reply) const;
-  void ReportExchange(const Asked& asked, const protocol::TxnOk& ok, const json::Json& body);
+  RequestContext WithContext(RequestContext context, const client::Reply& reply) const;
+  void ReportExchange(const RequestContext& context, const protocol::TxnOk& ok,
+                      const json::Json& body);
 
   const Line& line_;
   const ShellOptions& options_;

@@ -177,8 +177,8 @@ class ShellTest : public ::testing::Test {
   client::SessionState session_;
   Signals signals_;
   Calls calls_{&cluster_, 3};
-  Pump pump_{&calls_, &signals_, /*interrupt_ends=*/false};
-  WaitingCaller caller_{&calls_, &pump_};
+  PromptLoop prompt_loop_{&calls_, &signals_, /*interrupt_ends=*/false};
+  WaitingCaller caller_{&calls_, &prompt_loop_};
   std::optional<Shell> shell_;
 };
 

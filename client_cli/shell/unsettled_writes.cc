@@ -18,8 +18,8 @@ std::string UnsettledWrites::Describe(const client::LateReply& late,
   const auto line = lines_.extract(late.call);
   const std::string what =
       line.empty() ? Concat("write ", late.write.writer, " ", late.write.seq) : line.mapped();
-  const Asked asked{words.names.at(late.reply.endpoint), 0, late.took.ToMillis()};
-  return Concat("late answer to ", what, ": ", RenderReply(asked, late.reply.typed));
+  const RequestContext context{words.names.at(late.reply.endpoint), 0, late.took.ToMillis()};
+  return Concat("late answer to ", what, ": ", RenderReply(context, late.reply.typed));
 }
 
 }  // namespace tidemark::cli

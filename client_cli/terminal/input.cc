@@ -46,9 +46,9 @@ Input PlainInput::Next(Host* /*host*/) {
       return input;
     }
     if (ended_) return {};
-    const Pump::Woken woken = pump_->Wait(STDIN_FILENO, Time::Never());
-    if (woken == Pump::Woken::kEnding) return {};
-    if (woken == Pump::Woken::kReadable) Read();
+    const PromptLoop::WakeReason woken = prompt_loop_->Wait(STDIN_FILENO, Time::Never());
+    if (woken == PromptLoop::WakeReason::kEnding) return {};
+    if (woken == PromptLoop::WakeReason::kReadable) Read();
   }
 }
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "client_cli/terminal/completion.h"
-#include "client_cli/terminal/pump.h"
+#include "client_cli/terminal/prompt_loop.h"
 #include "common/text/text_file.h"
 
 namespace tidemark::cli {
@@ -66,10 +66,10 @@ bool IsCutByTerminal(int fd, const char* bytes, ssize_t got);
 // Reads lines from a pipe or a file on stdin, without a prompt.
 class PlainInput final : public LineSource {
  public:
-  explicit PlainInput(Pump* pump) : pump_(pump) {}
+  explicit PlainInput(PromptLoop* prompt_loop) : prompt_loop_(prompt_loop) {}
   // Returns the given lines instead of reading stdin.
   explicit PlainInput(const std::vector<std::string>& lines)
-      : pump_(nullptr), lines_(lines.begin(), lines.end()), ended_(true) {}
+      : prompt_loop_(nullptr), lines_(lines.begin(), lines.end()), ended_(true) {}
   Input Next(Host* host) override;
   const std::string* Peek(size_t others) const override {
     return others < lines_.size() ? &lines_[others] : nullptr;
@@ -80,7 +80,7 @@ class PlainInput final : public LineSource {
   void Read();
   void Add(const TextLine& line);
 
-  Pump* const pump_;
+  PromptLoop* const prompt_loop_;
   TextStream stream_;
   std::deque<std::string> lines_;  // includes empty lines, so that line numbers stay correct
   size_t count_ = 0;               // how many lines were ever added to `lines_`

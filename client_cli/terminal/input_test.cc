@@ -57,9 +57,11 @@ void TypeALateCtrlC(Arguments... arguments) {
   signal(SIGINT, SIG_DFL);
   LateCtrlC terminal;
   Signals signals;
-  Pump pump(&terminal, &signals, /*interrupt_ends=*/true);
-  Source(&pump, arguments...).Next(&terminal);
-  _exit(pump.ending_signal() == SIGINT && (fcntl(STDIN_FILENO, F_GETFL) & O_NONBLOCK) == 0 ? 0 : 1);
+  PromptLoop prompt_loop(&terminal, &signals, /*interrupt_ends=*/true);
+  Source(&prompt_loop, arguments...).Next(&terminal);
+  _exit(prompt_loop.ending_signal() == SIGINT && (fcntl(STDIN_FILENO, F_GETFL) & O_NONBLOCK) == 0
+            ? 0
+            : 1);
 }
 
 TEST(Input, CtrlCIsNoticedIfItDiscardsWhatWasAboutToBeRead) {

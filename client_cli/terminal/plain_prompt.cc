@@ -25,23 +25,23 @@ Input PlainPrompt::Next(Host* host) {
   line_.clear();
   ShowNow(OneLine(host->Prompt()));
   while (true) {
-    switch (pump_->Wait(STDIN_FILENO, Time::Never())) {
-      case Pump::Woken::kReadable:
+    switch (prompt_loop_->Wait(STDIN_FILENO, Time::Never())) {
+      case PromptLoop::WakeReason::kReadable:
         if (std::optional<Input> input = Read()) return *std::move(input);
         break;
-      case Pump::Woken::kBackground:
+      case PromptLoop::WakeReason::kBackground:
         for (const std::string& news : host->TakeNodeEvents()) {
           ShowNow(Concat("\n", OneLine(news), "\n", OneLine(host->Prompt())));
         }
         break;
-      case Pump::Woken::kInterrupted:
+      case PromptLoop::WakeReason::kInterrupted:
         ShowNow("\n");
         return {Input::Kind::kDropped, ""};
-      case Pump::Woken::kEnding:
+      case PromptLoop::WakeReason::kEnding:
         ShowNow("\n");
         return {};
-      case Pump::Woken::kResumed:
-      case Pump::Woken::kDeadline:
+      case PromptLoop::WakeReason::kResumed:
+      case PromptLoop::WakeReason::kDeadline:
         break;
     }
   }

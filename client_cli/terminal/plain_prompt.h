@@ -6,20 +6,20 @@
 #include <string>
 
 #include "client_cli/terminal/input.h"
-#include "client_cli/terminal/pump.h"
+#include "client_cli/terminal/prompt_loop.h"
 
 namespace tidemark::cli {
 
 class PlainPrompt final : public LineSource {
  public:
-  explicit PlainPrompt(Pump* pump) : pump_(pump) {}
+  explicit PlainPrompt(PromptLoop* prompt_loop) : prompt_loop_(prompt_loop) {}
   Input Next(Host* host) override;
 
  private:
   // Returns nullopt if the line is not complete yet.
   std::optional<Input> Read();
 
-  Pump* const pump_;
+  PromptLoop* const prompt_loop_;
   std::string line_;
 };
 

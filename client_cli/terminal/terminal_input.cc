@@ -71,8 +71,8 @@ unsigned char ShowChoices(const std::vector<std::string>& choices) {
 
 }  // namespace
 
-TerminalInput::TerminalInput(Pump* pump, std::string history_file)
-    : pump_(pump),
+TerminalInput::TerminalInput(PromptLoop* prompt_loop, std::string history_file)
+    : prompt_loop_(prompt_loop),
       history_file_(std::move(history_file)),
       history_(history_init(), history_end),
       edit_(nullptr, el_end) {
@@ -91,10 +91,10 @@ TerminalInput::TerminalInput(Pump* pump, std::string history_file)
   LoadHistory();
   el_set(edit, EL_HIST, history, history_.get());
   BindKeys(edit, "tidemark-complete");
-  pump_->set_type_ahead(this);
+  prompt_loop_->set_type_ahead(this);
 }
 
-TerminalInput::~TerminalInput() { pump_->set_type_ahead(nullptr); }
+TerminalInput::~TerminalInput() { prompt_loop_->set_type_ahead(nullptr); }
 
 void TerminalInput::LoadHistory() {
   HistEvent event;
@@ -185,29 +185,29 @@ unsigned char TerminalInput::TabHook(EditLine* edit, int /*key*/) { return Self(
 // line.
 int TerminalInput::NextKey(wchar_t* key) {
   while (!TakeKey(key)) {
-    switch (pump_->Wait(STDIN_FILENO, Time::Never())) {
-      case Pump::Woken::kReadable:
+    switch (prompt_loop_->Wait(STDIN_FILENO, Time::Never())) {
+      case PromptLoop::WakeReason::kReadable:
         if (ReadKeys()) break;
         if (!HungUp()) return 0;  // a Ctrl-D typed before there was a prompt
-        pump_->HangUp();
+        prompt_loop_->HangUp();
         break;
-      case Pump::Woken::kBackground:
+      case PromptLoop::WakeReason::kBackground:
         ShowNodeEvents();
         break;
-      case Pump::Woken::kResumed:  // resumed after Ctrl-Z, so set up the terminal again
+      case PromptLoop::WakeReason::kResumed:  // resumed after Ctrl-Z, so set up the terminal again
         bracketed_paste_.Renew();
         el_set(edit_.get(), EL_PREP_TERM, 1);
         el_set(edit_.get(), EL_REFRESH);
         break;
-      case Pump::Woken::kInterrupted:
+      case PromptLoop::WakeReason::kInterrupted:
         stopped_ = Stopped::kInterrupted;
         errno = EINTR;
         return -1;
-      case Pump::Woken::kEnding:
+      case PromptLoop::WakeReason::kEnding:
         stopped_ = Stopped::kEnding;
         errno = EINTR;
         return -1;
-      case Pump::Woken::kDeadline:
+      case PromptLoop::WakeReason::kDeadline:
         break;
     }
   }

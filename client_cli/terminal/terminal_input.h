@@ -11,7 +11,7 @@
 #include "client_cli/terminal/bracketed_paste.h"
 #include "client_cli/terminal/input.h"
 #include "client_cli/terminal/libedit.h"
-#include "client_cli/terminal/pump.h"
+#include "client_cli/terminal/prompt_loop.h"
 
 namespace tidemark::cli {
 
@@ -19,7 +19,7 @@ class TerminalInput final : public LineSource, private TypeAhead {
  public:
   // Loads the history from `history_file`, and appends each new line. Warns once if that fails.
   // REQUIRES: LoadLibedit has succeeded.
-  TerminalInput(Pump* pump, std::string history_file);
+  TerminalInput(PromptLoop* prompt_loop, std::string history_file);
   ~TerminalInput() override;
 
   Input Next(Host* host) override;
@@ -52,7 +52,7 @@ class TerminalInput final : public LineSource, private TypeAhead {
   void Remember(const std::string& line);
   void CheckHistory(const absl::Status& status);
 
-  Pump* const pump_;
+  PromptLoop* const prompt_loop_;
   std::string history_file_;  // empty after a failure
   Host* host_ = nullptr;      // only set during Next
   std::string prompt_;

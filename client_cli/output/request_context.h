@@ -1,13 +1,13 @@
 // Context about a request, which is printed with its reply.
-#ifndef TIDEMARK_CLIENT_CLI_OUTPUT_ASKED_H_
-#define TIDEMARK_CLIENT_CLI_OUTPUT_ASKED_H_
+#ifndef TIDEMARK_CLIENT_CLI_OUTPUT_REQUEST_CONTEXT_H_
+#define TIDEMARK_CLIENT_CLI_OUTPUT_REQUEST_CONTEXT_H_
 
 #include <cstdint>
 #include <string>
 
 namespace tidemark::cli {
 
-struct Asked {
+struct RequestContext {
   std::string node;   // the node that answered
   uint64_t need = 0;  // the minimum log index of a session read; otherwise 0
   int64_t took_ms = 0;
@@ -31,4 +31,4 @@ struct Asked {
 
 }  // namespace tidemark::cli
 
-#endif  // TIDEMARK_CLIENT_CLI_OUTPUT_ASKED_H_
+#endif  // TIDEMARK_CLIENT_CLI_OUTPUT_REQUEST_CONTEXT_H_

@@ -1,4 +1,4 @@
-#include "client_cli/terminal/pump.h"
+#include "client_cli/terminal/prompt_loop.h"
 
 #include <poll.h>
 #include <unistd.h>
@@ -25,10 +25,10 @@ bool IsInForeground() { return tcgetpgrp(STDIN_FILENO) == getpgrp(); }
 
 }  // namespace
 
-Pump::Woken Pump::Wait(int fd, Time deadline) {
+PromptLoop::WakeReason PromptLoop::Wait(int fd, Time deadline) {
   while (true) {
-    if (ending_signal_) return Woken::kEnding;
-    if (background_->Work()) return Woken::kBackground;
+    if (ending_signal_) return WakeReason::kEnding;
+    if (background_->Work()) return WakeReason::kBackground;
     const bool reads_ahead = fd < 0 && type_ahead_ != nullptr && IsInForeground();
     std::vector<pollfd> fds = {{signals_->fd(), POLLIN, 0},
                                {reads_ahead ? STDIN_FILENO : fd, POLLIN, 0}};
@@ -37,26 +37,26 @@ Pump::Woken Pump::Wait(int fd, Time deadline) {
     PollUntil(&fds, until == Time::Never() ? Duration::Millis(60'000) : until - background_->Now());
     // Check for signals first, since readable input may have been typed after a Ctrl-C.
     if (fds[0].revents != 0 || fds[1].revents != 0) {
-      if (const std::optional<Woken> woken = TakeSignal()) return *woken;
+      if (const std::optional<WakeReason> woken = TakeSignal()) return *woken;
     }
     if (reads_ahead && fds[1].revents != 0) type_ahead_->Take();
-    if (background_->Work()) return Woken::kBackground;
-    if (!reads_ahead && fds[1].revents != 0) return Woken::kReadable;
-    if (background_->Now() >= deadline) return Woken::kDeadline;
+    if (background_->Work()) return WakeReason::kBackground;
+    if (!reads_ahead && fds[1].revents != 0) return WakeReason::kReadable;
+    if (background_->Now() >= deadline) return WakeReason::kDeadline;
   }
 }
 
-std::optional<Pump::Woken> Pump::TakeSignal() {
+std::optional<PromptLoop::WakeReason> PromptLoop::TakeSignal() {
   std::optional<int> signal = signals_->Take();
   if (!signal) return std::nullopt;
-  if (*signal == SIGCONT) return Woken::kResumed;
+  if (*signal == SIGCONT) return WakeReason::kResumed;
   if (*signal == SIGINT && !interrupt_ends_) {
     if (type_ahead_ != nullptr) type_ahead_->Drop();
-    return Woken::kInterrupted;
+    return WakeReason::kInterrupted;
   }
   signals_->NoteEnd();
   ending_signal_ = *signal;
-  return Woken::kEnding;
+  return WakeReason::kEnding;
 }
 
 }  // namespace tidemark::cli

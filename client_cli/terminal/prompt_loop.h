@@ -1,7 +1,7 @@
 // The client's event loop. It may also run the network between local nodes, so the client must use
 // it whenever it waits for input or a reply.
-#ifndef TIDEMARK_CLIENT_CLI_TERMINAL_PUMP_H_
-#define TIDEMARK_CLIENT_CLI_TERMINAL_PUMP_H_
+#ifndef TIDEMARK_CLIENT_CLI_TERMINAL_PROMPT_LOOP_H_
+#define TIDEMARK_CLIENT_CLI_TERMINAL_PROMPT_LOOP_H_
 
 #include <signal.h>
 
@@ -24,21 +24,21 @@ class TypeAhead {
   virtual void Drop() = 0;
 };
 
-class Pump {
+class PromptLoop {
  public:
-  enum class Woken { kBackground, kReadable, kInterrupted, kResumed, kEnding, kDeadline };
+  enum class WakeReason { kBackground, kReadable, kInterrupted, kResumed, kEnding, kDeadline };
 
   // If `interrupt_ends` is true, SIGINT ends the session as SIGTERM and SIGHUP do.
-  Pump(Background* background, Signals* signals, bool interrupt_ends)
+  PromptLoop(Background* background, Signals* signals, bool interrupt_ends)
       : background_(background), signals_(signals), interrupt_ends_(interrupt_ends) {}
 
   // Runs the background work until one of these happens: Work returns true (kBackground), `fd` is
   // readable, a signal arrives, or `deadline` passes. `fd` may be -1.
   // SIGCONT gives kResumed. After the first kEnding, every call returns kEnding.
-  Woken Wait(int fd, Time deadline);
+  WakeReason Wait(int fd, Time deadline);
 
   // Takes a signal that has arrived, as Wait does. Returns nullopt if there is none.
-  std::optional<Woken> TakeSignal();
+  std::optional<WakeReason> TakeSignal();
 
   // Sets the buffer for what the user types during a command. With nullptr, that input stays in the
   // terminal until the next line is read.
@@ -60,4 +60,4 @@ class Pump {
 
 }  // namespace tidemark::cli
 
-#endif  // TIDEMARK_CLIENT_CLI_TERMINAL_PUMP_H_
+#endif  // TIDEMARK_CLIENT_CLI_TERMINAL_PROMPT_LOOP_H_
