@@ -10,7 +10,7 @@ namespace tidemark::cluster {
 namespace {
 
 using Condition = FaultState::Condition;
-using Holding = FaultState::Holding;
+using HoldState = FaultState::HoldState;
 using Periods = std::vector<FaultPeriod>;
 
 void AddToList(std::string_view item, std::string* list, std::string_view separator = ", ") {
@@ -67,7 +67,9 @@ void DescribeCuts(const FaultState& state, Periods* active) {
 // Adds a fault period to `*active` for each node whose incoming messages are held back. If all of a
 // node's links are held, one period describes both directions.
 void DescribeHolds(const FaultState& state, Periods* active) {
-  const auto is_held = [&](const Link& link) { return state.HoldingOf(link) == Holding::kHeld; };
+  const auto is_held = [&](const Link& link) {
+    return state.HoldStateOf(link) == HoldState::kHeld;
+  };
   std::set<std::string> isolated;
   for (const auto& [node, condition] : state.nodes()) {
     if (!IsIsolated(state, node, is_held)) continue;
@@ -81,9 +83,9 @@ void DescribeHolds(const FaultState& state, Periods* active) {
     for (const std::string& from : ends) {
       const bool named = (isolated.contains(from) && state.nodes().contains(to)) ||
                          (isolated.contains(to) && state.nodes().contains(from));
-      const Holding holding = named ? Holding::kNone : state.HoldingOf({from, to});
-      if (holding != Holding::kNone)
-        AddToList(from, holding == Holding::kHeld ? &held : &overtaken);
+      const HoldState hold_state = named ? HoldState::kNone : state.HoldStateOf({from, to});
+      if (hold_state != HoldState::kNone)
+        AddToList(from, hold_state == HoldState::kHeld ? &held : &overtaken);
     }
     const auto add = [&](const std::string& messages, std::string_view more) {
       active->push_back({FaultKind::kLag, to, Concat(messages, " to ", to, " are held", more),

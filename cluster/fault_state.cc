@@ -7,55 +7,56 @@
 namespace tidemark::cluster {
 
 void FaultState::Apply(const Fault& fault) {
-  std::visit(Overloaded{
-                 [this](const Delay& delay) {
-                   if (delay.link.empty()) {
-                     delay_ = delay.span;
-                     link_delays_.clear();
-                   } else {
-                     link_delays_[{delay.link[0], delay.link[1]}] = delay.span;
-                   }
-                 },
-                 [this](const Partition& partition) {
-                   groups_ = partition.groups;
-                   group_of_.clear();
-                   for (size_t i = 0; i < groups_.size(); ++i) {
-                     for (const std::string& name : groups_[i]) group_of_[name] = i + 1;
-                   }
-                 },
-                 [this](const Drop& drop) { dropped_.emplace(drop.from, drop.to); },
-                 [this](const HoldEntries& hold) { entry_holds_[hold.node] = hold.until_read; },
-                 [this](const Heal&) {
-                   groups_.clear();
-                   group_of_.clear();
-                   dropped_.clear();
-                   entry_holds_.clear();
-                 },
-                 [this](const Hold& hold) { AddHold(hold.link, Holding::kHeld); },
-                 [this](const Overtake& overtake) { AddHold(overtake.link, Holding::kOvertaken); },
-                 [this](const Release& release) {
-                   if (release.link.empty()) return holds_.clear();
-                   AddHold(release.link, Holding::kNone);
-                 },
-                 [this](const Pause& pause) {
-                   if (Is(pause.node, Condition::kRunning)) Set(pause.node, Condition::kPaused);
-                 },
-                 [this](const Resume& resume) {
-                   if (Is(resume.node, Condition::kPaused)) Set(resume.node, Condition::kRunning);
-                 },
-                 [this](const Kill& kill) { Set(kill.node, Condition::kKilled); },
-                 [this](const Restart& restart) { Set(restart.node, Condition::kRunning); },
-             },
-             fault);
+  std::visit(
+      Overloaded{
+          [this](const Delay& delay) {
+            if (delay.link.empty()) {
+              delay_ = delay.span;
+              link_delays_.clear();
+            } else {
+              link_delays_[{delay.link[0], delay.link[1]}] = delay.span;
+            }
+          },
+          [this](const Partition& partition) {
+            groups_ = partition.groups;
+            group_of_.clear();
+            for (size_t i = 0; i < groups_.size(); ++i) {
+              for (const std::string& name : groups_[i]) group_of_[name] = i + 1;
+            }
+          },
+          [this](const Drop& drop) { dropped_.emplace(drop.from, drop.to); },
+          [this](const HoldEntries& hold) { entry_holds_[hold.node] = hold.until_read; },
+          [this](const Heal&) {
+            groups_.clear();
+            group_of_.clear();
+            dropped_.clear();
+            entry_holds_.clear();
+          },
+          [this](const Hold& hold) { AddHold(hold.link, HoldState::kHeld); },
+          [this](const Overtake& overtake) { AddHold(overtake.link, HoldState::kOvertaken); },
+          [this](const Release& release) {
+            if (release.link.empty()) return holds_.clear();
+            AddHold(release.link, HoldState::kNone);
+          },
+          [this](const Pause& pause) {
+            if (Is(pause.node, Condition::kRunning)) Set(pause.node, Condition::kPaused);
+          },
+          [this](const Resume& resume) {
+            if (Is(resume.node, Condition::kPaused)) Set(resume.node, Condition::kRunning);
+          },
+          [this](const Kill& kill) { Set(kill.node, Condition::kKilled); },
+          [this](const Restart& restart) { Set(restart.node, Condition::kRunning); },
+      },
+      fault);
 }
 
 // Appends a hold rule, and removes the earlier rules that it overrides, because each message scans
 // the whole list.
-void FaultState::AddHold(const std::vector<std::string>& names, Holding holding) {
+void FaultState::AddHold(const std::vector<std::string>& names, HoldState hold_state) {
   std::erase_if(holds_, [&](const auto& old) {
-    return old.first == names && (holding != Holding::kOvertaken || old.second == holding);
+    return old.first == names && (hold_state != HoldState::kOvertaken || old.second == hold_state);
   });
-  holds_.emplace_back(names, holding);
+  holds_.emplace_back(names, hold_state);
 }
 
 void FaultState::Set(const std::string& node, Condition condition) {
@@ -72,17 +73,18 @@ bool FaultState::IsCut(const Link& link) const {
          (GroupOf(link.first) != GroupOf(link.second) && IsBetweenNodes(link));
 }
 
-FaultState::Holding FaultState::HoldingOf(const Link& link) const {
-  Holding holding = Holding::kNone;
+FaultState::HoldState FaultState::HoldStateOf(const Link& link) const {
+  HoldState hold_state = HoldState::kNone;
   for (const auto& [names, then] : holds_) {
     const bool meant = names.size() == 2
                            ? names[0] == link.first && names[1] == link.second
                            : IsBetweenNodes(link) && (names.empty() || names[0] == link.first ||
                                                       names[0] == link.second);
     // An Overtake applies only to a link that is currently held.
-    if (meant && (then != Holding::kOvertaken || holding == Holding::kHeld)) holding = then;
+    if (meant && (then != HoldState::kOvertaken || hold_state == HoldState::kHeld))
+      hold_state = then;
   }
-  return holding;
+  return hold_state;
 }
 
 Duration FaultState::DelayOf(const Link& link) const {

@@ -18,7 +18,7 @@ namespace tidemark::cluster {
 class FaultState {
  public:
   enum class Condition : uint8_t { kRunning, kPaused, kKilled, kEnded };
-  enum class Holding : uint8_t { kNone, kHeld, kOvertaken };
+  enum class HoldState : uint8_t { kNone, kHeld, kOvertaken };
 
   explicit FaultState(Duration delay) : delay_(delay) {}
 
@@ -32,7 +32,7 @@ class FaultState {
   void EndEntryHold(const std::string& node) { entry_holds_.erase(node); }
 
   bool IsCut(const Link& link) const;
-  Holding HoldingOf(const Link& link) const;
+  HoldState HoldStateOf(const Link& link) const;
   Duration DelayOf(const Link& link) const;
 
   const std::map<std::string, Condition>& nodes() const { return nodes_; }
@@ -46,7 +46,7 @@ class FaultState {
   const std::map<std::string, bool>& entry_holds() const { return entry_holds_; }
 
  private:
-  void AddHold(const std::vector<std::string>& names, Holding holding);
+  void AddHold(const std::vector<std::string>& names, HoldState hold_state);
   void Set(const std::string& node, Condition condition);
   bool IsBetweenNodes(const Link& link) const;
   size_t GroupOf(const std::string& name) const;
@@ -60,7 +60,7 @@ class FaultState {
   std::set<Link> dropped_;
   // The Hold, Overtake and Release faults, in order. They are not expanded into links, because they
   // also apply to nodes that start later.
-  std::vector<std::pair<std::vector<std::string>, Holding>> holds_;
+  std::vector<std::pair<std::vector<std::string>, HoldState>> holds_;
   std::map<std::string, bool> entry_holds_;
 };
 

@@ -7,14 +7,14 @@
 namespace tidemark::cluster {
 namespace {
 
-FaultState::Holding HoldingAfter(const std::vector<Fault>& faults) {
+FaultState::HoldState HoldingAfter(const std::vector<Fault>& faults) {
   FaultState state(Duration::Millis(1));
   for (const Fault& fault : faults) state.Apply(fault);
-  return state.HoldingOf({"n1", "n2"});
+  return state.HoldStateOf({"n1", "n2"});
 }
 
 TEST(FaultState, TheLastHoldOrReleaseOfALinkDecides) {
-  using enum FaultState::Holding;
+  using enum FaultState::HoldState;
   EXPECT_EQ(HoldingAfter({Hold{{"n1"}}, Hold{{"n3"}}, Release{{"n3"}}}), kHeld);
   EXPECT_EQ(HoldingAfter({Hold{}, Release{{"n2"}}}), kNone);
   EXPECT_EQ(HoldingAfter({Hold{}, Release{{"n2"}}, Hold{}}), kHeld);

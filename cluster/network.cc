@@ -13,7 +13,7 @@ void Network::Apply(const Fault& fault, Time now) {
   if (faults_.state().entry_holds().empty()) entry_holds_.EndAll();
   // Released messages become due at once, in their original order.
   for (auto held = held_.begin(); held != held_.end();) {
-    if (faults_.state().HoldingOf(held->first) == FaultState::Holding::kNone) {
+    if (faults_.state().HoldStateOf(held->first) == FaultState::HoldState::kNone) {
       in_flight_.merge(held->second);
       held = held_.erase(held);
     } else {

@@ -97,7 +97,7 @@ class Network {
 
   bool IsCut(const Link& link) const { return faults_.state().IsCut(link); }
   bool Holds(const Link& link) const {
-    return faults_.state().HoldingOf(link) == FaultState::Holding::kHeld;
+    return faults_.state().HoldStateOf(link) == FaultState::HoldState::kHeld;
   }
   // Delivers a message, unless `entry_holds_` withholds it. Its log entries may be removed.
   std::optional<Delivery> Arrive(uint64_t number, Delivery delivery, Time now);

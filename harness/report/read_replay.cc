@@ -56,7 +56,7 @@ absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOpti
   transcript::Recording recording;
   options.dir = dir->path();
   options.recording = &recording;
-  const transcript::Played played = Play(*script, options);
+  const transcript::PlaybackResult played = Play(*script, options);
   absl::StatusOr<Run> run = ReadTranscript(recording.text());
   if (!run.ok()) return run;
   if (const absl::StatusOr<Run> written = ReadTranscript(transcript); written.ok()) {

@@ -347,7 +347,7 @@ class Reader {
         const cluster::Link link(from, to);
         if (kind == cluster::FaultKind::kPartition
                 ? faults_.state().IsCut(link)
-                : faults_.state().HoldingOf(link) != cluster::FaultState::Holding::kNone)
+                : faults_.state().HoldStateOf(link) != cluster::FaultState::HoldState::kNone)
           return true;
       }
     }

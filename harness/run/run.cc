@@ -174,7 +174,7 @@ class Runner {
     ScenarioRunner runner(
         options_, workload, dialect_, conditions_, &fixed_leader_, [this] { return NewFolder(); },
         &test.status);
-    const Reached reached = Survey(&test);
+    const ProbeStage reached = Survey(&test);
     if (only_lacks_ && MaySkip(workload) && CaughtSignal() == 0) {
       const std::string why =
           Concat("This optional workload needs ",
@@ -188,7 +188,8 @@ class Runner {
       has_skipped_ = true;
       return Status::kKept;
     }
-    const bool serves = reached == Reached::kTested || !test.outcomes[0].result.violations.empty();
+    const bool serves =
+        reached == ProbeStage::kTested || !test.outcomes[0].result.violations.empty();
     if (serves && GoesOn(test) && !test.unplayed.empty()) {
       // Raise the startup timeout: the node is known to start, so a slow start means only a busy
       // machine.
@@ -196,7 +197,7 @@ class Runner {
       PlayScenarios(&test, &runner);
       if (GoesOn(test) && !test.Failed() && options_.only.empty()) {
         Schedule schedule = NewSchedule(&test);
-        if (schedule.Survey() == Reached::kTested) RandomFaults(test, &schedule);
+        if (schedule.Survey() == ProbeStage::kTested) RandomFaults(test, &schedule);
         test.outcomes.push_back(schedule.Finish());
       }
     }
@@ -252,23 +253,23 @@ class Runner {
 
   // Finds out what the node supports. If there are no scenarios to play, also runs the random
   // faults on this cluster.
-  Reached Survey(WorkloadRun* test) {
+  ProbeStage Survey(WorkloadRun* test) {
     while (true) {
       Schedule schedule = NewSchedule(test);
-      const Reached reached = schedule.Survey();
-      if (reached == Reached::kTested && test->unplayed.empty()) RandomFaults(*test, &schedule);
+      const ProbeStage reached = schedule.Survey();
+      if (reached == ProbeStage::kTested && test->unplayed.empty()) RandomFaults(*test, &schedule);
       // A single scenario sends too few requests for a verdict, so send more here.
-      if (reached == Reached::kTested && !options_.only.empty()) schedule.GoOnUntilServed(50);
+      if (reached == ProbeStage::kTested && !options_.only.empty()) schedule.GoOnUntilServed(50);
       test->outcomes = {schedule.Finish()};
       fixed_leader_.Add(test->outcomes[0]);
       conditions_.init_time = schedule.init_time();
       const bool violated = !test->outcomes[0].result.violations.empty();
-      only_lacks_ = reached == Reached::kNotOffered && !schedule.crashed() && !violated;
+      only_lacks_ = reached == ProbeStage::kNotOffered && !schedule.crashed() && !violated;
       if (violated || CaughtSignal() != 0) return reached;
-      if (reached == Reached::kBadToken && std::exchange(dialect_.try_tokens, false)) {
+      if (reached == ProbeStage::kBadToken && std::exchange(dialect_.try_tokens, false)) {
         test->status.Begin(
             "a node failed during a request with `session`; starting again without that field");
-      } else if (reached == Reached::kNotStarted && schedule.crashed() &&
+      } else if (reached == ProbeStage::kNotStarted && schedule.crashed() &&
                  std::exchange(conditions_.own_folder, false)) {
         test->status.Begin(
             "a node exited when started in an empty folder; trying the current folder");
@@ -379,7 +380,7 @@ class Runner {
 
   // Prints and saves the workload's verdict. `serves` says whether the nodes worked well enough to
   // play scenarios.
-  Status Report(const WorkloadRun& test, Reached reached, bool serves) {
+  Status Report(const WorkloadRun& test, ProbeStage reached, bool serves) {
     Verdict verdict = VerdictOn(test.outcomes, options_);
     const std::vector<std::string> warnings = NewWarnings(test);
     if (options_.fail_on_warning && !warnings.empty() && verdict.status == Status::kKept) {
@@ -398,7 +399,8 @@ class Runner {
     warnings_in_headlines_[verdict.status] += warnings.size();
     ConcatTo(&headlines_[verdict.status], " ", headline);
     std::string text = Concat(LabelOf(verdict.status), "  ", headline, "\n", verdict.details);
-    const bool not_understood = reached == Reached::kNoWrite || reached == Reached::kNotOffered;
+    const bool not_understood =
+        reached == ProbeStage::kNoWrite || reached == ProbeStage::kNotOffered;
     if (not_understood && verdict.status == Status::kNoVerdict && options_.workloads.empty() &&
         CaughtSignal() == 0) {
       text += test.workload == Workload::kRyw

@@ -25,13 +25,13 @@ namespace tidemark::run {
 namespace {
 
 // Returns a description of a node's exit during the scenario; empty if no node exited.
-std::string CrashIn(const transcript::Played& played) {
+std::string CrashIn(const transcript::PlaybackResult& played) {
   if (!played.mismatch) return "";
   const absl::StatusOr<json::Json> actual = json::ParseJson(played.mismatch->actual);
   return actual.ok() ? OneLine(transcript::HowItEnded(*actual)) : "";
 }
 
-std::string TroubleOf(const transcript::Played& played, const transcript::Script& script,
+std::string TroubleOf(const transcript::PlaybackResult& played, const transcript::Script& script,
                       const transcript::PlayOptions& play) {
   using Kind = transcript::Mismatch::Kind;
   const auto stderr_of = [&](const std::string& node) { return EndOfStderr(node, play.dir); };
@@ -94,7 +94,7 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   }
   NumberAsInFile(scenario, &*script);
   const auto began = std::chrono::steady_clock::now();
-  transcript::Played played = transcript::Play(*script, play);
+  transcript::PlaybackResult played = transcript::Play(*script, play);
   Outcome outcome = {std::move(played.checked).value_or(workload::Result()),
                      TroubleOf(played, *script, play), play.dir, scenario.name};
   outcome.took = {(std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1)};

@@ -67,44 +67,44 @@ bool Schedule::AwaitInits() {
 
 // --- Feature discovery ---
 
-Reached Schedule::Survey() {
+ProbeStage Schedule::Survey() {
   Begin(Concat("starting ", options_.nodes, options_.nodes == 1 ? " node" : " nodes",
                ", without faults"));
-  if (!Launch()) return Reached::kNotStarted;
-  if (const Reached reached = SurveyWrites(); reached != Reached::kTested) return reached;
-  if (const Reached reached = IsRyw() ? SurveyRywReads() : SurveyLinKv();
-      reached != Reached::kTested)
+  if (!Launch()) return ProbeStage::kNotStarted;
+  if (const ProbeStage reached = SurveyWrites(); reached != ProbeStage::kTested) return reached;
+  if (const ProbeStage reached = IsRyw() ? SurveyRywReads() : SurveyLinKv();
+      reached != ProbeStage::kTested)
     return reached;
   ReadMissingKey();
   probes_.AwaitLeader(bed_.names(), options_.ElectionLimit());
   pool_.SendRandomRequests(pool_.timeout(), 60, nullptr);
-  return Reached::kTested;
+  return ProbeStage::kTested;
 }
 
-Reached Schedule::SurveyWrites() {
+ProbeStage Schedule::SurveyWrites() {
   const Duration limit = std::max(options_.init_limit, options_.ElectionLimit());
   const Call& first = pool_.WriteSomewhere(kPlainClient, limit);
   if (!first.ok) {
     bed_.Fail(Concat("No node acknowledged a write.\nThe last attempt:", WhatCameOf(first)));
-    return Reached::kNoWrite;
+    return ProbeStage::kNoWrite;
   }
   const Call& second = pool_.WriteSomewhere(kPlainClient, limit * 2);
-  if (trial_.over()) return Reached::kNoWrite;  // not kBadToken: no token was sent yet
+  if (trial_.over()) return ProbeStage::kNoWrite;  // not kBadToken: no token was sent yet
   if (!second.ok) {
     bed_.Fail(Concat("One write was acknowledged, but no second one.\nThe last attempt:",
                      WhatCameOf(second)));
-    return Reached::kStalled;
+    return ProbeStage::kStalled;
   }
   pool_.AllowFor(second.ended - second.invoked);
-  if (!IsRyw()) return Reached::kTested;
+  if (!IsRyw()) return ProbeStage::kTested;
 
   const bool has_index = first.Integer("commit_index").has_value();
   const bool optional = has_index && !dialect_.has_tokens;
   dialect_.has_tokens = dialect_.try_tokens && HasTokens(optional ? pool_.timeout() * 4 : limit);
-  if (dialect_.try_tokens && !bed_.trouble().empty()) return Reached::kBadToken;
+  if (dialect_.try_tokens && !bed_.trouble().empty()) return ProbeStage::kBadToken;
   if (!has_index && !dialect_.has_tokens) {
     bed_.Fail(Concat("A write_ok needs an integer as its commit_index.", WhatCameOf(first)));
-    return Reached::kNotOffered;
+    return ProbeStage::kNotOffered;
   }
   // A node run with --stock-replies returns a log index only to requests with a session token. For
   // such a node, give every client a token.
@@ -118,11 +118,11 @@ Reached Schedule::SurveyWrites() {
     trial_.Note(
         "The node crashed or misbehaved during a request with `session`, so no more were sent.");
   }
-  return Reached::kTested;
+  return ProbeStage::kTested;
 }
 
 // Checks that ryw_read can read the newest write without any further write.
-Reached Schedule::SurveyRywReads() {
+ProbeStage Schedule::SurveyRywReads() {
   const Duration limit = std::max(options_.init_limit, pool_.timeout() * 4);
   const auto write = [&](size_t who) {
     return !trial_.over() && pool_.WriteSomewhere(who, limit).ok;
@@ -140,7 +140,7 @@ Reached Schedule::SurveyRywReads() {
   // If the read failed, write again and retry: a newly elected leader may need a write to learn
   // what is committed.
   if (!read->ok && write(kPlainClient)) read = read_twice(limit);
-  if (read->ok || trial_.violated()) return Reached::kTested;
+  if (read->ok || trial_.violated()) return ProbeStage::kTested;
 
   if (write(kTokenClient) && pool_.ReadSomewhere(kPlainClient, pool_.timeout() * 4).ok) {
     bed_.Fail(Concat(
@@ -149,14 +149,14 @@ Reached Schedule::SurveyRywReads() {
         WhatCameOf(*read),
         "\nA node can serve a read once its applied index equals last_write_index. Look for > "
         "in place of >=, or for a commit_index that is too high."));
-    return Reached::kStalled;
+    return ProbeStage::kStalled;
   }
   bed_.Fail(Concat("No node served a ", serves_reads ? "further " : "",
                    "ryw_read.\nThe last attempt:", WhatCameOf(*read)));
-  return serves_reads ? Reached::kStalled : Reached::kNotOffered;
+  return serves_reads ? ProbeStage::kStalled : ProbeStage::kNotOffered;
 }
 
-Reached Schedule::SurveyLinKv() {
+ProbeStage Schedule::SurveyLinKv() {
   // A node need not know the requests of lin-kv, and may ignore them.
   const bool optional = options_.workloads.empty();
   const Duration limit = std::max(options_.init_limit, pool_.timeout() * 4);
@@ -170,18 +170,18 @@ Reached Schedule::SurveyLinKv() {
       [&] { return &pool_.ReadSomewhere(kPlainClient, optional ? pool_.timeout() * 4 : limit); });
   if (!read->ok) {
     bed_.Fail(Concat("No node served a read.\nThe last attempt:", WhatCameOf(*read)));
-    return Reached::kNotOffered;
+    return ProbeStage::kNotOffered;
   }
-  if (!optional) return Reached::kTested;
+  if (!optional) return ProbeStage::kTested;
   // Require cas too: without it the node is not a lin-kv store, and its `read` may promise less.
   const Call* const cas = twice([&] {
     const Call& call = pool_.Cas(kPlainClient, pool_.writer());
     trial_.Await(call);
     return &call;
   });
-  if (cas->served) return Reached::kTested;
+  if (cas->served) return ProbeStage::kTested;
   bed_.Fail(Concat("No node served a cas.", WhatCameOf(*cas)));
-  return Reached::kNotOffered;
+  return ProbeStage::kNotOffered;
 }
 
 // Tests how the nodes answer a read of a missing key. This catches a crash on such a read before

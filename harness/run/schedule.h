@@ -18,7 +18,7 @@ namespace tidemark::run {
 
 // How far the initial check of the node's features got. If it fell short of kTested without a wrong
 // answer or a signal, Outcome::trouble says why.
-enum class Reached : uint8_t {
+enum class ProbeStage : uint8_t {
   kNotStarted,  // a node did not answer init
   kNoWrite,     // the first writes were not acknowledged, or a node failed
   kStalled,     // the nodes served a write or a read, but not the next one
@@ -35,7 +35,7 @@ class Schedule {
   ~Schedule();
 
   // Starts the nodes, and finds out which requests they support, without faults.
-  Reached Survey();
+  ProbeStage Survey();
   // Looks for requests that get no reply. Call it after Survey and before any fault.
   void CheckSilence();
   // Sends random requests with faults, then reads all keys back. With `must_recover`, the nodes
@@ -58,9 +58,9 @@ class Schedule {
   bool Begin(const std::string& step);
   bool Launch();
   bool AwaitInits();
-  Reached SurveyWrites();
-  Reached SurveyRywReads();
-  Reached SurveyLinKv();
+  ProbeStage SurveyWrites();
+  ProbeStage SurveyRywReads();
+  ProbeStage SurveyLinKv();
   void ReadMissingKey();
   bool HasTokens(Duration limit);
   bool IsRyw() const { return trial_.workload() == Workload::kRyw; }

@@ -34,7 +34,7 @@ bool ExpectsExit(const ScriptLine& line) {
 
 // Describes a node's unexpected exit, or returns "". An exit with status 0 counts only if the
 // updated transcript still fails.
-std::string UnexpectedExit(const Settled& settled, const std::vector<Change>& changes) {
+std::string UnexpectedExit(const UpdatedTranscript& settled, const std::vector<Change>& changes) {
   for (const Change& change : settled.played.mismatch ? changes : NewCrashes(changes)) {
     if (std::string exit = ExitIn(change.after); !exit.empty()) return exit;
   }
@@ -45,7 +45,7 @@ std::string ExitAdvice(const std::string& exit) {
   return Concat(OneLine(exit), ". Fix the node, or change what the transcript sends to it.\n");
 }
 
-bool AnswersMore(const Settled& settled, const Mismatch& first) {
+bool AnswersMore(const UpdatedTranscript& settled, const Mismatch& first) {
   const std::optional<Mismatch>& left = settled.played.mismatch;
   return settled.finished && (!left || left->unanswered.size() < first.unanswered.size());
 }
@@ -53,10 +53,11 @@ bool AnswersMore(const Settled& settled, const Mismatch& first) {
 // Reports the line at which the replay had to stop, with its line number in `text`. Omits that
 // line's mismatch if it equals `first`.
 std::string WhereItEnded(const std::string& path, const ReplayOptions& options,
-                         const std::string& text, const Mismatch& first, Settled* settled) {
+                         const std::string& text, const Mismatch& first,
+                         UpdatedTranscript* settled) {
   NumberAsIn(text, settled);
   const Script& script = settled->script;
-  const Played& played = settled->played;
+  const PlaybackResult& played = settled->played;
   const bool reported = played.mismatch && played.mismatch->kind == first.kind &&
                         played.mismatch->actual == first.actual;
   return Paragraph(Concat(reported ? "" : Judge(path, options).Run(script, played).text,
@@ -65,7 +66,8 @@ std::string WhereItEnded(const std::string& path, const ReplayOptions& options,
 
 // Reports all mismatches but the first.
 std::string Rest(const std::string& path, const ReplayOptions& options, const Script& script,
-                 const Mismatch& first, const std::vector<Change>& changes, Settled* settled) {
+                 const Mismatch& first, const std::vector<Change>& changes,
+                 UpdatedTranscript* settled) {
   std::string rest;
   // Skip this after an unanswered request: that mismatch is found only at the end, when all
   // expected lines have already matched.
@@ -77,8 +79,9 @@ std::string Rest(const std::string& path, const ReplayOptions& options, const Sc
 
 // Returns advice on what to fix if the user should not accept `changes`. Returns "" if the changes
 // may be right.
-std::string WhyNotAcceptable(const Script& script, const Mismatch& first, const Settled& settled,
-                             const std::vector<Change>& changes, bool real_clock) {
+std::string WhyNotAcceptable(const Script& script, const Mismatch& first,
+                             const UpdatedTranscript& settled, const std::vector<Change>& changes,
+                             bool real_clock) {
   const std::string_view elsewhere = real_clock ? " in another run" : "";
   if (Violates(settled.played))
     return Concat("The checker has found a wrong reply", elsewhere, ". Fix the node.\n");
@@ -97,7 +100,7 @@ std::string WhyNotAcceptable(const Script& script, const Mismatch& first, const 
 }
 
 std::string HowToAccept(const std::string& path, const ReplayOptions& options, const Script& script,
-                        const Mismatch& first, const Settled& settled,
+                        const Mismatch& first, const UpdatedTranscript& settled,
                         const std::vector<Change>& changes) {
   const bool lacks_time = first.kind == Mismatch::Kind::kUnanswered;
   // True if waiting longer only made the request fail with an error, because the node's peers are
@@ -117,10 +120,11 @@ std::string HowToAccept(const std::string& path, const ReplayOptions& options, c
 }  // namespace
 
 Outlook PlayOn(const std::string& path, const ReplayOptions& options, const Script& script,
-               const Played& played) {
+               const PlaybackResult& played) {
   const Mismatch& first = *played.mismatch;
   const bool real_clock = options.play.real_clock;
-  absl::StatusOr<Settled> settled = Settle(script.bytes, options.play, real_clock ? 0 : 1);
+  absl::StatusOr<UpdatedTranscript> settled =
+      Settle(script.bytes, options.play, real_clock ? 0 : 1);
   Outlook outlook;
   if (!settled.ok()) {
     outlook.advice = Concat(OneLine(MessageOf(settled.status())), "\n");
@@ -152,7 +156,7 @@ Outlook PlayOn(const std::string& path, const ReplayOptions& options, const Scri
   return outlook;
 }
 
-std::string AdviceOnNeededLine(const std::string& before, const Settled& settled) {
+std::string AdviceOnNeededLine(const std::string& before, const UpdatedTranscript& settled) {
   if (settled.needed_line == 0) return "";
   const LineMap number_of(settled.text, before);
   const std::map<size_t, size_t> requests = PairReplies(settled.script).requests;
@@ -166,7 +170,7 @@ std::string AdviceOnNeededLine(const std::string& before, const Settled& settled
       ", so an update cannot replace it.\nCheck its in_reply_to, your edit and the node.\n");
 }
 
-std::string AdviceOnExit(const Settled& settled, const std::vector<Change>& changes) {
+std::string AdviceOnExit(const UpdatedTranscript& settled, const std::vector<Change>& changes) {
   const std::string exit = UnexpectedExit(settled, changes);
   return exit.empty() ? "" : ExitAdvice(exit);
 }

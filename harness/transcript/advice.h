@@ -25,14 +25,14 @@ struct Outlook {
 // Replays the script past its first mismatch, and may save plausible changes for a later review.
 // Overwrites the nodes' stderr files.
 Outlook PlayOn(const std::string& path, const ReplayOptions& options, const Script& script,
-               const Played& played);
+               const PlaybackResult& played);
 
 // Returns advice about `settled.needed_line`, a line that an update cannot replace because other
 // lines depend on it. Returns "" if there is no such line. Uses the line numbers of `before`.
-std::string AdviceOnNeededLine(const std::string& before, const Settled& settled);
+std::string AdviceOnNeededLine(const std::string& before, const UpdatedTranscript& settled);
 
 // Returns advice for the user if a node exited unexpectedly, and otherwise "".
-std::string AdviceOnExit(const Settled& settled, const std::vector<Change>& changes);
+std::string AdviceOnExit(const UpdatedTranscript& settled, const std::vector<Change>& changes);
 
 }  // namespace tidemark::transcript
 

@@ -72,7 +72,7 @@ std::string SilenceHint(const Script& script, const Mismatch& mismatch) {
 
 }  // namespace
 
-std::string BestHint(const Script& script, const Played& played, const PlayOptions& options,
+std::string BestHint(const Script& script, const PlaybackResult& played, const PlayOptions& options,
                      const std::string& otherwise) {
   if (played.run.ok() && !played.mismatch) return otherwise;
   // A node that does not support the virtual clock can fail in any way, so give this hint first.
@@ -116,7 +116,7 @@ std::string HoldHint(const Script& script, size_t line) {
   return "";
 }
 
-std::string RaceHint(const Played& played) {
+std::string RaceHint(const PlaybackResult& played) {
   if (played.raced_line == 0) return "";
   return Concat("The request in line ", played.raced_line,
                 " is sent before its client's previous one is answered. ",

@@ -15,7 +15,7 @@
 namespace tidemark::transcript {
 namespace {
 
-std::string Explained(const Played& played) {
+std::string Explained(const PlaybackResult& played) {
   if (!played.checked || !Violates(played)) return "";
   const workload::Explanation explanation = Explain(*played.checked);
   return Concat("  ", OneLine(explanation.headline), "\n", ManyLines(explanation.details));
@@ -23,7 +23,7 @@ std::string Explained(const Played& played) {
 
 }  // namespace
 
-Replayed Judge::Run(const Script& script, const Played& played) const {
+Replayed Judge::Run(const Script& script, const PlaybackResult& played) const {
   if (!played.run.ok()) {
     return {Verdict::kCannotRun, Concat(About(played.run), Stderrs(script))};
   }
@@ -34,7 +34,7 @@ Replayed Judge::Run(const Script& script, const Played& played) const {
           Concat(Report(script, mismatch, log, {path_, options_.colour}), Explained(played))};
 }
 
-std::string Judge::Hint(const Script& script, const Played& played,
+std::string Judge::Hint(const Script& script, const PlaybackResult& played,
                         const std::string& otherwise) const {
   return Paragraph(BestHint(script, played, options_.play, otherwise));
 }
@@ -52,7 +52,7 @@ void Judge::AddWarnings(std::vector<Warning> warnings, Replayed* replayed) const
   }
 }
 
-Replayed Judge::Passed(const Played& played) const {
+Replayed Judge::Passed(const PlaybackResult& played) const {
   Replayed replayed;
   for (const Warning& step : played.not_carried_out) {
     ConcatTo(&replayed.text, OneLine(Concat(path_, ":", step.line, ": ", step.text)),

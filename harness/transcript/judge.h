@@ -20,16 +20,16 @@ class Judge {
   // Both arguments must outlive this object.
   Judge(const std::string& path, const ReplayOptions& options) : path_(path), options_(options) {}
 
-  Replayed Run(const Script& script, const Played& played) const;
+  Replayed Run(const Script& script, const PlaybackResult& played) const;
   // Returns the result for a transcript that ParseScript rejected with `status`.
   Replayed Unreadable(const absl::Status& status) const;
   // Returns the most likely hint for a failed replay (BestHint), after a blank line.
-  std::string Hint(const Script& script, const Played& played,
+  std::string Hint(const Script& script, const PlaybackResult& played,
                    const std::string& otherwise = "") const;
   void AddWarnings(std::vector<Warning> warnings, Replayed* replayed) const;
 
  private:
-  Replayed Passed(const Played& played) const;
+  Replayed Passed(const PlaybackResult& played) const;
   Replayed AssertsSomething(const Script& script) const;
   std::string About(const absl::Status& status) const;
   std::string Stderrs(const Script& script) const;
@@ -39,7 +39,7 @@ class Judge {
 };
 
 // Returns whether the history checker has found a wrong reply.
-inline bool Violates(const Played& played) {
+inline bool Violates(const PlaybackResult& played) {
   return played.mismatch && played.mismatch->kind == Mismatch::Kind::kViolation;
 }
 

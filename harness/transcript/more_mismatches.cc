@@ -45,7 +45,7 @@ std::string HeadlineOf(std::string_view path, const Change& change, size_t count
 }
 
 // Maps the number of each expected line in `settled.text` to the message received for it.
-std::map<size_t, std::string> MessagesByLine(const Settled& settled) {
+std::map<size_t, std::string> MessagesByLine(const UpdatedTranscript& settled) {
   std::map<size_t, std::string> messages;
   const Script script = *ParseScript(settled.text);
   for (const ScriptLine& line : script.lines) {
@@ -58,7 +58,7 @@ std::map<size_t, std::string> MessagesByLine(const Settled& settled) {
 
 // Formats the difference between `message` and the expected line that it replaces. Returns "" if
 // there is none.
-std::string WhatCame(const Script& script, const Played& played, const Change& change,
+std::string WhatCame(const Script& script, const PlaybackResult& played, const Change& change,
                      const std::string& message, bool colour) {
   if (!change.before)
     return Concat("  actual    ", Coloured(colour, "32", Shortened(message)), "\n");
@@ -108,8 +108,9 @@ std::string DescribeChange(std::string_view path, const std::vector<Change>& cha
                 Coloured(colour, "32", Shortened(line)), "\n");
 }
 
-std::string DescribeChanges(std::string_view path, const Script& script, const Settled& settled,
-                            const std::vector<Change>& changes, bool colour) {
+std::string DescribeChanges(std::string_view path, const Script& script,
+                            const UpdatedTranscript& settled, const std::vector<Change>& changes,
+                            bool colour) {
   constexpr size_t kMaxShown = 20;  // caps the report if a node floods its clients
   const std::vector<std::vector<size_t>> groups = GroupChanges(changes);
   const std::map<size_t, std::string> messages = MessagesByLine(settled);

@@ -21,8 +21,9 @@ std::string DescribeChange(std::string_view path, const std::vector<Change>& cha
 
 // Formats the `changes` that turn `script` into `settled.text` as mismatch reports, with the
 // messages actually received. Shows at most 20 reports.
-std::string DescribeChanges(std::string_view path, const Script& script, const Settled& settled,
-                            const std::vector<Change>& changes, bool colour);
+std::string DescribeChanges(std::string_view path, const Script& script,
+                            const UpdatedTranscript& settled, const std::vector<Change>& changes,
+                            bool colour);
 
 // Returns `changes` without the changes that the report of `mismatch` already shows.
 std::vector<Change> OtherThan(const Mismatch& mismatch, std::vector<Change> changes);

@@ -20,7 +20,7 @@ class MoreMismatchesTest : public ::testing::Test {
 
   // Describes the lines that an update adds below a request, given the messages of the last run.
   static std::string Added(const std::string& lines, const std::vector<std::string>& messages) {
-    const Settled settled = {.text = Concat(kAsked, "\n", lines), .messages = messages};
+    const UpdatedTranscript settled = {.text = Concat(kAsked, "\n", lines), .messages = messages};
     return DescribeChanges("t", ParseScript(kAsked).value(), settled,
                            FindChanges(kAsked, settled.text), /*colour=*/false);
   }

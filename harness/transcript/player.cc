@@ -41,7 +41,7 @@ class Player {
   Player(const Script& script, const PlayOptions& options)
       : script_(script), play_(script, options) {}
 
-  Played Play() {
+  PlaybackResult Play() {
     for (size_t i = 0; i < script_.lines.size() && !play_.stopped(); ++i) {
       if (checked_.Skips(script_.lines[i])) continue;
       play_.set_line(i);
@@ -51,7 +51,7 @@ class Player {
       checked_.Judge();
       if (play_.has_world() && Acts(script_.lines[i].step)) play_.faults().NoteAction();
     }
-    Played& played = play_.played();
+    PlaybackResult& played = play_.played();
     played.stopped_at = play_.stopped() ? play_.line() : script_.lines.size();
     if (!play_.stopped()) End();
     checked_.Finish();
@@ -189,7 +189,7 @@ class Player {
   // Collects warnings about lines that had no effect. Faults and `never` directives get none if
   // lines were skipped, because the skipping may be the cause.
   void Warn() {
-    Played& played = play_.played();
+    PlaybackResult& played = play_.played();
     if (played.mismatch && played.mismatch->kind != Mismatch::Kind::kUnanswered) {
       if (!checked_.skips()) played.warnings = play_.faults().Finish(/*is_cut_short=*/true);
       return;
@@ -244,10 +244,10 @@ class Player {
 
 }  // namespace
 
-Played Play(const Script& script, const PlayOptions& options) {
+PlaybackResult Play(const Script& script, const PlayOptions& options) {
   {
     Player player(script, options);
-    Played played = player.Play();
+    PlaybackResult played = player.Play();
     if (!script.check || !options.real_clock || options.own_folder.has_value() ||
         !player.ended_at_init())
       return played;

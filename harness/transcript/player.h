@@ -57,7 +57,7 @@ struct PlayOptions {
   // With `tolerant`, do not wait for an expected reply whose request was deleted from the
   // transcript.
   bool skips_orphans = false;
-  bool trace = false;  // fill Played::trace with all exchanged messages
+  bool trace = false;  // fill PlaybackResult::trace with all exchanged messages
   // If not null, receives the replay's messages and directives.
   Recording* recording = nullptr;
 };
@@ -106,7 +106,7 @@ struct Overtaken {
   size_t fault_line = 0;  // index in the script
 };
 
-struct Played {
+struct PlaybackResult {
   absl::Status run;                  // an error if a node could not be run, or on cancellation
   std::optional<Mismatch> mismatch;  // the first mismatch, if any
   std::vector<Block> blocks;
@@ -136,7 +136,7 @@ struct Played {
 
 // Replays the script without printing anything. All nodes that it started have exited when it
 // returns.
-Played Play(const Script& script, const PlayOptions& options);
+PlaybackResult Play(const Script& script, const PlayOptions& options);
 
 // Creates the cluster for a script whose first `start` directive is `start`, without starting any
 // node. Set `keeps_data` if the script restarts a node with its data, and `checked` if it has a

@@ -30,7 +30,7 @@ Replayed PlayText(const std::string& path, const ReplayOptions& options, const s
   absl::StatusOr<Script> script = ParseScript(text);
   if (!script.ok()) return judge.Unreadable(script.status());
   if (const absl::Status kind = RefuseMergedRun(*script); !kind.ok()) return judge.Unreadable(kind);
-  const Played played = Play(*script, options.play);
+  const PlaybackResult played = Play(*script, options.play);
   Replayed replayed = judge.Run(*script, played);
   std::vector<Warning> warnings = Appended(script->warnings, played.warnings);
   if (played.run.ok() && options.keep_pending) ForgetPending(path);

@@ -20,7 +20,7 @@ bool MayBeEqual(TextId a, TextId b) { return a == kMissing || b == kMissing || a
 bool Leaves(const KeyUpdate& update, const Observation& observation, const Operation& reader) {
   if (!observation.present) {
     return update.kind == Item::Kind::kDelete ||
-           (update.lives_until != kNever && reader.returned >= update.lives_until);
+           (update.earliest_expiry != kNever && reader.returned >= update.earliest_expiry);
   }
   return update.kind == Item::Kind::kWrite && MayBeEqual(update.value, observation.value) &&
          (observation.mod_index == 0 || update.index == 0 || observation.mod_index == update.index);
@@ -80,15 +80,15 @@ void KeyLog::AddSteps(uint32_t operation, const Operation& op, TextId key) {
       const bool has_expired =
           !existed && found.value != kMissing && IntegerIn(history_.Text(found.value)) != 0;
       update.value = found.value;
-      if (!has_expired) update.lives_until = found.lives_until;
+      if (!has_expired) update.earliest_expiry = found.earliest_expiry;
     }
     if (SetsTtl(step)) {
       if (found_none || update.kind == Item::Kind::kDelete) continue;
       const bool replaces = step.kind == TxnStep::Kind::kSetTtl;
-      changes = changes || replaces || update.lives_until == kNever;
+      changes = changes || replaces || update.earliest_expiry == kNever;
       may_change = true;
-      update.lives_until =
-          std::min(LivesUntil(op, step.number), replaces ? kNever : update.lives_until);
+      update.earliest_expiry =
+          std::min(LivesUntil(op, step.number), replaces ? kNever : update.earliest_expiry);
       update.keeps_ttl = update.keeps_ttl && !replaces;
       continue;
     }
@@ -96,7 +96,7 @@ void KeyLog::AddSteps(uint32_t operation, const Operation& op, TextId key) {
     update.kind = deletes ? Item::Kind::kDelete : Item::Kind::kWrite;
     update.value = adds || step.kind == TxnStep::Kind::kWrite ? step.value : kMissing;
     if (!adds) {
-      update.lives_until = kNever;
+      update.earliest_expiry = kNever;
       update.keeps_ttl = false;
     }
     // A key that is created and deleted again has not changed.
@@ -116,7 +116,7 @@ KeyUpdate KeyLog::FoundAt(const KeyUpdates& updates, uint64_t index, const Opera
   for (const KeyUpdate& open : updates.open) {
     if (!MayLie(open, found.index, index - 1, op)) continue;
     found.value = kMissing;
-    found.lives_until = std::min(found.lives_until, open.lives_until);
+    found.earliest_expiry = std::min(found.earliest_expiry, open.earliest_expiry);
   }
   return found;
 }
@@ -136,7 +136,7 @@ bool KeyLog::MayLie(const KeyUpdate& open, uint64_t after, uint64_t high,
          (open.index == 0 || (open.index > after && open.index <= high));
 }
 
-Fit KeyLog::Learn(uint32_t operation, const Item& change) {
+MatchResult KeyLog::Learn(uint32_t operation, const Item& change) {
   const Operation& watcher = history_.operations()[operation];
   KeyUpdates& updates = Of(change.key);
   const KeyUpdate& last = std::prev(updates.placed.upper_bound(change.index))->second;
@@ -144,16 +144,17 @@ Fit KeyLog::Learn(uint32_t operation, const Item& change) {
     return update.kind == change.kind && MayBeEqual(update.value, change.value);
   };
   if (last.index == change.index) {
-    if (!is_it(last)) return {Fit::Kind::kWrong, &last};
-    const bool early = change.kind == Item::Kind::kExpire && watcher.returned < last.lives_until;
-    return early ? Fit{Fit::Kind::kExpiredEarly, &last} : Fit();
+    if (!is_it(last)) return {MatchResult::Kind::kWrong, &last};
+    const bool early =
+        change.kind == Item::Kind::kExpire && watcher.returned < last.earliest_expiry;
+    return early ? MatchResult{MatchResult::Kind::kExpiredEarly, &last} : MatchResult();
   }
   if (change.kind == Item::Kind::kExpire) return LearnExpiry(watcher, change.index, &updates);
   const auto may_be_it = [&](const KeyUpdate& open) {
     return is_it(open) && MayLie(open, change.index - 1, change.index, watcher);
   };
   const auto first = std::find_if(updates.open.begin(), updates.open.end(), may_be_it);
-  if (first == updates.open.end()) return {Fit::Kind::kWrong, &last};
+  if (first == updates.open.end()) return {MatchResult::Kind::kWrong, &last};
   KeyUpdate& learned = updates.placed[change.index] = *first;
   learned.index = change.index;
   if (change.value != kMissing) learned.value = change.value;
@@ -167,49 +168,51 @@ Fit KeyLog::Learn(uint32_t operation, const Item& change) {
     const std::vector<Operation>& operations = history_.operations();
     if (operations[other->operation].invoked < operations[learned.operation].invoked)
       learned.operation = other->operation;
-    learned.lives_until = std::min(learned.lives_until, other->lives_until);
+    learned.earliest_expiry = std::min(learned.earliest_expiry, other->earliest_expiry);
     learned.keeps_ttl = learned.keeps_ttl || other->keeps_ttl;
   }
   if (learned.keeps_ttl) {
-    const int64_t kept = FoundAt(updates, change.index, watcher).lives_until;
-    learned.lives_until = std::min(learned.lives_until, kept);
+    const int64_t kept = FoundAt(updates, change.index, watcher).earliest_expiry;
+    learned.earliest_expiry = std::min(learned.earliest_expiry, kept);
   }
   if (only) updates.open.erase(first);
   return {};
 }
 
-Fit KeyLog::LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* updates) {
+MatchResult KeyLog::LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* updates) {
   const KeyUpdate& last = std::prev(updates->placed.upper_bound(index))->second;
   KeyUpdate expiry;
   const auto consider = [&](const KeyUpdate& write) {
-    if (write.kind != Item::Kind::kWrite || write.lives_until >= expiry.lives_until) return;
-    expiry.lives_until = write.lives_until;
+    if (write.kind != Item::Kind::kWrite || write.earliest_expiry >= expiry.earliest_expiry) return;
+    expiry.earliest_expiry = write.earliest_expiry;
     expiry.operation = write.operation;
   };
   consider(last);
   for (const KeyUpdate& open : updates->open) {
     if (MayLie(open, last.index, index, watcher)) consider(open);
   }
-  if (expiry.lives_until == kNever) return {Fit::Kind::kWrong, &last};
+  if (expiry.earliest_expiry == kNever) return {MatchResult::Kind::kWrong, &last};
   expiry.kind = Item::Kind::kExpire;
   expiry.index = index;
   const KeyUpdate& placed = updates->placed[index] = expiry;
-  return watcher.returned < placed.lives_until ? Fit{Fit::Kind::kExpiredEarly, &placed} : Fit();
+  return watcher.returned < placed.earliest_expiry
+             ? MatchResult{MatchResult::Kind::kExpiredEarly, &placed}
+             : MatchResult();
 }
 
-Fit KeyLog::Judge(uint32_t operation, TextId key, const Observation& observation, uint64_t low,
-                  uint64_t high) const {
+MatchResult KeyLog::Judge(uint32_t operation, TextId key, const Observation& observation,
+                          uint64_t low, uint64_t high) const {
   const Operation& reader = history_.operations()[operation];
   const auto found = by_key_.find(key);
   const KeyUpdates& updates = found == by_key_.end() ? unwritten_ : *found->second;
   const auto first = std::prev(updates.placed.upper_bound(low));
-  Fit inconsistency = {Fit::Kind::kWrong, &first->second};
+  MatchResult inconsistency = {MatchResult::Kind::kWrong, &first->second};
   for (auto at = first; at != updates.placed.end() && at->first <= high; ++at) {
     const KeyUpdate& update = at->second;
     if (at != first && Before(history_, operation, update.operation)) break;
     if (Leaves(update, observation, reader) && observation.mod_index <= update.index) return {};
-    if (!observation.present && update.lives_until != kNever) {
-      inconsistency = {Fit::Kind::kExpiredEarly, &update};
+    if (!observation.present && update.earliest_expiry != kNever) {
+      inconsistency = {MatchResult::Kind::kExpiredEarly, &update};
     }
   }
   if (observation.mod_index != 0 &&
@@ -220,11 +223,12 @@ Fit KeyLog::Judge(uint32_t operation, TextId key, const Observation& observation
       std::any_of(updates.open.begin(), updates.open.end(), [&](const KeyUpdate& open) {
         return MayLie(open, first->first, high, reader) && Leaves(open, observation, reader);
       });
-  return explained ? Fit() : inconsistency;
+  return explained ? MatchResult() : inconsistency;
 }
 
-Fit KeyLog::See(uint32_t operation, TextId key, const Observation& observation, uint64_t index) {
-  const Fit fit = Judge(operation, key, observation, index, index);
+MatchResult KeyLog::See(uint32_t operation, TextId key, const Observation& observation,
+                        uint64_t index) {
+  const MatchResult fit = Judge(operation, key, observation, index, index);
   const auto found = by_key_.find(key);
   if (!fit.fits() || found == by_key_.end() || !found->second->open.empty()) return fit;
   KeyUpdate& update = std::prev(found->second->placed.upper_bound(index))->second;
@@ -255,7 +259,7 @@ Description KeyLog::UpdateText(const KeyUpdate& update) const {
 
 Description KeyLog::EarlyText(const KeyUpdate& update) const {
   return Compose(", although ", Describe(history_, update.operation),
-                 " may not expire before time ", update.lives_until);
+                 " may not expire before time ", update.earliest_expiry);
 }
 
 }  // namespace tidemark::check

@@ -25,11 +25,11 @@ struct Shown {
 
 struct KeyUpdate {
   Item::Kind kind = Item::Kind::kDelete;
-  uint64_t index = 0;            // the log index; 0 if unknown, or for the key's initial absence
-  uint32_t operation = 0;        // the updating operation; for an expiry, the expired write
-  TextId value = kMissing;       // the value written; kMissing if unknown
-  int64_t lives_until = kNever;  // the earliest time at which the value may expire
-  bool keeps_ttl = false;        // the update may preserve the key's existing TTL
+  uint64_t index = 0;       // the log index; 0 if unknown, or for the key's initial absence
+  uint32_t operation = 0;   // the updating operation; for an expiry, the expired write
+  TextId value = kMissing;  // the value written; kMissing if unknown
+  int64_t earliest_expiry = kNever;  // the earliest time at which the value may expire
+  bool keeps_ttl = false;            // the update may preserve the key's existing TTL
   // The last log index at which a read saw the value. If the value expired and no watcher reported
   // it, the expiry lies between this index and `first_missed`.
   Shown last_seen;
@@ -49,7 +49,7 @@ struct Observation {
   uint64_t mod_index = 0;   // the log index of the key's last change; 0 if not reported
 };
 
-struct Fit {
+struct MatchResult {
   enum class Kind { kFits, kExpiredEarly, kWrong };
   Kind kind = Kind::kFits;
   const KeyUpdate* update = nullptr;  // on a mismatch, the update that contradicts the reply
@@ -62,14 +62,14 @@ class KeyLog {
 
   // Records a change reported to the watcher `operation`, and returns whether it is possible.
   // REQUIRES: changes are added in index order, before any other method is called.
-  Fit Learn(uint32_t operation, const Item& change);
+  MatchResult Learn(uint32_t operation, const Item& change);
 
   // Returns whether `operation` can have seen `observation` at some log index from `low` to `high`.
-  Fit Judge(uint32_t operation, TextId key, const Observation& observation, uint64_t low,
-            uint64_t high) const;
+  MatchResult Judge(uint32_t operation, TextId key, const Observation& observation, uint64_t low,
+                    uint64_t high) const;
   // Returns whether `operation` can have seen `observation` at log index `index`, and records what
   // the observation implies about the key's expiry.
-  Fit See(uint32_t operation, TextId key, const Observation& observation, uint64_t index);
+  MatchResult See(uint32_t operation, TextId key, const Observation& observation, uint64_t index);
 
   // Returns the updates of each known key in `range`, in key order.
   std::vector<const KeyUpdates*> In(const KeyRange& range) const;
@@ -89,7 +89,7 @@ class KeyLog {
   // the value is known for certain.
   KeyUpdate FoundAt(const KeyUpdates& updates, uint64_t index, const Operation& op) const;
   KeyUpdates& Of(TextId key);
-  Fit LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* updates);
+  MatchResult LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* updates);
   // Returns whether `reader` may have seen the uncertain update `open` at a log index in (`after`,
   // `high`].
   bool MayLie(const KeyUpdate& open, uint64_t after, uint64_t high, const Operation& reader) const;

@@ -77,11 +77,11 @@ void LearnChanges(const History& history, KeyLog* log, Findings* findings) {
                    [](const auto& a, const auto& b) { return a.first->index < b.first->index; });
   for (const auto& one : reported) {
     const Item& change = *one.first;
-    const Fit fit = log->Learn(one.second, change);
+    const MatchResult fit = log->Learn(one.second, change);
     if (fit.fits()) continue;
     findings->Add(change.kind == Item::Kind::kExpire ? "expiry" : "changes", one.second, [&] {
       return Compose(Describe(history, one.second), " was told of ", ChangeText(history, change),
-                     fit.kind == Fit::Kind::kExpiredEarly
+                     fit.kind == MatchResult::Kind::kExpiredEarly
                          ? log->EarlyText(*fit.update)
                          : Compose(", which cannot have happened: ", log->UpdateText(*fit.update)));
     });
@@ -109,7 +109,7 @@ void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings
     }
     listed.insert(item.key);
     before = std::move(rank);
-    const Fit fit = log->See(operation, item.key, {true, item.value, item.index}, op.index);
+    const MatchResult fit = log->See(operation, item.key, {true, item.value, item.index}, op.index);
     if (fit.fits()) continue;
     return report(fit.update->kind == Item::Kind::kExpire ? "expiry" : "scans", " lists ",
                   KeyText(history, item.key),
@@ -117,9 +117,9 @@ void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings
   }
   for (const KeyUpdates* updates : log->In(range)) {
     if (listed.contains(updates->key)) continue;
-    const Fit fit = log->See(operation, updates->key, {}, op.index);
+    const MatchResult fit = log->See(operation, updates->key, {}, op.index);
     if (fit.fits()) continue;
-    const bool early = fit.kind == Fit::Kind::kExpiredEarly;
+    const bool early = fit.kind == MatchResult::Kind::kExpiredEarly;
     return report(
         early ? "expiry" : "scans", " leaves out ", KeyText(history, updates->key),
         early ? log->EarlyText(*fit.update) : Compose(": ", log->UpdateText(*fit.update)));

@@ -103,11 +103,11 @@ class VersionChecker {
       return Report("versions", i, " has a mod_index that contradicts its value: 0 means missing");
     }
     const Shown due = MustInclude(op);
-    const Fit fit = HasIndex(op)
-                        ? log_.See(i, key, observation, op.index)
-                        : log_.Judge(i, key, observation, std::max(op.need, due.index), kAnyIndex);
+    const MatchResult fit =
+        HasIndex(op) ? log_.See(i, key, observation, op.index)
+                     : log_.Judge(i, key, observation, std::max(op.need, due.index), kAnyIndex);
     if (fit.fits()) return;
-    if (fit.kind == Fit::Kind::kExpiredEarly) {
+    if (fit.kind == MatchResult::Kind::kExpiredEarly) {
       return Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
     }
     const bool bounded = !HasIndex(op) && history_.details(op).max_staleness;
@@ -125,8 +125,8 @@ class VersionChecker {
 
   void CheckConditions(uint32_t i, const Operation& op, uint64_t seen) {
     for (const KeyIndex& condition : history_.details(op).conditions) {
-      const Fit fit = log_.See(i, condition.key, ObservationOf(condition), seen);
-      if (fit.kind == Fit::Kind::kExpiredEarly) {
+      const MatchResult fit = log_.See(i, condition.key, ObservationOf(condition), seen);
+      if (fit.kind == MatchResult::Kind::kExpiredEarly) {
         Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
       } else if (!fit.fits()) {
         Report("versions", i, " took effect although ", KeyText(history_, condition.key),
@@ -149,8 +149,8 @@ class VersionChecker {
         if (std::ranges::any_of(zeros_, was)) continue;
         present = false;
       }
-      const Fit fit = log_.See(i, step.key, {present}, seen);
-      if (fit.kind == Fit::Kind::kExpiredEarly) {
+      const MatchResult fit = log_.See(i, step.key, {present}, seen);
+      if (fit.kind == MatchResult::Kind::kExpiredEarly) {
         Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
       } else if (!fit.fits() && fit.update->kind == Item::Kind::kExpire) {
         Report("expiry", i, " found the key again: ", log_.UpdateText(*fit.update));
@@ -166,9 +166,9 @@ class VersionChecker {
           return asked.key == found.key && asked.index != found.index;
         });
     if (!justified) return Report("versions", i, " was refused although its condition held");
-    const Fit fit =
+    const MatchResult fit =
         log_.Judge(i, found.key, ObservationOf(found), AcknowledgedBefore(op, 0).index, kAnyIndex);
-    if (fit.kind == Fit::Kind::kExpiredEarly) {
+    if (fit.kind == MatchResult::Kind::kExpiredEarly) {
       Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
     } else if (!fit.fits()) {
       Report("versions", i, " was refused for a version that the key did not have meanwhile: ",

@@ -176,7 +176,7 @@ absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::Pl
   Progress::Emit("replays the transcript");
   const absl::StatusOr<transcript::Script> script = transcript::ParseScript(best->text);
   if (!script.ok()) return script.status();
-  const transcript::Played played = transcript::Play(*script, options);
+  const transcript::PlaybackResult played = transcript::Play(*script, options);
   if (!played.run.ok()) return played.run;
   if (played.mismatch) {
     return absl::UnavailableError(

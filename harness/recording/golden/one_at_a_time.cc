@@ -323,7 +323,7 @@ class Serializer {
     std::map<size_t, size_t> expecting;
     const absl::StatusOr<transcript::Script> script = transcript::ParseScript(Text(&expecting));
     if (!script.ok()) return script.status();
-    const transcript::Played played = transcript::Play(*script, options_);
+    const transcript::PlaybackResult played = transcript::Play(*script, options_);
     if (!played.run.ok()) return played.run;
     if (!played.mismatch) {
       warnings_ = played.warnings;

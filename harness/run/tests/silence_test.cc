@@ -47,8 +47,8 @@ class SilenceTest : public ::testing::Test {
     return IsRead(sent) && sent.body.Find("last_write_index")->AsInt64() > 0;
   }
   bool IsHeld() {
-    return transport_.world().faults().state().HoldingOf({"n1", "n3"}) !=
-           cluster::FaultState::Holding::kNone;
+    return transport_.world().faults().state().HoldStateOf({"n1", "n3"}) !=
+           cluster::FaultState::HoldState::kNone;
   }
   int64_t AgeMs(const Sent& sent) const { return (transport_.Now() - sent.at).ToMillis(); }
   void Tell(const std::string& from, const std::string& to, const std::string& line = "{}") {

@@ -60,7 +60,7 @@ void Elections::Arrived(const Tracer::Delivery& message) {
 
 bool Elections::IsOpen(const Link& link) const {
   return !IsCut(link) &&
-         world_.faults().state().HoldingOf(link) != cluster::FaultState::Holding::kHeld;
+         world_.faults().state().HoldStateOf(link) != cluster::FaultState::HoldState::kHeld;
 }
 
 // --- Who leads ---

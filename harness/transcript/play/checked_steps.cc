@@ -167,7 +167,7 @@ void CheckedSteps::Finish() {
 }
 
 void CheckedSteps::Warn() {
-  Played& played = play_.played();
+  PlaybackResult& played = play_.played();
   if (!played.checked) return;
   for (const workload::Call& call : played.checked->calls) {
     if (call.reply) continue;

@@ -95,7 +95,7 @@ std::vector<FaultEffects::Target> FaultEffects::TargetsOf(Kind kind,
     for (const std::string& to : names) {
       const cluster::Link link = {from, to};
       const bool meant = alone.IsCut(link) || alone.DelayOf(link) > Duration{0} ||
-                         alone.HoldingOf(link) != cluster::FaultState::Holding::kNone;
+                         alone.HoldStateOf(link) != cluster::FaultState::HoldState::kNone;
       if (meant && InForce({kind, link})) targets.emplace_back(kind, link);
     }
   }
@@ -103,7 +103,7 @@ std::vector<FaultEffects::Target> FaultEffects::TargetsOf(Kind kind,
 }
 
 bool FaultEffects::InForce(const Target& target) const {
-  using Holding = cluster::FaultState::Holding;
+  using HoldState = cluster::FaultState::HoldState;
   const auto& [kind, link] = target;
   const cluster::FaultState& state = world_.faults().state();
   switch (kind) {
@@ -111,9 +111,9 @@ bool FaultEffects::InForce(const Target& target) const {
     case Kind::kDrop:
       return state.IsCut(link);
     case Kind::kHold:  // a hold lasts through an `overtake`, which frees only newer messages
-      return state.HoldingOf(link) != Holding::kNone;
+      return state.HoldStateOf(link) != HoldState::kNone;
     case Kind::kOvertake:
-      return state.HoldingOf(link) == Holding::kOvertaken;
+      return state.HoldStateOf(link) == HoldState::kOvertaken;
     case Kind::kEntries:
       return state.entry_holds().contains(link.first);
     case Kind::kPause:

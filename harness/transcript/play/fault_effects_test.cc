@@ -34,14 +34,14 @@ class FaultEffectsTest : public ReplayTest {
     return Concat(R"({"raw": )", json::Json::String(say).Spaced(), R"(, "to": "n1"})");
   }
 
-  Played PlayAfter(const std::string& start, const Lines& lines) const {
+  PlaybackResult PlayAfter(const std::string& start, const Lines& lines) const {
     const std::string text = Concat(start, "\n", absl::StrJoin(lines, "\n"));
     return transcript::Play(ParseScript(text).value(), options_.play);
   }
 
   // The transcript must pass. Returns the lines that get a warning.
   Lines Warned(const Lines& lines, const std::string& start = kThree) const {
-    const Played played = PlayAfter(start, lines);
+    const PlaybackResult played = PlayAfter(start, lines);
     EXPECT_TRUE(played.run.ok() && !played.mismatch);
     Lines warned;
     for (const Warning& warning : played.warnings) warned.push_back(lines.at(warning.line - 2));
@@ -125,20 +125,21 @@ TEST_F(FaultEffectsTest, AnImmediateSilenceChecksNothingIfTheNodeHasPeers) {
 }
 
 TEST_F(FaultEffectsTest, ATranscriptThatFailsAtItsEndGetsAllWarnings) {
-  const Played played = PlayAfter(kThree, {kOtherDrop, kRemind, kAsk, kRemindUnanswered});
+  const PlaybackResult played = PlayAfter(kThree, {kOtherDrop, kRemind, kAsk, kRemindUnanswered});
   EXPECT_TRUE(played.mismatch);
   EXPECT_EQ(played.warnings.size(), 2u);
 }
 
 TEST_F(FaultEffectsTest, ATranscriptThatFailsEarlyGetsWarningsOnlyForFaultsThatHaveEnded) {
-  const Played played = PlayAfter(kThree, {kOtherDrop, kHeal, kDrop, kEcho, kAskOk, To("n2")});
+  const PlaybackResult played =
+      PlayAfter(kThree, {kOtherDrop, kHeal, kDrop, kEcho, kAskOk, To("n2")});
   ASSERT_EQ(played.warnings.size(), 1u);
   EXPECT_EQ(played.warnings[0].line, 2);
 }
 
 TEST_F(FaultEffectsTest, ACancelledTranscriptGetsNoSuchWarning) {
   options_.play.cancelled = [] { return true; };
-  const Played played = PlayAfter(kThree, {kDrop, R"({"in_turn": true})", kRemind, kEcho});
+  const PlaybackResult played = PlayAfter(kThree, {kDrop, R"({"in_turn": true})", kRemind, kEcho});
   EXPECT_EQ(played.run.code(), absl::StatusCode::kCancelled);
   EXPECT_TRUE(played.warnings.empty());
 }
@@ -154,7 +155,7 @@ TEST_F(FaultEffectsTest, AViolationThatOnlyTheLastCheckFindsGetsNoSuchWarning) {
       kAdvance50,
       To("c1", R"("type": "error", "in_reply_to": 1, "code": 11)"),
       kAdvance50};
-  const Played played = PlayAfter(kThree, lines);
+  const PlaybackResult played = PlayAfter(kThree, lines);
   EXPECT_EQ(played.stopped_at, 1 + lines.size());
   EXPECT_TRUE(played.mismatch && played.mismatch->kind == Mismatch::Kind::kViolation);
   EXPECT_TRUE(played.warnings.empty());

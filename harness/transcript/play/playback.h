@@ -31,7 +31,7 @@ class Playback {
   Comparer& comparer() { return comparer_; }
   Conversation& conversation() { return conversation_; }
   // The result so far.
-  Played& played() { return played_; }
+  PlaybackResult& played() { return played_; }
 
   // The index of the line that is being played; at the end, the number of lines.
   size_t line() const { return line_; }
@@ -90,7 +90,7 @@ class Playback {
 
   bool stopped() const { return stopped_; }
   void Stop() { stopped_ = true; }
-  // Returns status.ok(). An error stops the replay, and is stored in Played::run.
+  // Returns status.ok(). An error stops the replay, and is stored in PlaybackResult::run.
   bool Check(const absl::Status& status);
   // Stops the replay and records the mismatch. Only the first mismatch is kept. `number` is a
   // position in the sequence of exchanged messages; the report shows the messages before it.
@@ -111,7 +111,7 @@ class Playback {
   Prohibitions prohibitions_;
   UnnumberedRequests unnumbered_;
   Conversation conversation_;
-  Played played_;
+  PlaybackResult played_;
   size_t line_ = 0;
   bool stopped_ = false;
   size_t learned_blocks_ = 0;  // LearnCaptures has seen this many complete blocks

@@ -21,7 +21,7 @@ class TolerantPlayTest : public ReplayTest {
     options_.play.trace = true;
   }
 
-  Played Playing(const Lines& lines) const {
+  PlaybackResult Playing(const Lines& lines) const {
     return transcript::Play(ParseScript(absl::StrJoin(lines, "\n")).value(), options_.play);
   }
 

@@ -1,5 +1,5 @@
-// Statically finds transcript lines that check less than they seem to. Played::warnings has the
-// cases found during a replay.
+// Statically finds transcript lines that check less than they seem to. PlaybackResult::warnings has
+// the cases found during a replay.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNINGS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNINGS_H_
 

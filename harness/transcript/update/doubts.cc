@@ -71,7 +71,7 @@ class Repeats {
 
 }  // namespace
 
-void VaryingReads::Add(const Script& script, const Played& played, bool changed) {
+void VaryingReads::Add(const Script& script, const PlaybackResult& played, bool changed) {
   if (!std::exchange(has_runs_, true)) {
     Repeats lines;
     for (const ScriptLine& line : script.lines) {
@@ -131,7 +131,7 @@ std::vector<Warning> VaryingReads::Warnings(const Script& script) const {
   return warnings;
 }
 
-std::vector<Warning> OvertakenRequests(const Script& script, const Played& played,
+std::vector<Warning> OvertakenRequests(const Script& script, const PlaybackResult& played,
                                        const std::vector<Change>& changes) {
   std::set<ClientAndId> failed;
   for (const Change& change : changes) {
@@ -171,7 +171,7 @@ std::vector<Change> NewCrashes(const std::vector<Change>& changes) {
   return crashes;
 }
 
-std::vector<Warning> WritesBeforeElection(const Script& script, const Played& played,
+std::vector<Warning> WritesBeforeElection(const Script& script, const PlaybackResult& played,
                                           const std::vector<Change>& changes) {
   const auto is_fault = [](const ScriptLine& line) {
     return std::holds_alternative<cluster::Fault>(line.step) ||

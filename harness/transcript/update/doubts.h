@@ -23,7 +23,7 @@ class VaryingReads {
  public:
   // Adds the reads of one run. The first call must pass the user's original script. `changed` is
   // true if the run differed from its script.
-  void Add(const Script& script, const Played& played, bool changed);
+  void Add(const Script& script, const PlaybackResult& played, bool changed);
   // Returns a warning for each read whose value varied, with the line numbers of `script`.
   std::vector<Warning> Warnings(const Script& script) const;
 
@@ -43,7 +43,7 @@ class VaryingReads {
 
 // Warns about each fault that was injected while a request was in flight, if that request stayed
 // unanswered or now fails. Uses the line numbers of `script`.
-std::vector<Warning> OvertakenRequests(const Script& script, const Played& played,
+std::vector<Warning> OvertakenRequests(const Script& script, const PlaybackResult& played,
                                        const std::vector<Change>& changes);
 
 // Returns the changes that add an expected crash: an `exit` line with a signal or a nonzero status.
@@ -53,7 +53,7 @@ std::vector<Change> NewCrashes(const std::vector<Change>& changes);
 // Warns about a write that was probably sent before a leader was elected. That is assumed if
 // `changes` expect error 11 (temporarily unavailable) for it, no `roles` directive precedes it, no
 // write succeeded, and the script has no faults or simulated peers.
-std::vector<Warning> WritesBeforeElection(const Script& script, const Played& played,
+std::vector<Warning> WritesBeforeElection(const Script& script, const PlaybackResult& played,
                                           const std::vector<Change>& changes);
 
 }  // namespace tidemark::transcript

@@ -40,8 +40,8 @@ class DoubtsTest : public ::testing::Test {
   // One fault has overtaken the requests 1 and 2.
   size_t FaultsBlamed(const std::vector<Change>& changes,
                       const std::optional<Mismatch>& mismatch = std::nullopt) const {
-    const Played played = {.mismatch = mismatch,
-                           .overtaken = {{{0, {"c1", "n1", 1}}, 1}, {{0, {"c1", "n1", 2}}, 1}}};
+    const PlaybackResult played = {
+        .mismatch = mismatch, .overtaken = {{{0, {"c1", "n1", 1}}, 1}, {{0, {"c1", "n1", 2}}, 1}}};
     return OvertakenRequests(RequestAnd(R"({"kill": "n1"})"), played, changes).size();
   }
 

@@ -59,7 +59,7 @@ std::string WhatIsWrong(const Script& script, const Mismatch& mismatch) {
 
 }  // namespace
 
-std::string FailureOf(const Script& script, const Played& played) {
+std::string FailureOf(const Script& script, const PlaybackResult& played) {
   if (!played.run.ok()) return Concat("run: ", played.run_error);
   if (!played.mismatch) return "";
   return Concat(static_cast<int>(played.mismatch->kind), ": ",

@@ -18,14 +18,14 @@ namespace {
 
 // Returns true if the update can continue: the nodes ran, and at worst a message or reply is
 // missing.
-bool CanGoOn(const Played& played) {
+bool CanGoOn(const PlaybackResult& played) {
   return played.run.ok() &&
          (!played.mismatch || played.mismatch->kind == Mismatch::Kind::kNothing ||
           played.mismatch->kind == Mismatch::Kind::kUnanswered);
 }
 
 // Returns true if all received output can be written as expected lines.
-bool CanBeWritten(const Played& played) {
+bool CanBeWritten(const PlaybackResult& played) {
   return CanGoOn(played) || !played.mismatch || played.mismatch->kind == Mismatch::Kind::kCannot;
 }
 
@@ -102,7 +102,7 @@ std::optional<size_t> Flooded(const Script& script, const std::vector<Block>& bl
   return std::nullopt;
 }
 
-std::vector<std::string> MessagesOf(const Played& played) {
+std::vector<std::string> MessagesOf(const PlaybackResult& played) {
   std::vector<std::string> messages;
   for (const Block& block : played.blocks) {
     for (const Actual& actual : block.actual) messages.push_back(actual.text);
@@ -112,7 +112,7 @@ std::vector<std::string> MessagesOf(const Played& played) {
 
 }  // namespace
 
-absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confirmations) {
+absl::StatusOr<UpdatedTranscript> Settle(std::string text, PlayOptions options, int confirmations) {
   const PlayOptions as_replay = options;
   options.tolerant = options.skips_orphans = true;
   const std::string original = text;
@@ -124,7 +124,7 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
   for (int rounds = MaxRounds(text, options), passed = 0; rounds >= 0;) {
     absl::StatusOr<Script> script = ParseScript(text);
     if (!script.ok()) return script.status();
-    Played played = Play(*script, options);
+    PlaybackResult played = Play(*script, options);
     if (const std::optional<size_t> line = Flooded(*script, played.blocks)) {
       return absl::UnavailableError(
           Concat("more than ", kFlood, " messages that no line expects came after line ",
@@ -146,10 +146,10 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
       if (changed && options.real_clock) text = Tolerant(*script, std::move(text), seen);
       // If a line cannot be changed, run a normal replay, which stops there and shows the cause.
       if (is_stuck) {
-        Settled stuck{.text = text,
-                      .script = *ParseScript(text),
-                      .messages = messages,
-                      .needed_line = needed_line};
+        UpdatedTranscript stuck{.text = text,
+                                .script = *ParseScript(text),
+                                .messages = messages,
+                                .needed_line = needed_line};
         stuck.played = Play(stuck.script, as_replay);
         if (stuck.played.mismatch) return stuck;
       }
@@ -167,8 +167,8 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
     const bool enough = confirmations > 0 ? passed >= confirmations : !adds || compared;
     if (enough || !finished) {
       std::vector<Warning> warnings = reads.Warnings(*script);
-      return Settled{std::move(text), *std::move(script),  std::move(played),
-                     finished,        std::move(messages), std::move(warnings)};
+      return UpdatedTranscript{std::move(text), *std::move(script),  std::move(played),
+                               finished,        std::move(messages), std::move(warnings)};
     }
   }
   const std::vector<Warning> warnings = reads.Warnings(*ParseScript(original));
@@ -177,7 +177,7 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
                                        warnings[0].line, ", ", warnings[0].text));
 }
 
-void NumberAsIn(const std::string& text, Settled* settled) {
+void NumberAsIn(const std::string& text, UpdatedTranscript* settled) {
   const LineMap number_of(settled->script.bytes, text);
   for (ScriptLine& line : settled->script.lines) line.number = number_of(line.number);
   for (Warning& step : settled->played.not_carried_out) step.line = number_of(step.line);

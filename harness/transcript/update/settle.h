@@ -11,10 +11,10 @@
 
 namespace tidemark::transcript {
 
-struct Settled {
+struct UpdatedTranscript {
   std::string text;  // the updated transcript, which is always valid
   Script script;     // the last script played; `played` is its result
-  Played played;
+  PlaybackResult played;
   // False if the update had to stop, for example at a line that could not be executed or changed.
   // `text` may then be only partly updated.
   bool finished = false;
@@ -31,10 +31,10 @@ struct Settled {
 // between runs become patterns (varying.h). `confirmations` runs in a row must pass. If it is 0,
 // stops once a run adds no line, or two runs have been compared. Errors: those of ParseScript;
 // Unavailable if the replies differed in every run, or flooded the clients.
-absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confirmations);
+absl::StatusOr<UpdatedTranscript> Settle(std::string text, PlayOptions options, int confirmations);
 
 // Renumbers the lines in `settled` to match the user's file `text`, for a report.
-void NumberAsIn(const std::string& text, Settled* settled);
+void NumberAsIn(const std::string& text, UpdatedTranscript* settled);
 
 }  // namespace tidemark::transcript
 

@@ -100,7 +100,7 @@ bool BeginsWithWrite(const Script& script) {
 
 // Returns whether the nodes have shown that they work at all. If not, any lines would fail in the
 // same way. REQUIRES: `played` has a trace.
-bool NodesStarted(const Script& script, const Played& played, bool real_clock) {
+bool NodesStarted(const Script& script, const PlaybackResult& played, bool real_clock) {
   for (size_t i = 0; i < script.lines.size() && i <= played.stopped_at; ++i) {
     const auto* const start = std::get_if<Start>(&script.lines[i].step);
     if (start != nullptr && start->init) return i < played.stopped_at || played.run.ok();
@@ -120,7 +120,7 @@ class Shrinker {
   }
 
   absl::StatusOr<Shrunk> Run() {
-    const Played played = Play(script_, options_);
+    const PlaybackResult played = Play(script_, options_);
     failure_ = FailureOf(script_, played);
     if (failure_.empty()) {
       return absl::FailedPreconditionError(Concat(
@@ -137,7 +137,7 @@ class Shrinker {
   }
 
  private:
-  absl::Status NotStarted(const Played& played) const {
+  absl::Status NotStarted(const PlaybackResult& played) const {
     const std::string hint = options_.real_clock ? "" : BestHint(script_, played, options_);
     return absl::UnavailableError(
         Concat("the nodes do not start, so there is nothing to shrink: ",
@@ -148,7 +148,7 @@ class Shrinker {
   // Replaces fields of the expected replies by wildcards, if the transcript still fails in the same
   // way. Without this, removing a request would change the msg_ids of later replies and cause
   // another mismatch.
-  void Weaken(const std::vector<Unit>& units, const Played& played) {
+  void Weaken(const std::vector<Unit>& units, const PlaybackResult& played) {
     const size_t failing = played.mismatch ? played.mismatch->line : script_.lines.size();
     const std::vector<std::string> as_written = texts_;
     for (size_t i = 0; i < script_.lines.size(); ++i) {
@@ -249,7 +249,7 @@ class Shrinker {
     if (BeginsWithWrite(script_) && !BeginsWithWrite(*script)) return false;
     ++replays_;
     Progress::Emit(Concat("replay ", replays_));
-    const Played played = Play(*script, options_);
+    const PlaybackResult played = Play(*script, options_);
     // A crash at the first start has the same text as a crash at a restart.
     if (!played.run.ok() && !NodesStarted(*script, played, options_.real_clock)) return false;
     return FailureOf(*script, played) == failure_;

@@ -38,7 +38,8 @@ class Updater {
   Replayed Update(const std::string& before) {
     const absl::StatusOr<Script> original = ParseScript(before);
     if (!original.ok()) return judge_.Unreadable(original.status());
-    absl::StatusOr<Settled> settled = Settle(before, options_.play, options_.confirmations);
+    absl::StatusOr<UpdatedTranscript> settled =
+        Settle(before, options_.play, options_.confirmations);
     if (!settled.ok())
       return {Verdict::kMismatch, OneLine(Concat(path_, ": ", MessageOf(settled.status()))) + "\n"};
     const std::vector<Warning> replaced =
@@ -50,7 +51,7 @@ class Updater {
     // With the real clock, the runs of an update go on after a timeout, so they also accept a
     // message that comes too late for a replay.
     if (Passes(*settled) && options_.play.real_clock) {
-      Played replay = Play(settled->script, options_.play);
+      PlaybackResult replay = Play(settled->script, options_.play);
       if (!replay.run.ok() || replay.mismatch) settled->played = std::move(replay);
     }
     if (!Passes(*settled)) return Refuse(before, changes, warnings, &*settled);
@@ -67,7 +68,7 @@ class Updater {
   }
 
  private:
-  static bool Passes(const Settled& settled) {
+  static bool Passes(const UpdatedTranscript& settled) {
     return settled.finished && settled.played.run.ok() && !settled.played.mismatch &&
            (settled.script.expects || settled.played.checked);
   }
@@ -78,7 +79,8 @@ class Updater {
   // An unused capture may be the only sign that a read sends the wrong index. So all captures are
   // kept if a read's expected value changes, and a capture in a write's reply is kept if that key
   // is later read with too low an index.
-  std::vector<Warning> ReplaceSpareCaptures(const Script& original, Settled* settled) const {
+  std::vector<Warning> ReplaceSpareCaptures(const Script& original,
+                                            UpdatedTranscript* settled) const {
     const Script& script = settled->script;
     if (script.warnings.empty() || ChangesReadValue(original, script)) return {};
     const std::set<size_t> missed = WritesAheadOfReads(settled->played);
@@ -109,10 +111,10 @@ class Updater {
 
   // Makes `text`, in which unused captures are replaced, the result of the update. Returns false if
   // a replaced value varies between runs.
-  bool Adopt(std::string text, Settled* settled) const {
+  bool Adopt(std::string text, UpdatedTranscript* settled) const {
     if (!options_.play.real_clock) {
       // A line that has lost its last pattern gets the node's spacing. Nothing else may change.
-      absl::StatusOr<Settled> again = Settle(text, options_.play, options_.confirmations);
+      absl::StatusOr<UpdatedTranscript> again = Settle(text, options_.play, options_.confirmations);
       if (!again.ok() || !Passes(*again) ||
           ParseLines(SplitLines(again->text)) != ParseLines(SplitLines(text)))
         return false;
@@ -125,10 +127,10 @@ class Updater {
 
   // Reports why the update was not written, using the line numbers of the unchanged file.
   Replayed Refuse(const std::string& before, const std::vector<Change>& changes,
-                  const std::vector<Warning>& warnings, Settled* settled) const {
+                  const std::vector<Warning>& warnings, UpdatedTranscript* settled) const {
     NumberAsIn(before, settled);
     const Script& script = settled->script;
-    const Played& played = settled->played;
+    const PlaybackResult& played = settled->played;
     Replayed replayed = judge_.Run(script, played);
     if (settled->finished && played.run.ok() && !played.mismatch && !Passes(*settled) &&
         !changes.empty())
@@ -152,7 +154,7 @@ class Updater {
 
   // Writes the updated file, and reports what has changed.
   Replayed Write(const std::string& before, const std::string& text, const Script& script,
-                 const Played& played) const {
+                 const PlaybackResult& played) const {
     Replayed replayed = judge_.Run(script, played);
     const std::string hint = AddsError(FindChanges(before, text))
                                  ? Paragraph(HoldHint(script, script.lines.size()))

@@ -38,7 +38,8 @@ std::vector<Warning> CrashWarnings(const std::vector<Change>& changes) {
 }  // namespace
 
 std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Change>& changes,
-                                      const Settled& settled, bool real_clock, bool is_offered) {
+                                      const UpdatedTranscript& settled, bool real_clock,
+                                      bool is_offered) {
   const std::vector<Warning> early =
       real_clock ? WritesBeforeElection(settled.script, settled.played, changes)
                  : std::vector<Warning>();

@@ -13,7 +13,7 @@ namespace tidemark::transcript {
 // Returns the warnings for the `changes` from `before` to `settled.text`, with the line numbers of
 // `settled.script`. If `is_offered` is false, omits warnings about the changed text.
 std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Change>& changes,
-                                      const Settled& settled, bool real_clock,
+                                      const UpdatedTranscript& settled, bool real_clock,
                                       bool is_offered = true);
 
 }  // namespace tidemark::transcript

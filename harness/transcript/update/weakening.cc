@@ -136,7 +136,7 @@ struct AcknowledgedWrite {
 // `broadly`, a scan counts as a read of every key that its client has written, and a read of
 // another client counts as WritesAheadOfReads says.
 template <typename Take>
-void ForEachRead(const Played& played, bool broadly, const Take& take) {
+void ForEachRead(const PlaybackResult& played, bool broadly, const Take& take) {
   std::map<int64_t, std::string> writers;  // by commit_index
   std::map<std::pair<std::string, std::string>, std::vector<AcknowledgedWrite>> writes;
   for (const RoundTrip& trip : played.round_trips) {
@@ -169,7 +169,7 @@ void ForEachRead(const Played& played, bool broadly, const Take& take) {
 // Finds reads that had to see their client's last write in `before`, but no longer have to, because
 // the index that they send is now too low. Returns warnings by line index in `settled.script`.
 std::map<size_t, std::string> FindLostIndexes(const Script& before, const Script& after,
-                                              const Settled& settled) {
+                                              const UpdatedTranscript& settled) {
   const std::vector<size_t> requests = RequestLines(settled.script);
   const Acknowledgements old_lines(before), new_lines(after);
   std::map<size_t, std::string> lost;
@@ -217,7 +217,7 @@ void AppendReadValues(const Json& json, std::string* values) {
 
 }  // namespace
 
-std::set<size_t> WritesAheadOfReads(const Played& played) {
+std::set<size_t> WritesAheadOfReads(const PlaybackResult& played) {
   std::set<size_t> lines;
   ForEachRead(played, /*broadly=*/true, [&](size_t, const Json& read, auto& writes) {
     for (const char* const field : {"last_write_index", "session"}) {
@@ -240,7 +240,7 @@ bool ChangesReadValue(const Script& before, const Script& after) {
   });
 }
 
-std::vector<Warning> WeakenedReplies(const Script& before, const Settled& settled) {
+std::vector<Warning> WeakenedReplies(const Script& before, const UpdatedTranscript& settled) {
   if (settled.text == before.bytes) return {};
   const Script after = *ParseScript(settled.text);
   const std::vector<size_t> requests = RequestLines(settled.script);
