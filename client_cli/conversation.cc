@@ -173,10 +173,10 @@ void Conversation::Converse(LineSource* input, Shell* shell) {
     if (next.kind == Input::Kind::kEnd) return;
     if (next.kind == Input::Kind::kLine) {
       Warn(session_file_.Load(&session_));  // other clients may have advanced the session
-      const bool goes_on = shell->Execute(next.line, input, next.is_cut);
+      const bool continues = shell->Execute(next.line, input, next.is_cut);
       FinishCommand(*shell);
       const bool failed = shell->status() != kOk || !session_kept_;
-      if (!goes_on || (failed && flags_.stop_on_error && !interactive_)) return;
+      if (!continues || (failed && flags_.stop_on_error && !interactive_)) return;
     }
     if (interactive_) std::clearerr(stdout);  // Ctrl-C may have interrupted a write
     if (!StdoutHasReader()) return;

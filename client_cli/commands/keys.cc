@@ -32,7 +32,7 @@ void RunList(const ListKeys& list, const ShellOptions& options, const Sender& se
   const auto print = [&](const ScanPage& page, client::Scan* next) {
     count += page.ok.page.items.size();
     next->limit = std::min(kPage, limit - std::min(count, limit));
-    const bool goes_on = next->after && count < limit;
+    const bool continues = next->after && count < limit;
     std::string lines;
     if (out->format() == OutputFormat::kJson) {
       lines = page.body.Spaced();
@@ -40,12 +40,12 @@ void RunList(const ListKeys& list, const ShellOptions& options, const Sender& se
       for (const protocol::PageItem& item : page.ok.page.items)
         AddLine(RenderItem(item, bare), &lines);
     }
-    if (out->format() == OutputFormat::kText && !goes_on) {
+    if (out->format() == OutputFormat::kText && !continues) {
       const std::string sum = SoManyKeys(count) + (next->after ? ", and more follow" : "");
       AddLine(RenderServed(sum, page.context, page.ok.served), &lines);
     }
     if (!lines.empty()) out->PrintLine(lines);
-    return goes_on && StdoutHasReader();
+    return continues && StdoutHasReader();
   };
   const bool listed = ForEachPage(scan, /*counts=*/false, print, sender, session, replies);
   if (!listed || count > 0 || !options.has_prompt) return;

@@ -160,8 +160,8 @@ void MembersWait::ChooseNext(size_t answered, bool same) {
 void MembersWait::ReportNodeEvents() {
   const Time now = caller_->Now();
   if (to_do_.empty() || now < reported_at_ + kBetweenWords) return;
-  if (to_do_ == told_ && now - begun_at_ < (reported_at_ - begun_at_) * 2) return;
-  told_ = to_do_;
+  if (to_do_ == reported_ && now - begun_at_ < (reported_at_ - begun_at_) * 2) return;
+  reported_ = to_do_;
   reported_at_ = now;
   tell_(now - begun_at_, to_do_);
 }

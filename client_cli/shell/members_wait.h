@@ -82,7 +82,7 @@ class MembersWait {
   // Whether a node's last word was that the replacement is not complete.
   bool lacks_replacement_ = false;
   std::string to_do_;
-  std::string told_;
+  std::string reported_;
   Time begun_at_;
   Time reported_at_;
 };

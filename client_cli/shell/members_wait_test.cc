@@ -50,9 +50,9 @@ class MembersWaitTest : public ::testing::Test {
   FakeCaller caller_;
   client::FakeEndpoints& nodes_ = caller_.played;
   const client::EndpointWords words_ = {{"n1", "n2", "n3"}};
-  Texts told_;
+  Texts reported_;
   MembersWait wait_{&caller_, &words_, [this](Duration waited, const std::string& to_do) {
-                      told_.push_back(Concat(waited.ToMillis() / 1000, " s: ", to_do));
+                      reported_.push_back(Concat(waited.ToMillis() / 1000, " s: ", to_do));
                     }};
 };
 
@@ -65,7 +65,7 @@ TEST_F(MembersWaitTest, ItAsksUntilTheChangeIsComplete) {
   EXPECT_EQ(nodes_.TakeSent(),
             (Texts{R"(0 n1 <- {"type": "members"})", R"(50 n1 <- {"type": "members"})",
                    R"(100 n1 <- {"type": "members"})"}));
-  EXPECT_EQ(told_, Texts());
+  EXPECT_EQ(reported_, Texts());
 }
 
 // A host name may resolve to further addresses after the wait has begun.
@@ -84,7 +84,7 @@ TEST_F(MembersWaitTest, TheNodeSaysWhenAChangeIsComplete) {
             (Texts{R"(0 n1 <- {"type": "members"})", R"(0 n1 <- {"wait": true})",
                    R"(1000 n1 <- {"type": "members"})", R"(1000 n1 <- {"wait": true})",
                    R"(1700 n1 <- {"type": "members"})"}));
-  EXPECT_EQ(told_, Texts{"1 s: n3 has not left yet"});
+  EXPECT_EQ(reported_, Texts{"1 s: n3 has not left yet"});
 }
 
 TEST_F(MembersWaitTest, ANodeThatDoesNotWaitIsNotAskedToAgain) {
@@ -109,8 +109,8 @@ TEST_F(MembersWaitTest, ALongWaitIsReportedLessAndLessOften) {
   EXPECT_EQ(result.end, End::kTooLate);
   EXPECT_EQ(result.text, "n3 has not left yet");
   EXPECT_EQ(nodes_.now_ms(), 60'000);
-  EXPECT_EQ(told_.size(), 6u) << "after 1, 2, 4, 8, 16 and 32 s";
-  EXPECT_EQ(told_.front(), "1 s: n3 has not left yet");
+  EXPECT_EQ(reported_.size(), 6u) << "after 1, 2, 4, 8, 16 and 32 s";
+  EXPECT_EQ(reported_.front(), "1 s: n3 has not left yet");
 }
 
 TEST_F(MembersWaitTest, ANodeThatKnowsLessIsNotAskedAgain) {
@@ -124,7 +124,7 @@ TEST_F(MembersWaitTest, NodesThatDoNotAnswerAreAskedAgain) {
   for (const char* node : {"n1", "n2", "n3"}) nodes_.SetReachable(node, false);
   EXPECT_EQ(Wait(nodes_.After(2'000)).text,
             "n1 cannot be reached, n2 cannot be reached, n3 cannot be reached");
-  EXPECT_EQ(told_.size(), 1u);
+  EXPECT_EQ(reported_.size(), 1u);
   nodes_.SetReachable("n2", true);
   nodes_.Play("n2", {Left()});
   EXPECT_EQ(Wait().end, End::kComplete);

@@ -6,8 +6,8 @@ namespace tidemark::check {
 
 std::vector<Violation> Findings::Take() && {
   for (const auto& [check, wrong] : wrong_)
-    CountUntold(check, {wrong.begin(), wrong.end()}, &told_);
-  return std::move(told_);
+    CountUntold(check, {wrong.begin(), wrong.end()}, &reported_);
+  return std::move(reported_);
 }
 
 size_t Findings::CountOne(std::string_view check, size_t wrong) {

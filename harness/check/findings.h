@@ -25,17 +25,17 @@ class Findings {
   // history are only counted.
   template <typename MakeText>
   void Add(std::string_view check, size_t wrong, const MakeText& text) {
-    if (CountOne(check, wrong) <= kTold) told_.push_back(BlameFirst(check, text()));
+    if (CountOne(check, wrong) <= kTold) reported_.push_back(BlameFirst(check, text()));
   }
 
-  bool empty() const { return told_.empty(); }
+  bool empty() const { return reported_.empty(); }
   std::vector<Violation> Take() &&;
 
  private:
   // Records one violation of `check`, and returns how many violations of `check` there are so far.
   size_t CountOne(std::string_view check, size_t wrong);
 
-  std::vector<Violation> told_;
+  std::vector<Violation> reported_;
   // The offending operations, by guarantee.
   std::vector<std::pair<std::string, std::vector<size_t>>> wrong_;
 };

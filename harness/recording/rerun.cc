@@ -80,11 +80,11 @@ class Runner {
     if (!node.empty()) name_ = node;
     inputs_ = {};
     skipped_ = 0;
-    bool goes_on = true;
-    const AbortReport report([&] { EndProcess(goes_on); });
+    bool continues = true;
+    const AbortReport report([&] { EndProcess(continues); });
     const std::vector<std::string_view>& parts = (*file)->parts;
     for (const std::string_view& part : parts) {
-      goes_on = &part != &parts.back();
+      continues = &part != &parts.back();
       absl::Status taken = Take(part);
       if (!taken.ok()) return AtStep(path, result_.steps, taken);
       if (!result_.difference.empty()) return absl::OkStatus();
@@ -172,12 +172,13 @@ class Runner {
 
   // Reports a failed assertion in the replayed node, and exits. This is the rerun's result, not a
   // crash of the harness.
-  [[noreturn]] void EndProcess(bool goes_on) const {
+  [[noreturn]] void EndProcess(bool continues) const {
     const std::string text = Concat(
         inputs_.empty() ? OneLine(Concat(path_, ": the start of ", name_)) + "\n" : StepText(),
-        goes_on ? "The recorded node went on here. So either this program has another node, or the "
-                  "recording was changed.\n"
-                : "The recording ends here too: the recorded node has stopped in the same step.\n");
+        continues
+            ? "The recorded node went on here. So either this program has another node, or the "
+              "recording was changed.\n"
+            : "The recording ends here too: the recorded node has stopped in the same step.\n");
     Progress::Hide();
     std::fputs(text.c_str(), stderr);
     std::_Exit(kStopped);

@@ -118,8 +118,9 @@ class Runner {
       if (!both) dialect_.strings = workload == Workload::kRyw;
       const Status status = Test(workload);
       if (status != Status::kKept && worst != Status::kBroken) worst = status;
-      const bool goes_on = status == Status::kKept || options_.keep_going || (both && only_lacks_);
-      if (!goes_on || CaughtSignal() != 0) break;
+      const bool continues =
+          status == Status::kKept || options_.keep_going || (both && only_lacks_);
+      if (!continues || CaughtSignal() != 0) break;
     }
     if (!WriteJunit() && worst == Status::kKept) {
       worst = Status::kNoVerdict;

@@ -55,29 +55,29 @@ void Log::Emit(Time now, Notice notice, std::string_view kind) {
   if (notice.level < options_.min_level || notice.text.empty())
     return states_.Outdate(notice.subject);
   if (!notice.subject.empty() && states_.HasSpaceFor(now, notice.subject)) {
-    states_.Take(now, std::move(notice), &told_);
+    states_.Take(now, std::move(notice), &reported_);
   } else {
-    repetitions_.Take(now, std::move(notice), kind, &told_);
+    repetitions_.Take(now, std::move(notice), kind, &reported_);
   }
   Write(now);
 }
 
 void Log::PassDeadline(Time now) {
   if (now < deadline()) return;
-  repetitions_.PassDeadline(now, &told_);
-  states_.PassDeadline(now, &told_);
+  repetitions_.PassDeadline(now, &reported_);
+  states_.PassDeadline(now, &reported_);
   Write(now);
 }
 
 void Log::Finish(Time now) {
-  repetitions_.Finish(now, &told_);
-  states_.Finish(now, &told_);
+  repetitions_.Finish(now, &reported_);
+  states_.Finish(now, &reported_);
   Write(now);
   if (writer_ != nullptr) writer_->Finish(kTimeout);
 }
 
 void Log::Write(Time now) {
-  for (const LoggedNotice& logged : told_) {
+  for (const LoggedNotice& logged : reported_) {
     const int64_t unix_ms = options_.virtual_time ? now.us / 1000 : UnixMs();
     std::string line = WithJournalPriority(fd_, logged.notice.level,
                                            Line(options_.format, unix_ms, node_, logged));
@@ -87,7 +87,7 @@ void Log::Write(Time now) {
       static_cast<void>(WriteAll(fd_, line));
     }
   }
-  told_.clear();
+  reported_.clear();
 }
 
 }  // namespace tidemark::logging

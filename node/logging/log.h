@@ -58,8 +58,8 @@ class Log {
   std::string node_;  // empty until the node has a name
   Repetitions repetitions_;
   States states_;
-  std::vector<LoggedNotice> told_;  // notices to write; empty between calls
-  std::unique_ptr<Writer> writer_;  // null with Options::virtual_time
+  std::vector<LoggedNotice> reported_;  // notices to write; empty between calls
+  std::unique_ptr<Writer> writer_;      // null with Options::virtual_time
 };
 
 }  // namespace tidemark::logging

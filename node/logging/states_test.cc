@@ -19,20 +19,20 @@ class StatesTest : public testing::Test {
  protected:
   void Change(std::string text, std::string subject = "n2") {
     ASSERT_TRUE(states_.HasSpaceFor(now_, subject));
-    states_.Take(now_, {Level::kInfo, std::move(text), std::move(subject)}, &told_);
+    states_.Take(now_, {Level::kInfo, std::move(text), std::move(subject)}, &reported_);
   }
   void Recur(std::string text) {
-    states_.Take(now_, {Level::kWarning, std::move(text), "n2", true}, &told_);
+    states_.Take(now_, {Level::kWarning, std::move(text), "n2", true}, &reported_);
   }
   void Advance(int64_t ms) {
     const Time end = now_ + Duration::Millis(ms);
-    while (states_.deadline() <= end) states_.PassDeadline(now_ = states_.deadline(), &told_);
+    while (states_.deadline() <= end) states_.PassDeadline(now_ = states_.deadline(), &reported_);
     now_ = end;
   }
   // Each as "text" or "text xCOUNT".
   std::vector<std::string> Lines() const {
     std::vector<std::string> lines;
-    for (const LoggedNotice& one : told_) {
+    for (const LoggedNotice& one : reported_) {
       lines.push_back(Concat(one.notice.text, one.again > 0 ? Concat(" x", one.again) : ""));
     }
     return lines;
@@ -40,7 +40,7 @@ class StatesTest : public testing::Test {
 
   States states_;
   Time now_;
-  std::vector<LoggedNotice> told_;
+  std::vector<LoggedNotice> reported_;
 };
 
 TEST_F(StatesTest, AStateThatReturnsIsToldAtOnce) {
@@ -60,17 +60,17 @@ TEST_F(StatesTest, WhatRecursIsToldOnceAMinuteAndNotAfterItsEnd) {
   Recur("refused");
   Change("back");
   Recur("refused");
-  EXPECT_EQ(told_.size(), 7u);
+  EXPECT_EQ(reported_.size(), 7u);
 }
 
 TEST_F(StatesTest, AFloodDelaysOnlyItsOwnSubject) {
   for (int i = 0; i < 1'000; ++i) Change(Concat("state ", i));
-  EXPECT_EQ(std::ssize(told_), States::kBurst);
-  told_.clear();
+  EXPECT_EQ(std::ssize(reported_), States::kBurst);
+  reported_.clear();
   Change("full", "disk");
   Advance(States::kPause.ToMillis());
   Change("the last");
-  states_.Finish(now_, &told_);
+  states_.Finish(now_, &reported_);
   EXPECT_THAT(Lines(), ElementsAre("full", "state 999 x970", "the last x1"));
 }
 
@@ -101,8 +101,8 @@ TEST_F(StatesTest, TheLastLineIsTrueAfterAPauseAndLinesAreFew) {
       state == "lost" ? Recur(state) : Change(state);
     }
     Advance(States::kPause.ToMillis());
-    ASSERT_EQ(told_.back().notice.text, state) << round;
-    ASSERT_LE(std::ssize(told_), States::kBurst + now_.us / States::kPause.us) << round;
+    ASSERT_EQ(reported_.back().notice.text, state) << round;
+    ASSERT_LE(std::ssize(reported_), States::kBurst + now_.us / States::kPause.us) << round;
   }
 }
 

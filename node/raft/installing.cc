@@ -71,8 +71,8 @@ bool Raft::Expects(const LeaderMessage& message, const Snapshot& snapshot) {
   const LeaderMessage before = std::exchange(incoming_->last_message, message);
   ProbeEcho& echo = incoming_->last_message.echo;
   // Messages from one leader may be reordered, so keep the highest probe number.
-  const bool goes_on = before.echo.term == echo.term && before.echo.boot_id == echo.boot_id;
-  if (goes_on) echo.probe = std::max(echo.probe, before.echo.probe);
+  const bool continues = before.echo.term == echo.term && before.echo.boot_id == echo.boot_id;
+  if (continues) echo.probe = std::max(echo.probe, before.echo.probe);
   return true;
 }
 

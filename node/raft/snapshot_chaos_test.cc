@@ -224,8 +224,8 @@ class Chaos {
     node.chunks.pop_front();
     const bool taken = calm_ || !Chance(2);
     // Like a file: chunks begin at zero and have no gaps between them.
-    const bool goes_on = chunk.snapshot == node.file && chunk.offset == node.file_end;
-    EXPECT_TRUE(chunk.offset == 0 || goes_on || node.file_failed) << chunk.offset;
+    const bool continues = chunk.snapshot == node.file && chunk.offset == node.file_end;
+    EXPECT_TRUE(chunk.offset == 0 || continues || node.file_failed) << chunk.offset;
     node.file_failed = !taken || (node.file_failed && chunk.offset > 0);
     node.file = chunk.snapshot;
     node.file_end = chunk.end();

@@ -83,11 +83,11 @@ absl::Status CheckReach(const std::string& node_dir, const Identity& identity,
   const server::Recovered& recovered = found.result.recovered;
   const Incarnation reborn = recovered.new_incarnation.incarnation;
   const Member self{identity.owner.id, reborn ? reborn : identity.owner.incarnation};
-  const bool goes_on = !recovered.snapshot || !found.result.reset;
+  const bool continues = !recovered.snapshot || !found.result.reset;
   // The log may end before the snapshot in one case: the first node of a restored cluster installs
   // a snapshot before it has any log entry.
   const bool founded = !identity.cluster && !found.last.index;
-  if (goes_on || founded || !IsOnlyVoter(self, recovered.snapshot->configuration))
+  if (continues || founded || !IsOnlyVoter(self, recovered.snapshot->configuration))
     return absl::OkStatus();
   return Damaged(
       Concat(node_dir, "/", SegmentName(found.segments.back().header.number)), found.end,

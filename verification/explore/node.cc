@@ -85,7 +85,7 @@ Node::Node(const Node& other)
       raft_(CopyOf(other.raft_, &random_)),
       disk_(other.disk_),
       pending_(other.pending_),
-      told_(other.told_),
+      reported_(other.reported_),
       told_in_(other.told_in_) {}
 
 void Node::Reseed() { random_ = Random(SeedOf(number_, start_counts_)); }
@@ -249,7 +249,7 @@ void Node::Finish(StepOutput* out) {
 
 const Membership* Node::wanted() const {
   const bool reported = raft_.leads() && told_in_ == raft_.term();
-  return reported ? &told_ : nullptr;
+  return reported ? &reported_ : nullptr;
 }
 
 // Does what a server does once it has applied everything that is committed. Returns whether there
@@ -257,10 +257,10 @@ const Membership* Node::wanted() const {
 bool Node::AnnounceMembership() {
   if (!raft_.leads() || !raft_.term_has_begun()) return false;
   Membership membership = MembershipIn(raft_.log(), raft_.commit_index());
-  if (told_in_ == raft_.term() && membership == told_) return false;
-  told_ = std::move(membership);
+  if (told_in_ == raft_.term() && membership == reported_) return false;
+  reported_ = std::move(membership);
   told_in_ = raft_.term();
-  raft_.SetMembership(now_, told_);
+  raft_.SetMembership(now_, reported_);
   return true;
 }
 

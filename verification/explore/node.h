@@ -128,7 +128,7 @@ class Node {
   std::vector<Pending> pending_;
   // What the core was told last, and in which term. It has the same, so this makes no two nodes
   // different.
-  Membership told_;
+  Membership reported_;
   Term told_in_;
 };
 

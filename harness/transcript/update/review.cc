@@ -187,14 +187,14 @@ std::string DescribePending(const Pending& pending, const View& view) {
 Reviewed Review(const std::vector<Pending>& all, const View& view, const NextKey& next_key,
                 const Print& print) {
   Reviewed reviewed;
-  bool goes_on = true;
+  bool continues = true;
   for (const Pending& pending : all) {
     OneReview review(pending, view, next_key, print);
-    if (const absl::Status status = ReadUnchanged(pending).status(); goes_on && !status.ok()) {
+    if (const absl::Status status = ReadUnchanged(pending).status(); continues && !status.ok()) {
       LeavePending(status, review.decisions().size(), print, &reviewed);
       continue;
     }
-    if (goes_on) goes_on = review.Ask();
+    if (continues) continues = review.Ask();
     const std::vector<Decision>& decisions = review.decisions();
     const auto skipped = std::count(decisions.begin(), decisions.end(), Decision::kSkip);
     if (static_cast<size_t>(skipped) == decisions.size()) {

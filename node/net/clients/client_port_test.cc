@@ -337,12 +337,12 @@ TEST_F(ClientPortTest, TheCoreThreadWaitsIfTooManyAnswersAreNotEncoded) {
   protocol::ClientRequest request = Asked(1)[0];
   std::get<protocol::EchoRequest>(request.body).echo =
       Concat("\"", std::string(5'000'000, 'x'), "\"");
-  std::promise<void> goes_on;
-  threads_[0]->loop()->Post([&goes_on] { goes_on.get_future().wait(); });
+  std::promise<void> continues;
+  threads_[0]->loop()->Post([&continues] { continues.get_future().wait(); });
   port_->Send({request.from, protocol::EchoOk{std::get<protocol::EchoRequest>(request.body).echo}});
   std::future<void> flushed = std::async(std::launch::async, [this] { port_->Flush(); });
   EXPECT_EQ(flushed.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
-  goes_on.set_value();
+  continues.set_value();
   flushed.get();
   EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
 }

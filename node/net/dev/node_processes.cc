@@ -123,16 +123,16 @@ class Supervisor {
       if (ended.empty()) continue;  // a child inherited from a shell that exec'd this program
       const bool exited = WIFEXITED(how);
       const int status = exited ? WEXITSTATUS(how) : kBySignal + WTERMSIG(how);
-      const bool goes_on = !stopping_ && starting_ == 0 && !running_.empty();
-      if (!goes_on && status_ == host::kExitOk) status_ = status;
-      if (!goes_on && !stopping_) Stop();
-      if (!goes_on && exited) continue;  // the node has logged the reason itself
+      const bool continues = !stopping_ && starting_ == 0 && !running_.empty();
+      if (!continues && status_ == host::kExitOk) status_ = status;
+      if (!continues && !stopping_) Stop();
+      if (!continues && exited) continue;  // the node has logged the reason itself
       log->Emit(
           Now(),
           {logging::Level::kWarning,
            Concat(ended.mapped(), exited ? " has ended with status " : " was killed by signal ",
                   exited ? status : WTERMSIG(how),
-                  goes_on ? ". The other nodes go on: to bring it back, restart --dev" : "")});
+                  continues ? ". The other nodes go on: to bring it back, restart --dev" : "")});
     }
   }
 

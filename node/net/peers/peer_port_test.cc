@@ -154,11 +154,11 @@ TEST_F(PeerPortTest, UrgentMessagesAreReadWhileTheOtherThreadsAreBusy) {
   Listen();
   Client n2(at_);
   ASSERT_TRUE(SendHello(&n2, Purpose::kUrgent));
-  std::promise<void> goes_on;
-  n1_.shared_thread()->loop()->Post([done = goes_on.get_future().share()] { done.wait(); });
+  std::promise<void> continues;
+  n1_.shared_thread()->loop()->Post([done = continues.get_future().share()] { done.wait(); });
   n2.Send(FrameOf(kN2));
   EXPECT_TRUE(AwaitMessages(1));
-  goes_on.set_value();
+  continues.set_value();
 }
 
 }  // namespace

@@ -110,8 +110,8 @@ TEST(Releases, APingOvertakesWhatTheOtherThreadsAreBusyWith) {
   };
   // The other threads are needed until the connection is there.
   EXPECT_TRUE(Await([&] {
-    std::promise<void> goes_on;
-    const std::shared_future<void> done = goes_on.get_future().share();
+    std::promise<void> continues;
+    const std::shared_future<void> done = continues.get_future().share();
     for (NodeOfRelease* node : {&pair.n1, &pair.n2}) {
       const auto busy = std::make_shared<std::promise<void>>();
       const std::future<void> is_busy = busy->get_future();
@@ -122,7 +122,7 @@ TEST(Releases, APingOvertakesWhatTheOtherThreadsAreBusyWith) {
       is_busy.wait();
     }
     const bool arrived = pinged() && pinged();  // the first may be one of an earlier attempt
-    goes_on.set_value();
+    continues.set_value();
     return arrived;
   }));
 }

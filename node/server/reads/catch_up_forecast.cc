@@ -19,7 +19,9 @@ void CatchUpForecast::RoundTrip(Duration took) {
   round_trip_ = Duration{round_trip_ ? Smoothed(round_trip_->us, took.us) : took.us};
 }
 
-void CatchUpForecast::NoteLeaderCommit(Index committed) { told_ = std::max(told_, committed); }
+void CatchUpForecast::NoteLeaderCommit(Index committed) {
+  reported_ = std::max(reported_, committed);
+}
 
 void CatchUpForecast::Advanced(Time now, Index applied) {
   const auto [since, applied_then] = behind_since_.value_or(Mark{now, applied});
@@ -31,7 +33,7 @@ void CatchUpForecast::Advanced(Time now, Index applied) {
         std::max<int64_t>(1, Smoothed(entries_per_second_.value_or(sample), sample));
   }
   if (!behind_since_ || now > since) behind_since_ = Mark{now, applied};
-  if (applied >= told_) behind_since_.reset();
+  if (applied >= reported_) behind_since_.reset();
 }
 
 Prediction CatchUpForecast::Predict(Index applied, Index need) const {

@@ -46,7 +46,7 @@ class CatchUpForecast {
  private:
   std::optional<Duration> round_trip_;
   std::optional<int64_t> entries_per_second_;
-  Index told_;
+  Index reported_;
   // The last moment at which this node was known to be behind.
   struct Mark {
     Time at;

@@ -76,9 +76,9 @@ bool ProvedState::Reach(const protocol::Session& session) {
   TM_ASSERT(log.Matches({Term(session.term), end}));
   // Reuse the forked state only if its entries are still in the log, and it has not gone past this
   // session's index.
-  const bool goes_on =
+  const bool continues =
       machine_ != nullptr && from_ == node_.applied() && at_.index <= end && log.Holds(at_, hash_);
-  if (!goes_on) {
+  if (!continues) {
     machine_ = std::make_unique<kv::StateMachine>(&node_.state());
     from_ = node_.applied();
     at_ = {log.TermAt(from_), from_};

@@ -132,13 +132,13 @@ std::string Simulation::WhatIsMissing(int node) const {
 void Simulation::JudgeEnd() {
   ReconcileMembers();
   const uint64_t before = progress_;
-  const bool goes_on = StillCatchingUp() && before != progress_;
+  const bool continues = StillCatchingUp() && before != progress_;
   const bool changes = MembersMustChange() &&
                        now_us_ - settles_since_us_ < Stretched(kMembersChangeUs, kMayTakeInAllHops);
   const int64_t settle_us = Stretched(kSettleUs, kSettleHops);
   const bool replicas_lag = replicas_ != nullptr && !replicas_->WhatLags(NodesThatFeed()).empty() &&
                             now_us_ - progress_at_us_ < Stretched(kReplicasCatchUpUs, kMayTakeHops);
-  if (goes_on || changes || replicas_lag) {
+  if (continues || changes || replicas_lag) {
     return events_.Push(now_us_ + settle_us, EventKind::kPhase, 0, 0);
   }
   done_ = true;
