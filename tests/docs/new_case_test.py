@@ -17,8 +17,8 @@ import tempfile
 ADDED = [
     ("protocol/requests.h", "using RequestBody", "ProbeRequest"),
     ("protocol/requests.h", "using ReplyBody", "ProbeReply"),
-    ("node/server/peer_messages.h", "struct Question", "ProbeAsk"),
-    ("node/server/peer_messages.h", "struct Answer", "ProbeAnswer"),
+    ("node/server/peer_messages.h", "struct PeerRequest", "ProbeAsk"),
+    ("node/server/peer_messages.h", "struct PeerReply", "ProbeAnswer"),
     ("node/raft/messages.h", "using Body", "ProbeMessage"),
     ("node/raft/types.h", "struct Entry", "ProbeEntry"),
     ("node/raft/events.h", "using Event", "ProbeRaftEvent"),
