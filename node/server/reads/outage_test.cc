@@ -218,9 +218,10 @@ TEST(OutageAtAFreshFollower, IsFoundByAReadThatPrefersTheLeader) {
   };
   for (const bool keeps_fresh : {false, true}) {
     for (const bool hears_leader : {false, true}) {
-      for (const int64_t after_ms : {0, 100, 400, 3'000})
+      for (const int64_t after_ms : {0, 100, 400, 3'000}) {
         EXPECT_TRUE(is_served(keeps_fresh, hears_leader, after_ms))
             << keeps_fresh << hears_leader << after_ms;
+      }
     }
   }
 }

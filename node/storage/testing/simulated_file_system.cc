@@ -204,9 +204,10 @@ struct SimulatedFileSystem::State {
     const uint64_t before = live.At(file).size();
     const uint64_t free_space = BlockPool(before) + (capacity - std::min(capacity, used));
     const bool full = BlockPool(offset + bytes.size()) > std::max(free_space, BlockPool(before));
-    if (full)
+    if (full) {
       bytes =
           bytes.substr(0, free_space / kBlockBytes * kBlockBytes - std::min(offset, free_space));
+    }
     if (!bytes.empty() && offset < free_space) {
       Do(WriteOf(file, offset, bytes));
       Touch(file, offset, offset + bytes.size());
