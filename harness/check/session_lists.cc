@@ -100,7 +100,7 @@ class ListChecker {
   }
 
   static bool IsAnswer(const Operation& op, const TxnStep& step) {
-    return OnlyReads(step) && (Ok(op) || ObservedFailure(op));
+    return OnlyReads(step) && (Ok(op) || (ObservedFailure(op) && !HasSteps(op)));
   }
   std::string_view List(TextId value) const {
     return value == kMissing ? kEmpty : std::string_view(history_.Text(value));

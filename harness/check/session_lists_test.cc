@@ -101,6 +101,14 @@ TEST(Lists, KeysThatAreWrittenTooAreLeftAlone) {
   EXPECT_THAT(FoundInLists(&build), IsEmpty());
 }
 
+TEST(Lists, AFailedTransactionHasReadNothing) {
+  BuildHistory build = TwoAppends();
+  Operation& txn = build.Txn(1, {build.ReadStep("x", "")}, {40, 50});
+  txn.outcome = Outcome::kFailed;
+  txn.observed = true;
+  EXPECT_THAT(FoundInLists(&build), IsEmpty());
+}
+
 TEST(Lists, HonestHistoriesPass) {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     RandomHistoryOptions options;

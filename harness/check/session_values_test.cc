@@ -239,6 +239,15 @@ TEST(SessionValues, AnEmptyListOfAKeyWithoutAppends) {
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
+TEST(SessionValues, AFailedAppendDoesNotMakeTheKeyAList) {
+  BuildHistory build;
+  build.Write(1, "1", {0, 10});
+  build.Write(1, "2", {20, 30});
+  build.RywRead(1, "1", {40, 50});
+  build.Txn(2, {build.AppendStep("x", "9")}, {60, 70}).outcome = Outcome::kFailed;
+  EXPECT_THAT(FoundByValues(&build), testing::ElementsAre("read-your-writes"));
+}
+
 TEST(SessionValues, HonestHistoriesPass) {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     RandomHistoryOptions options;
@@ -247,6 +256,14 @@ TEST(SessionValues, HonestHistoriesPass) {
     options.moment = seed % 3 == 0 ? 30 : 1;
     EXPECT_THAT(CheckSessionValues(RandomHistory(options)), IsEmpty()) << seed;
   }
+}
+
+TEST(SessionValues, ATransactionThatWritesNilDeletesTheKey) {
+  BuildHistory build;
+  build.Write(1, "1", {0, 10});
+  build.Txn(1, {build.WriteStep("x", "")}, {20, 30});
+  build.RywRead(1, "", {40, 50});
+  EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 // Each session reads its own last write, except for one read that returns an earlier one.

@@ -86,6 +86,9 @@ class WitnessChecker {
     if (HasOwnIndex(history_, op)) {
       if (op.index <= floor_.index) ReportOrder(i, op);
       place.index = op.index;
+    } else if (op.function == Function::kScan) {
+      if (Ok(op) && HasIndex(op) && history_.details(op).max_staleness == 0)
+        place.index = NamedPlace(i, op);
     } else if (HasSteps(op)) {
       if ((Ok(op) || ObservedFailure(op)) && HasIndex(op)) place.index = NamedPlace(i, op);
     } else if (ReportedValue(op) || ObservedFailure(op)) {

@@ -14,7 +14,7 @@ namespace tidemark::check {
 // - no two updates that changed something share an index;
 // - replayed in that order, each update matches its reply;
 // - no update precedes an operation that had returned before it was invoked;
-// - each linearizable read fits somewhere among the updates;
+// - each linearizable read or scan fits somewhere among the updates;
 // - a ryw_read with an index read the state at that index ("read-your-writes"), however old;
 // - a ryw_read without an index read a state from its `need` on.
 //

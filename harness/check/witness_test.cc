@@ -227,6 +227,18 @@ TEST(Witness, IndeterminateWithAPlaceMayHappenLate) {
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
+TEST(Witness, ALinearizableScanIncludesWhatAnEarlierReadSaw) {
+  BuildHistory build = TwoWrites();
+  build.Write(1, "3", {40, 100}).index = 3;
+  build.Read(2, "3", {50, 60}).index = 3;
+  Operation& scan = build.Add(Function::kScan, 3, "", {70, 80});
+  scan.index = 2;
+  EXPECT_THAT(FoundByWitness(&build), IsEmpty()) << "without a bound, it may be stale";
+  History& history = build.Done();
+  history.MutableDetails(&history.operations().back())->max_staleness = 0;
+  EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
+}
+
 TEST(Witness, IndeterminateWithoutAPlace) {
   BuildHistory build = TwoWrites();
   build.Write(3, "9", {5, kNever});

@@ -7,14 +7,14 @@
 namespace tidemark::check {
 
 absl::flat_hash_set<TextId> ListKeys(const History& history) {
-  absl::flat_hash_set<TextId> appended, read, set;
+  absl::flat_hash_set<TextId> appended, refused, read, set;
   for (const Operation& op : history.operations()) {
     if (op.function != Function::kTxn && IsUpdate(op)) set.insert(op.key);
     if (op.function != Function::kTxn || op.txn == 0) continue;
     for (const TxnStep& step : history.txn(op.txn - 1)) {
       switch (step.kind) {
         case TxnStep::Kind::kAppend:
-          appended.insert(step.key);
+          (op.outcome == Outcome::kFailed ? refused : appended).insert(step.key);
           break;
         case TxnStep::Kind::kRead:
           read.insert(step.key);
@@ -31,7 +31,8 @@ absl::flat_hash_set<TextId> ListKeys(const History& history) {
       }
     }
   }
-  if (appended.empty()) return appended;
+  if (appended.empty() && refused.empty()) return appended;
+  read.insert(refused.begin(), refused.end());
   for (const TextId key : read) {
     if (!set.contains(key)) appended.insert(key);
   }
@@ -100,6 +101,8 @@ void Written::AddTxn(const Transaction& txn, uint32_t operation, const Operation
     }
     if (op.outcome == Outcome::kFailed) continue;
     if (adds && !Ok(op)) unknown_sums_.insert(step.key);
+    if (step.kind == TxnStep::Kind::kWrite && step.value == kMissing)  // Jepsen's nil
+      deletes_[step.key].emplace_back(op.invoked, op.returned);
     if (Ok(op) && step.value == kMissing) continue;  // the step found no key
     if (step.kind == TxnStep::Kind::kDelete)
       deletes_[step.key].emplace_back(op.invoked, op.returned);

@@ -15,6 +15,7 @@ namespace tidemark::check {
 
 // Returns the keys that hold lists: those to which some transaction appends. If there are any, also
 // includes keys that transactions read and nothing writes, since those may read as an empty list.
+// An append that failed counts like such a read.
 absl::flat_hash_set<TextId> ListKeys(const History& history);
 
 class Written {
