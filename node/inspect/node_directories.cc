@@ -45,7 +45,7 @@ bool IsNodeDirectory(const storage::FileSystem& file_system, const std::string& 
                      const std::string& name) {
   const absl::StatusOr<std::vector<std::string>> names = file_system.List(dir + "/" + name);
   if (names.ok()) return std::any_of(names->begin(), names->end(), IsOfNode);
-  return CanBeDirectoryName(name) && file_system.List(Concat(dir, "/", name)).ok();
+  return CanBeDirectoryName(name) && file_system.Exists(Concat(dir, "/", name, "/."));
 }
 
 }  // namespace
@@ -63,7 +63,7 @@ absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file
       found.notes.push_back(Concat(dir, "/", name, " was kept by `", NameOf(Program::kNode),
                                    " upgrade`, and no node uses it: delete it "
                                    "when you no longer need it"));
-    } else if ((IsOfUpgrade(name) && file_system.List(Concat(dir, "/", name)).ok()) ||
+    } else if ((IsOfUpgrade(name) && file_system.Exists(Concat(dir, "/", name, "/."))) ||
                IsNodeDirectory(file_system, dir, name)) {
       found.nodes.push_back(dir + "/" + name);
     } else if (name != "cluster.json") {  // the client writes this file in its --data-dir

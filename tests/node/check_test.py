@@ -111,7 +111,7 @@ class Check(Case):
 
     def test_a_stray_file_with_the_name_of_a_nodes_file_hides_no_node(self):
         self.start_on_stdin(self.data, "n1", ["n1"])
-        for name in "lock", "restored":
+        for name in "lock", "restored", "notes.upgrading":
             (self.data / name).write_text("the operator's own file")
         self.assertTrue(self.assert_check_agrees_with_starts(["n1"]))
         (self.data / "n1/identity").write_text("damaged")
