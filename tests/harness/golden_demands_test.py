@@ -162,6 +162,13 @@ class Warnings(GoldenCase):
                     self.assertEqual(warnings_in(self.harness(status, *command, "t")), [("3", text)])
                 self.harness(0, "replay", "t", *STRICT_UPDATE, node(change, 1))
 
+    def test_a_message_to_a_peer_that_has_only_wildcards_is_not_dropped_silently(self):
+        for body in "<any>", {"item": 1, **OPEN}:
+            lines = [START, put(1, gossip=True), {"src": "n1", "dest": "<any>", "body": body}, done(1), put(2), done(2)]
+            with self.subTest(body=body):
+                self.replay(0, lines, *STRICT_UPDATE, node())
+                self.assertTrue(warnings_in(self.replay(1, lines, *STRICT_UPDATE, node("no_gossip", 1))))
+
     def test_a_deleted_request_excuses_only_its_own_messages(self):
         lines = [START, put(1, gossip=True), gossip(1), done(1), gossip(2), done(2), put(3, gossip=True), gossip(3), done(3)]
         for target, line in (1, "2"), (3, "7"):

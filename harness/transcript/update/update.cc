@@ -46,12 +46,17 @@ class Updater {
         Passes(*settled) ? ReplaceSpareCaptures(*original, &*settled) : std::vector<Warning>();
     const std::string& text = settled->text;
     const std::vector<Change> changes = FindChanges(before, text);
-    const std::vector<Warning> warnings = Appended(
+    std::vector<Warning> warnings = Appended(
         replaced, WarningsOfUpdate(*original, changes, *settled, options_.play.real_clock));
     // With the real clock, the runs of an update go on after a timeout, so they also accept a
     // message that comes too late for a replay.
     if (Passes(*settled) && options_.play.real_clock) {
       PlaybackResult replay = Play(settled->script, options_.play);
+      if (replay.mismatch && replay.mismatch->kind == Mismatch::Kind::kDiffers) {
+        warnings.push_back({settled->script.lines[replay.mismatch->line].number,
+                            "this line fits only some runs. Update again with --repeat 10, or "
+                            R"(write "<any>" for the value that varies)"});
+      }
       if (!replay.run.ok() || replay.mismatch) settled->played = std::move(replay);
     }
     if (!Passes(*settled)) return Refuse(before, changes, warnings, &*settled);

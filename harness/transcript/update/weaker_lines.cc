@@ -16,6 +16,7 @@
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/match/member_index.h"
 #include "harness/transcript/match/pairing.h"
+#include "harness/transcript/script/pattern.h"
 #include "harness/transcript/update/changes.h"
 #include "harness/transcript/warning_list.h"
 
@@ -44,8 +45,9 @@ std::vector<Expectation> ExpectationsOf(const Script& script) {
   const Pairing pairing = PairReplies(script);
   const std::set<std::string> peers = PlayedPeers(script);
   const auto looks_like_reply = [&](const cluster::Envelope& message) {
-    if (peers.contains(message.dest)) return message.Integer("in_reply_to").has_value();
     const std::string_view type = message.type();
+    if (peers.contains(message.dest) || (!peers.empty() && type.empty() && IsPattern(message.dest)))
+      return message.Integer("in_reply_to").has_value();
     return !script.run.contains(message.dest) &&
            (type.empty() || type == "error" || type.ends_with("_ok"));
   };
@@ -108,7 +110,6 @@ class VersionComparer {
     for (const ScriptLine& line : numbered.lines) {
       if (IsStep(line)) numbers_.push_back(line.number);
     }
-    for (const Expectation& now : news_) answered_.insert(now.request);
   }
 
   std::vector<Warning> Compare() && {
@@ -121,6 +122,11 @@ class VersionComparer {
       return one.is_reply ? "" : Concat(one.place, " ", one.name);
     });
     PairBy([](const Expectation& one) { return one.is_reply ? "" : one.name; });
+    for (const Expectation& now : news_) {
+      // A line of wildcards that stood for a message to a peer may now have taken the reply.
+      const Expectation* const old = now.counterpart;
+      if (old == nullptr || old->is_reply || old->request != 0) answered_.insert(now.request);
+    }
     size_t requests = 0;
     for (Expectation& old : olds_) {
       if (std::exchange(requests, old.requests_above) < old.requests_above ||
