@@ -307,7 +307,7 @@ std::string TypeIn(std::string_view beginning) {
 // A refused line may have no readable type or field names, so a token's secret is recognized by its
 // shape: a word with a digit, which is either long or was shortened for an error's text.
 std::string WithoutSecrets(std::string_view text) {
-  constexpr std::string_view kBreaks = " \"',-.:[]{}";
+  constexpr std::string_view kBreaks = " \"',.:[]{}";
   constexpr size_t kLongWord = 21;  // longer than any 64-bit number
   const auto end_of_word = [&](size_t at) {
     return std::min(text.find_first_of(kBreaks, at), text.size());
