@@ -58,7 +58,7 @@ const char* Advice(int code) {
   } catch (const std::bad_alloc&) {
     NoMemory();
   } catch (const std::system_error& refused) {
-    Say("a system call has failed: ", refused.what(), Advice(refused.code().value()));
+    Say("the operating system refuses a call: ", refused.what(), Advice(refused.code().value()));
     _exit(kNoResources);
   } catch (const std::exception& other) {
     Say("something happened that should not: ", other.what(),

@@ -17,11 +17,11 @@ for nth in $(seq $threads); do
   { echo "$init"; echo "$write"; } | "${strace[@]}" -e trace=clone,clone3 -e "inject=clone,clone3:error=EAGAIN:when=$nth" \
     "$node" --data-dir "threads$nth" 2>errors >output
   ends $no_resources "node, thread $nth"
-  says 'tidemark error: a system call has failed: Resource temporarily unavailable' "node, thread $nth"
+  says 'tidemark error: the operating system refuses a call: Resource temporarily unavailable' "node, thread $nth"
 done
 "${strace[@]}" -e trace=clone,clone3 -e 'inject=clone,clone3:error=EAGAIN:when=1+' "$harness" explore --depth=6 2>errors >output
 ends $no_resources 'harness explore, no thread'
-says 'harness: a system call has failed: Resource temporarily unavailable; it stops. Allow it more threads' 'harness explore, no thread'
+says 'harness: the operating system refuses a call: Resource temporarily unavailable; it stops. Allow it more threads' 'harness explore, no thread'
 "${strace[@]}" -e trace=clone,clone3 -e 'inject=clone,clone3:error=EAGAIN:when=1+' "$harness" simulate --sim-seconds=1 2>errors >output
 ends bad 'harness simulate, no process'
 [ -s errors ] || fail 'harness simulate, no process: no sentence'
