@@ -182,8 +182,9 @@ TEST_F(MembersWaitTest, TheRemovalOfAnotherNodeCompletesNoChange) {
   using Kind = client::ChangeMember::Kind;
   for (const client::ChangeMember& change : {client::ChangeMember{Kind::kRemove, "n"},
                                              client::ChangeMember{Kind::kReplace, "n2", "n4"}}) {
-    nodes_.Play("n3", {Replies{0, kRemoved}});
-    EXPECT_EQ(wait_.Await({change, 8}, {2}).end, End::kFailed) << change.node;
+    for (const char* node : {"n1", "n2", "n3"}) nodes_.Play(node, {Replies{0, kRemoved}});
+    EXPECT_EQ(wait_.Await({change, 8, nodes_.After(5'000)}, {0, 1, 2}).end, End::kFailed)
+        << change.node;
   }
 }
 
@@ -197,11 +198,13 @@ TEST_F(MembersWaitTest, ANodeThatLeavesWithoutItsReplacementCompletesNoChange) {
          Replies{0, Concat(R"({"type": "replace_member_ok", "commit_index": 8)",
                            is_replaced ? "}" : R"(, "changing": true})")},
          Replies{0, kRemoved}});
+    for (const char* node : {"n1", "n2"}) nodes_.Play(node, {Replies{0, kRemoved}});
     const AwaitedMembers awaited{
         .change = client::ChangeMember{client::ChangeMember::Kind::kReplace, "n3", "n4"},
         .accepted_at = 8,
+        .deadline = nodes_.After(5'000),
         .repetition = client::Call{R"({"wait": true})"}};
-    EXPECT_EQ(wait_.Await(awaited, {2}).end, is_replaced ? End::kComplete : End::kFailed);
+    EXPECT_EQ(wait_.Await(awaited, {2, 0, 1}).end, is_replaced ? End::kComplete : End::kFailed);
   }
 }
 
