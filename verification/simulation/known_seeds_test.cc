@@ -13,8 +13,12 @@
 namespace tidemark::simulation {
 namespace {
 
-std::string OutcomeOfSeed(uint64_t seed, std::optional<bool> serve_options = std::nullopt) {
-  const Result result = Simulate({.seed = seed, .sim_seconds = 3, .serve_options = serve_options});
+std::string OutcomeOfSeed(uint64_t seed, std::optional<bool> serve_options = std::nullopt,
+                          int operations_per_second = Settings().operations_per_second) {
+  const Result result = Simulate({.seed = seed,
+                                  .sim_seconds = 3,
+                                  .operations_per_second = operations_per_second,
+                                  .serve_options = serve_options});
   if (result.violation) return Concat(result.violation->check, ": ", result.violation->text);
   return result.lost > 0 ? "no quorum is left" : "passes";
 }
@@ -28,8 +32,8 @@ TEST(KnownLimit, AWriteThatNeedsAnUncommittedLevelWaitsForItsTimeout) {
 
 // consensus.md, "Disks that hang"
 TEST(KnownLimit, ALeaderWhoseDiskIsMuchSlowerThanTheOthersStepsDown) {
-  EXPECT_EQ(OutcomeOfSeed(7011011, /*serve_options=*/false),
-            "steady leader: n1 loses its leadership 24979 ms after a healthy cluster became slow "
+  EXPECT_EQ(OutcomeOfSeed(7011011, /*serve_options=*/false, /*operations_per_second=*/80),
+            "steady leader: n1 loses its leadership 31284 ms after a healthy cluster became slow "
             "(round trips of 367 ms, syncs of 1000 ms, 0 bytes a second)");
 }
 
