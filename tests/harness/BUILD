@@ -45,6 +45,7 @@ script_tests(
             "timeout": "long",
         },
         command_line_test = {"data": FAKE_NODE},
+        directives_test = {"tags": ["slow"]},
         edited_sessions_test = {"data": CLIENT},
         edited_testdata_test = {
             "data": ["//testdata:transcripts_files"],
@@ -52,6 +53,7 @@ script_tests(
         },
         end_of_input_test = {"data": CLIENT},
         flags_test = {"data": CLIENT + ["//:tools/token"]},
+        golden_demands_test = {"tags": ["slow"]},
         golden_promises_test = {"data": CLIENT},
         # It also limits the time for drawing.
         page_benchmark = {

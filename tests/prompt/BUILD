@@ -15,6 +15,7 @@ script_tests(
     special = {
         "client_test": {"data": ["//harness"]},
         "dialects_test": {"data": ["//examples/ryw_nodes:nodes"]},
+        "every_command_test": {"tags": ["extended"]},
         "first_session_test": {
             "data": [
                 "//:README.md",
@@ -28,7 +29,10 @@ script_tests(
         "interrupt_test": {"data": ["//harness"]},
         "lock_test": {"data": ["//clients:files"]},
         "plain_node_test": {"data": ["//examples/ryw_nodes:nodes"]},
-        "split_session_test": {"data": ["//examples/ryw_nodes:nodes"]},
+        "split_session_test": {
+            "data": ["//examples/ryw_nodes:nodes"],
+            "tags": ["extended"],
+        },
         "timeouts_test": {
             "data": ["//common/testing:idle_clock"],
             "tags": ["no-sanitizers"],
