@@ -62,11 +62,14 @@ std::string ListAsJson(const std::vector<Edn>& items) {
 std::string MapAsJson(const std::vector<Edn>& items) {
   std::map<std::string, std::string> members;
   for (size_t i = 0; i + 1 < items.size(); i += 2) {
-    members.emplace(items[i].AsJson(), items[i + 1].AsJson());
+    // Quoting a key that has keys itself would double its backslashes at each level.
+    const std::string key = items[i].AsJson();
+    members.emplace(key,
+                    Concat(items[i].items.empty() ? Quoted(key) : key, ":", items[i + 1].AsJson()));
   }
   std::string json = "{";
-  for (const auto& [key, value] : members) {
-    ConcatTo(&json, json.size() == 1 ? "" : ",", Quoted(key), ":", value);
+  for (const auto& [key, member] : members) {
+    ConcatTo(&json, json.size() == 1 ? "" : ",", member);
   }
   return json + "}";
 }

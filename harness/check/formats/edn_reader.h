@@ -35,7 +35,7 @@ struct Edn {
   const Edn* Find(std::string_view keyword) const;
   // Returns the value as JSON, for messages. Keywords become strings with their colon, symbols and
   // characters become strings as they are spelled, and the keys of maps become the text of their
-  // JSON.
+  // JSON. A key that has elements is not quoted, although JSON would require that.
   std::string AsJson() const;
   // Returns, for example, "line 3, column 7".
   std::string Place() const;

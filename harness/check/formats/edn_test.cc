@@ -41,6 +41,10 @@ TEST(EdnReader, MapsAreEqualInAnyOrder) {
               ElementsAre(R"({"\"a\"":2,"\"b\"":1})", R"({"\"a\"":2,"\"b\"":1})"));
 }
 
+TEST(EdnReader, TheTextOfNestedKeysGrowsLinearly) {
+  EXPECT_THAT(Read("{{[{1 2}] 3} 4}"), ElementsAre(R"({{[{"1":2}]:3}:4})"));
+}
+
 TEST(EdnReader, ListsAtTheTopAreTheirElements) {
   EXPECT_THAT(Read("[1 [2]] (3) 4"), ElementsAre("1", "[2]", "3", "4"));
 }
