@@ -63,7 +63,6 @@ report::TimeUnit TimeUnitNamed(const std::string& name) {
 }
 
 int Report(const Arguments& arguments) {
-  constexpr int64_t kUsPerMs = 1000;
   if (arguments.to_ms > 0 && arguments.to_ms < arguments.from_ms) {
     return Fail(kNoRunToDraw, absl::InvalidArgumentError("--to-ms is before --from-ms"));
   }
@@ -73,8 +72,8 @@ int Report(const Arguments& arguments) {
   absl::StatusOr<report::Run> run = report::ReadRun(path, TimeUnitNamed(arguments.time_unit));
   if (!run.ok()) return Fail(kNoRunToDraw, run.status());
   if (arguments.from_ms > 0 || arguments.to_ms > 0) {
-    const int64_t to = arguments.to_ms > 0 ? arguments.to_ms * kUsPerMs : run->end_us();
-    *run = report::Window(*run, arguments.from_ms * kUsPerMs, to);
+    const int64_t to = arguments.to_ms > 0 ? report::UsOfMs(arguments.to_ms) : run->end_us();
+    *run = report::Window(*run, report::UsOfMs(arguments.from_ms), to);
   }
   const absl::Status status = Draw(arguments, *run);
   return status.ok() ? 0 : Fail(kCannotWrite, status);

@@ -15,6 +15,12 @@ namespace {
 using check::Function;
 using check::History;
 
+// Returns `to - from`, but at most INT64_MAX.
+// REQUIRES: `from` <= `to`.
+int64_t Between(int64_t from, int64_t to) {
+  return from < 0 && to > INT64_MAX + from ? INT64_MAX : to - from;
+}
+
 // Guesses the unit of the timestamps: microseconds, unless the store would then be implausibly fast
 // or slow.
 TimeUnit GuessUnit(const History& history) {
@@ -26,9 +32,9 @@ TimeUnit GuessUnit(const History& history) {
   int64_t span = 0;
   for (const check::Operation& operation : history.operations()) {
     if (operation.returned == check::kNever) continue;
-    shortest = std::min(shortest, operation.returned - operation.invoked);
-    longest = std::max(longest, operation.returned - operation.invoked);
-    span = std::max(span, operation.returned - history.operations().front().invoked);
+    shortest = std::min(shortest, Between(operation.invoked, operation.returned));
+    longest = std::max(longest, Between(operation.invoked, operation.returned));
+    span = std::max(span, Between(history.operations().front().invoked, operation.returned));
   }
   if (shortest >= kTooSlow && span > kHour) return TimeUnit::kNanos;
   return shortest <= longest && longest < kTooFast ? TimeUnit::kMillis : TimeUnit::kMicros;
@@ -42,9 +48,9 @@ class Clock {
         first_(history.operations().empty() ? 0 : history.operations().front().invoked) {}
 
   int64_t Us(int64_t time) const {
-    const int64_t since = time - first_;
-    if (unit_ == TimeUnit::kMillis) return std::min(since, INT64_MAX / 4000) * 1000;
-    return unit_ == TimeUnit::kNanos ? since / 1000 : since;
+    const int64_t since = Between(first_, time);
+    if (unit_ == TimeUnit::kMillis) return UsOfMs(since);
+    return unit_ == TimeUnit::kNanos ? since / 1000 : std::min(since, kLatestUs);
   }
 
  private:

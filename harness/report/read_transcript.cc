@@ -134,7 +134,7 @@ class Reader {
   void Tick() { now_us_ += run_.has_times ? 1 : kMs; }
 
   void Advance(int64_t ms) {
-    stated_us_ += ms * kMs;
+    stated_us_ = std::min(stated_us_ + UsOfMs(ms), kLatestUs);
     if (run_.has_times) {
       now_us_ = std::max(now_us_, stated_us_);
     } else if (ms > 0) {
@@ -157,9 +157,9 @@ class Reader {
     event->lost = pair && us->items()[1].is_null();
     const std::optional<int64_t> at = pair && !event->lost ? Integer(us->items()[1]) : sent;
     if (!sent || !at || *sent < 0 || *at < *sent) return false;
-    event->sent_us = *sent;
-    event->at_us = *at;
-    now_us_ = std::max(now_us_, *at);
+    event->sent_us = std::min(*sent, kLatestUs);
+    event->at_us = std::min(*at, kLatestUs);
+    now_us_ = std::max(now_us_, event->at_us);
     return true;
   }
   static std::optional<int64_t> Integer(const Json& json) {

@@ -4,6 +4,7 @@
 #ifndef TIDEMARK_HARNESS_REPORT_RUN_H_
 #define TIDEMARK_HARNESS_REPORT_RUN_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -13,6 +14,11 @@ namespace tidemark::report {
 
 // Stands for "no lane", "no event" and "no such time".
 constexpr int64_t kNone = -1;
+
+// Later times in a file are drawn at this one, so that the sum of two times cannot overflow.
+constexpr int64_t kLatestUs = INT64_MAX / 4;
+
+inline int64_t UsOfMs(int64_t ms) { return std::min(ms, kLatestUs / 1000) * 1000; }
 
 // A row of the picture: a node, a service such as lin-kv, or a client's session.
 struct Lane {

@@ -47,6 +47,32 @@ class Report(HarnessCase):
                 self.harness(0, "report", self.file.name, "--svg")
                 self.harness(0, "report", self.file.name, "--text")
 
+    def test_times_at_the_limits_of_their_type_stay_in_order(self):
+        most = 2**63 - 1
+
+        def draw():
+            page = self.page()
+            for part in page["events"], page["operations"]:
+                self.assertGreaterEqual(min(part["at"] + part["took"], default=0), 0)
+            for words in ["--svg"], ["--text"], ["--text", "--events=1"], ["--text", f"--from-ms={most}"]:
+                self.harness(0, "report", self.file.name, *words)
+
+        untimed = [{name: value for name, value in line.items() if name != "us"} for line in RUN]
+        for late in [RUN[0] | {"us": most}], [RUN[0], {"advance_ms": most // 1000}, {"advance_ms": most}]:
+            with self.subTest(late):
+                self.save(late + untimed)
+                draw()
+        self.file = self.folder / "t.history"
+        for first, last in (-most, most - 1), (-1, most - 1), (-5 * 10**18, 5 * 10**18):
+            for took in 0, 500:
+                with self.subTest(first=first, took=took):
+                    operation = {"session": 1, "outcome": "ok", "key": "x"}
+                    lines = [operation | {"f": "write", "value": 1, "invoked": first, "returned": first + took},
+                             operation | {"f": "ryw_read", "invoked": last - took, "returned": last}]
+                    self.file.write_text("".join(json.dumps(line) + "\n" for line in lines))
+                    draw()
+                    self.harness(1, "check", self.file.name, "--report=run.html")
+
     def test_a_read_is_stale_only_if_its_node_or_its_session_says_so(self):
         behind = {"served_by": "n2", "follower_applied_index": 2}
         for reply, stale in [
