@@ -85,8 +85,38 @@ std::optional<uint32_t> LogOrder::Explains(const Operation& op, const Version& h
   return unplaced_.Explains(op, after, used == used_.end() ? 0 : used->second);
 }
 
+std::optional<bool> LogOrder::TakesEffect(const Operation& op) {
+  std::optional<bool> hold = true;
+  for (const auto& [key, index] : history_.details(op).conditions) {
+    const State state = Of(key).back().state;
+    if (state == kUnknown || model_.MayHaveExpired(key, state, op) ||
+        unplaced_.ChangerOf(op, key)) {
+      hold = std::nullopt;
+    } else if (index != (state == kNothing ? 0 : changed_[key])) {
+      return false;
+    }
+  }
+  for (const TxnStep& step : StepsOf(history_, op)) {
+    State state = Of(step.key).back().state;
+    if (OnlyReads(step) || !model_.MayHaveExpired(step.key, state, op)) continue;
+    if (!model_.Step(step, false, &state)) return std::nullopt;  // such as an append to a number
+  }
+  return hold;
+}
+
+void LogOrder::Forget(uint32_t operation, const Operation& op) {
+  if (!HasSteps(op)) Of(op.key).push_back({op.index, kUnknown, operation});
+  for (const TxnStep& step : StepsOf(history_, op)) {
+    if (!OnlyReads(step)) Of(step.key).push_back({op.index, kUnknown, operation});
+  }
+}
+
 void LogOrder::Replay(uint32_t operation) {
   const Operation& op = history_.operations()[operation];
+  // An unanswered update has its entry in the log even if its conditions did not hold.
+  const std::optional<bool> applies = Indeterminate(op) ? TakesEffect(op) : true;
+  if (!applies) return Forget(operation, op);
+  if (!*applies) return;
   if (HasSteps(op)) return ReplayTxn(operation, op);
   std::vector<Version>& versions = Of(op.key);
   const Version held = versions.back();
@@ -101,6 +131,9 @@ void LogOrder::Replay(uint32_t operation) {
     const bool open = Indeterminate(op) && op.function == Function::kCas &&
                       model_.MayHaveExpired(op.key, held.state, op);
     if (*left != held.state) versions.push_back({op.index, open ? kUnknown : *left, writer});
+    const bool refused = Indeterminate(op) && op.function == Function::kCas &&
+                         *left == held.state && held.state != model_.Of(op.key, op.from);
+    if (writer == operation && !refused) changed_[op.key] = op.index;
     return;
   }
   const std::optional<uint32_t> cause = has_room ? Explains(op, held) : std::nullopt;
@@ -109,6 +142,7 @@ void LogOrder::Replay(uint32_t operation) {
     // The write's reply contradicts the log, but it was acknowledged, so check later operations as
     // if the write had taken effect.
     versions.push_back({op.index, model_.Of(op.key, op.value), operation});
+    changed_[op.key] = op.index;
   } else if (const std::optional<TextId> reported = ReportedValue(op); reported && cause) {
     // The reply shows that the unplaced update has taken effect by this index.
     versions.push_back({op.index, model_.Of(op.key, *reported)});
@@ -139,6 +173,7 @@ void LogOrder::ReplayTxn(uint32_t operation, const Operation& op) {
   for (const auto& [key, state] : *changes) {
     // Attribute an expiry that a read revealed to the original writer.
     Of(key).push_back({op.index, state, writes ? operation : Of(key).back().operation});
+    if (writes) changed_[key] = op.index;
   }
 }
 

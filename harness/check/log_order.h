@@ -52,6 +52,11 @@ class LogOrder {
   std::optional<uint32_t> Explains(const Operation& op, const Version& held) const;
 
  private:
+  // Returns whether the conditions of the indeterminate `op` hold at the end of the log replayed so
+  // far; nullopt if its success depends on an expiry, or a condition on an unplaced update.
+  std::optional<bool> TakesEffect(const Operation& op);
+  // Makes the state of each key that `op` may have changed unknown.
+  void Forget(uint32_t operation, const Operation& op);
   void Replay(uint32_t operation);
   void ReplayTxn(uint32_t operation, const Operation& op);
   std::vector<Version>& Of(TextId key);
@@ -62,6 +67,8 @@ class LogOrder {
   absl::flat_hash_map<TextId, std::vector<Version>> versions_;
   // The index at which the last replayed reply has shown each key's state; initially 0.
   absl::flat_hash_map<TextId, uint64_t> shown_;
+  // The index of each key's last update. One that wrote the same value again has no Version.
+  absl::flat_hash_map<TextId, uint64_t> changed_;
   // How often replies have shown that an unplaced update wrote each key and value.
   absl::flat_hash_map<std::pair<TextId, TextId>, size_t> used_;
   absl::flat_hash_map<TextId, absl::flat_hash_map<State, uint64_t>> last_with_;  // filled lazily

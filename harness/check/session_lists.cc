@@ -50,7 +50,7 @@ class ListChecker {
   explicit ListChecker(const History& history) : history_(history) {}
 
   std::vector<Violation> Run() {
-    CollectKeys();
+    for (TextId key : AppendOnlyKeys(history_)) keys_[key];
     ForEachStep([this](uint32_t i, const Operation& op, TextId key, const TxnStep& step) {
       Collect(i, op, key, step);
     });
@@ -62,22 +62,6 @@ class ListChecker {
   }
 
  private:
-  // Collects the keys that are only changed by appends.
-  void CollectKeys() {
-    for (TextId key : ListKeys(history_)) keys_[key];
-    if (keys_.empty()) return;
-    for (const Operation& op : history_.operations()) {
-      if (op.function != Function::kTxn) {
-        if (IsUpdate(op) && op.outcome != Outcome::kFailed) keys_.erase(op.key);
-        continue;
-      }
-      if (op.txn == 0) continue;
-      for (const TxnStep& step : history_.txn(op.txn - 1)) {
-        if (!OnlyReads(step) && step.kind != TxnStep::Kind::kAppend) keys_.erase(step.key);
-      }
-    }
-  }
-
   // Calls `visit` for each transaction step on a key in `keys_`. A read outside a transaction
   // counts as one step.
   template <typename Visit>

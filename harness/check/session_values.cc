@@ -69,7 +69,7 @@ struct Heard {
 class ValueChecker {
  public:
   explicit ValueChecker(const History& history)
-      : history_(history), list_keys_(ListKeys(history)), written_(history) {}
+      : history_(history), append_only_(AppendOnlyKeys(history)), written_(history) {}
 
   std::vector<Violation> Run() {
     const std::vector<Operation>& operations = history_.operations();
@@ -83,7 +83,7 @@ class ValueChecker {
       if (Ok(op) && op.txn != 0) TakeTxn(i, op);
       return;
     }
-    if (!list_keys_.empty() && list_keys_.contains(op.key)) return;
+    if (!append_only_.empty() && append_only_.contains(op.key)) return;
     if (const std::optional<TextId> reported = ReportedValue(op)) Read(i, op, op.key, *reported);
     if (IsUpdate(op) && Ok(op)) KnowledgeOf(op.session, op.key).Write(op.invoked, i);
   }
@@ -91,7 +91,7 @@ class ValueChecker {
   void TakeTxn(uint32_t i, const Operation& op) {
     const Transaction& txn = history_.txn(op.txn - 1);
     for (const TxnStep& step : txn) {
-      if (list_keys_.contains(step.key)) continue;
+      if (append_only_.contains(step.key)) continue;
       // Skip a kRead step that found nothing: it cannot distinguish a missing key from null.
       const bool tells = step.kind == TxnStep::Kind::kGet || step.kind == TxnStep::Kind::kDelete ||
                          (step.kind == TxnStep::Kind::kRead && step.value != kMissing);
@@ -99,8 +99,9 @@ class ValueChecker {
     }
     for (const TxnStep& step : txn) {
       const bool writes = step.kind == TxnStep::Kind::kWrite || step.kind == TxnStep::Kind::kAdd ||
+                          step.kind == TxnStep::Kind::kAppend ||
                           (step.kind == TxnStep::Kind::kDelete && step.value != kMissing);
-      if (!writes || list_keys_.contains(step.key)) continue;
+      if (!writes || append_only_.contains(step.key)) continue;
       KnowledgeOf(op.session, step.key).Write(op.invoked, i);
     }
   }
@@ -114,7 +115,7 @@ class ValueChecker {
   }
 
   void Read(uint32_t i, const Operation& op, TextId key, TextId value) {
-    if (value == kMissing) return JudgeAge(i, op, key, nullptr);
+    if (written_.IsNothing(key, value)) return JudgeAge(i, op, key, nullptr);
     if (written_.HasUnknownSums(key)) return;
     const Written::Write* write = written_.Find(key, value);
     if (write == nullptr || IsLater(*write, i)) return Invented(i, key, value);
@@ -217,7 +218,7 @@ class ValueChecker {
   Knowledge& KnowledgeOf(uint64_t session, TextId key) { return known_[{session, key}]; }
 
   const History& history_;
-  const absl::flat_hash_set<TextId> list_keys_;
+  const absl::flat_hash_set<TextId> append_only_;
   const Written written_;
   absl::flat_hash_map<std::pair<uint64_t, TextId>, Knowledge> known_;  // by session and key
   absl::flat_hash_map<uint64_t, std::vector<Heard>> heard_;

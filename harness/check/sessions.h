@@ -26,8 +26,9 @@ std::vector<Violation> CheckSessionIndexes(const History& history);
 // - for each such value, what the writer's session had written ("monotonic writes") or read and
 //   remembered ("writes-follow-reads") by then. This is not followed on to a third session.
 //
-// Keys with appends are left to CheckLists. The sum of an `add` counts as a written value, so reads
-// of a key with an unanswered `add` prove nothing.
+// Keys that only appends change are left to CheckLists. On other keys with appends, a list counts
+// as written by the operation that supplied its last element. The sum of an `add` counts as a
+// written value, so reads of a key with an unanswered `add` prove nothing.
 std::vector<Violation> CheckSessionValues(const History& history);
 
 // Checks keys that hold JSON lists and change only by appends in transactions. Of any two lists

@@ -25,6 +25,8 @@ class Unplaced {
                                    size_t used = 0) const;
   // Returns the keys of a txn or batch read for which such an update may explain the result.
   absl::flat_hash_set<TextId> KeysInDoubt(const Operation& op) const;
+  // Returns an update of `key` that `op` may have seen; nullopt if there is none.
+  std::optional<uint32_t> ChangerOf(const Operation& op, TextId key) const;
 
  private:
   // The updates that may produce one state of a key.
@@ -37,10 +39,9 @@ class Unplaced {
   void Add(uint32_t operation, const Operation& op);
   void AddMaker(uint32_t operation, TextId key, TextId value);
   std::optional<uint32_t> ExplainsStep(const Operation& op, const TxnStep& step) const;
-  // Return an update that `op` may have seen, and that wrote `value` to `key`, or changed `key`.
+  // Returns an update that `op` may have seen, and that wrote `value` to `key`.
   std::optional<uint32_t> MakerOf(const Operation& op, TextId key, TextId value, int64_t after,
                                   size_t used) const;
-  std::optional<uint32_t> ChangerOf(const Operation& op, TextId key) const;
   bool BeganInTime(uint32_t update, const Operation& op) const;
 
   const History& history_;

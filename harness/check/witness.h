@@ -12,7 +12,8 @@ namespace tidemark::check {
 
 // Orders all updates by log index, and checks that:
 // - no two updates that changed something share an index;
-// - replayed in that order, each update matches its reply;
+// - replayed in that order, each update matches its reply (an indeterminate one takes effect if its
+//   conditions hold);
 // - no update precedes an operation that had returned before it was invoked;
 // - each linearizable read or scan fits somewhere among the updates;
 // - a ryw_read with an index read the state at that index ("read-your-writes"), however old;

@@ -2,16 +2,18 @@
 
 #include <algorithm>
 
+#include "harness/check/list_text.h"
 #include "harness/check/operation.h"
 
 namespace tidemark::check {
 
 absl::flat_hash_set<TextId> ListKeys(const History& history) {
-  absl::flat_hash_set<TextId> appended, refused, read, set;
+  absl::flat_hash_set<TextId> appended, refused, read, set, empty;
   for (const Operation& op : history.operations()) {
     if (op.function != Function::kTxn && IsUpdate(op)) set.insert(op.key);
-    if (op.function != Function::kTxn || op.txn == 0) continue;
-    for (const TxnStep& step : history.txn(op.txn - 1)) {
+    if (history.Text(op.value) == "[]") empty.insert(op.key);
+    for (const TxnStep& step : StepsOf(history, op)) {
+      if (history.Text(step.value) == "[]") empty.insert(step.key);
       switch (step.kind) {
         case TxnStep::Kind::kAppend:
           (op.outcome == Outcome::kFailed ? refused : appended).insert(step.key);
@@ -34,24 +36,35 @@ absl::flat_hash_set<TextId> ListKeys(const History& history) {
   if (appended.empty() && refused.empty()) return appended;
   read.insert(refused.begin(), refused.end());
   for (const TextId key : read) {
-    if (!set.contains(key)) appended.insert(key);
+    if (!set.contains(key) || (refused.contains(key) && empty.contains(key))) appended.insert(key);
   }
   return appended;
 }
 
-Written::Written(const History& history) {
+absl::flat_hash_set<TextId> AppendOnlyKeys(const History& history) {
+  absl::flat_hash_set<TextId> keys = ListKeys(history);
+  if (keys.empty()) return keys;
+  for (const Operation& op : history.operations()) {
+    if (!HasSteps(op) && IsUpdate(op) && op.outcome != Outcome::kFailed) keys.erase(op.key);
+    for (const TxnStep& step : StepsOf(history, op)) {
+      if (!OnlyReads(step) && step.kind != TxnStep::Kind::kAppend) keys.erase(step.key);
+    }
+  }
+  return keys;
+}
+
+Written::Written(const History& history) : history_(history), list_keys_(ListKeys(history)) {
   const std::vector<Operation>& operations = history.operations();
   writes_.reserve(std::min(operations.size(), history.texts()));
   for (size_t i = 0; i < operations.size(); ++i) {
     const Operation& op = operations[i];
     const uint32_t number = static_cast<uint32_t>(i);
     if (ObservedFailure(op)) continue;
-    const bool to_nothing = WritesValue(op) && op.value == kMissing;  // a write of Jepsen's nil
-    if (WritesValue(op) && !to_nothing) AddWrite(op.key, op.value, number, op);
+    if (WritesValue(op)) AddValue(op.key, op.value, number, op);
     if (op.function == Function::kTxn && op.txn != 0) AddTxn(history.txn(op.txn - 1), number, op);
-    const bool deletes = op.function == Function::kDelete || to_nothing;
     if (op.outcome == Outcome::kFailed) continue;
-    if (deletes) deletes_[op.key].emplace_back(op.invoked, Ok(op) ? op.returned : kNever);
+    if (op.function == Function::kDelete)
+      deletes_[op.key].emplace_back(op.invoked, Ok(op) ? op.returned : kNever);
     const int64_t expires = LivesUntil(history, op);
     if (expires != kNever) deletes_[op.key].emplace_back(expires, kNever);
   }
@@ -62,8 +75,23 @@ Written::Written(const History& history) {
   }
 }
 
+bool Written::IsNothing(TextId key, TextId value) const {
+  return value == kMissing || (list_keys_.contains(key) && history_.Text(value) == "[]");
+}
+
+uint32_t Written::NameOf(TextId key, TextId value) const {
+  if (!list_keys_.contains(key)) return value;
+  const std::string_view text = history_.Text(value);
+  const std::vector<ListElement> elements = Elements(text);
+  return NameOf(elements.empty() ? text : elements.back().text);
+}
+
+uint32_t Written::NameOf(std::string_view element) const {
+  return names_.try_emplace(element, static_cast<uint32_t>(names_.size())).first->second;
+}
+
 const Written::Write* Written::Find(TextId key, TextId value) const {
-  auto found = writes_.find(KeyValue(key, value));
+  auto found = writes_.find(KeyValue(key, NameOf(key, value)));
   return found == writes_.end() ? nullptr : &found->second;
 }
 
@@ -75,10 +103,16 @@ int64_t Written::LatestDelete(TextId key, int64_t by) const {
   return after == found->second.begin() ? INT64_MIN : std::prev(after)->second;
 }
 
-void Written::AddWrite(TextId key, TextId value, uint32_t operation, const Operation& op) {
+void Written::AddValue(TextId key, TextId value, uint32_t operation, const Operation& op) {
+  if (!IsNothing(key, value)) return AddWrite(key, NameOf(key, value), operation, op);
+  if (op.outcome != Outcome::kFailed)
+    deletes_[key].emplace_back(op.invoked, Ok(op) ? op.returned : kNever);
+}
+
+void Written::AddWrite(TextId key, uint32_t name, uint32_t operation, const Operation& op) {
   const bool failed = op.outcome == Outcome::kFailed;
   const int64_t returned = Ok(op) ? op.returned : kNever;
-  auto [found, is_new] = writes_.try_emplace(KeyValue(key, value));
+  auto [found, is_new] = writes_.try_emplace(KeyValue(key, name));
   Write& write = found->second;
   if (is_new) {
     write = {op.invoked, returned, operation, true, failed};
@@ -97,12 +131,12 @@ void Written::AddTxn(const Transaction& txn, uint32_t operation, const Operation
   for (const TxnStep& step : txn) {
     const bool adds = step.kind == TxnStep::Kind::kAdd;
     if (step.kind == TxnStep::Kind::kWrite || (adds && Ok(op))) {
-      AddWrite(step.key, step.value, operation, op);
+      AddValue(step.key, step.value, operation, op);
+    } else if (step.kind == TxnStep::Kind::kAppend) {
+      AddWrite(step.key, NameOf(history_.Text(step.value)), operation, op);
     }
     if (op.outcome == Outcome::kFailed) continue;
     if (adds && !Ok(op)) unknown_sums_.insert(step.key);
-    if (step.kind == TxnStep::Kind::kWrite && step.value == kMissing)  // Jepsen's nil
-      deletes_[step.key].emplace_back(op.invoked, op.returned);
     if (Ok(op) && step.value == kMissing) continue;  // the step found no key
     if (step.kind == TxnStep::Kind::kDelete)
       deletes_[step.key].emplace_back(op.invoked, op.returned);

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,9 +16,13 @@ namespace tidemark::check {
 
 // Returns the keys that hold lists: those to which some transaction appends. If there are any, also
 // includes keys that transactions read and nothing writes, since those may read as an empty list.
-// An append that failed counts like such a read.
+// An append that failed counts like such a read, or like an append if the key was read as [].
 absl::flat_hash_set<TextId> ListKeys(const History& history);
+// Returns the keys of ListKeys that only appends change.
+absl::flat_hash_set<TextId> AppendOnlyKeys(const History& history);
 
+// On a key of ListKeys, a list is identified by its last element, so an append counts as a write of
+// any list that ends with its element. The empty list counts as a missing key there.
 class Written {
  public:
   struct Write {
@@ -30,6 +35,9 @@ class Written {
   };
 
   explicit Written(const History& history);
+
+  // Returns whether `value` stands for a missing `key`.
+  bool IsNothing(TextId key, TextId value) const;
 
   // Returns the write of `value`; nullptr if no operation tried to write it.
   const Write* Find(TextId key, TextId value) const;
@@ -44,10 +52,18 @@ class Written {
   int64_t LatestDelete(TextId key, int64_t by) const;
 
  private:
-  void AddWrite(TextId key, TextId value, uint32_t operation, const Operation& op);
+  // Return the number that identifies a value of `key`, or the lists that end with `element`.
+  uint32_t NameOf(TextId key, TextId value) const;
+  uint32_t NameOf(std::string_view element) const;
+  // Adds a write of `value`, which is a delete if the value stands for a missing key.
+  void AddValue(TextId key, TextId value, uint32_t operation, const Operation& op);
+  void AddWrite(TextId key, uint32_t name, uint32_t operation, const Operation& op);
   void AddTxn(const Transaction& txn, uint32_t operation, const Operation& op);
 
-  absl::flat_hash_map<uint64_t, Write> writes_;  // keyed by KeyValue(key, value)
+  const History& history_;
+  const absl::flat_hash_set<TextId> list_keys_;
+  mutable absl::flat_hash_map<std::string_view, uint32_t> names_;  // filled lazily by NameOf
+  absl::flat_hash_map<uint64_t, Write> writes_;                    // keyed by KeyValue(key, name)
   absl::flat_hash_set<TextId> unknown_sums_;
   // Each key's deletes, sorted, as (invocation time, latest return among the deletes invoked so
   // far).

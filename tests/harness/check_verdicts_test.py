@@ -26,7 +26,7 @@ def in_turn(*operations):
     history = []
     for number, op in enumerate(operations):
         usual = {"session": 100 + number, "outcome": "ok", "invoked": 10 * number}
-        usual |= {} if op["f"] in ("txn", "batch_read") else {"key": "x"}
+        usual |= {} if op["f"] in ("txn", "batch_read", "scan") else {"key": "x"}
         usual |= {} if op.get("outcome") == "indeterminate" else {"returned": 10 * number + 5}
         history.append(usual | op)
     return history
@@ -121,6 +121,63 @@ class Verdicts(HarnessCase):
         first, creates = write(1, ttl=1, index=1), cas | {"from": 0, "create_if_not_exists": True}
         self.expect(True, [in_turn(first, creates, ryw_read(1, index=3)), in_turn(first, creates, ryw_read(2, index=3)),
                            in_turn(first, cas | {"from": 1}, {"f": "ryw_read", "index": 3})])
+
+    def test_an_unanswered_txn_may_fail_on_a_value_that_has_not_expired_yet(self):
+        for step, result in (["append", "x", 2], [2]), (["add", "x", 2], 2):
+            start = write("a", ttl=1, index=1), txn(step, ["w", "y", 3], outcome="indeterminate", index=3)
+            self.expect(True, [in_turn(*start, ryw_read("a", index=3), {"f": "ryw_read", "key": "y", "index": 3}),
+                               in_turn(*start, ryw_read(result, index=3), ryw_read(3, key="y", index=3))])
+
+    def test_a_listing_cannot_show_a_write_that_began_after_it_had_ended(self):
+        listings = [{"f": "scan", "items": [{"key": "x", "value": 2}]}, {"f": "scan", "items": [{"key": "x"}]},
+                    {"f": "scan", "count": 1},
+                    {"f": "changes", "since": 0, "changes": [{"index": 2, "kind": "write", "key": "x", "value": 2}]}]
+        self.expect(True, [in_turn(op | {"index": 2, "returned": 10}, write(2, index=2)) for op in listings])
+        self.expect(False, [in_turn(op | {"index": 2}, write(2, index=2)) for op in listings])
+
+    def test_an_unanswered_update_with_an_index_takes_effect_only_if_its_conditions_hold(self):
+        unanswered = {"outcome": "indeterminate", "index": 5}
+        first, again, brief = write(1, index=2), write(1, index=3), write(1, index=2, ttl=1)
+        rows = [  # the first operations, the condition, and whether the update may take effect, and may not
+            ([first], 2, True, False), ([first], 1, False, True), ([first], 0, False, True),
+            ([first, again], 3, True, False), ([first, again], 2, False, True),
+            ([txn(["w", "x", 1], index=2)], 2, True, False),
+            ([first, {"f": "cas", "from": 0, "value": 3} | unanswered | {"index": 3}], 2, True, False),
+            ([brief], 0, True, True), ([first, timed_out(1)], 2, True, True), ([first, timed_out(1)], 4, True, True),
+        ]
+        for before, condition, may_hold, may_fail in rows:
+            for update, result in [(write(2, if_index=condition), {"value": 2}),
+                                   (txn(["if_index", "x", condition], ["w", "x", 2]), {"value": 2}),
+                                   ({"f": "delete", "if_index": condition}, {})]:
+                with self.subTest(before=before, update=update):
+                    start, read = [*before, update | unanswered], {"f": "read", "index": 5}
+                    histories = [in_turn(*start, read | result), in_turn(*start, read | {"value": 1})]
+                    self.assertEqual(self.passes(histories), [may_hold, may_fail])
+
+    def test_a_key_that_is_written_and_appended_to_is_checked_without_indexes(self):
+        def append(element, **fields):
+            return txn(["append", "x", element], **fields)
+
+        def history(updates, value):
+            read = {"f": "ryw_read"} | ({} if value is None else {"value": value})
+            return in_turn(*({"session": 1} | op for op in [*updates, read]))
+
+        rows = [  # the updates, the values that their session may then read, and values that it may not
+            ([write([1]), append(2)], [[1, 2]], [[1], [], None, [1, 9], 9]),
+            ([append(1), write([2])], [[2]], [[1], None]),
+            ([append(1), write([]), append(2)], [[2]], [[1], []]),
+            ([append(1), write([])], [[]], [[1]]),
+            ([append(1), {"f": "delete"}], [[], None], [[1]]),
+            ([append(1), append(2), write([1])], [[1]], [[1, 2]]),
+            ([write([1]), append(2, session=2)], [[1], [1, 2]], [None]),
+            ([write([1]), append(2, outcome="indeterminate")], [[1], [1, 2]], [None]),
+            ([write([1]), append(2), append(3, outcome="failed")], [[1, 2]], [[1, 2, 3]]),
+            ([write([1]), {"f": "delete"}, append(2, outcome="failed")], [[], None], [[1], [2]]),
+        ]
+        for updates, right, wrong in rows:
+            with self.subTest(updates):
+                self.assertEqual(self.passes([history(updates, value) for value in right + wrong]),
+                                 [True] * len(right) + [False] * len(wrong))
 
     def test_a_violation_is_drawn_although_its_times_are_far_apart(self):
         late = {"invoked": 3 * 10**18, "returned": 3 * 10**18 + 500}

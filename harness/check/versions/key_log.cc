@@ -130,9 +130,13 @@ KeyUpdates& KeyLog::Of(TextId key) {
   return *updates;
 }
 
+bool KeyLog::BeganAfter(const KeyUpdate& update, const Operation& reader) const {
+  return history_.operations()[update.operation].invoked > reader.returned;
+}
+
 bool KeyLog::MayLie(const KeyUpdate& open, uint64_t after, uint64_t high,
                     const Operation& reader) const {
-  return history_.operations()[open.operation].invoked <= reader.returned &&
+  return !BeganAfter(open, reader) &&
          (open.index == 0 || (open.index > after && open.index <= high));
 }
 
@@ -145,9 +149,10 @@ MatchResult KeyLog::Learn(uint32_t operation, const Item& change) {
   };
   if (last.index == change.index) {
     if (!is_it(last)) return {MatchResult::Kind::kWrong, &last};
-    const bool early =
-        change.kind == Item::Kind::kExpire && watcher.returned < last.earliest_expiry;
-    return early ? MatchResult{MatchResult::Kind::kExpiredEarly, &last} : MatchResult();
+    if (change.kind == Item::Kind::kExpire && watcher.returned < last.earliest_expiry)
+      return {MatchResult::Kind::kExpiredEarly, &last};
+    if (BeganAfter(last, watcher)) return {MatchResult::Kind::kFromFuture, &last};
+    return {};
   }
   if (change.kind == Item::Kind::kExpire) return LearnExpiry(watcher, change.index, &updates);
   const auto may_be_it = [&](const KeyUpdate& open) {
@@ -206,6 +211,8 @@ MatchResult KeyLog::Judge(uint32_t operation, TextId key, const Observation& obs
   const auto found = by_key_.find(key);
   const KeyUpdates& updates = found == by_key_.end() ? unwritten_ : *found->second;
   const auto first = std::prev(updates.placed.upper_bound(low));
+  if (first->first != 0 && BeganAfter(first->second, reader))
+    return {MatchResult::Kind::kFromFuture, &first->second};
   MatchResult inconsistency = {MatchResult::Kind::kWrong, &first->second};
   for (auto at = first; at != updates.placed.end() && at->first <= high; ++at) {
     const KeyUpdate& update = at->second;
@@ -250,9 +257,12 @@ std::vector<const KeyUpdates*> KeyLog::In(const KeyRange& range) const {
   return keys;
 }
 
-Description KeyLog::UpdateText(const KeyUpdate& update) const {
+Description KeyLog::UpdateText(const MatchResult& mismatch) const {
+  const KeyUpdate& update = *mismatch.update;
   if (update.index == 0) return Compose("nobody had written it");
   const Description write = Describe(history_, update.operation);
+  if (mismatch.kind == MatchResult::Kind::kFromFuture)
+    return Compose("the reply came before the beginning of ", write);
   if (update.kind != Item::Kind::kExpire) return Compose("its last change was ", write);
   return Compose("what ", write, " wrote had expired at index ", update.index);
 }

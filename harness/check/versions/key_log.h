@@ -50,7 +50,7 @@ struct Observation {
 };
 
 struct MatchResult {
-  enum class Kind { kFits, kExpiredEarly, kWrong };
+  enum class Kind { kFits, kExpiredEarly, kFromFuture, kWrong };
   Kind kind = Kind::kFits;
   const KeyUpdate* update = nullptr;  // on a mismatch, the update that contradicts the reply
   bool fits() const { return kind == Kind::kFits; }
@@ -74,9 +74,9 @@ class KeyLog {
   // Returns the updates of each known key in `range`, in key order.
   std::vector<const KeyUpdates*> In(const KeyRange& range) const;
 
-  // Returns a clause for a report that names `update` as the key's last change or expiry, or says
-  // that the key was never written.
-  Description UpdateText(const KeyUpdate& update) const;
+  // Returns a clause for a report that names the update of `mismatch` as the key's last change or
+  // expiry, or says that the key was never written.
+  Description UpdateText(const MatchResult& mismatch) const;
   // Returns the clause ", although ... may not expire before time T", for a report of an early
   // expiry.
   Description EarlyText(const KeyUpdate& update) const;
@@ -90,6 +90,7 @@ class KeyLog {
   KeyUpdate FoundAt(const KeyUpdates& updates, uint64_t index, const Operation& op) const;
   KeyUpdates& Of(TextId key);
   MatchResult LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* updates);
+  bool BeganAfter(const KeyUpdate& update, const Operation& reader) const;
   // Returns whether `reader` may have seen the uncertain update `open` at a log index in (`after`,
   // `high`].
   bool MayLie(const KeyUpdate& open, uint64_t after, uint64_t high, const Operation& reader) const;

@@ -83,7 +83,7 @@ void LearnChanges(const History& history, KeyLog* log, Findings* findings) {
       return Compose(Describe(history, one.second), " was told of ", ChangeText(history, change),
                      fit.kind == MatchResult::Kind::kExpiredEarly
                          ? log->EarlyText(*fit.update)
-                         : Compose(", which cannot have happened: ", log->UpdateText(*fit.update)));
+                         : Compose(", which cannot have happened: ", log->UpdateText(fit)));
     });
   }
 }
@@ -113,16 +113,15 @@ void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings
     if (fit.fits()) continue;
     return report(fit.update->kind == Item::Kind::kExpire ? "expiry" : "scans", " lists ",
                   KeyText(history, item.key),
-                  " as it was not at that index: ", log->UpdateText(*fit.update));
+                  " as it was not at that index: ", log->UpdateText(fit));
   }
   for (const KeyUpdates* updates : log->In(range)) {
     if (listed.contains(updates->key)) continue;
     const MatchResult fit = log->See(operation, updates->key, {}, op.index);
     if (fit.fits()) continue;
     const bool early = fit.kind == MatchResult::Kind::kExpiredEarly;
-    return report(
-        early ? "expiry" : "scans", " leaves out ", KeyText(history, updates->key),
-        early ? log->EarlyText(*fit.update) : Compose(": ", log->UpdateText(*fit.update)));
+    return report(early ? "expiry" : "scans", " leaves out ", KeyText(history, updates->key),
+                  early ? log->EarlyText(*fit.update) : Compose(": ", log->UpdateText(fit)));
   }
 }
 

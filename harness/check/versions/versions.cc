@@ -116,10 +116,10 @@ class VersionChecker {
     }
     // Report only expiry and version errors. CheckWitness and SearchOrder find other wrong values.
     if (fit.update->kind == Item::Kind::kExpire) {
-      Report("expiry", i, " found the key again: ", log_.UpdateText(*fit.update));
+      Report("expiry", i, " found the key again: ", log_.UpdateText(fit));
     } else if (found) {
       Report("versions", i,
-             " names a version that the key did not have then: ", log_.UpdateText(*fit.update));
+             " names a version that the key did not have then: ", log_.UpdateText(fit));
     }
   }
 
@@ -130,7 +130,7 @@ class VersionChecker {
         Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
       } else if (!fit.fits()) {
         Report("versions", i, " took effect although ", KeyText(history_, condition.key),
-               " did not have the mod_index ", condition.index, ": ", log_.UpdateText(*fit.update));
+               " did not have the mod_index ", condition.index, ": ", log_.UpdateText(fit));
       }
     }
   }
@@ -153,7 +153,7 @@ class VersionChecker {
       if (fit.kind == MatchResult::Kind::kExpiredEarly) {
         Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
       } else if (!fit.fits() && fit.update->kind == Item::Kind::kExpire) {
-        Report("expiry", i, " found the key again: ", log_.UpdateText(*fit.update));
+        Report("expiry", i, " found the key again: ", log_.UpdateText(fit));
       }
     }
   }
@@ -172,7 +172,7 @@ class VersionChecker {
       Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
     } else if (!fit.fits()) {
       Report("versions", i, " was refused for a version that the key did not have meanwhile: ",
-             log_.UpdateText(*fit.update));
+             log_.UpdateText(fit));
     }
   }
 
