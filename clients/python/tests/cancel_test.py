@@ -5,7 +5,7 @@ import unittest
 
 import tidemark
 from support import CUT, Case, fake_clock, problem
-from tidemark._calls import Request
+from tidemark._messages import Request
 from tidemark._steps import Wait, run
 from tidemark._waiting import within
 

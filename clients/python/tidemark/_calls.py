@@ -5,8 +5,6 @@ import contextlib
 import copy
 import dataclasses
 import datetime
-import decimal
-import json
 import math
 import random
 import re
@@ -14,8 +12,7 @@ import ssl
 import sys
 import threading
 import time
-import urllib.parse
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from typing import Any, Literal
 
 from ._access import Access
@@ -32,7 +29,8 @@ from ._errors import (
     refusal,
 )
 from ._fallbacks import Dial
-from ._http import WRONG_PORT, Broken, Endpoint, Headers, Response
+from ._http import Broken, Endpoint
+from ._messages import MISSING, Reply, Request, describe_foreign, understand
 from ._routing import Route, Routing
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps, Task, Wait, may_start_threads, run
@@ -45,7 +43,6 @@ Duration = float | datetime.timedelta  # a number is in seconds
 MaxAge = Duration | Literal["any"] | None
 # These error codes come from applying a write, so they are its final result. Other codes describe only one attempt.
 _OUTCOMES = (14, 20, 22)
-_MISSING = 20
 _BUSY = (11, 13)
 _DENYING = (401, 403, 421)  # HTTP statuses with which an endpoint rejects the access token or the host name
 # Error reasons that require a new client id: the cluster has forgotten the id, or another process uses it too (for
@@ -57,57 +54,8 @@ _KEY_ROUTE_RETRY_SECONDS = 60  # when to try /v1/key again on an old node, which
 _FORGET_AFTER_SECONDS = 0.1
 _FORGET_SECONDS = 2
 _MAX_TIMEOUT_MS = 2 ** 30  # twelve days; `poll` refuses much longer waits
-# A lookup table is faster than calling `quote`.
-_PERCENT_ENCODED = [urllib.parse.quote(bytes([byte]), safe="") for byte in range(256)]
-_JSON = json.JSONDecoder()
-
-
-@dataclasses.dataclass(slots=True)
-class Request:
-    method: str
-    target: str
-    body: bytes | None = None
-    writes: bool = False
-    waits: float = 0  # seconds for which the node may delay its reply (long poll)
-    condition: dict[str, str] | None = None  # the If-Match or If-None-Match header
-    has_position: bool = False  # whether the request has a `since` position, which a node may reject (HistoryLost)
-    key: str | None = None  # if set, `target` holds only the query string, which may be empty
-    timeout: float = math.inf  # in seconds; applies if shorter than the client's timeout
-    is_urgent: bool = False  # if true, the request does not wait for a free connection
-    # If true, the request's staleness bound is dropped once a lazy replica (a replica that lags on purpose) has
-    # answered this client. The bound would force a fresh read there, and so hide bugs that the lag is meant to expose.
-    has_soft_bound: bool = False
-    opens: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
-    reopens: bool = False  # whether the request asks for a client id after some earlier id was rejected
-    writer: Writer | None = None  # overrides the client's current source of write ids
-
-    def url(self, key_in_path: bool) -> str:
-        if self.key is None:
-            return self.target
-        key = self.key.encode().decode("latin-1").translate(_PERCENT_ENCODED)
-        # Prefer the key in the query: proxies resolve "." and ".." and merge slashes in a path, even if encoded.
-        if key_in_path:
-            return "/v1/keys/" + key.replace(".", "%2E") + self.target
-        return f"/v1/key?key={key}{self.target.replace('?', '&', 1)}"
-
-    def is_quick_read(self) -> bool:
-        """Whether this is a read that a healthy node serves locally and at once, given a session token."""
-        is_read = not self.writes and (self.key is not None or self.target.startswith("/v1/batch-read"))
-        return is_read and "max_staleness_ms=0" not in self.target
-
-
 # A linearizable read of the empty key, which any access token may read regardless of its allowed prefixes.
 _PROBE = Request("GET", "?max_staleness_ms=0", key="")
-
-
-@dataclasses.dataclass(slots=True)
-class Reply:
-    found: bool
-    headers: Headers
-    body: Any
-    token: Token | None
-    judged: Sequence[Token] = ()  # the session tokens that the node validated for this reply; `token` supersedes them
-    stale_age: float | None = None
 
 
 class _UnusableId(NoEffect):
@@ -204,44 +152,6 @@ def backoff(failures: int) -> float:
     return min(0.01 * 2 ** min(failures, 6), 0.5) * random.uniform(0.5, 1)
 
 
-def _decode(body: bytes) -> Any:
-    text = body.decode()
-    try:
-        value, end = _JSON.raw_decode(text)
-        if text[end:] in ("", "\n"):
-            return value
-    except ValueError:
-        pass
-    # `int` rejects more than 4300 digits, because parsing them takes quadratic time. Use Decimal for those.
-    return json.loads(text, parse_int=lambda word: int(word) if len(word) <= 4300 else decimal.Decimal(word))
-
-
-def _understand(response: Response, writes: bool) -> Reply | dict[str, Any] | None:
-    """Parses a response into a Reply or a node's JSON error. Returns None if it is not from a node."""
-    try:
-        body = _decode(response.body)
-        text = response.headers.get("tidemark-session")
-        token = Token.parse(text) if text else None
-    except ValueError:
-        return None
-    if response.status == 200:
-        is_ours = not writes or (isinstance(body, dict) and "commit_index" in body)
-        return Reply(True, response.headers, body, token) if is_ours else None
-    is_problem = response.headers.get("content-type").startswith("application/problem+json")
-    if not is_problem or not isinstance(body, dict) or body.get("effect") not in ("none", "unknown"):
-        return None
-    if body.get("code") == _MISSING or body.get("reason") == "index_mismatch":
-        return Reply(False, response.headers, body, token)
-    return body
-
-
-def _describe_foreign(response: Response) -> str:
-    """Describes an answer that does not come from a node's HTTP port."""
-    if b"does not speak HTTP here" in response.body:
-        return WRONG_PORT
-    return f"an answer with status {response.status} that is not a node's"
-
-
 def _has_deleted_value(reply: Reply) -> bool:
     return "txn" in reply.body and any(result[0] == "delete" and len(result) > 2 for result in reply.body["txn"])
 
@@ -315,7 +225,7 @@ class Caller:
                     session._settle(doubts)
                 if request.writes:
                     session.wrote = True
-            if not reply.found and reply.body.get("code") != _MISSING:
+            if not reply.found and reply.body.get("code") != MISSING:
                 raise refusal(reply.body)
             reply.judged = held
             return reply
@@ -560,7 +470,7 @@ class Caller:
         lacks_key_route, found.lacks_key_route = found.lacks_key_route is endpoint, None
         if isinstance(result, Broken):
             return self._assess_broken(endpoint, result, found), result.sent
-        answer = _understand(result, request.writes)
+        answer = understand(result, request.writes)
         may_have_effect = not isinstance(answer, dict) or answer["effect"] != "none"
         if result.status == 404 and not isinstance(answer, Reply) and request.key is not None and not ended.key_in_path:
             found.why, found.lacks_key_route = f"{endpoint.name}: it does not know /v1/key", endpoint
@@ -577,7 +487,7 @@ class Caller:
                     return "again", True
             return answer, True
         if answer is None:
-            found.answered(endpoint, _describe_foreign(result), None)
+            found.answered(endpoint, describe_foreign(result), None)
             if result.status >= 500 or result.status in (408, 429):
                 return "busy", True
             return found.refuse(NoEffect(found.why, {"status": result.status}), result.status in _DENYING), True

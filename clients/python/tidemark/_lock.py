@@ -17,7 +17,7 @@ import weakref
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from ._calls import Duration, Reply, Request, milliseconds
+from ._calls import Duration, milliseconds
 from ._errors import (
     Compacted,
     ConditionFailed,
@@ -29,6 +29,7 @@ from ._errors import (
     NoEffect,
     Unavailable,
 )
+from ._messages import Reply, Request
 from ._operations import (
     POLL_SECONDS,
     Operations,

@@ -11,8 +11,8 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from ._calls import Reply
 from ._errors import Compacted, Error, HistoryLost, Unavailable
+from ._messages import Reply
 from ._operations import Operations, Scanner, SoftBound, number, text
 from ._pace import Pace
 from ._session import Session, Token

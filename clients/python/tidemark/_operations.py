@@ -17,16 +17,7 @@ import urllib.parse
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from ._calls import (
-    Caller,
-    Duration,
-    MaxAge,
-    Reply,
-    Request,
-    backoff,
-    max_age_seconds,
-    milliseconds,
-)
+from ._calls import Caller, Duration, MaxAge, backoff, max_age_seconds, milliseconds
 from ._errors import (
     Compacted,
     ConditionFailed,
@@ -35,6 +26,7 @@ from ._errors import (
     Unavailable,
     cause_in,
 )
+from ._messages import Reply, Request
 from ._session import Session, Token
 from ._steps import Await, Pause, Steps, T
 from ._waiting import Stop, Stopped, within

@@ -1,0 +1,100 @@
+"""The requests that a call sends to a node, and the replies that it parses."""
+
+import dataclasses
+import decimal
+import json
+import math
+import urllib.parse
+from collections.abc import Sequence
+from typing import Any
+
+from ._http import WRONG_PORT, Headers, Response
+from ._session import Token
+from ._writer import Writer
+
+MISSING = 20  # the error code of a key that does not exist
+# A lookup table is faster than calling `quote`.
+_PERCENT_ENCODED = [urllib.parse.quote(bytes([byte]), safe="") for byte in range(256)]
+_JSON = json.JSONDecoder()
+
+
+@dataclasses.dataclass(slots=True)
+class Request:
+    method: str
+    target: str
+    body: bytes | None = None
+    writes: bool = False
+    waits: float = 0  # seconds for which the node may delay its reply (long poll)
+    condition: dict[str, str] | None = None  # the If-Match or If-None-Match header
+    has_position: bool = False  # whether the request has a `since` position, which a node may reject (HistoryLost)
+    key: str | None = None  # if set, `target` holds only the query string, which may be empty
+    timeout: float = math.inf  # in seconds; applies if shorter than the client's timeout
+    is_urgent: bool = False  # if true, the request does not wait for a free connection
+    # If true, the request's staleness bound is dropped once a lazy replica (a replica that lags on purpose) has
+    # answered this client. The bound would force a fresh read there, and so hide bugs that the lag is meant to expose.
+    has_soft_bound: bool = False
+    opens: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
+    reopens: bool = False  # whether the request asks for a client id after some earlier id was rejected
+    writer: Writer | None = None  # overrides the client's current source of write ids
+
+    def url(self, key_in_path: bool) -> str:
+        if self.key is None:
+            return self.target
+        key = self.key.encode().decode("latin-1").translate(_PERCENT_ENCODED)
+        # Prefer the key in the query: proxies resolve "." and ".." and merge slashes in a path, even if encoded.
+        if key_in_path:
+            return "/v1/keys/" + key.replace(".", "%2E") + self.target
+        return f"/v1/key?key={key}{self.target.replace('?', '&', 1)}"
+
+    def is_quick_read(self) -> bool:
+        """Whether this is a read that a healthy node serves locally and at once, given a session token."""
+        is_read = not self.writes and (self.key is not None or self.target.startswith("/v1/batch-read"))
+        return is_read and "max_staleness_ms=0" not in self.target
+
+
+@dataclasses.dataclass(slots=True)
+class Reply:
+    found: bool
+    headers: Headers
+    body: Any
+    token: Token | None
+    judged: Sequence[Token] = ()  # the session tokens that the node validated for this reply; `token` supersedes them
+    stale_age: float | None = None
+
+
+def _decode(body: bytes) -> Any:
+    text = body.decode()
+    try:
+        value, end = _JSON.raw_decode(text)
+        if text[end:] in ("", "\n"):
+            return value
+    except ValueError:
+        pass
+    # `int` rejects more than 4300 digits, because parsing them takes quadratic time. Use Decimal for those.
+    return json.loads(text, parse_int=lambda word: int(word) if len(word) <= 4300 else decimal.Decimal(word))
+
+
+def understand(response: Response, writes: bool) -> Reply | dict[str, Any] | None:
+    """Parses a response into a Reply or a node's JSON error. Returns None if it is not from a node."""
+    try:
+        body = _decode(response.body)
+        text = response.headers.get("tidemark-session")
+        token = Token.parse(text) if text else None
+    except ValueError:
+        return None
+    if response.status == 200:
+        is_ours = not writes or (isinstance(body, dict) and "commit_index" in body)
+        return Reply(True, response.headers, body, token) if is_ours else None
+    is_problem = response.headers.get("content-type").startswith("application/problem+json")
+    if not is_problem or not isinstance(body, dict) or body.get("effect") not in ("none", "unknown"):
+        return None
+    if body.get("code") == MISSING or body.get("reason") == "index_mismatch":
+        return Reply(False, response.headers, body, token)
+    return body
+
+
+def describe_foreign(response: Response) -> str:
+    """Describes an answer that does not come from a node's HTTP port."""
+    if b"does not speak HTTP here" in response.body:
+        return WRONG_PORT
+    return f"an answer with status {response.status} that is not a node's"
