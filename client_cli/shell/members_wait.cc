@@ -19,13 +19,28 @@ Duration PauseAfter(Duration waited) {
   return std::clamp(waited / 8, Duration::Millis(50), Duration::Millis(1'000));
 }
 
-// Returns whether `removed` comes from the node that is to leave. A removed node knows only of its
-// own removal, and names itself only in the text.
-bool IsFromLeavingNode(const protocol::Error& removed, const AwaitedMembers& awaited) {
+// Returns whether the node that is to leave has reported its removal. A removed node knows only of
+// its own removal, and names itself only in the text.
+bool HasLeft(const AwaitedMembers& awaited, const client::AttemptsResult& attempts) {
   using Kind = client::ChangeMember::Kind;
   return awaited.change &&
          (awaited.change->kind == Kind::kRemove || awaited.change->kind == Kind::kReplace) &&
-         removed.text.starts_with(Concat(awaited.change->node, " was removed"));
+         std::ranges::any_of(attempts.errors, [&](const client::AttemptError& error) {
+           return error.text.starts_with(Concat(awaited.change->node, " was removed"));
+         });
+}
+
+// Returns the role that `replace` has given to its new node, as a promotion or demotion. The member
+// list shows that role only until the next change. After that, an old node that votes is evidence.
+client::ChangeMember RoleOfNewNode(const client::ChangeMember& replace, uint64_t accepted_at,
+                                   const protocol::MembersOk& members) {
+  using Kind = client::ChangeMember::Kind;
+  const bool has_changed = members.changed_at.value() > accepted_at;
+  const bool votes = std::ranges::any_of(members.members, [&](const protocol::MemberState& one) {
+    if (one.node == replace.by) return one.wanted == MemberRole::kVoter;
+    return has_changed && one.node == replace.node && one.role == MemberRole::kVoter;
+  });
+  return {votes ? Kind::kPromote : Kind::kDemote, replace.by};
 }
 
 }  // namespace
@@ -35,6 +50,7 @@ MembersWait::Result MembersWait::Await(const AwaitedMembers& awaited,
   endpoints_ = std::move(endpoints);
   accepted_at_ = awaited.accepted_at;
   repetition_ = awaited.repetition;
+  role_of_new_node_.reset();
   answered_ = accepted_at_.has_value();
   changing_ = lacks_replacement_ = false;
   begun_at_ = reported_at_ = caller_->Now();
@@ -118,7 +134,7 @@ std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& await
   to_do_ = error == nullptr ? "an unexpected answer" : error->text;
   const bool all_left =
       error != nullptr && error->reason == protocol::Reason::kRemoved && attempts.problems.empty();
-  if (all_left && !lacks_replacement_ && IsFromLeavingNode(*error, awaited))
+  if (all_left && !lacks_replacement_ && HasLeft(awaited, attempts))
     return Result{End::kComplete, "", {}};
   if (all_left || attempts.decided) return Result{End::kFailed, to_do_, {}};
   return std::nullopt;
@@ -133,6 +149,12 @@ std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awai
   if (!knows) return std::nullopt;
   lacks_replacement_ = false;
   MemberProgress progress = ProgressOf(awaited.change, members);
+  if (awaited.change && awaited.change->kind == client::ChangeMember::Kind::kReplace) {
+    if (!role_of_new_node_)
+      role_of_new_node_ = RoleOfNewNode(*awaited.change, *accepted_at_, members);
+    MemberProgress of_new_node = ProgressOf(role_of_new_node_, members);
+    if (of_new_node.state == MemberProgress::State::kUndone) progress = std::move(of_new_node);
+  }
   to_do_ = std::move(progress.text);
   switch (progress.state) {
     case MemberProgress::State::kGoesOn:

@@ -81,6 +81,8 @@ class MembersWait {
   bool changing_ = false;
   // Whether a node's last word was that the replacement is not complete.
   bool lacks_replacement_ = false;
+  // In a replacement, the role that the new node must get. Set by the first member list.
+  std::optional<client::ChangeMember> role_of_new_node_;
   std::string to_do_;
   std::string reported_;
   Time begun_at_;

@@ -188,6 +188,51 @@ TEST_F(MembersWaitTest, TheRemovalOfAnotherNodeCompletesNoChange) {
   }
 }
 
+// When a whole cluster moves, the endpoints are the old nodes.
+TEST_F(MembersWaitTest, TheLeavingNodeIsHeardAmongNodesThatLeftEarlier) {
+  for (const char* leaving : {"n1", "n2", "n3"}) {
+    for (const char* node : {"n1", "n2", "n3"}) {
+      nodes_.Play(node, {Replies{0, Concat(R"({"type": "error", "code": 11, "reason": "removed", )",
+                                           R"("text": ")", node, R"( was removed"})")}});
+    }
+    const client::ChangeMember replace = {client::ChangeMember::Kind::kReplace, leaving, "n4"};
+    EXPECT_EQ(wait_.Await({replace, 8, nodes_.After(5'000)}, {0, 1, 2}).end, End::kComplete)
+        << leaving;
+  }
+}
+
+TEST_F(MembersWaitTest, AReplacementIsUndoneIfTheNewNodeGetsAnotherRole) {
+  const auto joining = [](int changed_at, const char* old_role, const char* wanted) {
+    return Replies{0, Concat(R"({"type": "members_ok", "changed_at": )", changed_at,
+                             R"(, "changing": true, "leader": "n1", "members": [)",
+                             R"({"node": "n3", "wanted": "none", "role": ")", old_role, R"("}, )",
+                             R"({"node": "n4", "role": "none", "wanted": ")", wanted, R"("}]})")};
+  };
+  const auto joined = [](const char* role) {
+    return Replies{
+        0, Concat(R"({"type": "members_ok", "changed_at": 9, "changing": false, )",
+                  R"("leader": "n1", "members": [{"node": "n4", "role": ")", role, R"("}]})")};
+  };
+  // Returns why the replacement of n3 by n4 has failed, or nothing.
+  const auto failure = [&](std::vector<Reaction> lists) {
+    nodes_.Play("n1", std::move(lists));
+    const client::ChangeMember replace = {client::ChangeMember::Kind::kReplace, "n3", "n4"};
+    return wait_.Await({replace, 8, nodes_.After(5'000)}, {0}).text;
+  };
+  const std::string undone = "another change has undone this one: n4 is to be a ";
+  EXPECT_EQ(failure({joining(8, "voter", "voter"), joined("learner")}), undone + "learner");
+  EXPECT_EQ(failure({joining(8, "learner", "learner"), joined("voter")}), undone + "voter");
+  EXPECT_EQ(failure({joining(9, "voter", "learner")}), undone + "learner");
+  // The later change is of another node. n3 may have been about to gain or lose its vote.
+  for (const char* old_role : {"voter", "learner"}) {
+    for (const char* role : {"voter", "learner"}) {
+      EXPECT_EQ(failure({joining(8, old_role, role), joined(role)}), "") << old_role << role;
+    }
+    EXPECT_EQ(failure({joining(9, old_role, "voter"), joined("voter")}), "") << old_role;
+  }
+  EXPECT_EQ(failure({joining(9, "learner", "learner"), joined("learner")}), "");
+}
+
 TEST_F(MembersWaitTest, ANodeThatLeavesWithoutItsReplacementCompletesNoChange) {
   for (const bool is_replaced : {true, false}) {
     nodes_.Play(
