@@ -539,6 +539,15 @@ TEST_F(BehindALoadBalancer, AnOutageCostsFewConnectionsAndLeavesNoWriteInDoubt) 
   EXPECT_LE(connects_, 1 + 34 / 2);
 }
 
+TEST_F(BehindALoadBalancer, CallsThatFailInTurnDoNotEachGetANewConnection) {
+  repeats_ = false;
+  LeaveBehind(removed_);
+  nodes_[0] = removed_;
+  for (const Time end = After(10'000); now_ < end;) EXPECT_FALSE(Get().decided);
+  // An idle connection that has failed is also closed once a second.
+  EXPECT_LE(connects_, 1 + 10 / 2 + 10);
+}
+
 TEST_F(BehindALoadBalancer, ACallThatTimesOutBehindASlowOneLeavesTheConnectionOpen) {
   LeaveBehind({.round_trip_ms = 8'000});
   const uint64_t slow = Start(ReadCall());

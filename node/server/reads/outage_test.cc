@@ -185,6 +185,23 @@ TEST_F(Outage, IsNotClaimedBecauseOfOneLostRequest) {
   EXPECT_EQ(BoundsOf(cluster_.Ask("n2", read)), read.bounds);
 }
 
+TEST_F(Outage, EndsWithTheReadIndexOfALinearizableRead) {
+  bool loses = true;
+  cluster_.lose = [&](const PeerMessage& message) {
+    return loses && Asks<ReadIndexRequest>(message);
+  };
+  RywReadRequest read = GetWith(OrStale());
+  read.bounds.if_behind = IfBehind::kFail;
+  read.max_wait = Duration();
+  ExpectUnavailable(cluster_.Ask("n2", read), Reason::kStale);
+  cluster_.Advance(outage_ms_);
+  ExpectStale(cluster_.Ask("n2", read));
+  loses = false;
+  ASSERT_TRUE(std::holds_alternative<protocol::ReadOk>(cluster_.Read("n2", "x")));
+  loses = true;
+  ExpectUnavailable(cluster_.Ask("n2", read), Reason::kStale);
+}
+
 TEST(OutageAtAnIdleFollower, IsNotClaimedBecauseOfOneLostRequest) {
   Cluster cluster({.options = {.keep_fresh = Duration::Millis(4'000)}});
   cluster.Write("n1", "x", "0");
