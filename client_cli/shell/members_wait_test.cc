@@ -214,8 +214,8 @@ TEST_F(MembersWaitTest, AReplacementIsUndoneIfTheNewNodeGetsAnotherRole) {
                   R"("leader": "n1", "members": [{"node": "n4", "role": ")", role, R"("}]})")};
   };
   // Returns why the replacement of n3 by n4 has failed, or nothing.
-  const auto failure = [&](std::vector<Reaction> lists) {
-    nodes_.Play("n1", std::move(lists));
+  const auto failure = [&](const std::vector<Reaction>& lists) {
+    nodes_.Play("n1", lists);
     const client::ChangeMember replace = {client::ChangeMember::Kind::kReplace, "n3", "n4"};
     return wait_.Await({replace, 8, nodes_.After(5'000)}, {0}).text;
   };
