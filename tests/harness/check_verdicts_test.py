@@ -128,7 +128,7 @@ class Verdicts(HarnessCase):
             self.expect(True, [in_turn(*start, ryw_read("a", index=3), {"f": "ryw_read", "key": "y", "index": 3}),
                                in_turn(*start, ryw_read(result, index=3), ryw_read(3, key="y", index=3))])
 
-    def test_a_listing_cannot_show_a_write_that_began_after_it_had_ended(self):
+    def test_a_scan_or_watch_cannot_show_a_write_that_began_after_the_reply(self):
         listings = [{"f": "scan", "items": [{"key": "x", "value": 2}]}, {"f": "scan", "items": [{"key": "x"}]},
                     {"f": "scan", "count": 1},
                     {"f": "changes", "since": 0, "changes": [{"index": 2, "kind": "write", "key": "x", "value": 2}]}]

@@ -30,7 +30,7 @@ from ._errors import (
 )
 from ._fallbacks import Dial
 from ._http import Broken, Endpoint
-from ._messages import MISSING, Reply, Request, describe_foreign, understand
+from ._messages import MISSING, Reply, Request, describe_foreign, parse_response
 from ._routing import Route, Routing
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps, Task, Wait, may_start_threads, run
@@ -470,7 +470,7 @@ class Caller:
         lacks_key_route, found.lacks_key_route = found.lacks_key_route is endpoint, None
         if isinstance(result, Broken):
             return self._assess_broken(endpoint, result, found), result.sent
-        answer = understand(result, request.writes)
+        answer = parse_response(result, request.writes)
         may_have_effect = not isinstance(answer, dict) or answer["effect"] != "none"
         if result.status == 404 and not isinstance(answer, Reply) and request.key is not None and not ended.key_in_path:
             found.why, found.lacks_key_route = f"{endpoint.name}: it does not know /v1/key", endpoint

@@ -74,7 +74,7 @@ def _decode(body: bytes) -> Any:
     return json.loads(text, parse_int=lambda word: int(word) if len(word) <= 4300 else decimal.Decimal(word))
 
 
-def understand(response: Response, writes: bool) -> Reply | dict[str, Any] | None:
+def parse_response(response: Response, writes: bool) -> Reply | dict[str, Any] | None:
     """Parses a response into a Reply or a node's JSON error. Returns None if it is not from a node."""
     try:
         body = _decode(response.body)

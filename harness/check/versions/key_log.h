@@ -75,7 +75,7 @@ class KeyLog {
   std::vector<const KeyUpdates*> In(const KeyRange& range) const;
 
   // Returns a clause for a report that names the update of `mismatch` as the key's last change or
-  // expiry, or says that the key was never written.
+  // expiry, or says that this update began after the reply, or that the key was never written.
   Description UpdateText(const MatchResult& mismatch) const;
   // Returns the clause ", although ... may not expire before time T", for a report of an early
   // expiry.
