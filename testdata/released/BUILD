@@ -161,5 +161,6 @@ python_test(
         ("rolling_4135b40f_test", "4135b40f"),
         ("rolling_492a44cc_test", "492a44cc"),
         ("rolling_05b83ef8_test", "05b83ef8"),
+        ("rolling_effe706a_test", "effe706a"),
     ]
 ]

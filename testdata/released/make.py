@@ -497,6 +497,7 @@ def changing_members(programs: Path, folder: Path) -> Body:
     lines = [{"start": THREE, "args": ["--learners", "n3", *record]}, ask("c1", "n1", type="write", key="x", value=1), pause,
              {"start": ["n4"], "args": record}, {"hold_entries": "n4"},
              ask("c2", "n1", type="replace_member", node="n3", by="n4", wait=True), pause,
+             {"heal": True}, pause,
              ask("c3", "n1", type="add_member", node="n5", wait=True), ask("c4", "n1", type="remove_member", node="n5"), pause,
              read("c5"), pause, {"kill": "n1"}, pause, read("c6", prefer_follower=False), {"advance_ms": 11_000}]
     transcript = folder / "run.jsonl"
@@ -534,8 +535,10 @@ SAMPLES_OF_0_8 = {**SAMPLES_OF_0_7, "moving": moving_sessions, "compressed": com
 SAMPLES_OF_0_9 = {**SAMPLES_OF_0_8, "moving": expiring_markers,
                   "compact": functools.partial(web_sessions, sites=("express", "fastify"), compact=True)}
 SAMPLES_OF_0_10 = {**SAMPLES_OF_0_9, "deletions": waiting_deletions, "lagging": lagging_follower}
+SAMPLES_OF_0_14 = {**SAMPLES_OF_0_10, "changes": changing_members}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
-    "05b83ef8": {**SAMPLES_OF_0_10, "changes": changing_members},
+    "effe706a": SAMPLES_OF_0_14,
+    "05b83ef8": SAMPLES_OF_0_14,
     "492a44cc": SAMPLES_OF_0_10,
     "4135b40f": SAMPLES_OF_0_10,
     "79f7e9b0": SAMPLES_OF_0_10,
