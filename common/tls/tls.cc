@@ -264,13 +264,16 @@ class Tls::Connection final : public Transport {
     // Remove the trailing dot of a DNS name, because certificates omit it.
     if (host.size() > 1 && host.ends_with('.')) host.pop_back();
     host_ = host;
-    if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_.get()), host.c_str()) == 1) return;
+    X509_VERIFY_PARAM* const required = SSL_get0_param(ssl_.get());
+    if (X509_VERIFY_PARAM_set1_ip_asc(required, host.c_str()) == 1) return;
     ERR_clear_error();
     // Sets the SNI name. This is the expansion of the macro SSL_set_tlsext_host_name, without its
     // C-style cast.
     const long named = SSL_ctrl(ssl_.get(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
                                 const_cast<char*>(host.c_str()));
-    if (named != 1 || SSL_set1_host(ssl_.get(), host.c_str()) != 1) throw std::bad_alloc();
+    if (named != 1 || X509_VERIFY_PARAM_set1_host(required, host.c_str(), 0) != 1) {
+      throw std::bad_alloc();
+    }
   }
 
   IoResult Handshake() override {
