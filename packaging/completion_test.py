@@ -1,7 +1,11 @@
-"""The shells complete each name of a flag, and a file wherever a flag names a program."""
+"""The shells complete each name of a flag, and a file wherever a flag names a program.
+
+A help text that cannot be read gives no completions and no man page.
+"""
 import pathlib
 import shutil
 import unittest
+from unittest import mock
 
 import manuals
 from rig.programs import HARNESS, run, temporary_folder
@@ -41,6 +45,22 @@ class Completion(unittest.TestCase):
 
     def test_fish(self):
         self.check(manuals.for_fish(self.program), "fish", "--no-config", "-c", FISH)
+
+
+class UnreadableHelp(unittest.TestCase):
+    def expect_failure(self, text, message):
+        folder = temporary_folder(self)
+        with mock.patch("manuals.output_of", return_value=text), self.assertRaisesRegex(SystemExit, message):
+            manuals.main(folder, folder / "share")
+        self.assertFalse((folder / "share").exists())
+
+    def test_no_manual_is_written_from_a_help_in_another_layout(self):
+        for text in "", "A store\n\ntidemark [OPTIONS]\n\nOptions:\n  -h,--help\n", "A store\nUsage: tidemark\n\nOptions: --help\n":
+            with self.subTest(text):
+                self.expect_failure(text, "cannot read the output of `tidemark --help`")
+
+    def test_no_manual_is_written_without_commands(self):
+        self.expect_failure("A store\nUsage: tidemark\n\nOptions:\n  -h,--help\n", "cannot find the commands")
 
 
 if __name__ == "__main__":

@@ -67,7 +67,7 @@ def option_of(left: str, text: str, group: str) -> Option:
 
 
 def read_help(program: pathlib.Path, *words: str) -> Command:
-    before, _, after = output_of(program, *words, "--help").partition("Usage: ")
+    before, _, after = output_of(program, *words, "--help").partition("\nUsage: ")
     usage, _, rest = after.partition("\n")
     command = Command(words[-1] if words else program.name, " ".join(before.split()), usage)
     for paragraph in re.split(r"\n\n+", rest.strip()):
@@ -79,6 +79,8 @@ def read_help(program: pathlib.Path, *words: str) -> Command:
         elif program.name != "tidemark":  # commands_of_client knows more about the client's
             for name, summary in entries_in(block):
                 command.commands.append(dataclasses.replace(read_help(program, *words, name), summary=summary))
+    if not any("--help" in option.flags for option in command.options):
+        sys.exit(f"manuals.py: cannot read the output of `{' '.join([program.name, *words])} --help`")
     return command
 
 
@@ -220,6 +222,8 @@ def main(programs: pathlib.Path, share: pathlib.Path) -> None:
         if name == "tidemark":
             program.usage += " [COMMAND]"
             program.commands = commands_of_client(programs / name)
+        if not program.commands:
+            sys.exit(f"manuals.py: cannot find the commands in the help of {name}")
         for path, text in {
             f"man/man1/{name}.1": man_page(program, version),
             f"bash-completion/completions/{name}": for_bash(program),
