@@ -3,6 +3,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import unittest
 
@@ -74,8 +75,32 @@ class WithoutATerminal(InFolder):
 
     def test_errors_and_the_exit_status_pass_through(self):
         self.write("bin/bazel", "#!/bin/sh\necho result; printf 'Loading: \\nERROR: a.cc\\nno newline' >&2; exit 3")
-        done = self.shell("run_bazel build")
+        done = self.shell("run_bazel test")
         self.assertEqual((done.returncode, done.stdout, done.stderr), (3, "result\n", "ERROR: a.cc\nno newline"))
+
+
+class FailedBuild(InFolder):
+    def last_line_of(self, tool, status):
+        """Runs a tool whose Bazel ends each build with this status."""
+        checkout = self.dir / "checkout"
+        shutil.copytree("tools", checkout / "tools", dirs_exist_ok=True)
+        self.write("checkout/tools/setup", "#!/bin/sh")
+        self.write("bin/bazel", f'#!/bin/sh\n[ "$1" != --version ] || exec echo bazel 8.7.0\necho ERROR >&2\nexit {status}')
+        done = self.shell(f"cd {checkout}; tools/{tool} 2>&1")
+        self.assertNotEqual(done.returncode, 0)
+        return done.stdout.splitlines()[-1]
+
+    def test_the_last_line_names_the_way_to_the_tools_from_conda_forge(self):
+        for tool in "run", "test", "release --no-profile programs":
+            self.assertIn("tools/setup --conda", self.last_line_of(tool, 1), tool)
+
+    def test_an_interruption_gets_no_such_advice(self):
+        self.assertRegex(self.last_line_of("test", 8), r"^0 passed, \d+ failed$")
+        self.assertEqual(self.last_line_of("run", 8), "ERROR")
+
+    def test_the_advice_is_not_given_to_somebody_who_has_taken_it(self):
+        self.shell('mkdir -p "$conda_toolchain" && touch "$conda_toolchain/installed-by-tools-setup"')
+        self.assertEqual(self.last_line_of("run", 1), "The build has failed, and the errors are above.")
 
 
 class Jobs(InFolder):

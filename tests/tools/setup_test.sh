@@ -55,7 +55,9 @@ new_machine() {
     esac
   done
 }
-run() { env -i HOME="$PWD/machine" TMPDIR="$PWD" PATH="$PWD/machine/bin" "$tools/$1" "${@:2}" 2>machine/said; }
+run() {
+  env -i HOME="$PWD/machine" TMPDIR="$PWD" PATH="$PWD/machine/bin" BAZEL_REAL="${chosen_bazel:-}" "$tools/$1" "${@:2}" 2>machine/said
+}
 
 # takes CALLERS USER-ID PROGRAM...
 takes() {
@@ -84,6 +86,16 @@ run setup
 [[ ! -s machine/calls && ! -s machine/said ]] || fail 'the second call does something'
 rm machine/bin/sudo
 run setup --clients && fail 'it claims to have installed Django'
+
+new_machine 0 apt micromamba bazel-7.7.1
+run setup --conda || fail 'tools/setup --conda has failed'
+[[ $(run bazel build) == *"CC=$PWD/machine/.cache/tidemark/"*/gcc* ]] || fail 'the Bazel in PATH is used after --conda'
+[ "$(chosen_bazel=$PWD/machine/bin/bazel run bazel build)" = 'bazel 7.7.1' ] || fail 'BAZEL_REAL is ignored after --conda'
+
+new_machine 0 broken-apt
+run setup && fail 'it claims to have succeeded'
+[[ $(tail -n 1 machine/said) == *'install micromamba'* ]] || fail 'it does not name the way on'
+! grep -q 'apt-get install' machine/said || fail 'it advises the command that has failed'
 
 # Node.js comes from conda-forge only if the system's is too old for the frameworks.
 for too_old in true false; do
