@@ -1,4 +1,4 @@
-// Converts the directories of a stopped cluster from format 2 (docs/upgrading.md).
+// Converts the directories of a stopped cluster from format 2 (docs/older-releases.md).
 #ifndef TIDEMARK_NODE_UPGRADE_UPGRADE_H_
 #define TIDEMARK_NODE_UPGRADE_UPGRADE_H_
 
