@@ -23,7 +23,7 @@ RUN bazel --batch build --config=opt --config=install //client_cli && \
     python3 packaging/notices.py /programs/share/doc/tidemark/libraries
 
 FROM docker.io/library/debian:12 AS tools
-RUN set -- libedit2 libssl3 python3 && dpkg -s "$@" >/dev/null 2>&1 || \
+RUN set -- libssl3 python3 && dpkg -s "$@" >/dev/null 2>&1 || \
     { apt-get update && apt-get install -y --no-install-recommends "$@" && rm -rf /var/lib/apt/lists/*; }
 COPY --from=build-tools /programs /usr/local
 # The user mounts a folder here. As the home folder, it keeps the histories of the prompt and the shell.

@@ -3,7 +3,6 @@
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = ["//visibility:private"])
 
@@ -19,7 +18,6 @@ CLIENT = sources([
     "lock_table.h",
     "network.*",
     "operations.cc",
-    "signals_blocked.h",
 ])
 
 bundled_library(
@@ -37,17 +35,13 @@ bundled_library(
         "//common/json",
         "//common/net:address",
         "//common/net:connection",
+        "//common/posix",
         "//common/text",
         "//common/text:files",
         "//common/tls",
         "//protocol",
         "//third_party:absl",
     ],
-)
-
-merged(
-    into = ":client",
-    names = ["network"],
 )
 
 cc_binary(

@@ -73,12 +73,9 @@ absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
     return absl::InvalidArgumentError(
         Concat("there is no token in ", path, ": ", MessageOf(text.status())));
   }
-  for (const TextLine& line : TextLines(*text)) {
-    const std::string_view token = Trimmed(line.text);
-    // Skip comments; no token starts with #.
-    if (!token.starts_with('#')) return std::string(token);
-  }
-  return absl::InvalidArgumentError(Concat("there is no token in ", path));
+  const std::string_view token = FirstLineThatIsNoComment(*text);
+  if (token.empty()) return absl::InvalidArgumentError(Concat("there is no token in ", path));
+  return std::string(token);
 }
 
 bool RereadAccessToken(const std::string& path, std::string* token) {

@@ -17,12 +17,12 @@
 #include "client/client_impl.h"
 #include "client/request_text.h"
 #include "client/results.h"
-#include "client/signals_blocked.h"
 #include "common/base/concat.h"
 #include "common/base/mutex.h"
 #include "common/base/time.h"
 #include "common/json/excerpt.h"
 #include "common/net/clock.h"
+#include "common/posix/signals.h"
 #include "common/text/one_line.h"
 #include "protocol/command.h"
 

@@ -1,10 +1,10 @@
 #include "client/writer.h"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 
 #include "common/base/assert.h"
+#include "common/base/parse_number.h"
 #include "protocol/request_codec.h"
 #include "protocol/tag.h"
 
@@ -14,18 +14,9 @@ namespace {
 constexpr size_t kHexDigits = 16;
 constexpr size_t kMaxKeys = 16;
 
-bool IsHexDigit(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); }
-
 }  // namespace
 
-std::optional<uint64_t> ParseHex16(std::string_view text) {
-  if (text.size() != kHexDigits || !std::all_of(text.begin(), text.end(), IsHexDigit)) {
-    return std::nullopt;
-  }
-  uint64_t bits = 0;
-  std::from_chars(text.data(), text.data() + text.size(), bits, 16);
-  return bits;
-}
+std::optional<uint64_t> ParseHex16(std::string_view text) { return ParseHex(text, kHexDigits); }
 
 void Writer::Open(uint64_t client, uint64_t key) {
   TM_ASSERT(client != 0);

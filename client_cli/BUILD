@@ -62,7 +62,7 @@ programs(
         ":client_cli",
         "//node",
     ],
-    visibility = ["//visibility:public"],
+    visibility = ["//:__subpackages__"],
 )
 
 # All that the prompt needs for a cluster of its own: the first build of tools/run.
@@ -185,12 +185,13 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/posix",
         "//common/process:interrupt",
         "//common/text",
         "//common/text:files",
         "//protocol",
         "//third_party:absl",
-        "//third_party:libedit_headers",
+        "//third_party:libedit",
     ],
 )
 
@@ -213,6 +214,7 @@ bundled_library(
         "//common/base:status_text",
         "//common/json",
         "//common/net:connection",
+        "//common/posix",
         "//common/process",
         "//common/text:files",
         "//protocol",

@@ -11,10 +11,7 @@
 
 #include "client/routing/routing.h"
 #include "client/token.h"
-#include "client_cli/terminal/bare_system.h"
 #include "client_cli/terminal/history_file.h"
-#include "client_cli/terminal/libedit.h"
-#include "client_cli/terminal/plain_prompt.h"
 #include "client_cli/terminal/terminal_input.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
@@ -145,14 +142,8 @@ int Conversation::RunCommand(Shell* shell) {
 
 int Conversation::RunInput(Shell* shell) {
   std::unique_ptr<LineSource> input;
-  if (interactive_ && LoadLibedit()) {
+  if (interactive_) {
     input = std::make_unique<TerminalInput>(&prompt_loop_, HistoryPath());
-  } else if (interactive_) {
-    if (!flags_.json) {
-      std::puts(IsBareSystem() ? "This prompt has no line editing, history or completion."
-                               : "Install libedit for line editing, history and completion.");
-    }
-    input = std::make_unique<PlainPrompt>(&prompt_loop_);
   } else if (!flags_.scripts.empty()) {
     input = std::make_unique<PlainInput>(LinesOf(flags_.scripts));
   } else {

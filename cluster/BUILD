@@ -1,6 +1,5 @@
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = [
     "//:harness_users",
@@ -25,15 +24,11 @@ bundled_library(
     deps = [
         "//common/base",
         "//common/json",
+        "//common/posix",
         "//common/text",
         "//common/text:files",
         "//third_party:absl",
     ],
-)
-
-merged(
-    into = ":cluster",
-    names = ["temp_dir"],
 )
 
 bundled_library(

@@ -4,6 +4,7 @@
 
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
+#include "common/base/utf8.h"
 #include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
 
@@ -15,9 +16,7 @@ constexpr std::string_view kOnlyMessages = "a node may print only messages, and 
 // Returns the text around `offset`. Quoting only the start of a long line could miss the error.
 std::string TextAround(std::string_view line, size_t offset) {
   constexpr size_t kBytes = 40;
-  size_t begin = offset - std::min(offset, kBytes);
-  // Back up to the start of a UTF-8 character.
-  while (begin > 0 && (line[begin] & 0xC0) == 0x80) --begin;
+  const size_t begin = BoundaryAtOrBefore(line, offset - std::min(offset, kBytes));
   return Concat(begin > 0 ? "..." : "", OneLine(line.substr(begin), offset - begin + kBytes));
 }
 

@@ -1,11 +1,11 @@
 #include "cluster/envelope.h"
 
-#include <charconv>
 #include <cstddef>
-#include <system_error>
 
 #include "absl/status/statusor.h"
+#include "common/base/parse_number.h"
 #include "common/json/json.h"
+#include "common/json/skip.h"
 
 namespace tidemark::cluster {
 namespace {
@@ -23,7 +23,7 @@ class Scanner {
     bool more = !Take('}');
     while (more) {
       std::string_view key, value;
-      if (!String(&key) || !Take(':') || !Value(&value)) return false;
+      if (!Key(&key) || !Take(':') || !Value(&value)) return false;
       member(key, value);
       more = Take(',');
       if (!more && !Take('}')) return false;
@@ -45,45 +45,19 @@ class Scanner {
     return true;
   }
 
-  bool String(std::string_view* inside) {
-    SkipSpace();
-    const size_t begin = at_ + 1;
-    if (!SkipString()) return false;
-    *inside = text_.substr(begin, at_ - 1 - begin);
+  bool Key(std::string_view* inside_quotes) {
+    if (!Value(inside_quotes) || !inside_quotes->starts_with('"')) return false;
+    *inside_quotes = inside_quotes->substr(1, inside_quotes->size() - 2);
     return true;
-  }
-
-  bool SkipString() {
-    if (at_ >= text_.size() || text_[at_] != '"') return false;
-    for (++at_; at_ < text_.size() && text_[at_] != '"'; ++at_) {
-      if (text_[at_] == '\\') ++at_;
-    }
-    return at_ < text_.size() && text_[at_++] == '"';
   }
 
   bool Value(std::string_view* value) {
     SkipSpace();
-    const size_t begin = at_;
-    if (!SkipValue()) return false;
-    *value = text_.substr(begin, at_ - begin);
+    const size_t end = json::SkipValue(text_, at_);
+    if (end == std::string_view::npos) return false;
+    *value = text_.substr(at_, end - at_);
+    at_ = end;
     return !value->empty();
-  }
-
-  // Skips one member's value. Returns false if the text ends first, or has a stray closing bracket.
-  bool SkipValue() {
-    size_t depth = 0;
-    while (at_ < text_.size()) {
-      const char c = text_[at_];
-      if (depth == 0 && (c == ',' || c == '}' || IsSpace(c))) return true;
-      if (c == '"') {
-        if (!SkipString()) return false;
-        continue;
-      }
-      if (c == '{' || c == '[') ++depth;
-      if ((c == '}' || c == ']') && depth-- == 0) return false;
-      ++at_;
-    }
-    return false;
   }
 
   const std::string_view text_;
@@ -120,12 +94,7 @@ std::string_view Envelope::type() const {
 }
 
 std::optional<int64_t> Envelope::Integer(std::string_view member) const {
-  const std::string_view text = Find(body, member);
-  const char* end = text.data() + text.size();
-  int64_t number = 0;
-  const std::from_chars_result read = std::from_chars(text.data(), end, number);
-  if (text.empty() || read.ec != std::errc() || read.ptr != end) return std::nullopt;
-  return number;
+  return ParseNumber<int64_t>(Find(body, member));
 }
 
 bool Envelope::HasItems(std::string_view member) const {

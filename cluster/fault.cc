@@ -12,7 +12,7 @@ namespace {
 using json::Json;
 using Parsed = absl::StatusOr<Fault>;
 
-Parsed ParseDelay(std::string_view name, Fields& fields) {
+Parsed ParseDelay(std::string_view name, json::ObjectReader& fields) {
   Delay delay = {Duration::Millis(fields.Natural(name))};
   if (!fields.Has("link")) return delay;
   delay.link = fields.Strings("link");
@@ -20,23 +20,23 @@ Parsed ParseDelay(std::string_view name, Fields& fields) {
   return absl::InvalidArgumentError(R"("link" must be two nodes: from, to)");
 }
 
-Parsed ParsePartition(std::string_view name, Fields& fields) {
+Parsed ParsePartition(std::string_view name, json::ObjectReader& fields) {
   return Partition{fields.Groups(name)};
 }
 
-Parsed ParseDrop(std::string_view name, Fields& fields) {
+Parsed ParseDrop(std::string_view name, json::ObjectReader& fields) {
   const std::vector<std::string> link = fields.Strings(name);
   if (link.size() == 2) return Drop{link[0], link[1]};
   return absl::InvalidArgumentError(R"("drop" must be two nodes: from, to)");
 }
 
-Parsed ParseHeal(std::string_view name, Fields& fields) {
+Parsed ParseHeal(std::string_view name, json::ObjectReader& fields) {
   if (fields.Bool(name)) return Heal{};
   return absl::InvalidArgumentError(R"("heal" must be true)");
 }
 
 template <typename OfLinks>
-Parsed ParseLinks(std::string_view name, Fields& fields) {
+Parsed ParseLinks(std::string_view name, json::ObjectReader& fields) {
   if (fields.IsTrue(name)) return OfLinks{};
   if (fields.object().Find(name)->is_string()) return OfLinks{{fields.String(name)}};
   std::vector<std::string> link = fields.Strings(name);
@@ -46,15 +46,15 @@ Parsed ParseLinks(std::string_view name, Fields& fields) {
 }
 
 template <typename OfNode>
-Parsed ParseNode(std::string_view name, Fields& fields) {
+Parsed ParseNode(std::string_view name, json::ObjectReader& fields) {
   return OfNode{fields.String(name)};
 }
 
-Parsed ParseHoldEntries(std::string_view name, Fields& fields) {
+Parsed ParseHoldEntries(std::string_view name, json::ObjectReader& fields) {
   return HoldEntries{fields.String(name), fields.Has("until_read") && fields.Bool("until_read")};
 }
 
-Parsed ParseRestart(std::string_view name, Fields& fields) {
+Parsed ParseRestart(std::string_view name, json::ObjectReader& fields) {
   return Restart{fields.String(name), fields.Has("wipe") && fields.Bool("wipe")};
 }
 
@@ -156,7 +156,7 @@ std::vector<std::string_view> FaultDirectives() {
   return names;
 }
 
-absl::StatusOr<Fault> ParseFault(std::string_view name, Fields& fields) {
+absl::StatusOr<Fault> ParseFault(std::string_view name, json::ObjectReader& fields) {
   Parsed fault = FaultParsers().at(name)(name, fields);
   if (fault.ok() && !fields.status().ok()) return fields.status();
   return fault;

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cluster/fields.h"
 #include "common/base/time.h"
+#include "common/json/object_reader.h"
 
 namespace tidemark::cluster {
 
@@ -91,7 +91,7 @@ std::vector<std::string*> NamesIn(Fault* fault);
 std::vector<std::string_view> FaultDirectives();
 // Parses the fault directive `name`, which must be one of FaultDirectives(). Unknown JSON members
 // stay unread in `fields`. Errors: InvalidArgument.
-absl::StatusOr<Fault> ParseFault(std::string_view name, Fields& fields);
+absl::StatusOr<Fault> ParseFault(std::string_view name, json::ObjectReader& fields);
 // Returns the fault as a transcript directive, without a newline.
 std::string FaultLine(const Fault& fault);
 

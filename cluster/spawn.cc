@@ -10,46 +10,15 @@
 #include <cerrno>
 #include <cstring>
 #include <string_view>
+#include <utility>
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/posix/descriptors.h"
 #include "common/text/shell_word.h"
 
 namespace tidemark::cluster {
 namespace {
-
-struct Pipe {
-  int read_fd = -1;
-  int write_fd = -1;
-
-  Pipe() = default;
-  Pipe(const Pipe&) = delete;
-  Pipe& operator=(const Pipe&) = delete;
-  ~Pipe() {
-    CloseRead();
-    CloseWrite();
-  }
-  absl::Status Open() {
-    int fds[2];
-    if (pipe2(fds, O_CLOEXEC) != 0) return absl::ErrnoToStatus(errno, "cannot make a pipe");
-    read_fd = fds[0];
-    write_fd = fds[1];
-    return absl::OkStatus();
-  }
-  void CloseRead() { Close(&read_fd); }
-  void CloseWrite() { Close(&write_fd); }
-  static int Release(int* fd) {
-    int released = *fd;
-    *fd = -1;
-    return released;
-  }
-
- private:
-  static void Close(int* fd) {
-    if (*fd >= 0) close(*fd);
-    *fd = -1;
-  }
-};
 
 // Everything that the child needs, prepared in advance, because a vfork child shares our memory and
 // must not modify it before exec.
@@ -125,7 +94,7 @@ absl::Status AwaitExec(const Pipe& errors, const std::string& program) {
   int error = 0;
   ssize_t got;
   do {
-    got = read(errors.read_fd, &error, sizeof error);
+    got = read(errors.read_end, &error, sizeof error);
   } while (got < 0 && errno == EINTR);
   if (got <= 0) return absl::OkStatus();
   return CannotRun(program, error);
@@ -144,7 +113,7 @@ absl::StatusOr<Child> SpawnChild(const SpawnOptions& options) {
   TM_ASSERT(!options.command.empty());
   Pipe input, output, errors;
   for (Pipe* pipe : {&input, &output, &errors}) {
-    if (absl::Status opened = pipe->Open(); !opened.ok()) return opened;
+    if (pipe->Open() != 0) return absl::ErrnoToStatus(errno, "cannot make a pipe");
   }
   std::string tmpdir_variable = "TMPDIR=" + options.tmpdir;
   const ChildPlan plan = MakePlan(options, &tmpdir_variable);
@@ -152,16 +121,16 @@ absl::StatusOr<Child> SpawnChild(const SpawnOptions& options) {
   // child calls exec or exits.
   const pid_t pid = vfork();
   if (pid < 0) return absl::ErrnoToStatus(errno, "cannot fork");
-  if (pid == 0) RunChild(plan, input.read_fd, output.write_fd, errors.write_fd);
+  if (pid == 0) RunChild(plan, input.read_end, output.write_end, errors.write_end);
 
-  errors.CloseWrite();
+  errors.CloseWriteEnd();
   if (absl::Status started = AwaitExec(errors, options.command[0]); !started.ok()) {
     waitpid(pid, nullptr, 0);
     return started;
   }
-  MakeNonBlocking(input.write_fd);
-  MakeNonBlocking(output.read_fd);
-  return Child{pid, Pipe::Release(&input.write_fd), Pipe::Release(&output.read_fd)};
+  MakeNonBlocking(input.write_end);
+  MakeNonBlocking(output.read_end);
+  return Child{pid, std::exchange(input.write_end, -1), std::exchange(output.read_end, -1)};
 }
 
 }  // namespace tidemark::cluster

@@ -3,12 +3,13 @@ load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "sources")
 
-package(default_visibility = ["//visibility:public"])
+package(default_visibility = ["//:__subpackages__"])
 
 cc_binary(
     name = "harness",
     srcs = ["main.cc"],
     data = ["//node"],  # the default node for replays
+    visibility = ["//visibility:public"],
     deps = [
         ":commands",
         "//packaging/glibc",

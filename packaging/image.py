@@ -51,6 +51,15 @@ def shared_libraries(node: pathlib.Path, client: pathlib.Path) -> dict[str, byte
     return {path: (root / path).read_bytes() for path in paths.values()}
 
 
+def files_for_the_prompt() -> dict[str, bytes]:
+    """Line editing needs a UTF-8 locale, and a description of the terminal that Docker announces."""
+    locale = "usr/lib/locale/C.utf8/LC_CTYPE"
+    terminals = [path for folder in ("/usr/share", "/lib") if (path := pathlib.Path(folder, "terminfo/x/xterm")).exists()]
+    if not terminals or not pathlib.Path("/", locale).exists():
+        sys.exit(f"the image is not built: it needs /{locale} and the terminfo entry of xterm")
+    return {locale: pathlib.Path("/", locale).read_bytes(), "usr/share/terminfo/x/xterm": terminals[0].read_bytes()}
+
+
 def write_tree(node: pathlib.Path, client: pathlib.Path, tree: pathlib.Path) -> None:
     code = {"usr/bin/tidemark-node": node.read_bytes(), "usr/bin/tidemark": client.read_bytes(),
             **shared_libraries(node, client)}
@@ -58,7 +67,7 @@ def write_tree(node: pathlib.Path, client: pathlib.Path, tree: pathlib.Path) -> 
     texts["usr/share/doc/tidemark/LICENSE"] = (TOP / "LICENSE").read_bytes()
     os.umask(0o022)
     tree.mkdir(parents=True)
-    for name, data in (code | texts | SETTINGS).items():
+    for name, data in (code | texts | files_for_the_prompt() | SETTINGS).items():
         (tree / name).parent.mkdir(parents=True, exist_ok=True)
         (tree / name).write_bytes(data)
         (tree / name).chmod(0o755 if name in code else 0o644)

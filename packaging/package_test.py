@@ -179,7 +179,7 @@ class Packages(unittest.TestCase):
 
     def test_the_package_names_its_libraries(self):
         self.assertRegex(self.call("dpkg-deb", "--field", self.package(), "Depends", "Recommends"),
-                         r"\ADepends: libc6 \(>= 2\.\d+\), libssl3, passwd\nRecommends: libedit2\n")
+                         r"\ADepends: libc6 \(>= 2\.\d+\), libssl3, passwd\n")
 
     def test_the_programs_need_no_glibc_after_2_34(self):
         for name in NAMES:

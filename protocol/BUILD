@@ -2,7 +2,6 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = ["//:protocol_users"])
 
@@ -57,11 +56,6 @@ bundled_library(
         "//third_party:absl",
         "//third_party:xxhash",
     ],
-)
-
-merged(
-    into = ":codec",
-    names = ["backup_pieces"],
 )
 
 # The environment variables of the node and the client.

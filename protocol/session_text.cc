@@ -1,7 +1,6 @@
 #include "protocol/session_text.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -13,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/json/checked.h"
 #include "common/json/excerpt.h"
 #include "common/json/json.h"
@@ -99,8 +99,7 @@ size_t EndOfNumber(std::string_view text, size_t begin) {
 
 // Parses a decimal index. Returns nullopt if it is not in canonical form, or exceeds 2^53-1.
 std::optional<uint64_t> ParseIndex(std::string_view text) {
-  uint64_t index = 0;
-  std::from_chars(text.data(), text.data() + text.size(), index);
+  const uint64_t index = ParseNumber<uint64_t>(text).value_or(0);
   return text == Concat(index) && index <= uint64_t{kMaxSafeInteger} ? std::optional(index)
                                                                      : std::nullopt;
 }

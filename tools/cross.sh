@@ -28,7 +28,8 @@ download_arm64_libraries() (
   private=(-o APT::Architecture=arm64 -o APT::Architectures=arm64 -o Acquire::Languages=none
     -o "Dir::State::Lists=$new/lists" -o "Dir::State::status=$new/status" -o "Dir::Cache=$new")
   apt-get "${private[@]}" update
-  apt-get "${private[@]}" download lib{absl,jemalloc,ssl,xxhash,zstd}-dev libc6 '?name(^libssl3)?version(.)' libzstd1 zlib1g
+  apt-get "${private[@]}" download lib{absl,bsd,edit,jemalloc,ncurses,ssl,xxhash,zstd}-dev \
+    libc6 '?name(^libssl3)?version(.)' libzstd1 zlib1g
   for package in *.deb; do dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink -C root; done
 
   # Bazel takes a compiler without arguments. GCC also searches the folder of -B for libraries, before its own. So that

@@ -36,16 +36,9 @@ std::string OtherBinaryFormat(std::string_view text) {
 
 std::string_view OtherTextFormat(std::string_view line) {
   if (BeginsWithAny(line, {"#", "//", "/*"})) return "JSON has no comments";
-  if (line.starts_with("```")) return "remove the Markdown fences around the JSON";
-  if (line.starts_with('<')) return "this looks like XML or HTML";
-  if (BeginsWithAny(line, {"---", "- "})) return "this looks like YAML";
-  if (BeginsWithAny(line, {"write ", "set ", "SET ", "put "})) {
-    return "this looks like a script, which the client reads from stdin without `import`";
-  }
   if (line.find('{') < line.find_first_of(",;\t=")) return "other text stands before the object";
   const size_t separator = line.find_first_of(",;\t=:");
-  if (separator == std::string_view::npos) return "";
-  if (line[separator] == ':') return "this looks like YAML";
+  if (separator == std::string_view::npos || line[separator] == ':') return "";
   return line[separator] == '=' ? "this looks like KEY=VALUE lines"
                                 : "this looks like a table (CSV or TSV)";
 }

@@ -3,22 +3,21 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/prctl.h>
-#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
-#include <system_error>
 
 #include "client_cli/exit_status.h"
 #include "client_cli/lock/descendants.h"
 #include "client_cli/output/printer.h"
+#include "common/posix/descriptors.h"
+#include "common/posix/signals.h"
 
 namespace tidemark::cli {
 namespace {
 
-constexpr int kForwarded[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 // The sigqueue value that marks signals from Keeper::Forward.
 constexpr int kForwardMark = 0x746d6c6b;
 
@@ -38,25 +37,10 @@ CaughtSignal CaughtFrom(const signalfd_siginfo& info) {
 // under `nohup`, stays ignored.
 int TakeSignals(sigset_t* before) {
   signal(SIGCHLD, SIG_DFL);  // otherwise the command's status would be discarded
-  sigset_t taken;
-  sigemptyset(&taken);
-  sigaddset(&taken, SIGCHLD);
-  for (const int number : kForwarded) {
-    struct sigaction action = {};
-    sigaction(number, nullptr, &action);
-    if (action.sa_handler != SIG_IGN) sigaddset(&taken, number);
-  }
-  sigset_t blocked = taken;
-  sigaddset(&blocked, SIGPIPE);
-  sigprocmask(SIG_BLOCK, &blocked, before);
-  return OrThrow(signalfd(-1, &taken, SFD_CLOEXEC), "cannot wait for signals");
-}
-
-sigset_t SignalSetOf(int number) {
-  sigset_t set;
-  sigemptyset(&set);
-  sigaddset(&set, number);
-  return set;
+  const sigset_t broken_pipe = SignalSet({SIGPIPE});
+  sigprocmask(SIG_BLOCK, &broken_pipe, before);
+  return BlockAndOpenSignalFd(
+      SignalSetUnlessIgnored({SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2}), 0);
 }
 
 // Forwards each signal that the parent reports, and adds whether it was sent to the whole process
@@ -67,7 +51,7 @@ sigset_t SignalSetOf(int number) {
   for (const int number : {SIGTSTP, SIGTTIN, SIGTTOU}) signal(number, SIG_IGN);
   for (signalfd_siginfo info; ReadRecord(from_parent, &info);) {
     CaughtSignal caught = CaughtFrom(info);
-    const sigset_t same = SignalSetOf(caught.number);
+    const sigset_t same = SignalSet({caught.number});
     const timespec at_once = {};
     siginfo_t own;
     if (sigtimedwait(&same, &own, &at_once) > 0 && own.si_code != SI_QUEUE &&
@@ -93,42 +77,30 @@ void PassSignalsOnUntilEndOf(pid_t keeper, int signals, int to_relay) {
 
 }  // namespace
 
-int OrThrow(int result, const char* what) {
-  if (result < 0) throw std::system_error(errno, std::generic_category(), what);
-  return result;
-}
-
-Pipe::Pipe() {
-  int ends[2];
-  OrThrow(pipe2(ends, O_CLOEXEC), "cannot create a pipe");
-  read_end = ends[0];
-  write_end = ends[1];
-}
-
 int Keeper::Run(const std::function<LockExit(const Keeper&)>& body) {
   Keeper keeper;
   keeper.own_signals_ = TakeSignals(&keeper.original_mask_);
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   std::fflush(nullptr);
-  const Pipe to_relay;
-  const Pipe to_keeper;
+  Pipe to_relay, to_keeper, result;
+  for (Pipe* pipe : {&to_relay, &to_keeper}) OrThrow(pipe->Open(), "cannot create a pipe");
   const pid_t relay = OrThrow(fork(), "cannot start a process");
   if (relay == 0) {
-    close(to_relay.write_end);
+    to_relay.CloseWriteEnd();
     RunRelay(to_relay.read_end, to_keeper.write_end);
   }
-  close(to_relay.read_end);
-  close(to_keeper.write_end);
-  const Pipe result;
+  to_relay.CloseReadEnd();
+  to_keeper.CloseWriteEnd();
+  OrThrow(result.Open(), "cannot create a pipe");
   const pid_t pid = OrThrow(fork(), "cannot start a process");
   if (pid == 0) {
-    close(to_relay.write_end);
+    to_relay.CloseWriteEnd();
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     keeper.from_relay_ = to_keeper.read_end;
     keeper.to_parent_ = result.write_end;
     keeper.Exit(body(keeper));
   }
-  close(result.write_end);
+  result.CloseWriteEnd();
   PassSignalsOnUntilEndOf(pid, keeper.own_signals_, to_relay.write_end);
   if (waitpid(relay, nullptr, WNOHANG) == 0) {
     kill(relay, SIGKILL);
@@ -141,7 +113,7 @@ int Keeper::Run(const std::function<LockExit(const Keeper&)>& body) {
     return kUnknown;
   }
   if (exit.signal != 0) {
-    const sigset_t fatal = SignalSetOf(exit.signal);
+    const sigset_t fatal = SignalSet({exit.signal});
     sigprocmask(SIG_UNBLOCK, &fatal, nullptr);
     raise(exit.signal);  // has no effect if this process is pid 1
   }

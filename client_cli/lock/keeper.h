@@ -60,15 +60,6 @@ class Keeper {
   int to_parent_ = -1;
 };
 
-// Returns the result of a system call, or throws if it is negative.
-int OrThrow(int result, const char* what);
-
-struct Pipe {
-  Pipe();
-  int read_end = -1;
-  int write_end = -1;
-};
-
 }  // namespace tidemark::cli
 
 #endif  // TIDEMARK_CLIENT_CLI_LOCK_KEEPER_H_

@@ -18,6 +18,7 @@
 #include "client_cli/lock/descendants.h"
 #include "client_cli/output/printer.h"
 #include "common/base/concat.h"
+#include "common/posix/descriptors.h"
 
 namespace tidemark::cli {
 namespace {
@@ -41,8 +42,9 @@ int Spawn(const Job& job, const sigset_t& mask, pid_t* pid) {
     if (std::ranges::none_of(job.variables, replaces)) variables.push_back(*entry);
   }
   variables.push_back(nullptr);
-  const Pipe errors;  // closed by a successful exec
-  const Pipe start;
+  Pipe errors;  // closed by a successful exec
+  Pipe start;
+  for (Pipe* pipe : {&errors, &start}) OrThrow(pipe->Open(), "cannot create a pipe");
   const pid_t keeper = getpid();
   *pid = OrThrow(fork(), "cannot start a process");
   int error = 0;
@@ -50,7 +52,7 @@ int Spawn(const Job& job, const sigset_t& mask, pid_t* pid) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     // Wait until the parent has left this process group, so that a signal to the group cannot stop
     // or kill the parent.
-    close(start.write_end);
+    start.CloseWriteEnd();
     if (read(start.read_end, &error, 1) != 0 || getppid() != keeper) _exit(kCannotExecute);
     signal(SIGXFSZ, SIG_DFL);  // undo the inherited SIG_IGN
     sigprocmask(SIG_SETMASK, &mask, nullptr);
@@ -64,9 +66,9 @@ int Spawn(const Job& job, const sigset_t& mask, pid_t* pid) {
   // even if no shell could resume it.
   setsid();
   if (job.must_end()) kill(*pid, SIGKILL);
-  for (const int fd : {start.read_end, start.write_end, errors.write_end}) close(fd);
+  start.CloseWriteEnd();
+  errors.CloseWriteEnd();
   if (read(errors.read_end, &error, sizeof error) > 0) waitpid(*pid, nullptr, 0);
-  close(errors.read_end);
   return error;
 }
 

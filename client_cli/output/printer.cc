@@ -10,6 +10,7 @@
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/posix/terminal.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/streams.h"
@@ -26,14 +27,8 @@ bool IsShown(const std::FILE* stream) {
   return stream == stdout ? out : errors;
 }
 
-std::string_view Variable(const char* name) {
-  const char* const value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
-
 std::string_view ColourOf(Tone tone) {
-  static const bool wanted =
-      Variable("NO_COLOR").empty() && !Variable("TERM").empty() && Variable("TERM") != "dumb";
+  static const bool wanted = ShowsColours(STDOUT_FILENO) || ShowsColours(STDERR_FILENO);
   if (!wanted) return "";
   switch (tone) {
     case Tone::kPlain:

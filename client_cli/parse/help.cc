@@ -6,6 +6,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "common/base/concat.h"
+#include "common/base/utf8.h"
+#include "common/text/word_wrap.h"
 
 namespace tidemark::cli {
 namespace {
@@ -42,14 +44,9 @@ constexpr std::string_view kWayToMoreHelp =
 
 constexpr size_t kShortUsageWidth = 20;
 
-// Returns the number of columns that the text takes on the screen.
-size_t WidthOf(std::string_view utf8) {
-  return static_cast<size_t>(
-      std::count_if(utf8.begin(), utf8.end(), [](char c) { return (c & 0xc0) != 0x80; }));
-}
-
 std::string Padded(std::string_view text, size_t width) {
-  return std::string(text).append(std::max(width, WidthOf(text) + 1) - WidthOf(text), ' ');
+  return std::string(text).append(
+      std::max(width, CountCodePoints(text) + 1) - CountCodePoints(text), ' ');
 }
 
 std::string LongEntry(const CommandHelp& command) {
@@ -60,7 +57,7 @@ std::string LongEntry(const CommandHelp& command) {
 // Returns a help line without the options, or with only the name if the usage is long.
 std::string ShortEntry(const CommandHelp& command) {
   std::string_view usage = command.usage.substr(0, command.usage.find(" [--"));
-  if (WidthOf(usage) >= kShortUsageWidth) usage = command.name;
+  if (CountCodePoints(usage) >= kShortUsageWidth) usage = command.name;
   return Concat("  ", Padded(usage, kShortUsageWidth), command.summary, "\n");
 }
 
@@ -533,24 +530,7 @@ std::string HelpForPlainNodes() {
 
 std::string WrappedWords(std::string_view label, std::string_view words) {
   constexpr size_t kColumns = 79;
-  const size_t indent = WidthOf(label);
-  std::string text(label);
-  size_t column = indent;
-  for (const absl::string_view word :
-       absl::StrSplit(absl::string_view(words.data(), words.size()), ' ', absl::SkipEmpty())) {
-    const size_t width = WidthOf({word.data(), word.size()});
-    if (column > indent && column + 1 + width > kColumns) {
-      text.append("\n").append(indent, ' ');
-      column = indent;
-    }
-    if (column > indent) {
-      text += ' ';
-      ++column;
-    }
-    text.append(word.data(), word.size());
-    column += width;
-  }
-  return text + '\n';
+  return Concat(label, WrapWords(words, CountCodePoints(label), kColumns), "\n");
 }
 
 }  // namespace tidemark::cli

@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "common/base/concat.h"
+#include "common/json/skip.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::cli {
@@ -26,46 +27,15 @@ bool IsCertainlyAString(std::string_view text) {
          text != "null";
 }
 
-// Returns the position after the string that begins at `at`, or npos.
-size_t EndOfString(std::string_view line, size_t at) {
-  for (++at; at < line.size(); ++at) {
-    if (line[at] == '\\') {
-      ++at;
-    } else if (line[at] == '"') {
-      return at + 1;
-    }
-  }
-  return std::string_view::npos;
-}
-
-// Returns the position after the object or array that begins at `at`, or npos. Whether the brackets
-// match is left to the parser.
-size_t EndOfBrackets(std::string_view line, size_t at) {
-  int depth = 0;
-  while (at < line.size()) {
-    const char c = line[at];
-    if (c == '"') {
-      at = EndOfString(line, at);
-      if (at == std::string_view::npos) return at;
-      continue;
-    }
-    ++at;
-    if (c == '{' || c == '[') ++depth;
-    if ((c == '}' || c == ']') && --depth == 0) return at;
-  }
-  return std::string_view::npos;
-}
-
 // Returns the position after the word that begins at `at`, including its quotes or brackets; npos
 // if it is not closed.
 size_t EndOfWord(std::string_view line, size_t at) {
   switch (line[at]) {
     case '"':
-      return EndOfString(line, at);
     case '{':
-      return EndOfBrackets(line, at);
+      return json::SkipValue(line, at);
     case '[': {
-      const size_t end = EndOfBrackets(line, at);
+      const size_t end = json::SkipValue(line, at);
       const bool has_port = end < line.size() && line[end] == ':';  // as in [::1]:7412
       return has_port ? std::min(line.find_first_not_of("0123456789", end + 1), line.size()) : end;
     }

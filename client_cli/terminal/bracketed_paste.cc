@@ -4,16 +4,12 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdlib>
 #include <string_view>
+
+#include "common/posix/terminal.h"
 
 namespace tidemark::cli {
 namespace {
-
-bool UnderstandsEscapes() {
-  const char* const term = std::getenv("TERM");
-  return term != nullptr && *term != '\0' && std::string_view(term) != "dumb";
-}
 
 void SetPasteMode(bool on) {
   const pid_t foreground = tcgetpgrp(STDOUT_FILENO);
@@ -40,7 +36,7 @@ void StopWithoutPasteMode(int /*signal*/) {
 
 }  // namespace
 
-BracketedPaste::BracketedPaste() : supported_(UnderstandsEscapes()) {
+BracketedPaste::BracketedPaste() : supported_(UnderstandsEscapes(STDOUT_FILENO)) {
   if (!supported_) return;
   on_stop_ = signal(SIGTSTP, StopWithoutPasteMode);
   if (on_stop_ == SIG_IGN) signal(SIGTSTP, SIG_IGN);

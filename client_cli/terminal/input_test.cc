@@ -65,7 +65,6 @@ void TypeALateCtrlC(Arguments... arguments) {
 }
 
 TEST(Input, CtrlCIsNoticedIfItDiscardsWhatWasAboutToBeRead) {
-  ASSERT_TRUE(LoadLibedit());
   EXPECT_EXIT(TypeALateCtrlC<TerminalInput>(""), ::testing::ExitedWithCode(0), "");
   EXPECT_EXIT(TypeALateCtrlC<PlainInput>(), ::testing::ExitedWithCode(0), "");
 }

@@ -2,7 +2,7 @@
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_KEY_BINDINGS_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_KEY_BINDINGS_H_
 
-#include "client_cli/terminal/libedit.h"
+#include <histedit.h>
 
 namespace tidemark::cli {
 

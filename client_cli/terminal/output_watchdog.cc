@@ -3,7 +3,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
-#include <sys/signalfd.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -12,6 +11,8 @@
 #include <optional>
 #include <system_error>
 #include <thread>
+
+#include "common/posix/signals.h"
 
 namespace tidemark::cli {
 namespace {
@@ -41,20 +42,16 @@ std::optional<pthread_t> StartWatchdogThread(int signals) {
   struct sigaction action = {};  // without SA_RESTART
   action.sa_handler = [](int /*signal*/) { ++interruptions; };
   sigaction(kInterruption, &action, nullptr);
-  // The new thread inherits this mask, and so takes no signal away from the other threads.
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
   std::optional<pthread_t> started;
   try {
+    const SignalsBlocked blocked;
     std::thread watchdog(WatchOutput, signals, static_cast<pid_t>(syscall(SYS_gettid)));
     started = watchdog.native_handle();
     watchdog.detach();
   } catch (const std::system_error&) {  // the commands work without a watchdog
   }
-  sigdelset(&before, kInterruption);
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  const sigset_t interruption = SignalSet({kInterruption});
+  pthread_sigmask(SIG_UNBLOCK, &interruption, nullptr);
   return started;
 }
 
@@ -63,10 +60,7 @@ std::optional<pthread_t> StartWatchdogThread(int signals) {
 void StartOutputWatchdog(int signals) { StartWatchdogThread(signals); }
 
 void StartOutputWatchdog() {
-  sigset_t ending;
-  sigemptyset(&ending);
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&ending, signal);
-  const int signals = signalfd(-1, &ending, SFD_CLOEXEC);
+  const int signals = OpenSignalFd(SignalSet({SIGINT, SIGTERM, SIGHUP}), 0);
   if (signals >= 0) watchdog_of_signals = StartWatchdogThread(signals);
 }
 

@@ -22,6 +22,7 @@
 #include "client_cli/terminal/key_bindings.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/base/utf8.h"
 #include "common/text/character.h"
 #include "common/text/one_line.h"
 
@@ -339,9 +340,7 @@ unsigned char TerminalInput::CompleteKey(const std::string& typed) {
   if (!page || page->keys.empty()) return CC_ERROR;
   const KeyCompletion completion = cli::CompleteKey(typed, *page);
   if (!completion.shown.empty()) return ShowChoices(completion.shown);
-  const auto characters =
-      std::count_if(typed.begin(), typed.end(), [](char c) { return (c & 0xc0) != 0x80; });
-  el_deletestr(edit_.get(), static_cast<int>(characters));
+  el_deletestr(edit_.get(), static_cast<int>(CountCodePoints(typed)));
   return el_insertstr(edit_.get(), completion.word.c_str()) == 0 ? CC_REFRESH : CC_ERROR;
 }
 

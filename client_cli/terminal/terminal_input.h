@@ -2,6 +2,8 @@
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_TERMINAL_INPUT_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_TERMINAL_INPUT_H_
 
+#include <histedit.h>
+
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -10,7 +12,6 @@
 #include "absl/status/status.h"
 #include "client_cli/terminal/bracketed_paste.h"
 #include "client_cli/terminal/input.h"
-#include "client_cli/terminal/libedit.h"
 #include "client_cli/terminal/prompt_loop.h"
 
 namespace tidemark::cli {
@@ -18,7 +19,6 @@ namespace tidemark::cli {
 class TerminalInput final : public LineSource, private TypeAhead {
  public:
   // Loads the history from `history_file`, and appends each new line. Warns once if that fails.
-  // REQUIRES: LoadLibedit has succeeded.
   TerminalInput(PromptLoop* prompt_loop, std::string history_file);
   ~TerminalInput() override;
 

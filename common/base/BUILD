@@ -1,8 +1,7 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/merged.bzl", "merged")
 
-package(default_visibility = ["//visibility:public"])
+package(default_visibility = ["//:__subpackages__"])
 
 bundled_library(
     name = "base",
@@ -11,12 +10,10 @@ bundled_library(
         "status_text.h",
         "tsan_suppressions.cc",
     ]),
-    deps = ["//third_party:absl"],
-)
-
-merged(
-    into = ":base",
-    names = ["bytes"],
+    deps = [
+        "//third_party:absl",
+        "//third_party:boost",
+    ],
 )
 
 cc_library(

@@ -2,7 +2,7 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
-package(default_visibility = ["//visibility:public"])
+package(default_visibility = ["//:__subpackages__"])
 
 bundled_library(
     name = "json",

@@ -11,24 +11,12 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/json/excerpt.h"
 #include "common/json/view.h"
 
 namespace tidemark::json {
 namespace {
-
-bool IsHexDigit(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); }
-
-std::optional<uint64_t> ParseHex(std::string_view text, int digits) {
-  TM_ASSERT(digits > 0 && digits <= 16);
-  if (text.size() != static_cast<size_t>(digits)) return std::nullopt;
-  uint64_t value = 0;
-  for (const char c : text) {
-    if (!IsHexDigit(c)) return std::nullopt;
-    value = value * 16 + static_cast<uint64_t>(c <= '9' ? c - '0' : c - 'a' + 10);
-  }
-  return value;
-}
 
 std::string AnyOf(std::span<const std::string_view> names) {
   std::string text;
@@ -90,8 +78,9 @@ uint64_t Checked::Uint(uint64_t low, uint64_t high) const {
 }
 
 uint64_t Checked::Hex(int digits) const {
-  std::optional<uint64_t> value =
-      present() && json_->is_string() ? ParseHex(json_->string_value(), digits) : std::nullopt;
+  std::optional<uint64_t> value = present() && json_->is_string()
+                                      ? ParseHex(json_->string_value(), static_cast<size_t>(digits))
+                                      : std::nullopt;
   if (!value) Refuse(Concat("a string of ", digits, " hexadecimal digits in lower case"));
   return value.value_or(0);
 }

@@ -5,11 +5,10 @@
 #include <string_view>
 
 #include "common/base/concat.h"
+#include "common/base/utf8.h"
 
 namespace tidemark::json {
 namespace {
-
-bool ContinuesCharacter(char c) { return (static_cast<unsigned char>(c) & 0xC0) == 0x80; }
 
 void AppendEscaped(char c, std::string* out) {
   if (c == '\\') {
@@ -25,10 +24,7 @@ void AppendEscaped(char c, std::string* out) {
 }  // namespace
 
 std::string Shortened(std::string_view text, size_t max_bytes) {
-  if (text.size() <= max_bytes) return std::string(text);
-  size_t end = max_bytes;
-  while (end > 0 && ContinuesCharacter(text[end])) --end;
-  return Concat(text.substr(0, end), "...");
+  return Truncated(text, max_bytes, "...");
 }
 
 std::string Escaped(std::string_view bytes, size_t max_bytes) {

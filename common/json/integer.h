@@ -7,20 +7,15 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
-#include <system_error>
+
+#include "common/base/parse_number.h"
 
 namespace tidemark::json {
 
-// Parses a JSON number that is a plain integer; otherwise returns nullopt. It is enough to check
-// that from_chars reads the whole text: it accepts neither '+' nor white space, and a JSON number
-// has no leading zeros.
+// Parses a JSON number that is a plain integer; otherwise returns nullopt.
 template <typename Integer>
 [[gnu::noinline]] std::optional<Integer> ParseLongInteger(std::string_view text) {
-  Integer value = 0;
-  const char* end = text.data() + text.size();
-  auto [stopped, error] = std::from_chars(text.data(), end, value);
-  if (error != std::errc() || stopped != end) return std::nullopt;
-  return value;
+  return ParseNumber<Integer>(text);
 }
 
 // Parses an integer, with a fast path for short non-negative numbers that takes a third of the

@@ -23,6 +23,7 @@
 #include "common/json/excerpt.h"
 #include "common/json/json.h"
 #include "common/json/scan.h"
+#include "common/json/skip.h"
 #include "common/json/syntax_error.h"
 #include "nlohmann/json.hpp"
 
@@ -207,12 +208,9 @@ std::string Builder::Path(bool in_value) const {
 // bracket. The text must be valid up to there.
 size_t FindNth(std::string_view text, bool opening, size_t n) {
   TM_ASSERT(n > 0);
-  for (size_t i = 0; i < text.size(); ++i) {
-    bool is_string = text[i] == '"';
-    bool is_opening = text[i] == '[' || text[i] == '{';
-    if ((opening ? is_opening : is_string) && --n == 0) return i;
-    if (!is_string) continue;
-    for (++i; i < text.size() && text[i] != '"'; ++i) i += text[i] == '\\' ? 1 : 0;
+  for (size_t i = 0; i < text.size(); i = text[i] == '"' ? SkipString(text, i) : i + 1) {
+    const bool counts = opening ? text[i] == '[' || text[i] == '{' : text[i] == '"';
+    if (counts && --n == 0) return i;
   }
   return text.size();
 }

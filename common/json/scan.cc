@@ -11,6 +11,8 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/base/parse_number.h"
+#include "common/base/utf8.h"
 #include "common/json/canonical.h"
 #include "common/json/eight_bytes.h"
 #include "common/json/view.h"
@@ -102,27 +104,6 @@ const char* SkipText(const char* at, const char* end) {
   }
 }
 
-char* AppendUtf8(uint32_t code, char* out) {
-  TM_ASSERT(code <= 0x10FFFF);
-  const auto put = [&out](uint32_t byte) { *out++ = static_cast<char>(byte); };
-  if (code < 0x80) {
-    put(code);
-  } else if (code < 0x800) {
-    put(0xC0 | code >> 6);
-    put(0x80 | (code & 0x3F));
-  } else if (code < 0x10000) {
-    put(0xE0 | code >> 12);
-    put(0x80 | (code >> 6 & 0x3F));
-    put(0x80 | (code & 0x3F));
-  } else {
-    put(0xF0 | code >> 18);
-    put(0x80 | (code >> 12 & 0x3F));
-    put(0x80 | (code >> 6 & 0x3F));
-    put(0x80 | (code & 0x3F));
-  }
-  return out;
-}
-
 // --- Escapes -------------------------------------------------------------------------------------
 
 // Returns the character that a backslash and this letter stand for, or 0 if there is none.
@@ -147,24 +128,12 @@ char MeaningOf(char letter) {
   }
 }
 
-int HexDigit(char c) {
-  if (IsDigit(c)) return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 constexpr uint32_t kNoCode = ~uint32_t{0};
 
 // Returns the UTF-16 code unit of the "\uXXXX" escape at `at`, or kNoCode if there is none.
 uint32_t UnitAt(const char* at, const char* end) {
   if (end - at < 6 || at[0] != '\\' || at[1] != 'u') return kNoCode;
-  uint32_t unit = 0;
-  for (int i = 2; i < 6; ++i) {
-    const int digit = HexDigit(at[i]);
-    if (digit < 0) return kNoCode;
-    unit = unit << 4 | static_cast<uint32_t>(digit);
-  }
-  return unit;
+  return ParseNumber<uint32_t>({at + 2, 4}, 16).value_or(kNoCode);
 }
 
 bool IsFirstSurrogate(uint32_t unit) { return unit >= 0xD800 && unit <= 0xDBFF; }
@@ -474,7 +443,7 @@ const char* Scanner::TakeEscape(const char* at, char** out) const {
   if (at[1] == 'u') {
     const uint32_t code = TakeCode(&at, end_);
     if (code == kNoCode) return nullptr;
-    *out = AppendUtf8(code, *out);
+    *out = WriteUtf8(code, *out);
     return at;
   }
   const char meaning = MeaningOf(at[1]);

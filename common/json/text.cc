@@ -11,6 +11,7 @@
 #include "common/json/eight_bytes.h"
 #include "common/json/integer.h"
 #include "common/json/json.h"
+#include "common/json/skip.h"
 #include "common/json/text_end.h"
 
 namespace tidemark::json {
@@ -65,14 +66,6 @@ void AppendEscape(char c, std::string* out) {
   }
 }
 
-// Returns the position after the string whose opening quote is at `begin`.
-size_t EndOfString(std::string_view text, size_t begin) {
-  TM_ASSERT(text[begin] == '"');
-  size_t i = begin + 1;
-  while (i < text.size() && text[i] != '"') i += text[i] == '\\' ? 2 : 1;
-  return i < text.size() ? i + 1 : text.size();
-}
-
 // Only arrays and objects contain separators.
 bool MayHaveSeparators(std::string_view canonical) {
   return canonical.starts_with('[') || canonical.starts_with('{');
@@ -120,7 +113,7 @@ void AppendSpacedText(std::string_view canonical, std::string* out) {
   size_t copied = 0;
   for (size_t i = 0; i < canonical.size();) {
     char c = canonical[i];
-    i = c == '"' ? EndOfString(canonical, i) : i + 1;
+    i = c == '"' ? SkipString(canonical, i) : i + 1;
     if (c != ':' && c != ',') continue;
     out->append(canonical, copied, i - copied);
     out->push_back(' ');

@@ -2,9 +2,8 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/merged.bzl", "merged")
 
-package(default_visibility = ["//visibility:public"])
+package(default_visibility = ["//:__subpackages__"])
 
 cc_library(
     name = "address",
@@ -42,14 +41,6 @@ bundled_library(
         ":clock",
         "//common/base",
         "//third_party:absl",
-    ],
-)
-
-merged(
-    into = ":connection",
-    names = [
-        "event_loop",
-        "sockets",
     ],
 )
 

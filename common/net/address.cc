@@ -2,26 +2,18 @@
 
 #include <arpa/inet.h>
 
-#include <charconv>
 #include <optional>
 #include <system_error>
 
 #include "absl/status/status.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::net {
 namespace {
 
 constexpr size_t kMaxHostBytes = 253;  // the maximum length of a DNS name
-
-std::optional<uint16_t> PortOf(std::string_view digits) {
-  uint16_t port = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto [read, error] = std::from_chars(digits.data(), end, port);
-  if (read != end || error != std::errc()) return std::nullopt;
-  return port;
-}
 
 absl::Status Expected(std::string_view text, std::string_view what) {
   return absl::InvalidArgumentError(Concat("\"", OneLine(text, 100), "\" is no address: ", what));
@@ -56,7 +48,7 @@ absl::StatusOr<Address> ParseAddress(std::string_view text, uint16_t default_por
   }
   if (rest.empty()) return Address{std::string(host), default_port};
   const std::optional<uint16_t> port =
-      rest.starts_with(':') ? PortOf(rest.substr(1)) : std::nullopt;
+      rest.starts_with(':') ? ParseNumber<uint16_t>(rest.substr(1)) : std::nullopt;
   if (!port) return Expected(text, "the port must be a number from 0 to 65535, after a colon");
   return Address{std::string(host), *port};
 }

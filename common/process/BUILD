@@ -1,9 +1,8 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "sources")
-load("//:tools/merged.bzl", "merged")
 
-package(default_visibility = ["//visibility:public"])
+package(default_visibility = ["//:__subpackages__"])
 
 bundled_library(
     name = "process",
@@ -18,23 +17,10 @@ bundled_library(
     linkopts = ["-pthread"],
     deps = [
         "//common/base",
+        "//common/posix",
         "//common/text",
         "//third_party:absl",
         "//third_party:cli11",
-    ],
-)
-
-merged(
-    into = ":process",
-    names = [
-        "help_text",
-        "names",
-        "processors",
-        "program",
-        "progress",
-        "standard_streams",
-        "typed_values",
-        "workspace_path",
     ],
 )
 

@@ -1,6 +1,5 @@
 #include "common/process/help_text.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <utility>
@@ -10,7 +9,9 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "common/base/concat.h"
+#include "common/base/utf8.h"
 #include "common/process/units.h"
+#include "common/text/word_wrap.h"
 
 namespace tidemark {
 namespace {
@@ -18,11 +19,6 @@ namespace {
 constexpr size_t kTextColumn = 30;  // packaging/manuals.py relies on this column
 constexpr size_t kLineWidth = 100;
 constexpr std::string_view kNoMax = "1000000000";  // the upper bound of AtLeast (counts.h)
-
-size_t Width(std::string_view utf8) {
-  return static_cast<size_t>(
-      std::ranges::count_if(utf8, [](char c) { return (c & 0xC0) != 0x80; }));
-}
 
 // Removes a CLI11 check such as ":INT in [1 - 9]" from `*type`, and returns the text between
 // `opening` and `closing`.
@@ -67,21 +63,15 @@ std::string HelpEntry(const OptionHelp& option) {
 
 std::string HelpEntry(std::string_view left, std::string_view text) {
   std::string lines = Concat("  ", left);
-  size_t column = Width(lines);
+  const std::string wrapped = WrapWords(text, kTextColumn, kLineWidth);
+  if (wrapped.empty()) return lines + "\n";
   // Start the text on a new line unless at least two spaces can separate the columns.
-  if (lines.size() + 2 > kTextColumn) column = kLineWidth;
-  const std::vector<std::string> words =
-      absl::StrSplit(std::string(text), absl::ByAnyChar(" \n"), absl::SkipEmpty());
-  for (const std::string& word : words) {
-    if (column > kTextColumn && column + 1 + Width(word) > kLineWidth) {
-      lines += '\n';
-      column = 0;
-    }
-    const size_t spaces = column < kTextColumn ? kTextColumn - column : 1;
-    lines.append(spaces, ' ').append(word);
-    column += spaces + Width(word);
+  if (lines.size() + 2 > kTextColumn) {
+    lines.append("\n").append(kTextColumn, ' ');
+  } else {
+    lines.append(kTextColumn - CountCodePoints(lines), ' ');
   }
-  return lines + "\n";
+  return Concat(lines, wrapped, "\n");
 }
 
 }  // namespace tidemark

@@ -1,7 +1,6 @@
 #include "common/process/progress.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -11,12 +10,14 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
-#include <cstdlib>
 #include <new>
 #include <utility>
 
 #include "common/base/concat.h"
 #include "common/base/mutex.h"
+#include "common/base/utf8.h"
+#include "common/posix/signals.h"
+#include "common/posix/terminal.h"
 #include "common/text/one_line.h"
 
 namespace tidemark {
@@ -56,19 +57,11 @@ struct Told {
   SharedText part;
 };
 
-bool CanRedraw() {
-  const char* const kind = std::getenv("TERM");
-  return isatty(STDERR_FILENO) != 0 && (kind == nullptr || std::string_view(kind) != "dumb");
-}
-
 // Truncates `line` to the terminal's width, because a wrapped line could not be erased.
-std::string CutToTerminal(std::string line) {
+std::string CutToTerminal(std::string_view line) {
   winsize size = {};
   const bool known = ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
-  size_t end = known ? size.ws_col - 1U : 79;
-  while (end > 0 && end < line.size() && (line[end] & 0xC0) == 0x80) --end;
-  line.resize(std::min(end, line.size()));
-  return line;
+  return Truncated(line, known ? size.ws_col - 1U : 79, "");
 }
 
 // Writes to stderr without stdio, because a concurrently forked child would inherit stdio's lock.
@@ -91,12 +84,10 @@ class Progress::Ticker {
     // that the thread holds, such as in AddressSanitizer's malloc, and hang.
     [[maybe_unused]] static const int registered =
         pthread_atfork([] { mutex_.lock(); }, [] { mutex_.unlock(); }, [] { mutex_.unlock(); });
-    // Block all signals in the new thread, because the command may read them from a signalfd.
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    runs_ = pthread_create(&thread_, nullptr, &Ticker::Main, this) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    {
+      const SignalsBlocked blocked;  // the command may read them from a signalfd
+      runs_ = pthread_create(&thread_, nullptr, &Ticker::Main, this) == 0;
+    }
     MutexLock lock(mutex_);
     while (runs_ && !started_) changed_.wait(lock);
   }
@@ -156,7 +147,7 @@ class Progress::Ticker {
   }
 
   const std::string name_;
-  const bool terminal_ = CanRedraw();
+  const bool terminal_ = UnderstandsEscapes(STDERR_FILENO);
   const Clock::time_point began_ = Clock::now();
   Told* told_ = nullptr;
   pthread_t thread_ = {};

@@ -2,9 +2,8 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/merged.bzl", "merged")
 
-package(default_visibility = ["//visibility:public"])
+package(default_visibility = ["//:__subpackages__"])
 
 FILES = sources([
     "atomic_file.*",
@@ -21,20 +20,9 @@ bundled_library(
     deps = [
         ":text",
         "//common/base",
+        "//common/posix",
         "//third_party:absl",
         "//third_party:xxhash",
-    ],
-)
-
-merged(
-    into = ":files",
-    names = [
-        "atomic_file",
-        "file_name",
-        "seekable_input",
-        "streams",
-        "text_file",
-        "whole_file",
     ],
 )
 
@@ -42,15 +30,9 @@ merged(
 bundled_library(
     name = "text",
     srcs = sources(exclude = FILES + ["spelling.h"]),
-    deps = ["//common/base"],
-)
-
-merged(
-    into = ":text",
-    names = [
-        "line_splitter",
-        "packed_format",
-        "xml_text",
+    deps = [
+        "//common/base",
+        "//third_party:absl",
     ],
 )
 

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <linux/limits.h>
-#include <poll.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/posix/descriptors.h"
 #include "common/text/streams.h"
 
 namespace tidemark {
@@ -90,17 +90,7 @@ AtomicFile::~AtomicFile() {
 }
 
 void AtomicFile::Write(std::string_view text) {
-  while (status_.ok() && !text.empty()) {
-    const ssize_t wrote = write(fd_, text.data(), text.size());
-    if (wrote >= 0) {
-      text.remove_prefix(static_cast<size_t>(wrote));
-    } else if (errno == EAGAIN) {  // another process has made the stream non-blocking
-      pollfd room = {fd_, POLLOUT, 0};
-      poll(&room, 1, -1);
-    } else {
-      Check(errno == EINTR);
-    }
-  }
+  if (status_.ok()) Check(WriteAll(fd_, text));
 }
 
 void AtomicFile::Complete() {

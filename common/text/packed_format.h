@@ -1,5 +1,5 @@
-// Recognizes files that are compressed, archived or encrypted, so that a reader can name the cause
-// instead of calling them malformed.
+// Recognizes compressed files, so that a reader can name the cause instead of calling them
+// malformed.
 #ifndef TIDEMARK_COMMON_TEXT_PACKED_FORMAT_H_
 #define TIDEMARK_COMMON_TEXT_PACKED_FORMAT_H_
 

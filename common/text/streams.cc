@@ -5,10 +5,11 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <charconv>
 #include <cstdio>
 #include <filesystem>
 #include <system_error>
+
+#include "common/base/parse_number.h"
 
 namespace tidemark {
 namespace {
@@ -20,15 +21,13 @@ int original_stdout = STDOUT_FILENO;  // the real stdout, even after ReserveStdo
 int Duplicate(int fd) { return fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1); }
 
 std::optional<int> DescriptorAt(const fs::path& path) {
-  const std::string name = path.filename();
-  int fd = 0;
-  const auto [end, problem] = std::from_chars(name.data(), name.data() + name.size(), fd);
-  if (problem != std::errc() || end != name.data() + name.size()) return std::nullopt;
+  const std::optional<int> fd = ParseNumber<int>(path.filename().string());
+  if (!fd) return std::nullopt;
   std::error_code error;
   const fs::path folder = fs::canonical(path.parent_path() / ".", error);
   const bool is_own = path.parent_path() == "/proc/self/fd" || path.parent_path() == "/dev/fd" ||
                       (!error && folder == fs::canonical("/proc/self/fd", error));
-  return is_own ? std::optional(fd) : std::nullopt;
+  return is_own ? fd : std::nullopt;
 }
 
 std::optional<int> OutputNamed(const std::string& path) {

@@ -1,9 +1,12 @@
 #include "common/text/text_file.h"
 
 #include <algorithm>
+#include <fstream>
 
 #include "absl/status/status.h"
 #include "common/base/concat.h"
+#include "common/text/packed_format.h"
+#include "common/text/trimmed.h"
 #include "common/text/whole_file.h"
 
 namespace tidemark {
@@ -17,29 +20,12 @@ std::string_view WithoutMarks(std::string_view line) {
   return line;
 }
 
-// Returns an error message if `line` is UTF-16 or UTF-32, judging by a byte-order mark or by zero
-// bytes at its start. Each line is checked, because PowerShell's >> appends UTF-16 to any file.
-std::string_view ProblemOf(std::string_view line) {
-  if (line.size() < 2 || (line[0] > 0 && line[0] < 0x7F && line[1] != 0)) return "";
-  std::string zeros(line.substr(0, 4));
-  for (char& c : zeros) c = c == 0 ? '0' : 'x';
-  if (line.starts_with("\xFF\xFE\0\0"sv) || line.starts_with("\0\0\xFE\xFF"sv) || zeros == "x000" ||
-      zeros == "000x") {
-    return "the text is UTF-32; save it as UTF-8";
-  }
-  if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF") || zeros == "x0x0" ||
-      zeros == "0x0x") {
-    return "the text is UTF-16; save it as UTF-8";
-  }
-  return "";
-}
-
 // Passes the lines in `raw`, which has no LF, to `handler`, and counts them in `*number`. If
 // `whole` is true, the file has no LFs at all, so each CR ends a line. Otherwise a CR may be part
 // of a comment or value.
 template <typename Handler>
 void Split(const LineSplitter::Line& raw, bool whole, size_t* number, const Handler& handler) {
-  const std::string_view problem = ProblemOf(raw.text);
+  const std::string_view problem = WideEncodingProblem(raw.text);
   if (raw.truncated || !problem.empty()) {
     return handler({WithoutMarks(raw.text), raw.text, ++*number, raw.truncated, problem});
   }
@@ -60,6 +46,23 @@ void Hand(const LineSplitter::Line& raw, bool whole, size_t* number,
 }
 
 }  // namespace
+
+// Judges by a byte-order mark or by zero bytes at the start. Each line of a file is checked,
+// because PowerShell's >> appends UTF-16 to any file.
+std::string_view WideEncodingProblem(std::string_view line) {
+  if (line.size() < 2 || (line[0] > 0 && line[0] < 0x7F && line[1] != 0)) return "";
+  std::string zeros(line.substr(0, 4));
+  for (char& c : zeros) c = c == 0 ? '0' : 'x';
+  if (line.starts_with("\xFF\xFE\0\0"sv) || line.starts_with("\0\0\xFE\xFF"sv) || zeros == "x000" ||
+      zeros == "000x") {
+    return "the text is UTF-32; save it as UTF-8";
+  }
+  if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF") || zeros == "x0x0" ||
+      zeros == "0x0x") {
+    return "the text is UTF-16; save it as UTF-8";
+  }
+  return "";
+}
 
 TextStream::TextStream(size_t max_line_bytes, const LineSplitter::LimitOverride& limit_override)
     : lines_(max_line_bytes, [limit_override](std::string_view beginning) {
@@ -93,6 +96,13 @@ std::vector<TextLine> TextLines(std::string_view bytes) {
   return lines;
 }
 
+std::string_view FirstLineThatIsNoComment(std::string_view bytes) {
+  for (const TextLine& line : TextLines(bytes)) {
+    if (!Trimmed(line.text).starts_with('#')) return Trimmed(line.text);
+  }
+  return "";
+}
+
 absl::StatusOr<std::string> CleanText(std::string_view bytes) {
   std::string text;
   text.reserve(bytes.size() + 1);
@@ -113,6 +123,13 @@ absl::StatusOr<std::string> ReadTextFile(const std::string& path) {
   absl::StatusOr<std::string> text = CleanText(*bytes);
   if (text.ok()) return text;
   return absl::InvalidArgumentError(Concat(path, ":", std::string(text.status().message())));
+}
+
+std::string ReadFileBeginning(const std::string& path) {
+  std::string bytes(kFormatBytes, '\0');
+  std::ifstream file(path);
+  bytes.resize(static_cast<size_t>(file.read(bytes.data(), kFormatBytes).gcount()));
+  return bytes;
 }
 
 }  // namespace tidemark

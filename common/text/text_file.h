@@ -43,6 +43,9 @@ class TextStream {
   size_t number_ = 0;  // the number of the last line
 };
 
+// Returns an error message if `line` is UTF-16 or UTF-32, and otherwise "".
+std::string_view WideEncodingProblem(std::string_view line);
+
 // Returns `line` without trailing spaces, tabs and CRs.
 constexpr std::string_view WithoutLastBlanks(std::string_view line) {
   return line.substr(0, line.find_last_not_of(" \t\r") + 1);
@@ -53,12 +56,19 @@ std::vector<TextLine> AllTextLines(std::string_view bytes);
 // Like AllTextLines, but omits empty lines.
 std::vector<TextLine> TextLines(std::string_view bytes);
 
+// Returns the first line that does not begin with #, without surrounding white space, or "" if
+// there is none. This is how a file holds an access token.
+std::string_view FirstLineThatIsNoComment(std::string_view bytes);
+
 // Returns the text with normalized lines, each ending in LF. Empty lines are kept, except at the
 // end, so that line numbers are preserved. An error message begins with its line number.
 absl::StatusOr<std::string> CleanText(std::string_view bytes);
 
 // Returns the CleanText of the file at `path`. An error names the file.
 absl::StatusOr<std::string> ReadTextFile(const std::string& path);
+
+// Returns enough of a file to recognize its format, or "" if it cannot be read.
+std::string ReadFileBeginning(const std::string& path);
 
 }  // namespace tidemark
 

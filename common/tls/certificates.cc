@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/text_file.h"
@@ -286,9 +287,7 @@ Validity ValidityOf(const X509* certificate) {
 }
 
 std::string DateOf(std::time_t time) {
-  std::tm parts = {};
-  char text[32];
-  return {text, std::strftime(text, sizeof text, "%F %T UTC", gmtime_r(&time, &parts))};
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", absl::FromTimeT(time), absl::UTCTimeZone());
 }
 
 std::vector<std::string> UrisOf(const X509* certificate) {

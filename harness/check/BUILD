@@ -1,5 +1,4 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = ["//:harness_users"])
 
@@ -13,11 +12,6 @@ bundled_library(
         "//common/text",
         "//third_party:absl",
     ],
-)
-
-merged(
-    into = ":checkers",
-    names = ["history"],
 )
 
 bundled_library(

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/base/utf8.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::check {
@@ -133,9 +134,7 @@ std::string ValueText(const History& history, TextId value) {
   if (value == kMissing) return "nothing";
   const std::string& text = history.Text(value);
   if (text.size() <= kMax) return text;
-  size_t tail = text.size() - kMax / 2;
-  // Skip UTF-8 continuation bytes.
-  while ((static_cast<unsigned char>(text[tail]) & 0xC0) == 0x80) ++tail;
+  const size_t tail = BoundaryAtOrAfter(text, text.size() - kMax / 2);
   return Concat(OneLine(text, kMax / 2), text.substr(tail), " (", text.size(), " bytes)");
 }
 

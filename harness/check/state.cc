@@ -1,10 +1,10 @@
 #include "harness/check/state.h"
 
 #include <algorithm>
-#include <charconv>
 #include <system_error>
 
 #include "absl/container/flat_hash_map.h"
+#include "common/base/parse_number.h"
 #include "harness/check/list_text.h"
 #include "harness/check/operation.h"
 #include "harness/check/written.h"
@@ -28,12 +28,7 @@ State EmptyList() { return HashOn(kBasis, "["); }
 
 }  // namespace
 
-std::optional<int64_t> IntegerIn(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
+std::optional<int64_t> IntegerIn(std::string_view text) { return ParseNumber<int64_t>(text); }
 
 Model::Model(const History& history) : history_(history), list_keys_(ListKeys(history)) {
   for (TextId id = 1; id < history.texts() && null_ == kMissing; ++id) {

@@ -14,6 +14,7 @@ bundled_library(
         "//common/base",
         "//common/base:abort_report",
         "//common/json",
+        "//common/posix",
         "//common/process",
         "//common/text",
         "//common/text:files",

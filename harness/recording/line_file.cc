@@ -16,6 +16,7 @@
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/json/object_writer.h"
+#include "common/posix/descriptors.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/streams.h"
@@ -124,16 +125,10 @@ void LineFile::TakeName(const std::string& node) {
 }
 
 void LineFile::Write(std::string_view text) {
-  while (!text.empty() && fd_ >= 0) {
-    const ssize_t written = write(fd_, text.data(), text.size());
-    if (written > 0) {
-      text.remove_prefix(static_cast<size_t>(written));
-    } else if (errno != EINTR) {
-      PrintFatalMessage(Concat(NameOf(Program::kHarness), " record: cannot write ", path_, ": ",
-                               std::strerror(errno), ". The node goes on without it\n"));
-      close(std::exchange(fd_, -1));
-    }
-  }
+  if (fd_ < 0 || WriteAll(fd_, text)) return;
+  PrintFatalMessage(Concat(NameOf(Program::kHarness), " record: cannot write ", path_, ": ",
+                           std::strerror(errno), ". The node goes on without it\n"));
+  close(std::exchange(fd_, -1));
 }
 
 }  // namespace tidemark::recording

@@ -1,6 +1,5 @@
 #include "harness/recording/pass_through.h"
 
-#include <fcntl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -8,11 +7,11 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
-#include <optional>
 #include <string_view>
 #include <thread>
 
 #include "common/base/concat.h"
+#include "common/posix/descriptors.h"
 #include "common/text/line_splitter.h"
 #include "harness/recording/line_file.h"
 
@@ -20,26 +19,6 @@ namespace tidemark::recording {
 namespace {
 
 constexpr size_t kMaxLine = size_t{64} << 20;
-
-struct Pipe {
-  int read_end = -1;
-  int write_end = -1;
-};
-
-std::optional<Pipe> MakePipe() {
-  int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return std::nullopt;
-  return Pipe{ends[0], ends[1]};
-}
-
-bool WriteAll(int fd, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = write(fd, bytes.data(), bytes.size());
-    if (written < 0 && errno != EINTR) return false;
-    if (written > 0) bytes.remove_prefix(static_cast<size_t>(written));
-  }
-  return true;
-}
 
 // Copies and records bytes until EOF or an error. Then closes both descriptors, so that each side
 // sees that the other is gone.
@@ -102,13 +81,12 @@ absl::Status BecomeRecorded(const std::vector<std::string>& command, const std::
   for (const std::string& word : command) ConcatTo(&words, words.empty() ? "" : " ", word);
   LineFile file(path, words);
   if (absl::Status created = file.Create(); !created.ok()) return created;
-  const std::optional<Pipe> in = MakePipe();
-  const std::optional<Pipe> out = MakePipe();
-  if (!in || !out) return Failed("make a pipe");
-  if (absl::Status copying = StartCopying(*in, *out, &file); !copying.ok()) return copying;
+  Pipe in, out;
+  if (in.Open() != 0 || out.Open() != 0) return Failed("make a pipe");
+  if (absl::Status copying = StartCopying(in, out, &file); !copying.ok()) return copying;
   std::signal(SIGXFSZ, SIG_DFL);  // undo BeginProgram's SIG_IGN
-  dup2(in->read_end, STDIN_FILENO);
-  dup2(out->write_end, STDOUT_FILENO);
+  dup2(in.read_end, STDIN_FILENO);
+  dup2(out.write_end, STDOUT_FILENO);
   std::vector<char*> arguments;
   for (const std::string& word : command) arguments.push_back(const_cast<char*>(word.c_str()));
   arguments.push_back(nullptr);

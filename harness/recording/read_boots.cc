@@ -1,7 +1,6 @@
 #include "harness/recording/read_boots.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <deque>
 #include <filesystem>
@@ -17,6 +16,7 @@
 
 #include "absl/status/status.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/process/progress.h"
@@ -73,7 +73,7 @@ bool ShowsOwnNode(const json::Json& message, Boot* boot) {
   const std::string incarnation = TextAt(*body, "incarnation");
   const bool of_peer = type == "request_bootstrap" || body->Find("to_incarnation") != nullptr;
   if (of_peer && incarnation.size() == 16) {
-    std::from_chars(incarnation.data(), incarnation.data() + 16, boot->incarnation, 16);
+    boot->incarnation = ParseNumber<uint64_t>(incarnation, 16).value_or(0);
     return true;
   }
   // A single node sends no peer messages, so recognize it by its session token's format.
@@ -322,11 +322,9 @@ void LeaveOutRepeats(Boots* read) {
 std::optional<std::pair<std::string, uint64_t>> Numbered(const std::string& path) {
   const size_t dot = path.rfind('.');
   if (dot == path.npos) return std::nullopt;
-  uint64_t number = 0;
-  const char* const end = path.data() + path.size();
-  const auto [read, error] = std::from_chars(path.data() + dot + 1, end, number);
-  if (error != std::errc() || read != end) return std::nullopt;
-  return std::pair(path.substr(0, dot), number);
+  const std::optional<uint64_t> number = ParseNumber<uint64_t>(path.substr(dot + 1));
+  if (!number) return std::nullopt;
+  return std::pair(path.substr(0, dot), *number);
 }
 
 // Returns the canonical absolute path, so that different spellings compare equal.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "common/base/utf8.h"
+
 namespace tidemark::report {
 namespace {
 
@@ -17,7 +19,7 @@ std::vector<std::string> PartsOf(std::string_view text, std::string_view carets)
       parts.emplace_back();
       continue;
     }
-    if (!carets.empty() && (static_cast<unsigned char>(text[i]) & 0xc0) != 0x80) {
+    if (!carets.empty() && !IsContinuationByte(text[i])) {
       const bool marked = column < carets.size() && carets[column] == '^';
       if (marked != (parts.size() % 2 == 0)) parts.emplace_back();
       ++column;

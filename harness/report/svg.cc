@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/base/concat.h"
+#include "common/base/utf8.h"
 #include "harness/report/groups.h"
 #include "harness/report/page_files.h"
 #include "harness/report/svg_labels.h"
@@ -161,9 +162,7 @@ class SvgRenderer {
     while (!text.empty()) {
       size_t end = std::min(text.size(), static_cast<size_t>(width_ / kLetterWidth));
       const auto fits = [&] {
-        const bool whole =
-            end == text.size() || (static_cast<unsigned char>(text[end]) & 0xc0) != 0x80;
-        return whole && TextWidth(text.substr(0, end)) < width_ - 20;
+        return BoundaryAtOrAfter(text, end) == end && TextWidth(text.substr(0, end)) < width_ - 20;
       };
       while (end > 1 && !fits()) --end;
       const size_t space = text.rfind(' ', end - 1);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/concat.h"
+#include "common/base/utf8.h"
 #include "common/text/one_line.h"
 #include "common/text/xml_text.h"
 
@@ -11,9 +12,8 @@ namespace tidemark::report {
 int64_t TextWidth(std::string_view text) {
   int64_t letters = 0;
   for (const char c : OneLine(text)) {
-    const auto byte = static_cast<unsigned char>(c);
     // From U+3000 on, most characters are twice as wide.
-    if ((byte & 0xc0) != 0x80) letters += byte >= 0xe3 ? 2 : 1;
+    if (!IsContinuationByte(c)) letters += static_cast<unsigned char>(c) >= 0xe3 ? 2 : 1;
   }
   return letters * kLetterWidth;
 }

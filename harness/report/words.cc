@@ -3,14 +3,13 @@
 #include <algorithm>
 
 #include "common/base/concat.h"
+#include "common/base/utf8.h"
 #include "harness/workload/clients.h"
 
 namespace tidemark::report {
 namespace {
 
 using json::Json;
-
-bool ContinuesCharacter(char c) { return (static_cast<unsigned char>(c) & 0xc0) == 0x80; }
 
 std::string ValueAt(const Json& object, std::string_view key) {
   const Json* const value = object.Find(key);
@@ -106,11 +105,8 @@ std::string Counted(uint64_t count, std::string_view thing) {
 
 std::string Shortened(std::string_view text, size_t max) {
   if (text.size() <= max) return std::string(text);
-  size_t head = max / 2;
-  size_t tail = text.size() - max / 2;
-  while (head > 0 && ContinuesCharacter(text[head])) --head;
-  while (tail < text.size() && ContinuesCharacter(text[tail])) ++tail;
-  return Concat(text.substr(0, head), "…", text.substr(tail));
+  return Concat(Truncated(text, max / 2, "…"),
+                text.substr(BoundaryAtOrAfter(text, text.size() - max / 2)));
 }
 
 }  // namespace tidemark::report

@@ -49,6 +49,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/posix",
         "//common/process",
         "//common/process:interrupt",
         "//common/text",

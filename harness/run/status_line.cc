@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include <cstdio>
-#include <cstdlib>
 
+#include "common/posix/terminal.h"
 #include "harness/workload/trial.h"
 
 namespace tidemark::run {
@@ -12,15 +12,10 @@ namespace {
 
 constexpr Duration kMaxSilence = Duration::Millis(2000);
 
-bool CanEraseLines() {
-  const char* const kind = std::getenv("TERM");
-  return isatty(STDERR_FILENO) != 0 && kind != nullptr && std::string_view(kind) != "dumb";
-}
-
 }  // namespace
 
 StatusLine::StatusLine(std::string_view workload)
-    : workload_(workload), on_terminal_(CanEraseLines()) {}
+    : workload_(workload), on_terminal_(UnderstandsEscapes(STDERR_FILENO)) {}
 
 Duration StatusLine::Elapsed() const {
   return {std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::steady_clock::now() -

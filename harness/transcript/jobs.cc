@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
-#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -25,6 +24,8 @@
 #include "cluster/spawn.h"
 #include "cluster/temp_dir.h"
 #include "common/base/concat.h"
+#include "common/posix/descriptors.h"
+#include "common/posix/signals.h"
 #include "common/process/interrupt.h"
 #include "common/process/processors.h"
 
@@ -36,13 +37,7 @@ using Clock = std::chrono::steady_clock;
 // Receives the signals that mean "stop" through a descriptor that can be polled.
 class StopSignals {
  public:
-  StopSignals() {
-    sigset_t signals;
-    sigemptyset(&signals);
-    for (int signal : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&signals, signal);
-    sigprocmask(SIG_BLOCK, &signals, &before_);
-    fd_ = signalfd(-1, &signals, SFD_CLOEXEC);
-  }
+  StopSignals() : fd_(BlockAndOpenSignalFd(SignalSet({SIGINT, SIGTERM, SIGHUP}), 0, &before_)) {}
   StopSignals(const StopSignals&) = delete;
   StopSignals& operator=(const StopSignals&) = delete;
   ~StopSignals() {
@@ -78,14 +73,6 @@ struct JobEnd {
   size_t warnings = 0;
   size_t text_bytes = 0;
 };
-
-void WriteAll(int fd, std::string_view text) {
-  while (!text.empty()) {
-    ssize_t wrote = write(fd, text.data(), text.size());
-    if (wrote < 0 && errno != EINTR) return;
-    if (wrote > 0) text.remove_prefix(static_cast<size_t>(wrote));
-  }
-}
 
 template <typename T>
 std::string BytesOf(const T& value) {

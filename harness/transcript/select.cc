@@ -1,12 +1,12 @@
 #include "harness/transcript/select.h"
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <optional>
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/json/json.h"
 #include "common/text/text_file.h"
 #include "harness/transcript/lines.h"
@@ -65,19 +65,13 @@ absl::Status Keep(std::string_view what, const std::vector<std::string>& texts,
   return absl::OkStatus();
 }
 
-std::optional<size_t> Number(std::string_view text) {
-  size_t number = 0;
-  const auto end = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (end.ec != std::errc() || end.ptr != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 }  // namespace
 
 absl::StatusOr<Shard> ParseShard(std::string_view text) {
   const size_t slash = std::min(text.find('/'), text.size());
-  const std::optional<size_t> number = Number(text.substr(0, slash));
-  const std::optional<size_t> count = Number(text.substr(std::min(slash + 1, text.size())));
+  const std::optional<size_t> number = ParseNumber<size_t>(text.substr(0, slash));
+  const std::optional<size_t> count =
+      ParseNumber<size_t>(text.substr(std::min(slash + 1, text.size())));
   if (number && count && *number >= 1 && *number <= *count) return Shard{*number, *count};
   return absl::InvalidArgumentError(
       Concat("\"", text, "\" is not a shard: write 2/5 for the second of five"));

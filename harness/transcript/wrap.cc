@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/utf8.h"
 #include "harness/transcript/lines.h"
 
 namespace tidemark::transcript {
@@ -10,11 +11,7 @@ namespace {
 // Returns the byte length of the UTF-8 character or colour escape sequence that starts `text`.
 size_t PieceLength(std::string_view text) {
   if (text.substr(0, 2) == "\033[") return std::min(text.find('m'), text.size() - 1) + 1;
-  size_t length = 1;
-  while (length < text.size() && (static_cast<unsigned char>(text[length]) & 0xc0) == 0x80) {
-    ++length;
-  }
-  return length;
+  return BoundaryAtOrAfter(text, 1);
 }
 
 void AppendWrapped(std::string_view line, size_t columns, size_t indent, std::string* out) {

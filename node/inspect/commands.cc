@@ -15,6 +15,7 @@
 #include "common/text/one_line.h"
 #include "common/text/packed_format.h"
 #include "common/text/seekable_input.h"
+#include "common/text/text_file.h"
 #include "node/inspect/check.h"
 #include "node/inspect/dump_lines.h"
 #include "node/inspect/node_directories.h"
@@ -49,9 +50,7 @@ int ExitStatusOf(bool damaged, bool in_use) {
 // Returns an error if the input is unreadable or has to be unpacked first.
 absl::Status StatusOf(const SeekableInput& input) {
   if (!input.status().ok()) return input.status();
-  std::string bytes(kFormatBytes, '\0');
-  std::ifstream(input.path()).read(bytes.data(), kFormatBytes);
-  const std::string packed = DescribePackedFormat(bytes);
+  const std::string packed = DescribePackedFormat(ReadFileBeginning(input.path()));
   if (packed.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(Concat("the backup is ", packed));
 }

@@ -1,11 +1,11 @@
 // Key versions, conditional writes and expiry, which need cluster feature level 2
 // (docs/internals/consensus.md, versions and expiry).
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
 
 #include "common/base/assert.h"
+#include "common/base/parse_number.h"
 #include "node/kv/state_machine.h"
 
 namespace tidemark::kv {
@@ -56,12 +56,7 @@ class TickBudget {
 
 // Parses the log index in a transaction's condition. Returns nullopt if a faulty peer sent a
 // non-number.
-std::optional<LogIndex> IndexIn(const std::string& text) {
-  LogIndex index = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), index);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return index;
-}
+std::optional<LogIndex> IndexIn(const std::string& text) { return ParseNumber<LogIndex>(text); }
 
 }  // namespace
 

@@ -18,6 +18,7 @@ bundled_library(
         ":notice",
         "//common/base",
         "//common/json",
+        "//common/posix",
         "//common/text",
     ],
 )

@@ -1,10 +1,8 @@
 #include "node/logging/line.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
-#include <ctime>
 
+#include "absl/time/time.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/text/one_line.h"
@@ -15,14 +13,7 @@ namespace {
 // RFC 3339: 2026-11-28T19:24:46.123Z.
 std::string TimeText(int64_t unix_ms) {
   const int64_t ms = std::max<int64_t>(unix_ms, 0);  // the clock may be set to a time before 1970
-  const std::time_t seconds = ms / 1000;
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  std::array<char, 80> text{};
-  std::snprintf(text.data(), text.size(), "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", utc.tm_year + 1900,
-                utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec,
-                static_cast<int>(ms % 1000));
-  return text.data();
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(ms), absl::UTCTimeZone());
 }
 
 void AppendField(std::string_view name, std::string_view text, std::string* out) {

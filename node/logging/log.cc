@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/fatal_message.h"
+#include "common/posix/descriptors.h"
 #include "node/logging/journal.h"
 
 namespace tidemark::logging {

@@ -13,6 +13,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mutex.h"
+#include "common/posix/descriptors.h"
 
 namespace tidemark::logging {
 namespace {
@@ -20,21 +21,6 @@ namespace {
 constexpr std::chrono::milliseconds kBetweenLooks(5);
 
 }  // namespace
-
-bool WriteAll(int fd, std::string_view text) {
-  while (!text.empty()) {
-    const ssize_t written = write(fd, text.data(), text.size());
-    if (written >= 0) {
-      text.remove_prefix(static_cast<size_t>(written));
-    } else if (errno == EAGAIN) {
-      pollfd reader{fd, POLLOUT, 0};
-      poll(&reader, 1, -1);
-    } else if (errno != EINTR) {
-      return false;
-    }
-  }
-  return true;
-}
 
 struct Writer::State {
   State(int fd_in, const Options& options_in, Lost lost_in)

@@ -12,9 +12,6 @@
 
 namespace tidemark::logging {
 
-// Waits until all of `text` is written. Returns false if that is not possible.
-bool WriteAll(int fd, std::string_view text);
-
 // Puts lines into a queue, from which a separate thread writes them. Lines that do not fit into the
 // queue or cannot be written are dropped and counted. Their number is written as soon as lines can
 // be written again.

@@ -3,7 +3,6 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
-load("//:tools/merged.bzl", "merged")
 
 package(default_visibility = ["//:node_users"])
 
@@ -50,11 +49,6 @@ bundled_library(
     ],
 )
 
-merged(
-    into = ":roles",
-    names = ["access"],
-)
-
 # The ports for clients and peers.
 bundled_library(
     name = "connections",
@@ -82,16 +76,6 @@ bundled_library(
         "//protocol:codec",
         "//third_party:absl",
         "//third_party:zstd",
-    ],
-)
-
-merged(
-    into = ":connections",
-    names = [
-        "clients",
-        "mailbox",
-        "peers",
-        "security",
     ],
 )
 
@@ -129,6 +113,7 @@ bundled_library(
         "//common/net:address",
         "//common/net:connection",
         "//common/net:doorbell",
+        "//common/posix",
         "//common/process",
         "//common/process:cli_app",
         "//common/text",

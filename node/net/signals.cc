@@ -1,36 +1,19 @@
 #include "node/net/signals.h"
 
-#include <sys/signalfd.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <csignal>
-#include <initializer_list>
-#include <system_error>
+
+#include "common/posix/signals.h"
 
 namespace tidemark::net {
 namespace {
 
-sigset_t SetOf(std::initializer_list<int> numbers) {
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int number : numbers) sigaddset(&signals, number);
-  return signals;
-}
-
-sigset_t HandledSignals() { return SetOf({SIGTERM, SIGINT, SIGHUP}); }
-
-int BlockAndOpen() {
-  Signals::Block();
-  const sigset_t signals = HandledSignals();
-  const int fd = signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC);
-  if (fd < 0) throw std::system_error(errno, std::generic_category(), "no descriptor for signals");
-  return fd;
-}
+sigset_t HandledSignals() { return SignalSet({SIGTERM, SIGINT, SIGHUP}); }
 
 }  // namespace
 
-Signals::Signals() : fd_(BlockAndOpen()) {}
+Signals::Signals() : fd_(BlockAndOpenSignalFd(HandledSignals(), SFD_NONBLOCK)) {}
 Signals::~Signals() { close(fd_); }
 
 std::optional<Signals::Command> Signals::Next() {
@@ -48,7 +31,7 @@ bool Signals::StopIsPending() {
 void Signals::ExitOnStop() {
   Block();
   for (const int number : {SIGTERM, SIGINT}) std::signal(number, [](int) { _exit(0); });
-  const sigset_t stops = SetOf({SIGTERM, SIGINT});
+  const sigset_t stops = SignalSet({SIGTERM, SIGINT});
   pthread_sigmask(SIG_UNBLOCK, &stops, nullptr);
 }
 

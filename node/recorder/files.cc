@@ -1,12 +1,12 @@
 #include "node/recorder/files.h"
 
-#include <charconv>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/json/json.h"
 #include "common/json/object_writer.h"
 #include "node/recorder/codec.h"
@@ -33,11 +33,7 @@ Place Split(const std::string& path) {
 // Returns N if `name` is "<of>.N", the name of a file of the recording `of`.
 std::optional<uint64_t> NumberOf(std::string_view name, std::string_view of) {
   if (!name.starts_with(of) || name.size() < of.size() + 2 || name[of.size()] != '.') return {};
-  const std::string_view digits = name.substr(of.size() + 1);
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number);
-  if (error != std::errc() || end != digits.end()) return {};
-  return number;
+  return ParseNumber<uint64_t>(name.substr(of.size() + 1));
 }
 
 absl::StatusOr<uint32_t> FormatOf(const std::string& path, const json::Json& line) {

@@ -14,6 +14,7 @@ bundled_library(
         "//common/base",
         "//common/json",
         "//common/net:clock",
+        "//common/posix",
         "//common/text",
         "//common/text:files",
         "//node/disk_workers",

@@ -13,7 +13,7 @@ filegroup(
         "application.yaml",
         "sidecar.yaml",
     ] + glob(["tidemark/**"]),
-    visibility = ["//visibility:public"],
+    visibility = ["//:__subpackages__"],
 )
 
 # They are never cached, because they may have been skipped.

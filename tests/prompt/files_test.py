@@ -75,11 +75,11 @@ class Formats(unittest.TestCase):
         for given, cause in [
             (gzip.compress(row.encode()), "gzip"), (lzma.compress(row.encode()), "xz"), (row.encode("utf-16"), "UTF-16"),
             (row.encode("utf-16-le"), "UTF-16"), (f"[\n{row}]".encode("utf-16-le"), "UTF-16"), (row.encode("utf-32-be"), "UTF-32"),
-            ("key,value\r\na,1\r\n", "CSV"), ('"a"\t1\n', "TSV"), ("a=1\n", "KEY=VALUE"), ("- key: a\n", "YAML"), ("<html>", "HTML"),
+            ("key,value\r\na,1\r\n", "CSV"), ('"a"\t1\n', "TSV"), ("a=1\n", "KEY=VALUE"), ("- key: a\n", "`- key: a`"), ("<html>", "`<html>`"),
             ("# users\n" + row, "comments"), ('{"key": "a", // b\n"value": 1}', "comments"), (row.replace('"', "'"), "single quotes"),
             ("{“key”: “a”, “value”: 1}", "curly quote"), (row.replace("1", "NaN"), "no NaN"), (row.replace("1", "-Infinity"), "no Infinity"),
             (row.replace("1", "None"), "null"), ('{"header": {}, "kvs": []}', "etcdctl"), ('{"a": 1}', "to_entries"), ('[["a", 1]]', "not an object"),
-            ("```json\n" + row, "Markdown"), (row.replace("}", ", }"), "trailing comma"),
+            ("```json\n" + row, "not JSON at ````json`"), (row.replace("}", ", }"), "trailing comma"),
             ('[{"key": "a", "flags": 0, "value": "MQ=="}]', "Consul"), (self.node.client("backup", "/dev/stdout"), "a backup"),
         ]:
             with self.subTest(given=given[:40]):

@@ -58,10 +58,8 @@ class Newcomer(unittest.TestCase):
 
     def test_a_system_without_a_shell_is_not_told_to_install_anything(self):
         folder = self.copy_of_client()
-        for name in "libedit.so.0", "libedit.so.2":  # the loader finds these first, and gives up
-            (folder / name).touch()
         shown = self.prompt(folder, "help", f"record {folder}/saved", hidden="/bin")
-        self.assertRegex(shown, "(?s)no line editing.*which this system does not have")
+        self.assertIn("which this system does not have", shown)
         self.assertNotRegex(shown, "(?i)install|bazel|--replayable")
 
     def test_recording_is_suggested_where_the_harness_exists_or_can_be_built(self):

@@ -154,19 +154,6 @@ class Prompt(unittest.TestCase):
         self.terminal.until("value")
         self.writes("5Da", "avalue")
 
-    def test_without_libedit_the_prompt_reads_plain_lines(self) -> None:
-        folder = temporary_folder(self)
-        for name in "libedit.so.0", "libedit.so.2":    # the loader finds these first, and gives up
-            (folder / name).touch()
-        self.assertIn("Install libedit", self.start(NO_COLOR="1", LD_LIBRARY_PATH=folder))
-        self.writes("write k olx\x7fd", "old")
-        self.assertIn("nothing was done", self.enter("write k " + "x" * 5000))
-        self.terminal.process.send_signal(signal.SIGINT)
-        self.terminal.until(PROMPT)
-        self.assertEqual(self.enter("get k --raw"), "old\n")
-        self.terminal.press(b"\x04")
-        self.assertEqual(self.terminal.process.wait(), 0)
-
     def test_a_line_is_stored_as_it_was_typed_or_refused(self) -> None:
         self.start(NO_COLOR="1")
         self.writes("write k \ufffd", "\ufffd")

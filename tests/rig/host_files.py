@@ -36,7 +36,7 @@ def package_database() -> dict[str, str]:
     """Lists only the packages on which Tidemark's package depends, which keeps apt quick."""
     fields = "".join(f"{name}: ${{{name}}}\n" for name in ("Package", "Status", "Version", "Provides"))
     listed = subprocess.check_output(["dpkg-query", "-Wf", fields + "Architecture: all\nMaintainer: -\nDescription: -\n\n",
-                                      "libc6", "libssl3*", "libedit2", "passwd"], text=True)
+                                      "libc6", "libssl3*", "passwd"], text=True)
     listed = listed.replace("Provides: \n", "")
     packages = {entry.split()[1]: entry + "\n\n" for entry in listed.split("\n\n") if "ok installed" in entry}
     return {"var/lib/dpkg/status": "".join(packages.values())} | {f"var/lib/dpkg/info/{name}.list": "" for name in packages}

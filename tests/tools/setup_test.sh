@@ -66,7 +66,6 @@ takes() {
   [ "$(cut -d' ' -f1 machine/calls | uniq | paste -sd' ')" = "$1" ] || fail "expected calls of: $1"
 }
 takes apt-get 0 apt micromamba
-! grep -q asio machine/calls || fail 'Asio is required'
 takes 'sudo apt-get' 1000 apt sudo
 takes 'apt-get micromamba' 0 broken-apt micromamba
 takes mamba 0 mamba

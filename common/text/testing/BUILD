@@ -2,7 +2,7 @@ load("@rules_cc//cc:cc_library.bzl", "cc_library")
 
 package(
     default_testonly = True,
-    default_visibility = ["//visibility:public"],
+    default_visibility = ["//:__subpackages__"],
 )
 
 cc_library(

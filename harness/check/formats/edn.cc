@@ -1,6 +1,5 @@
 #include "harness/check/formats/edn.h"
 
-#include <charconv>
 #include <optional>
 #include <string>
 #include <utility>
@@ -9,6 +8,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/json/json.h"
 #include "harness/check/formats/edn_equality.h"
 #include "harness/check/formats/edn_reader.h"
@@ -26,12 +26,7 @@ absl::Status ErrorAt(const Edn& edn, std::string_view what) {
 }
 
 std::optional<uint64_t> WholeNumber(const Edn& edn) {
-  uint64_t number = 0;
-  const std::string text = Canonical(edn);
-  const char* const end = text.data() + text.size();
-  const auto [behind, error] = std::from_chars(text.data(), end, number);
-  const bool read = edn.kind == Edn::Kind::kNumber && error == std::errc() && behind == end;
-  return read ? std::optional(number) : std::nullopt;
+  return edn.kind == Edn::Kind::kNumber ? ParseNumber<uint64_t>(Canonical(edn)) : std::nullopt;
 }
 
 std::optional<Function> FunctionOf(const Edn& f) {

@@ -1,7 +1,6 @@
 #include "harness/check/formats/edn_equality.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <string_view>
 #include <utility>
@@ -11,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/json/json.h"
 #include "common/text/character.h"
 
@@ -23,9 +23,9 @@ bool IsDigits(std::string_view text) { return text.find_first_not_of("0123456789
 
 template <typename Number, typename... Base>
 bool ReadAll(std::string_view text, Number* number, Base... base) {
-  const char* const end = text.data() + text.size();
-  const auto [behind, error] = std::from_chars(text.data(), end, *number, base...);
-  return error == std::errc() && behind == end;
+  const std::optional<Number> parsed = ParseNumber<Number>(text, base...);
+  if (parsed) *number = *parsed;
+  return parsed.has_value();
 }
 
 // Returns an exact decimal as its significant digits and an exponent, for example "15e-1M".

@@ -1,12 +1,13 @@
 #include "harness/check/formats/edn_reader.h"
 
 #include <cctype>
-#include <charconv>
 #include <cstdint>
 #include <map>
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
+#include "common/base/utf8.h"
 #include "common/json/json.h"
 
 namespace tidemark::check {
@@ -21,19 +22,8 @@ bool EndsAtom(char c) {
 
 // Returns the UTF-16 code unit if `text` begins with \uNNNN.
 std::optional<uint32_t> CodeUnit(std::string_view text) {
-  uint32_t unit = 0;
   if (text.size() < 6 || !text.starts_with("\\u")) return std::nullopt;
-  const char* const end = text.data() + 6;
-  return std::from_chars(text.data() + 2, end, unit, 16).ptr == end ? std::optional(unit)
-                                                                    : std::nullopt;
-}
-
-void AppendUtf8(uint32_t code, std::string* out) {
-  constexpr uint32_t kFirstBits[] = {0, 0xC0, 0xE0, 0xF0};
-  const int more = (code >= 0x80 ? 1 : 0) + (code >= 0x800 ? 1 : 0) + (code >= 0x10000 ? 1 : 0);
-  out->push_back(static_cast<char>(kFirstBits[more] | code >> (6 * more)));
-  for (int i = more - 1; i >= 0; --i)
-    out->push_back(static_cast<char>(0x80 | (code >> (6 * i) & 0x3F)));
+  return ParseNumber<uint32_t>(text.substr(2, 4), 16);
 }
 
 Edn::Kind KindOf(std::string_view atom) {
@@ -221,7 +211,9 @@ void EdnReader::Escape(std::string* out) {
   if (const std::optional<uint32_t> unit = CodeUnit(rest)) {
     const uint32_t low = CodeUnit(rest.substr(6)).value_or(0);
     const bool pair = *unit >> 10 == 0xD800 >> 10 && low >> 10 == 0xDC00 >> 10;
-    AppendUtf8(pair ? 0x10000 + ((*unit & 0x3FF) << 10 | (low & 0x3FF)) : *unit, out);
+    const uint32_t code = pair ? 0x10000 + ((*unit & 0x3FF) << 10 | (low & 0x3FF)) : *unit;
+    char bytes[4];
+    out->append(bytes, WriteUtf8(code, bytes));
     length = pair ? 12 : 6;
   } else if (letter != rest.npos) {
     out->push_back("\n\t\r\b\f\"\\/"[letter]);

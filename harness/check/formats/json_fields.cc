@@ -4,7 +4,6 @@
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
-#include "common/json/excerpt.h"
 #include "harness/check/operation.h"
 #include "harness/check/state.h"
 
@@ -30,26 +29,12 @@ std::string ExpectedSteps(const Json& item) {
 
 }  // namespace
 
-int64_t JsonFields::Integer(std::string_view name, int64_t min, int64_t max) {
-  const Json* json = Take(name);
-  if (json != nullptr && json->is_number()) {
-    const std::optional<int64_t> number = json->AsInt64();
-    if (number && *number >= min && *number <= max) return *number;
-  }
-  Wrong(name, Concat("an integer from ", min, " to ", max), json);
-  return 0;
-}
-
 int64_t JsonFields::IntegerOr(std::string_view name, int64_t min, int64_t max, int64_t otherwise) {
   return Has(name) ? Integer(name, min, max) : otherwise;
 }
 
 bool JsonFields::BoolOr(std::string_view name, bool otherwise) {
-  const Json* json = Take(name);
-  if (json == nullptr) return otherwise;
-  if (json->is_bool()) return json->bool_value();
-  Wrong(name, "true or false", json);
-  return otherwise;
+  return Has(name) ? Bool(name) : otherwise;
 }
 
 size_t JsonFields::OneOf(std::string_view name, const std::vector<std::string_view>& names) {
@@ -131,31 +116,9 @@ void JsonFields::Objects(std::string_view name, absl::FunctionRef<void(JsonField
     JsonFields fields(item, history_);
     read(&fields);
     const absl::Status status = fields.Finish();
-    if (status.ok() || !status_.ok()) continue;
-    status_ = absl::InvalidArgumentError(Concat("in \"", name, "\": ", MessageOf(status)));
+    if (status.ok()) continue;
+    Fail(absl::InvalidArgumentError(Concat("in \"", name, "\": ", MessageOf(status))));
   }
-}
-
-void JsonFields::Wrong(std::string_view name, std::string_view expected, const Json* came) {
-  if (!status_.ok()) return;
-  const std::string what = came == nullptr ? "missing" : json::Shortened(came->Spaced());
-  status_ = absl::InvalidArgumentError(Concat("\"", name, "\" must be ", expected, ", not ", what));
-}
-
-absl::Status JsonFields::Finish() {
-  for (const auto& [name, value] : object_.members()) {
-    if (!status_.ok()) break;
-    if (std::find(taken_.begin(), taken_.end(), name) == taken_.end()) {
-      status_ = absl::InvalidArgumentError(Concat(
-          "\"", name, "\" is not a known field; its value is ", json::Shortened(value.Spaced())));
-    }
-  }
-  return status_;
-}
-
-const Json* JsonFields::Take(std::string_view name) {
-  taken_.push_back(name);
-  return object_.Find(name);
 }
 
 }  // namespace tidemark::check

@@ -1,5 +1,4 @@
-// Reads the members of one line of a history, which is a JSON object, and remembers the first
-// error. Members that were never asked for are errors too.
+// Reads the members of one line of a history, which is a JSON object.
 #ifndef TIDEMARK_HARNESS_CHECK_FORMATS_JSON_FIELDS_H_
 #define TIDEMARK_HARNESS_CHECK_FORMATS_JSON_FIELDS_H_
 
@@ -10,8 +9,8 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "absl/status/status.h"
 #include "common/json/json.h"
+#include "common/json/object_reader.h"
 #include "harness/check/history.h"
 
 namespace tidemark::check {
@@ -20,14 +19,11 @@ namespace tidemark::check {
 inline constexpr std::string_view kStepNames[] = {"r",      "w",       "append",         "add",
                                                   "delete", "set_ttl", "set_ttl_if_none"};
 
-class JsonFields {
+class JsonFields : public json::ObjectReader {
  public:
-  JsonFields(const json::Json& object, History* history) : object_(object), history_(history) {}
+  JsonFields(const json::Json& object, History* history)
+      : ObjectReader(object), history_(history) {}
 
-  const json::Json* Peek(std::string_view name) const { return object_.Find(name); }
-  bool Has(std::string_view name) const { return Peek(name) != nullptr; }
-
-  int64_t Integer(std::string_view name, int64_t min, int64_t max);
   // Returns `otherwise` if the member is missing.
   int64_t IntegerOr(std::string_view name, int64_t min, int64_t max, int64_t otherwise);
   bool BoolOr(std::string_view name, bool otherwise);
@@ -42,21 +38,11 @@ class JsonFields {
   // Calls `read` for each object in a list.
   void Objects(std::string_view name, absl::FunctionRef<void(JsonFields*)> read);
 
-  // Records the error that field `name` must be `expected` but is `came` (null: missing), unless an
-  // error is already recorded.
-  void Wrong(std::string_view name, std::string_view expected, const json::Json* came);
-  // Returns the first error. A field that was never read counts as an error.
-  absl::Status Finish();
-
  private:
-  const json::Json* Take(std::string_view name);
   std::optional<TxnStep> Step(const json::Json& json, bool answered);
   std::optional<KeyIndex> Condition(const json::Json& json);
 
-  const json::Json& object_;
   History* const history_;
-  std::vector<std::string_view> taken_;
-  absl::Status status_;
 };
 
 }  // namespace tidemark::check

@@ -4,6 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
+#include "common/json/skip.h"
 #include "common/text/trimmed.h"
 
 namespace tidemark::check {
@@ -13,16 +14,18 @@ namespace {
 // before the next line that begins with "{", so that the parse error names the truncated line.
 std::string_view RecordAt(std::string_view text, bool in_array) {
   int depth = 0;
-  bool quoted = false;
   size_t end = 0;
   for (; end < text.size(); ++end) {
     const char c = text[end];
-    if (c == '\n' && (quoted || depth <= 0 || (!in_array && text.substr(end + 1, 1) == "{"))) break;
-    if (in_array && !quoted && depth == 0 && (c == ',' || c == ']')) break;
-    if (c == '"') quoted = !quoted;
-    if (quoted && c == '\\') ++end;
-    if (!quoted && (c == '{' || c == '[')) ++depth;
-    if (!quoted && (c == '}' || c == ']')) --depth;
+    if (c == '\n' && (depth <= 0 || (!in_array && text.substr(end + 1, 1) == "{"))) break;
+    if (in_array && depth == 0 && (c == ',' || c == ']')) break;
+    if (c == '{' || c == '[') ++depth;
+    if (c == '}' || c == ']') --depth;
+    if (c != '"') continue;
+    const std::string_view through_string = text.substr(0, json::SkipString(text, end));
+    const size_t line_end = through_string.find('\n', end);
+    if (line_end != text.npos) return Trimmed(text.substr(0, line_end));
+    end = through_string.size() - 1;
   }
   return Trimmed(text.substr(0, end));
 }

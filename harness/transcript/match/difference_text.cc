@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "common/base/concat.h"
+#include "common/base/utf8.h"
 #include "common/text/one_line.h"
 #include "harness/transcript/lines.h"
 
@@ -12,13 +13,6 @@ namespace {
 
 constexpr size_t kMaxLine = 2000;
 constexpr size_t kMaxFields = 12;
-
-// Returns the terminal width of UTF-8 text, counting every character as one column.
-size_t Columns(std::string_view text) {
-  return static_cast<size_t>(std::count_if(text.begin(), text.end(), [](char c) {
-    return (static_cast<unsigned char>(c) & 0xc0) != 0x80;
-  }));
-}
 
 std::string MarkedLine(std::string_view label, std::string_view colour, const Marked& marked,
                        bool coloured) {
@@ -31,7 +25,7 @@ std::string MarkedLine(std::string_view label, std::string_view colour, const Ma
     const std::string plain = OneLine(text.substr(at, begin - at));
     const std::string part = OneLine(text.substr(begin, end - begin));
     ConcatTo(&line, plain, Coloured(coloured, colour, part));
-    under.append(Columns(plain), ' ').append(Columns(part), '^');
+    under.append(CountCodePoints(plain), ' ').append(CountCodePoints(part), '^');
     at = end;
   }
   ConcatTo(&line, OneLine(marked.text.substr(at)), "\n");

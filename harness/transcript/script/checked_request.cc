@@ -8,14 +8,14 @@
 #include <string_view>
 #include <variant>
 
-#include "cluster/fields.h"
 #include "common/base/concat.h"
+#include "common/json/object_reader.h"
 #include "harness/transcript/script/fill_in.h"
 
 namespace tidemark::transcript {
 namespace {
 
-using cluster::Fields;
+using Fields = json::ObjectReader;
 using json::Json;
 
 Json TakeMember(Fields& body, std::string_view key) {

@@ -9,16 +9,16 @@
 
 #include "absl/strings/str_join.h"
 #include "cluster/fault.h"
-#include "cluster/fields.h"
 #include "cluster/service.h"
 #include "common/base/concat.h"
+#include "common/json/object_reader.h"
 #include "common/text/spelling.h"
 #include "harness/transcript/script/pattern.h"
 
 namespace tidemark::transcript {
 namespace {
 
-using cluster::Fields;
+using Fields = json::ObjectReader;
 using json::Json;
 
 absl::StatusOr<Step> ParseStart(Fields& fields) {

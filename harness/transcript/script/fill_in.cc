@@ -4,16 +4,10 @@
 #include <optional>
 
 #include "common/base/concat.h"
+#include "common/json/skip.h"
 
 namespace tidemark::transcript {
 namespace {
-
-// Returns the position of the quotation mark that ends the string that begins at `begin`.
-size_t EndOfString(std::string_view text, size_t begin) {
-  size_t end = begin + 1;
-  while (end < text.size() && text[end] != '"') end += text[end] == '\\' ? 2 : 1;
-  return std::min(end, text.size());
-}
 
 bool IsKey(std::string_view text, size_t end_of_string) {
   const size_t next = text.find_first_not_of(" \t", end_of_string + 1);
@@ -29,7 +23,7 @@ std::string CopyWith(std::string_view text, const Write& write) {
     const size_t begin = std::min(text.find('"', at), text.size());
     copy += text.substr(at, begin - at);
     if (begin == text.size()) break;
-    const size_t end = EndOfString(text, begin);
+    const size_t end = std::min(json::SkipString(text, begin) - 1, text.size());
     const std::string_view string = text.substr(begin + 1, end - begin - 1);
     if (string.starts_with('$') && !IsKey(text, end)) {
       write(string, &copy);

@@ -236,7 +236,8 @@ TEST(Script, SaysWhatIsWrongAndWhere) {
   ExpectError(R"({"advance": 5})", "directives are: advance_ms, ");
   ExpectError(R"({"advance_ms": -5})", "\"advance_ms\" must be a whole number from 0, not -5");
   ExpectError(R"({"advance_ms": 5.0})", "not 5.0");
-  ExpectError(R"({"advance_ms": 5, "node": "n1"})", "\"node\" is not a known field here");
+  ExpectError(R"({"advance_ms": 5, "node": "n1"})",
+              "\"node\" is not a known field; its value is \"n1\"");
   ExpectError(R"({"kill": "n3"})", "\"n3\" is not a node of this run");
   ExpectError(R"({"drop": ["n1", "n9"]})", "\"n9\" is not a node of this run: n1, n2");
   ExpectError(R"({"partition": [["n1"], ["n2", "n9"]]})", "\"n9\" is not a node of this run");

@@ -5,21 +5,17 @@
 #include <cstddef>
 #include <string_view>
 
+#include "common/json/skip.h"
+
 namespace tidemark::transcript {
 
 // Returns whether the JSON `text` has a space after each colon and comma, and no other white space,
 // as Json::Spaced writes it. The contents of strings do not count, and neither do their escapes.
 inline bool IsSpaced(std::string_view text) {
-  bool in_string = false;
-  for (size_t i = 0; i < text.size(); ++i) {
+  for (size_t i = 0; i < text.size();) {
     const char c = text[i];
-    if (c == '"') {
-      in_string = !in_string;
-    } else if (in_string) {
-      if (c == '\\') ++i;
-    } else if (c == ':' || c == ',' ? text.substr(++i, 1) != " " : c <= ' ') {
-      return false;
-    }
+    i = c == '"' ? json::SkipString(text, i) : i + 1;
+    if (c == ':' || c == ',' ? text.substr(i++, 1) != " " : c <= ' ') return false;
   }
   return true;
 }

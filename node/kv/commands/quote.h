@@ -5,10 +5,12 @@
 #include <string>
 #include <string_view>
 
+#include "common/base/utf8.h"
+
 namespace tidemark::kv {
 
 // Returns `text`, or its beginning and "…" if it has more than 64 bytes.
-std::string Quote(std::string_view text);
+inline std::string Quote(std::string_view text) { return Truncated(text, 64, "…"); }
 
 }  // namespace tidemark::kv
 

@@ -1,6 +1,5 @@
 #include "node/kv/commands/txn_check.h"
 
-#include <charconv>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -8,6 +7,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
 #include "common/base/assert.h"
+#include "common/base/parse_number.h"
 #include "node/kv/commands/limit_check.h"
 #include "node/kv/commands/quote.h"
 #include "node/kv/data/item.h"
@@ -142,10 +142,7 @@ class Checker {
 
 std::optional<int64_t> IntegerIn(std::string_view text) {
   if (text.size() > kMaxIntegerBytes) return std::nullopt;
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return ParseNumber<int64_t>(text);
 }
 
 std::optional<Result> WhyImpossible(const Txn& txn, const Limits& limits, const Get& get,

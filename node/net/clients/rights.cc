@@ -1,7 +1,6 @@
 #include "node/net/clients/rights.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -11,6 +10,7 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/text/one_line.h"
+#include "common/text/percent_escapes.h"
 #include "protocol/key_order.h"
 
 namespace tidemark::net {
@@ -50,16 +50,8 @@ absl::Status CheckSpelling(std::string_view right, std::string_view prefix) {
 absl::StatusOr<std::string> DecodePrefix(std::string_view right, std::string_view prefix) {
   if (absl::Status status = CheckSpelling(right, prefix); !status.ok()) return status;
   std::string text;
-  for (size_t i = 0; i < prefix.size(); ++i) {
-    auto byte = static_cast<uint8_t>(prefix[i]);
-    if (byte == '%') {
-      const char* const digits = prefix.data() + i + 1;
-      i += 2;
-      if (i >= prefix.size() || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) {
-        return WrongRight(right, "has a % without two hexadecimal digits; write a % as %25");
-      }
-    }
-    text.push_back(static_cast<char>(byte));
+  if (!DecodePercentEscapes(prefix, /*plus_is_space=*/false, &text)) {
+    return WrongRight(right, "has a % without two hexadecimal digits; write a % as %25");
   }
   if (!json::ParseJson(KeyText(text)).ok()) return WrongRight(right, "is not UTF-8");
   return text;

@@ -13,6 +13,7 @@ bundled_library(
         "//common/net:address",
         "//common/net:clock",
         "//common/net:connection",
+        "//common/posix",
         "//common/text",
         "//node/host",
         "//node/logging",

@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <sys/prctl.h>
-#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -14,30 +13,22 @@
 #include <cstdlib>
 #include <map>
 #include <string_view>
-#include <system_error>
 
 #include "common/base/concat.h"
 #include "common/net/clock.h"
+#include "common/posix/descriptors.h"
+#include "common/posix/signals.h"
 #include "node/host/exit_status.h"
 #include "node/monitoring/service_manager.h"
 
 namespace tidemark::net {
 namespace {
 
-int OrThrow(int result, const char* what) {
-  if (result < 0) throw std::system_error(errno, std::generic_category(), what);
-  return result;
-}
-
 // Blocks the signals and returns a signalfd. Children inherit the mask, so a signal stays pending
 // until their node reads it.
 int OpenSignalDescriptor() {
   std::signal(SIGCHLD, SIG_DFL);  // if SIGCHLD is ignored, waitpid gets no exit statuses
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGCHLD}) sigaddset(&signals, signal);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  return OrThrow(signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC), "no descriptor for signals");
+  return BlockAndOpenSignalFd(SignalSet({SIGTERM, SIGINT, SIGHUP, SIGCHLD}), SFD_NONBLOCK);
 }
 
 // Opens the socket on which the nodes report readiness, as they do to systemd. Sets `*name` to the

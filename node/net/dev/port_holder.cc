@@ -12,9 +12,8 @@
 #include <system_error>
 #include <vector>
 
-#include "absl/strings/str_format.h"
-#include "absl/strings/str_split.h"
 #include "common/base/concat.h"
+#include "common/posix/listening_sockets.h"
 #include "common/text/one_line.h"
 #include "node/storage/files/file_system.h"
 
@@ -28,8 +27,9 @@ std::string FirstLineOf(pid_t pid, std::string_view file) {
   return line;
 }
 
-// Formats the IP address as /proc/net/tcp does: 32-bit hex words in the machine's byte order.
-std::string InProcSpelling(const Endpoint& endpoint) {
+// Returns the sockets listening on `endpoint` or a wildcard, as "socket:[inode]" like the links in
+// /proc/PID/fd.
+std::set<std::string> ListeningSockets(const Endpoint& endpoint) {
   uint32_t words[4] = {};
   const bool is_six = endpoint.family() == AF_INET6;
   if (is_six) {
@@ -37,31 +37,10 @@ std::string InProcSpelling(const Endpoint& endpoint) {
   } else {
     words[0] = reinterpret_cast<const sockaddr_in*>(endpoint.address())->sin_addr.s_addr;
   }
-  std::string text;
-  for (int i = 0; i < (is_six ? 4 : 1); ++i) text += absl::StrFormat("%08X", words[i]);
-  return text;
-}
-
-// Returns the sockets listening on `endpoint` or a wildcard, as "socket:[inode]" like the links in
-// /proc/PID/fd.
-std::set<std::string> ListeningSockets(const Endpoint& endpoint) {
-  constexpr size_t kLocalColumn = 1;
-  constexpr size_t kStateColumn = 3;
-  constexpr size_t kInodeColumn = 9;
-  constexpr std::string_view kListens = "0A";
-  const std::string port = absl::StrFormat(":%04X", endpoint.port());
-  const std::set<std::string> addresses = {InProcSpelling(endpoint) + port,
-                                           std::string(8, '0') + port, std::string(32, '0') + port};
   std::set<std::string> sockets;
-  for (const char* path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
-    std::ifstream table(path);
-    for (std::string line; std::getline(table, line);) {
-      const std::vector<std::string> row = absl::StrSplit(line, ' ', absl::SkipEmpty());
-      if (row.size() <= kInodeColumn || row[kStateColumn] != kListens) continue;
-      if (addresses.contains(row[kLocalColumn])) {
-        sockets.insert(Concat("socket:[", row[kInodeColumn], "]"));
-      }
-    }
+  for (const std::string& inode :
+       ListeningSocketInodes({words, is_six ? 4U : 1U}, endpoint.port())) {
+    sockets.insert(Concat("socket:[", inode, "]"));
   }
   return sockets;
 }

@@ -16,7 +16,7 @@ cc_library(
     visibility = ["//visibility:private"],
     deps = [
         "//common/base",
-        "//third_party:beast",
+        "//third_party:boost",
     ],
 )
 

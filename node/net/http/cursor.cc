@@ -1,6 +1,5 @@
 #include "node/net/http/cursor.h"
 
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -9,7 +8,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/base/siphash.h"
+#include "common/base/utf8.h"
 #include "common/json/json.h"
 #include "common/json/scan.h"
 #include "node/net/http/header_values.h"
@@ -48,16 +49,10 @@ struct Cursor {
 };
 
 std::optional<Cursor> ParseCursor(std::string_view text, uint64_t max_length) {
-  const auto take = [&text](auto* number) {
-    const std::string_view digits = TakeUntil('.', &text);
-    const char* const end = digits.data() + digits.size();
-    const auto [stop, error] = std::from_chars(digits.data(), end, *number);
-    return stop == end && error == std::errc();
-  };
-  Cursor cursor;
-  if (!take(&cursor.hash) || !take(&cursor.length) || cursor.length < kShortestKey) {
-    return std::nullopt;
-  }
+  const std::optional hash = ParseNumber<decltype(Cursor::hash)>(TakeUntil('.', &text));
+  const std::optional length = ParseNumber<decltype(Cursor::length)>(TakeUntil('.', &text));
+  if (!hash || !length || *length < kShortestKey) return std::nullopt;
+  Cursor cursor{.hash = *hash, .length = *length};
   if (text.empty()) return cursor.length <= max_length ? std::optional(cursor) : std::nullopt;
   json::AppendQuoted(text, &cursor.beginning);
   return cursor;
@@ -133,10 +128,7 @@ std::optional<std::string> CursorFor(std::string_view key, std::string_view pref
   TM_ASSERT(scan.has_value());
   const std::string_view text = scan->root().string_value();
   if (text.size() < prefix.size() + kShortestKey) return std::nullopt;
-  size_t kept = prefix.size() + kKeptBytes;
-  // Do not split a UTF-8 character.
-  while ((static_cast<uint8_t>(text[kept]) & 0xC0) == 0x80) ++kept;
-  return cursor.append(text.substr(0, kept));
+  return cursor.append(text.substr(0, BoundaryAtOrAfter(text, prefix.size() + kKeptBytes)));
 }
 
 void AskAfterCursor(std::string_view cursor, protocol::ClientRequest request,

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/time/time.h"
 #include "common/base/concat.h"
 #include "common/base/random.h"
 #include "common/net/clock.h"
@@ -35,19 +36,7 @@ std::string_view CurrentDate() {
   thread_local time_t formatted = 0;
   thread_local std::string text;
   if (const time_t now = time(nullptr); now != formatted) {
-    // Spell out the day and month names here, because strftime's depend on the locale.
-    constexpr std::string_view kDays = "SunMonTueWedThuFriSat";
-    constexpr std::string_view kMonths = "JanFebMarAprMayJunJulAugSepOctNovDec";
-    tm utc{};
-    gmtime_r(&now, &utc);
-    char day[4];
-    char rest[32];
-    strftime(day, sizeof day, "%d", &utc);
-    strftime(rest, sizeof rest, "%Y %H:%M:%S", &utc);
-    text =
-        Concat(kDays.substr(3 * static_cast<size_t>(utc.tm_wday), 3), ", ", std::string_view(day),
-               " ", kMonths.substr(3 * static_cast<size_t>(utc.tm_mon), 3), " ",
-               std::string_view(rest), " GMT");
+    text = absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", absl::FromTimeT(now), absl::UTCTimeZone());
     formatted = now;
   }
   return text;

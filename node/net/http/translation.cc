@@ -10,6 +10,7 @@
 #include "common/base/concat.h"
 #include "common/json/checked.h"
 #include "common/json/json.h"
+#include "common/text/text_file.h"
 #include "node/net/http/head_text.h"
 #include "node/net/http/header_values.h"
 #include "node/net/http/url.h"
@@ -154,13 +155,14 @@ void LimitWait(protocol::ClientRequest* request) {
 
 // Returns a hint about why `text` is not valid JSON, or an empty string.
 std::string_view HintFor(std::string_view text) {
-  // JSON begins with an ASCII character, which has a zero byte in UTF-16 and UTF-32.
-  const bool is_wide = text.size() % 2 == 0 && text.substr(0, 2).find('\0') != text.npos;
-  if (is_wide || text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {
+  if (text.starts_with("\x1F\x8B")) return ". It is compressed with gzip: send it as plain UTF-8";
+  if (!WideEncodingProblem(text).empty()) {
     return ". Its encoding is UTF-16 or UTF-32: send it as UTF-8";
   }
-  if (text.starts_with("\x1F\x8B")) return ". It is compressed with gzip: send it as plain UTF-8";
-  if (!IsUtf8(text)) return ". Its encoding is not UTF-8, but perhaps Latin-1: send it as UTF-8";
+  // JSON begins with an ASCII character, and has no zero bytes.
+  if (!IsUtf8(text) || text.substr(0, 2).find('\0') != text.npos) {
+    return ". Its encoding is not UTF-8: send it as UTF-8";
+  }
   const bool is_word = !text.empty() && absl::ascii_isalpha(static_cast<uint8_t>(text[0]));
   return is_word ? ". A string needs its quotes" : "";
 }

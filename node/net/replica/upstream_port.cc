@@ -8,6 +8,7 @@
 
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "common/json/skip.h"
 #include "common/net/clock.h"
 #include "common/net/connection.h"
 #include "common/text/line_splitter.h"
@@ -46,17 +47,14 @@ std::string AuthLine(const std::string& token) {
 
 // Removes the spaces that the encoder puts outside strings. With those spaces, a forwarded request
 // could exceed max_line_bytes although the client's original line did not.
-std::string WithoutSpaces(std::string line) {
-  size_t kept = 0;
-  bool in_string = false;
-  bool escaped = false;
-  for (const char c : line) {
-    if (c == '"' && !escaped) in_string = !in_string;
-    escaped = c == '\\' && !escaped;
-    if (in_string || c != ' ') line[kept++] = c;
+std::string WithoutSpaces(std::string_view line) {
+  std::string kept;
+  kept.reserve(line.size());
+  for (size_t at = 0, end = 0; at < line.size(); at = end) {
+    end = line[at] == '"' ? json::SkipString(line, at) : at + 1;
+    if (line[at] != ' ') kept += line.substr(at, end - at);
   }
-  line.resize(kept);
-  return line;
+  return kept;
 }
 
 }  // namespace
@@ -64,11 +62,10 @@ std::string WithoutSpaces(std::string line) {
 absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
   const absl::StatusOr<std::string> text = ReadTextOrKept(path);
   if (!text.ok()) return text.status();
-  const std::vector<TextLine> lines = TextLines(*text);
-  const std::string_view token = lines.size() == 1 ? Trimmed(lines[0].text) : std::string_view();
+  const std::string_view token = FirstLineThatIsNoComment(*text);
   if (token.empty() || !std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; })) {
     return absl::InvalidArgumentError(
-        Concat(path, " must have one line, with the access token and nothing else"));
+        Concat(path, " must have a line with the access token and nothing else"));
   }
   return std::string(token);
 }

@@ -1,25 +1,17 @@
 #include "node/storage/snapshot/snapshot_names.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <system_error>
 
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 
 namespace tidemark::storage {
 namespace {
 
 constexpr std::string_view kPrefix = "snapshot-";
 constexpr int kDigits = 16;
-
-// Parses hexadecimal `digits` without validation. The caller validates by formatting the result and
-// comparing.
-uint64_t ParseHex(std::string_view digits) {
-  uint64_t number = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
-  return number;
-}
 
 bool Rises(const raft::LogPosition& a, const raft::LogPosition& b) {
   return a.index != b.index ? a.index < b.index : a.term < b.term;
@@ -37,8 +29,9 @@ std::string SnapshotName(raft::LogPosition last_included) {
 
 std::optional<raft::LogPosition> ParseSnapshotName(std::string_view name) {
   if (name.size() != kPrefix.size() + 2 * kDigits + 1) return std::nullopt;
-  const raft::LogPosition position{Term(ParseHex(name.substr(kPrefix.size() + kDigits + 1))),
-                                   Index(ParseHex(name.substr(kPrefix.size(), kDigits)))};
+  const raft::LogPosition position{
+      Term(ParseHex(name.substr(kPrefix.size() + kDigits + 1), kDigits).value_or(0)),
+      Index(ParseHex(name.substr(kPrefix.size(), kDigits), kDigits).value_or(0))};
   if (SnapshotName(position) != name) return std::nullopt;
   return position;
 }

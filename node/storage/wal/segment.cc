@@ -1,9 +1,8 @@
 #include "node/storage/wal/segment.h"
 
-#include <charconv>
-
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "node/storage/files/bytes.h"
 #include "node/storage/wal/format.h"
 #include "node/storage/wal/zeros.h"
@@ -116,11 +115,7 @@ std::string SegmentName(uint64_t number) {
 
 std::optional<uint64_t> SegmentNumber(std::string_view name) {
   if (name.substr(0, kNamePrefix.size()) != kNamePrefix) return std::nullopt;
-  const std::string_view digits = name.substr(kNamePrefix.size());
-  uint64_t number = 0;
-  (void)std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
-  if (SegmentName(number) != name) return std::nullopt;
-  return number;
+  return ParseHex(name.substr(kNamePrefix.size()), kNameDigits);
 }
 
 absl::Status DamageAt(const std::string& path, uint64_t offset, std::string_view what) {
