@@ -7,6 +7,7 @@ The containers share the test's network, because publishing a port needs /dev/ne
 import json
 import os
 import pathlib
+import pty
 import re
 import shlex
 import shutil
@@ -38,17 +39,17 @@ image_copy_tmp_dir = "{HOME}"
 RESTRICTED = "--pull=never", "--read-only", "--read-only-tmpfs=false", "--cap-drop=all", "--security-opt=no-new-privileges"
 
 
-def call(*command, check=True, variables=None, **options):
+def call(*command, check=True, variables=None, stdin=subprocess.DEVNULL, **options):
     done = subprocess.run(command, env={"PATH": PATH, **(variables or {})}, text=True, capture_output=True, check=False,
-                          stdin=subprocess.DEVNULL, timeout=3 * TIMEOUT, **options)
+                          stdin=stdin, timeout=3 * TIMEOUT, **options)
     assert not check or done.returncode == 0, done
     return done
 
 
-def podman(*words, check=True):
+def podman(*words, check=True, **options):
     variables = {"HOME": HOME, "XDG_RUNTIME_DIR": HOME, "CONTAINERS_CONF": HOME / "containers.conf"}
     return call("podman", "--storage-driver=vfs", *words, check=check, variables=variables, cwd=HOME, user=NOBODY,
-                group=NOBODY, extra_groups=[])
+                group=NOBODY, extra_groups=[], **options)
 
 
 def setUpModule():
@@ -98,6 +99,16 @@ class Image(unittest.TestCase):
         podman(*run)
         self.wait_until_healthy()
         self.assertEqual(call(CLIENT, "--connect", "127.0.0.2", "get", "x").stdout, '"new"\n')
+
+    def test_the_prompt_edits_lines_and_takes_any_character(self):
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        os.write(ours, "write x grüe\x1b[Dß\nget x\nexit\n".encode())
+        shown = podman("run", "--rm", "-it", *RESTRICTED, "--tmpfs=/tmp", "--entrypoint=tidemark", "tidemark", "--nodes=1",
+                       stdin=theirs).stdout
+        self.assertIn('"grüße"', shown)
+        self.assertNotIn("termcap", shown)
 
     def test_the_probe_fails_without_a_node(self):
         self.assertEqual(podman("run", "--rm", *RESTRICTED, "tidemark", "probe", check=False).returncode, 1)

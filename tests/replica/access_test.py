@@ -32,6 +32,13 @@ class ReplicaTest(FleetTest):
 
 
 class Access(ReplicaTest):
+    def test_a_token_file_may_have_comments_as_for_the_client(self):
+        node = self.guarded_node()
+        flag, file = self.token_flag("read"), self.dir / "replica.token"
+        file.write_text(f"# for the west\n\n{file.read_text()}# since May\n")
+        replica = self.replica(node, flag, "--insecure-network")
+        wait_for(lambda: replica.metrics()["replica_has_copy"] == 1, "the copy")
+
     def test_tls_towards_the_clients_and_the_upstream(self):
         certs = self.dir / "certs"
         subprocess.run([NODE, "certs", certs, "n1", "r1"], check=True, capture_output=True)

@@ -52,7 +52,7 @@ class Options(FleetTest):
         self.assertNotIn("unknown", replica.log())
 
     def test_wrong_ones_end_it_with_a_message(self):
-        (self.dir / "two").write_text("a.b\nc.d\n")
+        (self.dir / "two").write_text("a.b c.d\n")
         (self.dir / "node.toml").write_text('data-dir = "/var/lib/tidemark"\n')
         own = Node(self.stack, "r")
         self.assertIn("--from is missing", run(NODE, "replica").stderr)
@@ -60,7 +60,7 @@ class Options(FleetTest):
                               ("--from=n1=127.0.0.1", "without a name"), ("--stale-if-error-ms=any", "needs --http-listen"),
                               (b"--prefix=\xff", "--prefix is not valid UTF-8"),
                               ("--id=a\nb", "--id must"), ("--stale-if-error-ms=1GB", "--stale-if-error-ms: "),
-                              (f"--token-file={self.dir}/none", "--token-file: "), (f"--token-file={self.dir}/two", "one line"),
+                              (f"--token-file={self.dir}/none", "--token-file: "), (f"--token-file={self.dir}/two", "and nothing else"),
                               (f"--ca={self.dir}/two", f"{self.dir}/two"), (f"--cert={self.dir}/two", "--cert and --key"),
                               (f"--tokens={self.dir}/two", "without TLS"), (f"--config={self.dir}/node.toml", "data-dir"),
                               ("--data-dir=here", "--data-dir"), ("--memory-guard=much", "give auto, off")]:
