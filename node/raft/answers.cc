@@ -91,10 +91,7 @@ void Raft::HandleInstallReply(Time now, const Header& header, const InstallReply
   if (peer == nullptr || peer->is_sent_rollback()) return;
   SnapshotTransfer* transfer = peer->transfer();
   if (transfer == nullptr || !transfer->Concerns(reply)) return;
-  InstallReply answer = reply;
-  if (!rules_.any_probe_detects_lost_chunk && answer.echo.probe < transfer->last_probe())
-    answer.echo.probe = 0;
-  transfer->Answered(answer);
+  transfer->Answered(reply);
   peer->SnapshotWritten(now);
 }
 

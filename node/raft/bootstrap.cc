@@ -47,7 +47,7 @@ void Raft::Bootstrap(Time now) {
     SetHardState({hard_state_.term.Next(), self()});
     // Measure the votes' latency only in setups where all nodes start at once. Elsewhere a vote may
     // be late because its node was not running yet.
-    if (rules_.times_bootstrap_votes) own_election_ = {hard_state_.term, now, now};
+    if (options_.silent_until_contacted) own_election_ = {hard_state_.term, now, now};
   }
   AskForBootstrap();
 }

@@ -150,8 +150,7 @@ bool Raft::IsCatchingUp(const Progress& peer) const {
   // may at most double the timeout.
   const Duration round_trip =
       std::max(peer.last_answered() - peer.last_followed(), timeouts_.round_trip(LastHeartbeat()));
-  const bool loads = rules_.keeps_log_for_loading_peer && ReadsDisk() && IsLoading(peer) &&
-                     Answers(peer, kTimeoutsPerSnapshot);
+  const bool loads = ReadsDisk() && IsLoading(peer) && Answers(peer, kTimeoutsPerSnapshot);
   const Duration timeout =
       loads ? kLongestLoad : timeouts + std::min(round_trip * kRoundTrips, timeouts);
   return peer.receiver_watch()->advanced_at() + timeout >= LastHeartbeat();

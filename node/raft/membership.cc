@@ -202,9 +202,8 @@ bool Raft::HasTakenPlace(const WantedMember& wanted) const {
   // no Progress.
   if (replacement->votes()) return true;
   // A learner that is not in the configuration serves nobody, so there is no reason to wait.
-  const bool waits =
-      rules_.learner_awaits_replacement && log_.configuration()->Find(wanted.node) != nullptr;
-  if (wanted.role == MemberRole::kLearner && !waits) return true;
+  const bool serves = log_.configuration()->Find(wanted.node) != nullptr;
+  if (wanted.role == MemberRole::kLearner && !serves) return true;
   const Progress* peer = CountedPeer(replacement->node);
   return peer != nullptr && HasCaughtUp(*peer);
 }

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "node/raft/behavior.h"
 #include "node/raft/types.h"
 #include "protocol/limits.h"
 
@@ -60,7 +59,6 @@ struct Options {
   // The highest feature level (version of the cluster's features) that this node supports. It is
   // lower for a node that runs on stdin and stdout.
   Level newest_level = kNewestLevel;
-  Behavior behavior = Behavior::kNewest;
   // Whether entries dropped from memory (see Retention) can be read back from disk with a LogRead.
   bool log_on_disk = false;
   // Turns on two optimizations for reads. First, a follower sends its FollowerState with its

@@ -54,7 +54,6 @@ Duration Raft::AckTimeoutFor(Time now, const Progress& peer) const {
 
 // Decides which peers to ping. Called with each heartbeat, before its round begins.
 void Raft::PlanPings(Time now) {
-  if (!rules_.pings_late_peers) return;
   auto& leader = std::get<Leader>(role_);
   // If the timeout is lengthened, ping all peers, so that they lengthen theirs too.
   const bool all = timeouts_.SilenceIsLengthened(now);

@@ -40,14 +40,12 @@ bool Ready::empty() const {
 Raft::Raft(Identity identity, const Options& options, Restored restored, Random* random, Time now)
     : identity_(std::move(identity)),
       options_(options),
-      rules_(options),
       random_(random),
       hard_state_(std::move(restored.hard_state)),
       log_(LogOf(&restored)),
       snapshot_(std::move(restored.snapshot)),
       removed_at_(restored.removed_at),
-      timeouts_({options.election_timeout_min, options.election_timeout_max},
-                rules_.adapts_timeouts) {
+      timeouts_({options.election_timeout_min, options.election_timeout_max}) {
   TM_ASSERT(std::is_sorted(identity_.node_ids.begin(), identity_.node_ids.end()));
   TM_ASSERT(identity_.self.incarnation);
   TM_ASSERT(identity_.boot_id);

@@ -30,7 +30,6 @@
 #include "node/raft/progress.h"
 #include "node/raft/ready.h"
 #include "node/raft/roles.h"
-#include "node/raft/rules.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/start.h"
 #include "node/raft/term_hashes.h"
@@ -197,7 +196,7 @@ class Raft {
   // Like HasSpaceFor, but for new commands, which must leave kReservedSpace bytes of disk space
   // free. False during backpressure.
   bool HasSpaceForCommands(uint64_t bytes) const {
-    return !backpressure_ && HasSpaceFor(bytes + (rules_.reserves_disk_space ? kReservedSpace : 0));
+    return !backpressure_ && HasSpaceFor(bytes + kReservedSpace);
   }
   // Returns whether the uncommitted tail of the log can take a command of `bytes` bytes. Options
   // limits the size of the tail, but one command is always allowed, and a node that is alone() has
@@ -530,7 +529,6 @@ class Raft {
 
   Identity identity_;
   const Options options_;
-  const Rules rules_;
   Random* random_;
 
   HardState hard_state_;

@@ -18,8 +18,7 @@ namespace {
 // n1 leads in term 3. Its log begins after index 5, and it has just learned that n3 has nothing.
 class SnapshotLeader : public testing::Test {
  protected:
-  explicit SnapshotLeader(const Options& options = Small())
-      : n1_(Restored{{Term(2), {}}, Taken(), At(1, 5), {Noop(1, 6)}}, options) {
+  SnapshotLeader() : n1_(Restored{{Term(2), {}}, Taken(), At(1, 5), {Noop(1, 6)}}, Small()) {
     n1_.Elect();
     n1_.Persist();
     n1_.Hear(kN2, Replied(Term(3), 1, Appended{Index(7)}));
@@ -160,31 +159,6 @@ TEST_F(SnapshotLeader, ResendsLostChunksWhenTheRoundTripIsLongerThanAHeartbeat) 
   Answer(40, 10, after_five_chunks);
   Answer(40, 40, after_five_chunks);
   EXPECT_EQ(Reads(), (Offsets{40, 50, 60, 70}));
-}
-
-// A recording replays only if the leader follows the rules of the release that made the recording.
-class SnapshotLeaderOfRelease07 : public SnapshotLeader {
- protected:
-  SnapshotLeaderOfRelease07() : SnapshotLeader(OfRelease07()) {}
-
-  static Options OfRelease07() {
-    Options options = Small();
-    options.behavior = Behavior::kRelease07;
-    return options;
-  }
-};
-
-TEST_F(SnapshotLeaderOfRelease07, DetectsALostChunkOnlyInTheAnswerToTheLatestProbe) {
-  Answer(0, 0);
-  Read();
-  Heartbeat();
-  const uint64_t earlier = probe();
-  Heartbeat();
-  const uint64_t latest = probe();
-  Answer(10, 10, earlier);
-  EXPECT_EQ(Reads(), Offsets{40});
-  Answer(10, 10, latest);
-  EXPECT_EQ(Reads(), Offsets{10});
 }
 
 TEST_F(SnapshotLeader, DoesNotResendOnALateReply) {

@@ -31,8 +31,8 @@ Duration DecayingMax::At(Time now) const {
   return Duration{halved - halved * (age % kHalfLife.us) / (2 * kHalfLife.us)};
 }
 
-void Timeouts::Measure(Time now, Duration took, DecayingMax* peak) const {
-  if (adapts_) peak->Add(now, std::min(took, kMaxMeasured));
+void Timeouts::Measure(Time now, Duration took, DecayingMax* peak) {
+  peak->Add(now, std::min(took, kMaxMeasured));
 }
 
 TimeoutRange Timeouts::AtLeast(Duration needed) const {

@@ -34,15 +34,15 @@ struct TimeoutRange {
 
 class Timeouts {
  public:
-  // The timeouts are never below `min`, and always equal to it if `adapts` is false.
-  Timeouts(TimeoutRange min, bool adapts) : min_(min), adapts_(adapts) {}
+  // The timeouts are never below `min`.
+  explicit Timeouts(TimeoutRange min) : min_(min) {}
 
   void RoundTripTook(Time now, Duration took) { Measure(now, took, &round_trip_); }
   void SyncTook(Time now, Duration took) { Measure(now, took, &sync_); }
   // Records a peer's sync time. It is kept apart from this node's own sync time, which is sent to
   // others, or two nodes could echo one value to each other forever.
   void PeersSyncTook(Time now, Duration took) { Measure(now, took, &peers_sync_); }
-  void ElectionFailed() { failed_elections_ += adapts_ ? 1 : 0; }
+  void ElectionFailed() { ++failed_elections_; }
   void LeaderFound() { failed_elections_ = 0; }
 
   Duration round_trip(Time now) const { return round_trip_.At(now); }
@@ -65,13 +65,12 @@ class Timeouts {
  private:
   friend struct StateView;  // lets verification tools copy and compare nodes
 
-  void Measure(Time now, Duration took, DecayingMax* peak) const;
+  static void Measure(Time now, Duration took, DecayingMax* peak);
   Duration SlowestSync(Time now) const;
   Duration NeededForDurableReply(Time now) const;
   TimeoutRange AtLeast(Duration needed) const;
 
   TimeoutRange min_;
-  bool adapts_;
   DecayingMax round_trip_;
   DecayingMax sync_;
   DecayingMax peers_sync_;

@@ -18,7 +18,7 @@ TimeoutRange Between(int64_t min, int64_t max) {
 }
 
 TEST(Timeouts, AdaptToMeasuredLatencyAndRecover) {
-  Timeouts timeouts(Between(250, 500), /*adapts=*/true);
+  Timeouts timeouts(Between(250, 500));
   timeouts.RoundTripTook(Second(0), Duration::Millis(100));
   EXPECT_EQ(timeouts.ForDurableReply(Second(0)), Between(250, 500));
   EXPECT_FALSE(timeouts.TakeEvent(Second(0)));
@@ -36,7 +36,7 @@ TEST(Timeouts, AdaptToMeasuredLatencyAndRecover) {
 }
 
 TEST(Timeouts, BackOffUntilThereIsALeader) {
-  Timeouts timeouts(Between(250, 500), /*adapts=*/true);
+  Timeouts timeouts(Between(250, 500));
   for (const int64_t min : {250, 500, 1'000, 2'000, 4'000, 5'000, 5'000}) {
     timeouts.ElectionFailed();
     EXPECT_EQ(timeouts.ForDurableReply(Time()), Between(min, 2 * min));

@@ -55,8 +55,7 @@ void Raft::LeaveFullDisk(Time now) {
   if (!free_space_.full() || leader.transfer || now < leader.may_leave_full_disk_at) return;
   const Progress* successor = ChooseSuccessor(now, NodeId());
   if (successor == nullptr) return;
-  Index held = successor->match_index();
-  if (rules_.full_disk_transfer_needs_majority) held = std::min(held, HeldByOthers(now));
+  const Index held = std::min(successor->match_index(), HeldByOthers(now));
   if (held < log_.last_index()) return;
   leader.may_leave_full_disk_at = now + kBetweenFullDisks;
   TransferLeadership(now, successor->peer().id);

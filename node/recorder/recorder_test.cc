@@ -93,22 +93,6 @@ TEST_F(RecorderTest, ACompleteFileEndsWithItsMark) {
   EXPECT_THAT(Times(*file), ElementsAre(5, 6));
 }
 
-TEST(RecordedStart, KeepsItsBehaviorAndRefusesThatOfALaterRelease) {
-  using raft::Behavior;
-  const auto later = static_cast<Behavior>(static_cast<int>(Behavior::kNewest) + 1);
-  for (const Behavior behavior :
-       {Behavior::kRelease02, Behavior::kRelease05, Behavior::kNewest, later}) {
-    Start start;
-    start.parameters.identity.self = {"n1", Incarnation(1)};
-    start.options.raft.behavior = behavior;
-    std::string bytes;
-    AppendStart(start, &bytes);
-    const absl::StatusOr<Start> read = ReadStart(std::string_view(bytes).substr(1));
-    ASSERT_EQ(read.ok(), behavior != later) << read.status();
-    EXPECT_TRUE(!read.ok() || read->options.raft.behavior == behavior);
-  }
-}
-
 TEST_F(RecorderTest, TheFileOfAKilledNodeHasNoEndMark) {
   Start();
   Step(5);

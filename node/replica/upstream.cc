@@ -34,10 +34,7 @@ Duration PingAfter(Lane lane) { return Duration::Millis(lane == Lane::kControl ?
 }  // namespace
 
 Upstream::Upstream(size_t entry, std::string address, OutputPort* port)
-    : entry_(entry),
-      address_(std::move(address)),
-      port_(*port),
-      timeouts_(kSilence, /*adapts=*/true) {}
+    : entry_(entry), address_(std::move(address)), port_(*port), timeouts_(kSilence) {}
 
 int64_t Upstream::Send(Lane lane, protocol::ClientRequest request) {
   Connection& connection = At(lane);

@@ -11,9 +11,8 @@ namespace {
 // n2 is cut off, and writes fill its limit of 16 requests.
 class NodeFullOfWrites {
  public:
-  explicit NodeFullOfWrites(raft::Behavior behavior = raft::Behavior::kNewest, bool serves = true)
-      : cluster_({.options = {.raft = {.behavior = behavior},
-                              .max_open_requests = 16,
+  explicit NodeFullOfWrites(bool serves = true)
+      : cluster_({.options = {.max_open_requests = 16,
                               .applied_bytes_per_step = serves ? 100'000u : 0u}}) {
     token_ = cluster_.AskInSession("n1", Put("0")).session;
     cluster_.Advance(200);
@@ -45,17 +44,15 @@ TEST(ShareBesideWrites, LimitsAStatusOnlyIfThatHasASessionToken) {
   EXPECT_FALSE(node.Takes(protocol::StatusRequest(), /*with_token=*/true));
 }
 
-TEST(ShareBesideWrites, ExistsOnlyInServeSinceRelease10) {
-  EXPECT_TRUE(NodeFullOfWrites(raft::Behavior::kRelease10).Takes(Get()));
-  EXPECT_FALSE(NodeFullOfWrites(raft::Behavior::kRelease09).Takes(Get()));
-  EXPECT_FALSE(NodeFullOfWrites(raft::Behavior::kNewest, /*serves=*/false).Takes(Get()));
+TEST(ShareBesideWrites, ExistsOnlyInServe) {
+  EXPECT_TRUE(NodeFullOfWrites().Takes(Get()));
+  EXPECT_FALSE(NodeFullOfWrites(/*serves=*/false).Takes(Get()));
 }
 
-TEST(LimitOfTheMemoryGuard, PassesAnOverloadOnlyInServeSinceRelease09) {
+TEST(LimitOfTheMemoryGuard, PassesAnOverloadOnlyInServe) {
   const protocol::WriteRequest limit{protocol::SetLimit{1}};
-  EXPECT_TRUE(NodeFullOfWrites(raft::Behavior::kRelease09).Takes(limit));
-  EXPECT_FALSE(NodeFullOfWrites(raft::Behavior::kRelease08).Takes(limit));
-  EXPECT_FALSE(NodeFullOfWrites(raft::Behavior::kNewest, /*serves=*/false).Takes(limit));
+  EXPECT_TRUE(NodeFullOfWrites().Takes(limit));
+  EXPECT_FALSE(NodeFullOfWrites(/*serves=*/false).Takes(limit));
 }
 
 class ExpectedResult : public ::testing::Test {
@@ -98,11 +95,6 @@ TEST_F(ExpectedResult, DoesNotCountWithTheUsualMemory) {
 
 TEST_F(ExpectedResult, DoesNotCountOnStdin) {
   options_.applied_bytes_per_step = 0;
-  EXPECT_EQ(BytesOf(Kind::kRead), 0u);
-}
-
-TEST_F(ExpectedResult, DoesNotCountInRelease08) {
-  options_.raft.behavior = raft::Behavior::kRelease08;
   EXPECT_EQ(BytesOf(Kind::kRead), 0u);
 }
 

@@ -136,7 +136,6 @@ std::string WithinItsTime(const NodeView& node) {
 std::string WhatDidNotHappen(const NodeView& node, Awaited awaited) {
   if (node.leader().empty()) return "no leader was found";
   std::string unanswered = Concat("the leader, ", node.leader(), ", did not answer");
-  if (!node.rules().timeout_names_cause) return unanswered;
   switch (awaited) {
     case Awaited::kLeader:
       return node.leads() ? "no majority of the voters confirmed that this node leads" : unanswered;

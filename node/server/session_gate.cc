@@ -95,7 +95,6 @@ bool SessionGate::AdmitSlowly(ClientRequest* request) {
   // last_write_index makes the poll wait in the read path instead.
   auto* const poll = std::get_if<ChangesRequest>(&request->body);
   if (IsPollWithoutPosition(request->body) && NeedAtGate(*request) > node_.applied() &&
-      node_.rules().polls_see_later_writes &&
       !node_.state().history().Skipped(poll->last_write_index.value())) {
     poll->last_write_index = *request->seen_index;
   }
@@ -109,8 +108,7 @@ SessionGate::Decision SessionGate::Judge(ClientRequest* request, StepTime arrive
   // Hold back writes while a long poll without `since` waits for this node to apply its first
   // entries. The poll will report only changes after those entries, so it would miss a write among
   // them.
-  if (polls_ > 0 && !applied_ && std::holds_alternative<WriteRequest>(request->body) &&
-      node_.rules().polls_see_later_writes) {
+  if (polls_ > 0 && !applied_ && std::holds_alternative<WriteRequest>(request->body)) {
     return Decision::kWaits;
   }
   const auto tokens = TokensToInherit(request);

@@ -37,17 +37,14 @@ void SnapshotPace::DiskHas(const NodeView& node, const FreeSpace& free_space) {
   // If space is scarce at a restart, assume that the disk was full: the operator may have stopped
   // this node to free some space.
   const bool restarted = !std::exchange(knows_space_, true) && !node.log().empty();
-  if (node.rules().reserves_space_for_snapshot &&
-      (free_space.full || (restarted && free_space.scarce))) {
-    was_full_ = true;
-  }
+  if (free_space.full || (restarted && free_space.scarce)) was_full_ = true;
   scarce_ = free_space.scarce;
   nearly_full_ = free_space.scarce && (free_space.full || nearly_full_ || was_full_);
   if (free_space.full) snapshot_size_ = 0;
 }
 
 void SnapshotPace::Begun(const NodeView& node) {
-  if (nearly_full_ && node.rules().reserves_space_for_snapshot) unaffordable_ = node.applied();
+  if (nearly_full_) unaffordable_ = node.applied();
 }
 
 // Detects a mass deletion. Once it ends, marks the log so far as outdated, so that a new snapshot
@@ -87,9 +84,7 @@ uint64_t SnapshotPace::Distance(const NodeView& node) const {
 raft::Retention SnapshotPace::RetentionOf(const NodeView& node) const {
   const Options& options = node.options();
   uint64_t absent_bytes = LogBytesFor(SizeOfState(node.state()), options) / kPartsOfDistance;
-  if (node.rules().bounds_log_for_absent_peer) {
-    absent_bytes = std::min(absent_bytes, kMaxAbsentBytes);
-  }
+  if (options.raft.log_on_disk) absent_bytes = std::min(absent_bytes, kMaxAbsentBytes);
   return {.applied = node.applied(),
           .resident_bytes = options.snapshot_log_bytes,
           .absent_bytes = absent_bytes,

@@ -195,12 +195,11 @@ TEST_F(PacedSnapshots, ComeEarlyWhenTheDiskWasFull) {
   EXPECT_GT(SnapshotAt("n2"), regular);
 }
 
-// The copies count towards the next snapshot, so recordings and transcripts depend on them.
-TEST(AppendsToALongList, CopyItAsInRelease08ExceptInTodaysServe) {
-  const auto copies = [](raft::Behavior behavior, uint64_t applied_bytes_per_step) {
-    testing::Cluster cluster({.node_ids = {"n1"},
-                              .options = {.raft = {.behavior = behavior},
-                                          .applied_bytes_per_step = applied_bytes_per_step}});
+// The copies count towards the next snapshot, so transcripts depend on them.
+TEST(AppendsToALongList, CopyItEachTimeOnlyInServe) {
+  const auto copies = [](uint64_t applied_bytes_per_step) {
+    testing::Cluster cluster(
+        {.node_ids = {"n1"}, .options = {.applied_bytes_per_step = applied_bytes_per_step}});
     const protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "1", std::string(1'100, '1')}}};
     std::string copied;
     for (int i = 0; i < 8; ++i) {
@@ -209,9 +208,8 @@ TEST(AppendsToALongList, CopyItAsInRelease08ExceptInTodaysServe) {
     }
     return copied;
   };
-  EXPECT_EQ(copies(raft::Behavior::kRelease08, 100'000), "-cc-c--c");
-  EXPECT_EQ(copies(raft::Behavior::kNewest, 0), "-cc-c--c");
-  EXPECT_EQ(copies(raft::Behavior::kNewest, 100'000), "-ccccccc");
+  EXPECT_EQ(copies(0), "-cc-c--c");
+  EXPECT_EQ(copies(100'000), "-ccccccc");
 }
 
 TEST(AppendsToALongList, CopyItAsAtTheLeaderAfterASnapshotWasInstalled) {
@@ -232,19 +230,18 @@ TEST(AppendsToALongList, CopyItAsAtTheLeaderAfterASnapshotWasInstalled) {
   }
 }
 
-TEST(EntriesForAnAbsentPeer, AreBoundedSinceRelease09IfTheDiskHasThemToo) {
+TEST(EntriesForAnAbsentPeer, AreBoundedIfTheDiskHasThemToo) {
   testing::Cluster cluster({.node_ids = {"n1"}});
   cluster.Write("n1", "x", std::string(1'000, '1'));
-  const auto kept_mib = [&n1 = cluster.node("n1")](raft::Behavior behavior, bool log_on_disk) {
+  const auto kept_mib = [&n1 = cluster.node("n1")](bool log_on_disk) {
     // The percentage stands in for a large state.
-    const Options options{.raft = {.behavior = behavior, .log_on_disk = log_on_disk},
+    const Options options{.raft = {.log_on_disk = log_on_disk},
                           .snapshot_state_percent = 100'000'000};
     return SnapshotPace().RetentionOf(NodeView(&options, &n1.raft(), &n1.machine())).absent_bytes >>
            20;
   };
-  EXPECT_EQ(kept_mib(raft::Behavior::kRelease09, /*log_on_disk=*/true), 32u);
-  EXPECT_GT(kept_mib(raft::Behavior::kRelease09, /*log_on_disk=*/false), 32u);
-  EXPECT_GT(kept_mib(raft::Behavior::kRelease08, /*log_on_disk=*/true), 32u);
+  EXPECT_EQ(kept_mib(/*log_on_disk=*/true), 32u);
+  EXPECT_GT(kept_mib(/*log_on_disk=*/false), 32u);
 }
 
 }  // namespace

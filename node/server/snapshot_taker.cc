@@ -19,7 +19,7 @@ constexpr uint64_t kCopiedPerReplayed = 16;
 }  // namespace
 
 void SnapshotTaker::Worked(size_t bytes, uint64_t work) {
-  if (!node_.rules().snapshots_by_replay_cost || !node_.options().snapshot_state_percent) return;
+  if (!node_.options().snapshot_state_percent) return;
   applied_bytes_ += std::max<uint64_t>(work / kCopiedPerReplayed, bytes) - bytes;
   replay_.Applied(node_, bytes);
 }
@@ -32,7 +32,7 @@ void SnapshotTaker::AppliedAtStart(Time now, uint64_t bytes) {
 
 void SnapshotTaker::Replaced() {
   pace_.Taken(node_.state());
-  if (node_.rules().install_clears_snapshot_failure) failed_ = false;
+  failed_ = false;
 }
 
 void SnapshotTaker::DiskHas(const FreeSpace& free_space) {
@@ -41,9 +41,7 @@ void SnapshotTaker::DiskHas(const FreeSpace& free_space) {
   pace_.DiskHas(node_, free_space);
 }
 
-bool SnapshotTaker::failed_with_free_space() const {
-  return failed_ && !(met_full_disk_ && node_.rules().reserves_space_for_snapshot);
-}
+bool SnapshotTaker::failed_with_free_space() const { return failed_ && !met_full_disk_; }
 
 bool SnapshotTaker::needs_space() const {
   if (!pace_.nearly_full()) return false;

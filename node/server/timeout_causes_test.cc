@@ -223,15 +223,5 @@ TEST(TimeoutCauseAtABusyLeader, IsItsBacklogOnceTheReadIsConfirmed) {
   EXPECT_TRUE(text.starts_with("n1: this node is behind, and did not catch up")) << text;
 }
 
-class TimeoutCauseOfRelease08 : public TimeoutCause {
- protected:
-  TimeoutCauseOfRelease08() : TimeoutCause({.raft = {.behavior = raft::Behavior::kRelease08}}) {}
-};
-
-TEST_F(TimeoutCauseOfRelease08, IsAlwaysTheLeaderAsItsRecordingsShow) {
-  LeaveN2Behind();
-  EXPECT_EQ(CauseOf(cluster_.Send("n2", Get())), kSilentN1);
-}
-
 }  // namespace
 }  // namespace tidemark::server::testing

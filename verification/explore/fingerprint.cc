@@ -68,15 +68,14 @@ struct raft::StateView {
 // The omitted fields follow from the others, are empty after CollectReady, or are only for the
 // operator.
 void raft::StateView::Add(const Raft& raft) {
-  const auto& [identity, options, rules, random, hard_state, hard_state_changed,
-               incarnation_changed, log, commit_index, adopted_cluster, role, incarnations,
-               peer_infos, durable_index, unpersisted, persisted_sequence, written_sequence,
-               log_changed, snapshot, retention, readable_base, log_unreadable, kept_snapshots,
-               incoming, installing, free_space, loading, backpressure, command_filter, quarantined,
-               contradicted, lost, removed_at, was_up_to_date, reported_unlisted, reported_leader,
-               bootstrap_answers, refused_terms, refused_entry, refuted_term, timeouts,
-               own_election, yielded_in, blocks_election, leader_boot_id, next_read_id,
-               catch_up_requests, ready, last_checked] = raft;
+  const auto& [identity, options, random, hard_state, hard_state_changed, incarnation_changed, log,
+               commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,
+               unpersisted, persisted_sequence, written_sequence, log_changed, snapshot, retention,
+               readable_base, log_unreadable, kept_snapshots, incoming, installing, free_space,
+               loading, backpressure, command_filter, quarantined, contradicted, lost, removed_at,
+               was_up_to_date, reported_unlisted, reported_leader, bootstrap_answers, refused_terms,
+               refused_entry, refuted_term, timeouts, own_election, yielded_in, blocks_election,
+               leader_boot_id, next_read_id, catch_up_requests, ready, last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
   TM_ASSERT(members_change || !removed_at);
   TM_ASSERT(retention.resident_bytes == 0 && !options.log_on_disk);
@@ -134,7 +133,7 @@ void raft::StateView::Add(const FreeSpace& free_space) const {
 }
 
 void raft::StateView::Add(const Timeouts& timeouts) const {
-  const auto& [min, adapts, round_trip, sync, peers_sync, failed_elections, reported] = timeouts;
+  const auto& [min, round_trip, sync, peers_sync, failed_elections, reported] = timeouts;
   Add(round_trip);
   Add(sync);
   Add(peers_sync);

@@ -37,7 +37,6 @@ TEST(ServeFlags, DefaultsMatchTheOptionsUsedInSimulations) {
     EXPECT_TRUE(options.raft.log_on_disk);
     EXPECT_TRUE(options.raft.readmit);
     EXPECT_EQ(options.raft.newest_level, raft::kNewestLevel);
-    EXPECT_EQ(options.raft.behavior, raft::Behavior::kNewest);
     EXPECT_TRUE(options.wait_from_reply);
     EXPECT_EQ(options.keep_fresh, Duration::Millis(1'000));
     EXPECT_EQ(options.applied_bytes_per_step, 256u << 10);

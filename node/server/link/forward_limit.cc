@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "node/server/link/link_share.h"
-#include "node/server/link/released/released_limit.h"
 
 namespace tidemark::server {
 namespace {
@@ -46,17 +45,16 @@ class SharedLinkLimit final : public ForwardLimit {
             max_changes};
   }
   std::optional<uint64_t> TakeNext() override { return share_.TakeNext(); }
-  void Served(uint64_t number, std::optional<RequestClass> /*kind*/,
-              const ReadServed& served) override {
+  void Served(uint64_t number, const ReadServed& served) override {
     share_.Answered(number, SizeOnLink(served));
   }
-  void Forget(uint64_t number, RequestClass /*kind*/) override {
+  void Forget(uint64_t number) override {
     share_.Cancel(number);
     share_.Lost(number);
   }
-  void Ended(uint64_t number, RequestClass /*kind*/, std::optional<Time> retry_at) override {
+  void Ended(uint64_t number, bool timed_out) override {
     share_.Cancel(number);
-    if (!retry_at) share_.Expired(number);
+    if (timed_out) share_.Expired(number);
   }
 
   void Replied(std::optional<Duration> took, bool confirmed, Index committed) override {
@@ -96,13 +94,33 @@ class SharedLinkLimit final : public ForwardLimit {
   IdleRoundTrip idle_confirmed_;
 };
 
+// Forwards every read at once.
+class NoLimit final : public ForwardLimit {
+ public:
+  explicit NoLimit(const NodeView* node) : node_(*node) {}
+
+  Turn Forward(const Read& /*read*/) override { return {Turn::Action::kAsk, node_.NextRetry()}; }
+  std::optional<uint64_t> TakeNext() override { return std::nullopt; }
+  void Served(uint64_t /*number*/, const ReadServed& /*served*/) override {}
+  void Forget(uint64_t /*number*/) override {}
+  void Ended(uint64_t /*number*/, bool /*timed_out*/) override {}
+  void Replied(std::optional<Duration> /*took*/, bool /*confirmed*/, Index /*committed*/) override {
+  }
+  void EntriesArrived(Index /*from*/) override {}
+  void SnapshotArrived(size_t /*bytes*/) override {}
+  void LeaderChanged() override {}
+  Time deadline() const override { return Time::Never(); }
+  LinkStatus status() const override { return {}; }
+
+ private:
+  const NodeView& node_;
+};
+
 }  // namespace
 
-// Creates the limiter for forwarded reads. The older one (link/released) is for recordings of
-// releases before 0.8, and for a node on stdin.
 std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
-  if (node->rules().shares_link) return std::make_unique<SharedLinkLimit>(node);
-  return NewReleasedLimit(node);
+  if (node->options().serves()) return std::make_unique<SharedLinkLimit>(node);
+  return std::make_unique<NoLimit>(node);
 }
 
 }  // namespace tidemark::server

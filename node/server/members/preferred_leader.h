@@ -52,8 +52,7 @@ class PreferredLeader {
   size_t recent_attempts_ = 0;
   size_t attempts_in_term_ = 0;
   Time leader_since_;
-  // The last boot id of each peer, to detect restarts. Empty on stdin and in recordings of releases
-  // up to 0.6, where shorter waits apply.
+  // The last boot id of each peer, to detect restarts. Empty on stdin, where shorter waits apply.
   std::map<NodeId, raft::BootId> boot_ids_;
   std::map<NodeId, Failures> failures_;
   std::set<NodeId> reported_;

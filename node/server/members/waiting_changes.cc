@@ -67,9 +67,6 @@ void WaitingChanges::Check(Pending* change) {
     by.role =
         old != nullptr ? old->role : FinalRole(membership, by.node).value_or(MemberRole::kVoter);
   }
-  if (!node_.rules().awaits_requested_roles) {
-    for (auto& [node, role] : change->roles) role = FinalRole(membership, node);
-  }
   if (IsOverruled(*change)) return Finish(change, Outcome::kNotKnown);
   if (IsCarriedOut(*change)) Finish(change, Outcome::kCarriedOut);
 }
@@ -95,7 +92,7 @@ bool WaitingChanges::IsCarriedOut(const Pending& change) const {
     // A node that has come back without its data has no role until it is readmitted.
     const raft::ConfiguredMember* const member = configuration->Find(requested.node);
     const bool is_emptied = member != nullptr && node_.raft().HasResetIncarnation(member->node);
-    if (is_emptied && node_.rules().awaits_requested_roles) return false;
+    if (is_emptied) return false;
     return RoleIn(*configuration, requested.node) == requested.role;
   });
 }
@@ -105,7 +102,6 @@ bool WaitingChanges::IsCarriedOut(const Pending& change) const {
 bool WaitingChanges::IsOwnRemoval(const Pending& change) const {
   const auto is_self = [&](const RequestedRole& one) { return one.node == node_.self(); };
   if (!std::ranges::any_of(change.roles, is_self)) return false;
-  if (!node_.rules().awaits_requested_roles) return true;
   const raft::Configuration* const configuration = node_.log().configuration();
   return std::ranges::all_of(change.roles, [&](const RequestedRole& requested) {
     if (is_self(requested)) return !requested.role;

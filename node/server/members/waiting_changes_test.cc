@@ -95,9 +95,8 @@ void LoseEntriesFor(const NodeId& node, Cluster* cluster) {
   };
 }
 
-Cluster::Setup WithN3As(MemberRole role, raft::Behavior behavior) {
+Cluster::Setup WithN3As(MemberRole role) {
   Cluster::Setup setup;
-  setup.options.raft.behavior = behavior;
   setup.options.request_timeout = Duration::Millis(3'000);
   if (role == MemberRole::kLearner) setup.options.raft.learners = {"n3"};
   return setup;
@@ -108,8 +107,8 @@ struct ReplyToWait {
   bool was_complete = false;  // at some time between the request and the reply
 };
 
-ReplyToWait PlayChanges(const TwoChanges& changes, raft::Behavior behavior) {
-  Cluster cluster(WithN3As(changes.old_role, behavior));
+ReplyToWait PlayChanges(const TwoChanges& changes) {
+  Cluster cluster(WithN3As(changes.old_role));
   cluster.Write("n1", "x", "0");
   cluster.Advance(100);
   if (!changes.new_node_is_down) cluster.Join("n4");
@@ -133,7 +132,7 @@ ReplyToWait PlayChanges(const TwoChanges& changes, raft::Behavior behavior) {
 
 TEST(AwaitedChange, IsReportedAsCompleteOnlyWithTheRequestedRoles) {
   for (const TwoChanges& changes : AllPairsOfChanges()) {
-    const ReplyToWait reply = PlayChanges(changes, raft::Behavior::kNewest);
+    const ReplyToWait reply = PlayChanges(changes);
     EXPECT_TRUE(reply.was_complete || !reply.says_complete) << Described(changes);
     if (!changes.later) {
       EXPECT_EQ(reply.says_complete, !changes.new_node_is_down) << Described(changes);
@@ -141,16 +140,8 @@ TEST(AwaitedChange, IsReportedAsCompleteOnlyWithTheRequestedRoles) {
   }
 }
 
-TEST(AwaitedChange, FollowsALaterChangeInRecordingsOfEarlierReleases) {
-  const ReplyToWait reply = PlayChanges({.awaited = {ChangeKind::kReplace, "n3", "n4"},
-                                         .later = ChangeMember{ChangeKind::kRemove, "n4"},
-                                         .asked = "n1"},
-                                        raft::Behavior::kRelease10);
-  EXPECT_TRUE(reply.says_complete && !reply.was_complete);
-}
-
 TEST(AwaitedChange, IsIncompleteWhileTheVoterHasLostItsData) {
-  Cluster cluster(WithN3As(MemberRole::kVoter, raft::Behavior::kNewest));
+  Cluster cluster(WithN3As(MemberRole::kVoter));
   cluster.Write("n1", "x", "0");
   LoseEntriesFor("n3", &cluster);
   cluster.Restart("n3", /*wipe=*/true);
@@ -167,7 +158,7 @@ TEST(AwaitedChange, IsIncompleteWhileTheVoterHasLostItsData) {
 
 TEST(ReplacedMember, StaysUntilItsReplacementHasAllData) {
   for (const MemberRole role : {MemberRole::kVoter, MemberRole::kLearner}) {
-    Cluster cluster(WithN3As(role, raft::Behavior::kNewest));
+    Cluster cluster(WithN3As(role));
     cluster.Write("n1", "x", "0");
     cluster.Join("n4");
     LoseEntriesFor("n4", &cluster);

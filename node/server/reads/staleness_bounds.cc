@@ -44,7 +44,6 @@ bool StalenessBounds::AwaitFreshness(PendingRywRead* read) {
 
 bool StalenessBounds::AwaitOutage(const PendingRywRead& read) {
   if (!AcceptsStale(read) || read.demand.prefer_follower || node_.leads()) return false;
-  if (!node_.rules().probes_for_outage) return false;
   // A leader that answers the first forwarded request is not also asked for a read index.
   if (node_.leader().empty() || node_.now() > read.arrived) freshness_.DetectOutage();
   return true;

@@ -106,9 +106,7 @@ void StateCheck::NotifyLeaderOfDoubt() {
   others_.Send(node_.leader(), StateHash{node_.applied(), *own});
 }
 
-void StateCheck::Connected(const NodeId& peer) {
-  if (node_.rules().checks_state_on_connect) unchecked_.insert(peer);
-}
+void StateCheck::Connected(const NodeId& peer) { unchecked_.insert(peer); }
 
 void StateCheck::Received(const Member& peer, const StateHash& hash) {
   if (finding_ == Finding::kDiffers) return;

@@ -14,10 +14,8 @@ class NodePolls : public Queries {
   using IfBehind = protocol::IfBehind;
   using Reason = protocol::Reason;
 
-  explicit NodePolls(raft::Behavior behavior = raft::Behavior::kNewest)
-      : Queries({.options = {.raft = {.behavior = behavior},
-                             .change_history_bytes = 4'096,
-                             .snapshot_log_bytes = 1'000'000}}) {
+  NodePolls()
+      : Queries({.options = {.change_history_bytes = 4'096, .snapshot_log_bytes = 1'000'000}}) {
     Await(WriteAtN2("0"));  // opens its writer
     cluster_.Advance(100);
   }
@@ -133,16 +131,6 @@ TEST_F(NodePolls, AFollowerSuppliesTheChangesThatARestartedLeaderLacks) {
   const protocol::Reply expired = cluster_.AskInSession("n2", ChangesOf("a", before), ahead);
   EXPECT_TRUE(AsError(expired.body).text.starts_with("n2: this node is behind"))
       << AsError(expired.body).text;
-}
-
-class NodePollsOfRelease05 : public NodePolls {
- protected:
-  NodePollsOfRelease05() : NodePolls(raft::Behavior::kRelease05) {}
-};
-
-TEST_F(NodePollsOfRelease05, BeginAtTheReadIndexAsTheirRecordingsShow) {
-  DelayQuestions();
-  EXPECT_EQ(Listed(WatchThenWrite(0)), "");
 }
 
 // Term 1 has the entries below 100, and term 2 the rest. Index 10 is applied.

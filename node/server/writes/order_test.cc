@@ -13,10 +13,9 @@ namespace {
 
 class WritesInOrder : public ::testing::Test {
  protected:
-  static Options OnStdin(raft::Behavior behavior = raft::Behavior::kNewest) {
+  static Options OnStdin() {
     Options options;
     options.reads_in_order = true;
-    options.raft.behavior = behavior;
     return options;
   }
 
@@ -82,13 +81,11 @@ TEST_F(WritesInOrder, AChangeThatWaitsForARemovalHoldsNoWriteBack) {
   EXPECT_TRUE(IsDone(cluster.Answer(change)));
 }
 
-TEST_F(WritesInOrder, IsNoRuleForServeOrForAnOlderRecording) {
-  for (const Options& options : {Options(), OnStdin(raft::Behavior::kRelease10)}) {
-    testing::Cluster cluster({.node_ids = {"n1"}, .options = options});
-    const int64_t first = SendLongWrite(&cluster);
-    EXPECT_NE(testing::IndexOf(cluster.Write("n1", "x", "2")), 0u);
-    EXPECT_EQ(cluster.Answer(first), nullptr);
-  }
+TEST_F(WritesInOrder, IsNoRuleForServe) {
+  testing::Cluster cluster({.node_ids = {"n1"}});
+  const int64_t first = SendLongWrite(&cluster);
+  EXPECT_NE(testing::IndexOf(cluster.Write("n1", "x", "2")), 0u);
+  EXPECT_EQ(cluster.Answer(first), nullptr);
 }
 
 }  // namespace

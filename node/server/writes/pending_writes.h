@@ -132,7 +132,9 @@ class PendingWrites {
   void ProposeOrForward(Pending* write);
   void Retry(Pending* write);
   void ProposeOwn(Pending* write);
-  bool KeepsOrder() const { return node_.rules().appends_in_order && node_.raft().alone(); }
+  // On stdin, the only voter appends writes in the order of their arrival. Elsewhere a short write
+  // may overtake a long one that waits for log space.
+  bool KeepsOrder() const { return node_.options().reads_in_order && node_.raft().alone(); }
   // Returns true, and queues `write`, if an earlier write must be appended first.
   bool QueueBehindEarlier(const Pending& write);
   // Retries the writes that QueueBehindEarlier has queued. Call this when an earlier write may have

@@ -7,11 +7,10 @@ namespace tidemark::simulation {
 namespace {
 
 // Three scans time out at n2, which has room to forward only two. The check gets the third scan
-// and the node's own error, but no message.
-std::optional<check::Violation> JudgeHeldScan(raft::Behavior behavior) {
-  server::testing::Cluster cluster({.options = {.raft = {.behavior = behavior},
-                                                .request_timeout = Duration::Millis(800),
-                                                .applied_bytes_per_step = 1 << 20}});
+// and its error, but no message. A `planted_text` replaces the text of that error.
+std::optional<check::Violation> JudgeHeldScan(const char* planted_text = nullptr) {
+  server::testing::Cluster cluster(
+      {.options = {.request_timeout = Duration::Millis(800), .applied_bytes_per_step = 1 << 20}});
   cluster.Write("n1", "x", "1");
   cluster.Advance(500);
   cluster.lose = [](const server::PeerMessage& message) {
@@ -22,12 +21,14 @@ std::optional<check::Violation> JudgeHeldScan(raft::Behavior behavior) {
   for (int i = 0; i < 2; ++i) cluster.Send("n2", scan);
   BlameCheck check;
   check.Arrived({{"c1", 1}, scan});
-  return check.Replied("n2", {{"c1", 1}, cluster.Ask("n2", scan)});
+  protocol::Error error = std::get<protocol::Error>(cluster.Ask("n2", scan));
+  if (planted_text != nullptr) error.text = planted_text;
+  return check.Replied("n2", {{"c1", 1}, error});
 }
 
 TEST(TrueCauses, CatchesAFollowerThatBlamesTheLeaderForAHeldRead) {
-  EXPECT_TRUE(JudgeHeldScan(raft::Behavior::kRelease08));
-  EXPECT_FALSE(JudgeHeldScan(raft::Behavior::kNewest));
+  EXPECT_TRUE(JudgeHeldScan("n2: the leader, n1, did not answer"));
+  EXPECT_FALSE(JudgeHeldScan());
 }
 
 TEST(TrueCauses, CountsOnlyAMessageAboutTheSameKeyAfterTheArrival) {
