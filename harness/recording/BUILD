@@ -28,6 +28,7 @@ bundled_library(
         "//node/storage/wal",
         "//node/wire/disk",
         "//node/wire/peer",
+        "//protocol",
         "//third_party:absl",
     ],
 )

@@ -23,6 +23,7 @@
 #include "node/recorder/files.h"
 #include "node/recorder/output_codec.h"
 #include "node/wire/disk/binary.h"
+#include "protocol/version.h"
 
 namespace tidemark::recording {
 
@@ -77,6 +78,7 @@ class Runner {
     }
     path_ = path;
     format_ = (*file)->format;
+    release_ = (*file)->release;
     if (!node.empty()) name_ = node;
     inputs_ = {};
     skipped_ = 0;
@@ -167,6 +169,7 @@ class Runner {
     if (!actual.ok()) return actual.status();
     result_.difference = StepText();
     AppendDifference(Missing(*lines, *actual), Missing(*actual, *lines));
+    result_.difference += AdviceOnRelease();
     return absl::OkStatus();
   }
 
@@ -178,10 +181,20 @@ class Runner {
         continues
             ? "The recorded node went on here. So either this program has another node, or the "
               "recording was changed.\n"
-            : "The recording ends here too: the recorded node has stopped in the same step.\n");
+            : "The recording ends here too: the recorded node has stopped in the same step.\n",
+        AdviceOnRelease());
     Progress::Hide();
     std::fputs(text.c_str(), stderr);
     std::_Exit(kStopped);
+  }
+
+  // Returns an empty text if this program's release has made the recording.
+  std::string AdviceOnRelease() const {
+    if (release_.empty() || release_ == protocol::kVersion) return "";
+    const std::string release = OneLine(release_);
+    return Concat("Release ", release, " made this recording, and this harness is of release ",
+                  protocol::kVersion, ", whose node may act differently. For an exact rerun, use ",
+                  "the harness of release ", release, ".\n");
   }
 
   // Describes the current step and its inputs.
@@ -226,6 +239,7 @@ class Runner {
   uint64_t next_number_ = 0;  // the number expected for the next file
   std::string path_;
   uint32_t format_ = 0;  // the format version of `path_`
+  std::string release_;  // the release that wrote `path_`
   NodeId name_;
   std::unique_ptr<RecordedNode> node_;
   std::string_view inputs_;  // the encoded inputs of the last step

@@ -22,7 +22,8 @@ struct RerunResult {
   // One sentence for each part of the recording that could not be replayed, with the reason.
   std::string notes;
   // Describes the first step whose output differs from the recording: its file, number, time,
-  // inputs, and both outputs. Empty if none differs.
+  // inputs, and both outputs. Names the release to use, if another one made the recording. Empty if
+  // no step differs.
   std::string difference;
 };
 

@@ -153,6 +153,8 @@ absl::StatusOr<std::unique_ptr<RecordedFile>> ReadRecordedFile(storage::FileSyst
     return absl::DataLossError(Concat(path, " does not name its node"));
   }
   file->node = node->string_value();
+  const json::Json* const release = line->Find("version");
+  if (release != nullptr && release->is_string()) file->release = release->string_value();
   const json::Json* const unix_us = line->Find("unix_us");
   if (unix_us != nullptr && unix_us->is_number()) file->unix_us = unix_us->AsInt64().value_or(0);
   file->stdio_context = StdioContextIn(*line);

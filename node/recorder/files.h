@@ -37,6 +37,7 @@ NodeId NodeOf(std::string_view first_line);
 struct RecordedFile {
   NodeId node;                                // empty if the first line is incomplete
   int64_t unix_us = 0;                        // when the file was begun, in microseconds since 1970
+  std::string release;                        // the version of the program that wrote the file
   uint32_t format = 0;                        // zero if the first line is incomplete
   std::optional<StdioContext> stdio_context;  // absent in files of older releases
   std::string bytes;
