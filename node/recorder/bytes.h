@@ -2,8 +2,12 @@
 #ifndef TIDEMARK_NODE_RECORDER_BYTES_H_
 #define TIDEMARK_NODE_RECORDER_BYTES_H_
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/byte_reader.h"
 #include "node/recorder/byte_end.h"
@@ -14,8 +18,7 @@
 namespace tidemark::recorder {
 
 // Returns the peer protocol version that a recording `format` uses, for messages and other fields.
-// Protocol version 3 is never returned, because version 4 can read its messages.
-constexpr uint8_t PeerVersionOf(uint32_t format) { return format <= 3 ? 1 : (format == 4 ? 2 : 4); }
+constexpr uint8_t PeerVersionOf(uint32_t format) { return format <= 3 ? 1 : 4; }
 
 class FieldWriter : public wire::MessageByteWriter<ByteEnd> {
  public:
@@ -35,6 +38,13 @@ class FieldReader : public wire::MessageByteReader {
   template <typename Part>
   void Object(std::string_view name, Part& part) {
     Within(name, [&] { Describe(*this, part); });
+  }
+  // Unlike the base class, takes an empty list. Peers never send one, but a node answers a read
+  // replica with an empty `chain`.
+  void Names(std::string_view name, std::vector<std::string>& nodes) {
+    const size_t size = Size(name, 0, SIZE_MAX);
+    for (size_t i = 0; i < size && in()->ok(); ++i) Name(name, nodes.emplace_back());
+    if (!std::ranges::is_sorted(nodes)) Refuse(name, "names in order");
   }
   void BodyKind(server::PeerBody& body) {
     const uint8_t number = in()->U8("type");
