@@ -83,7 +83,6 @@ struct ReadServed {
   // Set instead of `changes` if those are no longer kept: only changes after this index are.
   std::optional<Index> compacted;
 
-  bool needs_level_2() const { return meta || page || changes || compacted; }
   bool operator==(const ReadServed&) const = default;
 };
 struct ReadIndexReply {

@@ -1,4 +1,4 @@
-# Frames of each version of the binary protocol between nodes, with what they say as JSON. They must be read for ever.
+# Frames of each version of the binary protocol that a node speaks, with what they say as JSON.
 filegroup(
     name = "frames",
     srcs = glob(["*.txt"]),

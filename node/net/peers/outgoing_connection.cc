@@ -88,16 +88,14 @@ void OutgoingConnection::AppendFrame(const server::PeerMessage& message, uint8_t
   if (append == nullptr || to->size() - begin < kMinCompressed) return;
   // Compress only committed entries: compressing others would delay the writes that wait for them.
   const Index last = append->prev.index.Plus(append->entries.size());
-  if (last <= append->commit_index) CompressCatchUp(begin, last, version, to);
+  if (last <= append->commit_index) CompressCatchUp(begin, last, to);
 }
 
-void OutgoingConnection::CompressCatchUp(size_t begin, Index last, uint8_t version,
-                                         std::string* to) {
+void OutgoingConnection::CompressCatchUp(size_t begin, Index last, std::string* to) {
   const size_t plain = to->size() - begin;
   if (frames_until_compression_ > 0) {
     --frames_until_compression_;
-  } else if (version >= wire::kFirstVersionWithCompression && plain <= kMaxCompressed &&
-             !wire::CompressFrame(begin, to)) {
+  } else if (plain <= kMaxCompressed && !wire::CompressFrame(begin, to)) {
     frames_until_compression_ = kFramesBetweenTries;
   }
   if (!context_->on_catch_up) return;

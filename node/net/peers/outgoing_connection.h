@@ -46,7 +46,7 @@ class OutgoingConnection final : public Connection {
   void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* to);
   // Tries to compress the frame that starts at offset `begin` of `*to`. The frame carries committed
   // entries up to `last`, for a peer that is catching up.
-  void CompressCatchUp(size_t begin, Index last, uint8_t version, std::string* to);
+  void CompressCatchUp(size_t begin, Index last, std::string* to);
   // Moves queued frames to the output buffer until that holds kAheadInProcess bytes.
   void SendWaiting();
 

@@ -70,34 +70,39 @@ class OutgoingTest : public ::testing::Test {
     if (!AwaitReadable(listening_.fd, Now() + kTimeout)) return -1;
     return accepted_.emplace_back(accept(listening_.fd, nullptr, nullptr));
   }
-  // The same, after both have said hello.
-  int AcceptAndSendHello(Purpose purpose) {
+  // The same, after both have said hello. Also returns what the connection is for.
+  std::pair<int, Purpose> AcceptAndSendHello() {
     const int fd = Accept();
     std::string theirs;
     while (!ParseHello(theirs)->has_value()) {
       char byte = 0;
-      if (recv(fd, &byte, 1, 0) != 1) return -1;
+      if (recv(fd, &byte, 1, 0) != 1) return {-1, Purpose::kMessages};
       theirs += byte;
     }
     EXPECT_EQ((*ParseHello(theirs))->hello.to, "n2");
-    EXPECT_EQ((*ParseHello(theirs))->hello.purpose, purpose);
     std::string hello;
     AppendHello(HelloFrom("n2"), &hello);
     EXPECT_EQ(send(fd, hello.data(), hello.size(), 0), static_cast<ssize_t>(hello.size()));
-    return fd;
+    return {fd, (*ParseHello(theirs))->hello.purpose};
   }
   // Starts n1, and returns its connection for messages once it uses that.
   int Connect() {
     const StoppedClock clock;  // otherwise n1 calls again if the hello is late
     n1_.Start();
-    const int fd = AcceptAndSendHello(Purpose::kMessages);
+    const auto [fd, purpose] = AcceptAndSendHello();
+    EXPECT_EQ(purpose, Purpose::kMessages);
     EXPECT_TRUE(n1_.AwaitInput<server::PeerConnected>());
     return fd;
   }
   // The same for snapshots, of which a few bytes have been sent then.
   int ConnectForSnapshots() {
     Connect();
-    const int fd = AcceptAndSendHello(Purpose::kSnapshots);
+    int fd = -1;
+    // The two further connections may arrive in either order.
+    for (int i = 0; i < 2; ++i) {
+      const auto [accepted, purpose] = AcceptAndSendHello();
+      if (purpose == Purpose::kSnapshots) fd = accepted;
+    }
     EXPECT_TRUE(Await([&] {
       n1_.Send({ChunkOf(1)});
       return AwaitReadable(fd, Now() + Duration::Millis(10));
@@ -142,7 +147,7 @@ TEST_F(OutgoingTest, EndsWhenItsHelloBecomesWrong) {
 TEST_F(OutgoingTest, RefusesAPeerWithoutItsCertificate) {
   n1_.context.certificates = true;
   n1_.Start();
-  ASSERT_GE(AcceptAndSendHello(Purpose::kMessages), 0);
+  ASSERT_GE(AcceptAndSendHello().first, 0);
   EXPECT_TRUE(n1_.AwaitLog("certificate of n2 does not contain"));
 }
 

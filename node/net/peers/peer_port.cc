@@ -198,7 +198,7 @@ void PeerPort::Flush() {
 void PeerPort::SendNote(raft::Header header, std::string text) {
   // Use the connection for non-urgent messages. StateHash is just a dummy message of that kind.
   const std::optional<Route> route = links_->RouteOf({std::move(header), server::StateHash()});
-  if (!route || route->version < wire::kFirstVersionWithNotes) return;
+  if (!route) return;
   // The outbox may be gone, if an earlier mailbox task has just closed the connection.
   const auto outbox = outboxes_.find(route->id);
   if (outbox == outboxes_.end()) return;

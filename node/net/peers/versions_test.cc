@@ -72,24 +72,22 @@ TEST(Releases, SpeakTheOlderVersionWithAnOlderNodeInBothDirections) {
   EXPECT_EQ(ReadSoFar(), before);
 }
 
-TEST(Releases, CompressCommittedEntriesOnlyForANodeThatCanReadThem) {
+TEST(Releases, CompressCommittedEntries) {
   const protocol::Command write{{1, 1, 1},
                                 protocol::Write{"1", '"' + std::string(50'000, 'a') + '"'}};
   const auto entry = std::make_shared<const raft::Entry>(
       raft::Entry{{Term(1), Index(1)}, raft::Payload(kv::Encode(write))});
-  for (const uint8_t version : {3, 4}) {
-    std::atomic<size_t> bytes = 0;
-    NodeOfRelease n1("n1", kOld);
-    NodeOfRelease n2("n2", {{wire::kOldestPeerVersion, version}, {}, raft::Level(1)});
-    n1.context.on_catch_up = [&](Index, size_t, size_t sent) { bytes = sent; };
-    n1.ConnectTo(n2);
-    n2.ConnectTo(n1);
-    ASSERT_TRUE(n1.Reaches(&n2, raft::AppendEntries{Term(1), {}, {entry}, Index(1)}));
-    const auto body = std::get<raft::Body>(n2.Received<server::PeerMessage>()[0].body);
-    EXPECT_EQ(*std::get<raft::AppendEntries>(body).entries[0], *entry);
-    ASSERT_TRUE(Await([&] { return bytes > 0; }));
-    EXPECT_EQ(bytes < 1'000, version == 4);
-  }
+  std::atomic<size_t> bytes = 0;
+  NodeOfRelease n1("n1", kNew);
+  NodeOfRelease n2("n2", kOld);
+  n1.context.on_catch_up = [&](Index, size_t, size_t sent) { bytes = sent; };
+  n1.ConnectTo(n2);
+  n2.ConnectTo(n1);
+  ASSERT_TRUE(n1.Reaches(&n2, raft::AppendEntries{Term(1), {}, {entry}, Index(1)}));
+  const auto body = std::get<raft::Body>(n2.Received<server::PeerMessage>()[0].body);
+  EXPECT_EQ(*std::get<raft::AppendEntries>(body).entries[0], *entry);
+  ASSERT_TRUE(Await([&] { return bytes > 0; }));
+  EXPECT_LT(bytes, 1'000u);
 }
 
 TEST(Releases, SpeakTheNewerVersionIfBothKnowIt) {
@@ -132,7 +130,7 @@ TEST(Releases, WithoutACommonVersionNameEachOther) {
   newest.versions = {kNextVersion, kNextVersion};
   TwoNodes pair(newest, kOld);
   const std::string reason =
-      "n1 supports version 5 of the protocol between nodes, and n2 versions 1 to 4: update the";
+      "n1 supports version 5 of the protocol between nodes, and n2 version 4: ";
   EXPECT_TRUE(pair.n1.Says(reason)) << "n2 refuses, and n1 repeats why";
   EXPECT_TRUE(pair.n2.Says(reason));
 }
@@ -154,7 +152,7 @@ TEST(Releases, RefuseWhatTheyDoNotKnowByName) {
   const server::PeerMessage message{{{"n1", Incarnation(1)}, {"n2", {}}, {}}, kNotice};
   std::string frame;
   CodecOfNextRelease().append(message, kNextVersion, &frame);
-  EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 1 to 4, got 5");
+  EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 4 to 4, got 5");
   frame[5] = wire::kNewestPeerVersion;
   EXPECT_EQ(wire::DecodeFrame(wire::Sealed(frame)).status().message(),
             "kind: expected one of version 4, got 127");

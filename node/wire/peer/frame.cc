@@ -31,24 +31,6 @@ bool IsSpoken(uint8_t version) {
   return version >= kOldestPeerVersion && version <= kNewestPeerVersion;
 }
 
-uint8_t FirstVersionOfKind(uint8_t number) {
-  const bool is_new = number == LabelOf(static_cast<const raft::Ping*>(nullptr)).number ||
-                      number == LabelOf(static_cast<const raft::Pong*>(nullptr)).number;
-  return is_new ? 2 : 1;
-}
-
-// Returns whether `body` is a forwarded read, or its reply, that uses fields of feature level 2. An
-// older protocol version would drop those fields, which would change the message's meaning.
-bool NeedsLevel2(const server::PeerBody& body) {
-  if (const auto* const peer_request = std::get_if<server::PeerRequest>(&body)) {
-    const auto* const read = std::get_if<server::ForwardRead>(&peer_request->ask);
-    return read != nullptr && read->needs_level_2();
-  }
-  const auto* const answer = std::get_if<server::PeerReply>(&body);
-  const auto* const served = answer ? std::get_if<server::ReadServed>(&answer->result) : nullptr;
-  return served != nullptr && served->needs_level_2();
-}
-
 uint64_t LittleEndian(std::string_view bytes) {
   TM_ASSERT(bytes.size() <= sizeof(uint64_t));
   uint64_t number = 0;
@@ -98,13 +80,8 @@ absl::StatusOr<server::PeerMessage> DecodeBody(const PeerKind& kind, uint8_t ver
 
 }  // namespace
 
-uint8_t FirstVersionOf(const server::PeerBody& body) {
-  return NeedsLevel2(body) ? 3 : FirstVersionOfKind(LabelOfBody(body).number);
-}
-
 void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* out) {
   TM_ASSERT(IsSpoken(version));
-  TM_ASSERT(version == kNewestPeerVersion || FirstVersionOf(message.body) <= version);
   TM_ASSERT(!message.header.from.id.empty());
   TM_ASSERT(!message.header.to.id.empty());
   const size_t begin = out->size();
@@ -134,7 +111,7 @@ void AppendNote(std::string_view text, uint8_t version, std::string* out) {
 std::optional<std::string_view> NoteIn(std::string_view frame) {
   const bool is_note =
       frame.size() >= kBodyAt && static_cast<uint8_t>(frame[kLengthBytes]) == kKindOfNotes &&
-      static_cast<uint8_t>(frame[kLengthBytes + 1]) >= kFirstVersionWithNotes &&
+      static_cast<uint8_t>(frame[kLengthBytes + 1]) >= kOldestPeerVersion &&
       LittleEndian(frame.substr(kChecksumAt, kBodyAt - kChecksumAt)) == ChecksumOf(frame);
   return is_note ? std::optional(frame.substr(kBodyAt)) : std::nullopt;
 }
@@ -145,7 +122,6 @@ bool CompressFrame(size_t begin, std::string* out) {
   constexpr size_t kWorthPercent = 70;
   const std::string_view frame = std::string_view(*out).substr(begin);
   const auto version = static_cast<uint8_t>(frame[kLengthBytes + 1]);
-  TM_ASSERT(version >= kFirstVersionWithCompression);
   std::string body(frame.size() * kWorthPercent / 100, '\0');
   const size_t size = ZSTD_compress(body.data(), body.size(), frame.data(), frame.size(), 1);
   if (ZSTD_isError(size)) return false;
@@ -198,8 +174,7 @@ absl::StatusOr<server::PeerMessage> DecodeFrame(std::string_view frame) {
   }
   const auto number = static_cast<uint8_t>(frame[kLengthBytes]);
   const PeerKind* kind = FindPeerKind(number);
-  if (kind == nullptr || FirstVersionOfKind(number) > version)
-    return Wrong("kind", Concat("one of version ", version), number);
+  if (kind == nullptr) return Wrong("kind", Concat("one of version ", version), number);
   return DecodeBody(*kind, version, frame.substr(kBodyAt));
 }
 

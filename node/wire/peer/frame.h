@@ -24,15 +24,11 @@
 
 namespace tidemark::wire {
 
-inline constexpr uint8_t kOldestPeerVersion = 1;
+inline constexpr uint8_t kOldestPeerVersion = 4;
 inline constexpr uint8_t kNewestPeerVersion = 4;
 
-// Returns the oldest protocol version that can carry this message with its essential fields. The
-// message is not sent on a connection with an older version.
-uint8_t FirstVersionOf(const server::PeerBody& body);
-
-// Appends one frame, without the fields that `version` lacks. REQUIRES: a supported version that
-// has this kind of message; a frame of less than 4 GiB.
+// Appends one frame, without the fields that `version` lacks. REQUIRES: a supported version; a
+// frame of less than 4 GiB.
 void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* out);
 
 // Returns the length of the frame at the front of `bytes`, which may be incomplete, or zero if
@@ -45,18 +41,17 @@ absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes);
 // is there.
 absl::StatusOr<server::PeerMessage> DecodeFrame(std::string_view frame);
 
-// The first version with notes: frames that carry monitoring messages (node/monitoring), which Raft
-// and the server do not see. A note's kind is 255, and its body is arbitrary text.
-inline constexpr uint8_t kFirstVersionWithNotes = 3;
+// A note is a frame that carries a monitoring message (node/monitoring), which Raft and the server
+// do not see. Its kind is 255, and its body is arbitrary text.
 void AppendNote(std::string_view text, uint8_t version, std::string* out);
 // Returns the text of `frame` if it is an intact note frame, and otherwise nullopt. DecodeFrame
 // refuses notes.
 std::optional<std::string_view> NoteIn(std::string_view frame);
 
 // A compressed frame has kind 254. Its body is another whole frame, compressed with zstd.
-inline constexpr uint8_t kFirstVersionWithCompression = 4;
+//
 // Compresses the frame between `begin` and the end of `out`, in place. Returns false, and changes
-// nothing, if that would save little. REQUIRES: the frame's version has compression.
+// nothing, if that would save little.
 bool CompressFrame(size_t begin, std::string* out);
 bool IsCompressed(std::string_view frame);
 // Returns the inner frame, or an error if that is damaged or has more than `max_bytes`. REQUIRES:

@@ -251,24 +251,12 @@ TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
 TEST(Frame, OfAnUnknownVersionOrKindIsRefusedByItsNumber) {
   std::string frame = FrameOf({kHeader, raft::Body(raft::NewerTerm{Term(4)})});
   frame[5] = 9;
-  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 1 to 4, got 9");
-  frame[5] = 1;
+  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 4 to 4, got 9");
+  frame[5] = 3;
+  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 4 to 4, got 3");
+  frame[5] = 4;
   frame[4] = 0;
-  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "kind: expected one of version 1, got 0");
-  frame = FrameOf({kHeader, raft::Body(raft::Ping{})});
-  frame[5] = 1;
-  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "kind: expected one of version 1, got 17");
-}
-
-TEST(Frame, OfVersion1HasNoHashes) {
-  const auto notice = [](raft::HistoryHash hash) {
-    return server::PeerMessage{kHeader, raft::Body(raft::CommitNotice{Term(4), {}, hash})};
-  };
-  for (const uint8_t version : {1, 2}) {
-    std::string frame;
-    AppendFrame(notice(raft::HistoryHash(7)), version, &frame);
-    EXPECT_TRUE(Same(*DecodeFrame(frame), notice(raft::HistoryHash(version == 1 ? 0 : 7))));
-  }
+  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "kind: expected one of version 4, got 0");
 }
 
 }  // namespace

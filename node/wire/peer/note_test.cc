@@ -7,7 +7,7 @@
 namespace tidemark::wire {
 namespace {
 
-std::string NoteOf(const std::string& text, uint8_t version = kFirstVersionWithNotes) {
+std::string NoteOf(const std::string& text, uint8_t version = kOldestPeerVersion) {
   std::string frame;
   AppendNote(text, version, &frame);
   return frame;
@@ -30,7 +30,7 @@ TEST(Note, IsRefusedIfItIsChangedOrCutOrTooOld) {
     EXPECT_EQ(NoteIn(changed), std::nullopt) << i;
     EXPECT_EQ(NoteIn(frame.substr(0, i)), std::nullopt) << i;
   }
-  EXPECT_EQ(NoteIn(NoteOf("", kFirstVersionWithNotes - 1)), std::nullopt);
+  EXPECT_EQ(NoteIn(NoteOf("", kOldestPeerVersion - 1)), std::nullopt);
 }
 
 }  // namespace

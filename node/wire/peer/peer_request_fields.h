@@ -50,13 +50,13 @@ void Describe(Visitor& visit, FieldRef<Visitor, ForwardRead> read) {
                   fields.Count(name, us, 0, uint64_t{AsMillis().high} * 1000);
                   if constexpr (Visitor::kFills) bound.us = static_cast<int64_t>(us);
                 });
-  if (HasVersion(visit, 4)) DescribeAdded(visit, "follower", follower, AsObject{});
+  DescribeAdded(visit, "follower", follower, AsObject{});
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ReadIndexRequest> request) {
   auto& [follower] = request;
-  if (HasVersion(visit, 4)) DescribeAdded(visit, "follower", follower, AsObject{});
+  DescribeAdded(visit, "follower", follower, AsObject{});
 }
 
 template <typename Visitor>

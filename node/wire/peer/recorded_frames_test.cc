@@ -1,4 +1,4 @@
-// Tests that frames from earlier versions can still be read. Each line of
+// Tests that frames of the last release can still be read. Each line of
 // testdata/frames/version_N.txt has a frame in hexadecimal digits and the message as JSON.
 #include <charconv>
 #include <cstddef>
@@ -39,8 +39,7 @@ std::string LineWith(std::string_view text, uint8_t version) {
   Random random(1);
   for (int i = 0; i < 100'000; ++i) {
     const server::PeerMessage message = RandomPeerMessage(&random);
-    const bool fits = FirstVersionOf(message.body) <= version;
-    if (fits && JsonOf(message).find(text) != std::string::npos) return LineOf(message, version);
+    if (JsonOf(message).find(text) != std::string::npos) return LineOf(message, version);
   }
   return "none was drawn";
 }
@@ -74,50 +73,22 @@ TEST_P(RecordedFrames, MeanWhatTheyMeant) {
     kinds.insert(LabelOfBody(message->body).number);
   }
   for (const PeerKind& kind : PeerKinds()) {
-    server::PeerBody body;
-    kind.begin(&body);
-    if (FirstVersionOf(body) > version()) continue;
     EXPECT_TRUE(kinds.count(kind.word.number) != 0)
         << path() << " has no " << kind.word.name << ". This is one:\n"
         << LineWith(Concat("\"type\": \"", kind.word.name, "\""), version());
   }
 }
 
-TEST(RecordedFramesOfVersion3, HaveWhatCameWithLevel2) {
-  std::ifstream lines("testdata/frames/version_3.txt");
+TEST_P(RecordedFrames, HaveTheOptionalFields) {
+  std::ifstream lines(path());
   std::string all;
   std::getline(lines, all, '\0');
   for (const char* const text :
        {R"("scan": {"prefix")", R"("scan": {"start")", R"("changes": {"key")",
         R"("changes": {"changes": [{)", R"("page": {"items": [{)", "compacted", "max_staleness_us",
-        "mod_stamp", "elapsed_ms", "if_stamp", "index_mismatch"}) {
-    EXPECT_NE(all.find(text), std::string::npos) << "This is one:\n" << LineWith(text, 3);
+        "mod_stamp", "elapsed_ms", "if_stamp", "index_mismatch", "leader_boot_id"}) {
+    EXPECT_NE(all.find(text), std::string::npos) << "This is one:\n" << LineWith(text, version());
   }
-}
-
-// An older leader would ignore them, and answer another question.
-TEST(RecordedFramesOfVersion3, AreNeededForTheFieldsOfLevel2) {
-  using server::ForwardRead;
-  EXPECT_EQ(FirstVersionOf(server::PeerRequest{1, 1, ForwardRead{"1"}}), 1);
-  for (const ForwardRead& read :
-       {ForwardRead{.key = "1", .meta = true}, ForwardRead{.key = "1", .max_staleness = Duration()},
-        ForwardRead{.scan = protocol::Scan()}, ForwardRead{.watch = protocol::Watch()}}) {
-    EXPECT_EQ(FirstVersionOf(server::PeerRequest{1, 1, read}), 3);
-  }
-  EXPECT_EQ(FirstVersionOf(server::PeerReply{1, 1, server::ReadServed{"1"}}), 1);
-  EXPECT_EQ(FirstVersionOf(server::PeerReply{1, 1, server::ReadServed{.page = protocol::Page()}}),
-            3);
-}
-
-TEST(RecordedFramesOfVersion4, HaveAFollowersStateWhichOlderOnesLeaveOut) {
-  std::ifstream lines("testdata/frames/version_4.txt");
-  std::string line;
-  while (std::getline(lines, line) && line.find("leader_boot_id") == std::string::npos) continue;
-  ASSERT_TRUE(lines) << "This is one:\n" << LineWith("leader_boot_id", 4);
-  std::string older;
-  AppendFrame(DecodeFrame(BytesOf(line.substr(0, line.find(' ')))).value(), 3, &older);
-  EXPECT_EQ(older.find("follower"), std::string::npos);
-  EXPECT_TRUE(DecodeFrame(older).ok());
 }
 
 INSTANTIATE_TEST_SUITE_P(Versions, RecordedFrames,

@@ -515,7 +515,7 @@ TEST_F(LinksTest, ACallMayTakeLongWhileTheNextOneIsMade) {
   links_->Answered(now_, first, Launch(kOld3, "old"));
   Settle();
   EXPECT_EQ(Receiver(kOld3, kHeartbeat), "old");
-  EXPECT_EQ(outgoing_.size(), 2u) << "for messages and for snapshots";
+  EXPECT_EQ(outgoing_.size(), 3u) << "for messages, urgent messages and snapshots";
 }
 
 TEST_F(LinksTest, GivesUpWhoDoesNotSayHello) {
@@ -526,8 +526,8 @@ TEST_F(LinksTest, GivesUpWhoDoesNotSayHello) {
   EXPECT_LE(outgoing_.size(), 10u);
 }
 
-TEST_F(LinksTest, SignsOfLifeAndVotesHaveAConnectionOfTheirOwnFromVersion2On) {
-  options_.hello.versions = Launch(kOld3, "old").versions = {1, 2};
+TEST_F(LinksTest, SignsOfLifeAndVotesHaveAConnectionOfTheirOwn) {
+  Launch(kOld3, "old");
   Start();
   for (const raft::Body& body : {raft::Body(raft::Ping{}), {raft::Pong{}}, {raft::Vote{}}}) {
     EXPECT_EQ(CarrierOf(kOld3, body).purpose, Purpose::kUrgent);
@@ -537,16 +537,6 @@ TEST_F(LinksTest, SignsOfLifeAndVotesHaveAConnectionOfTheirOwnFromVersion2On) {
   EXPECT_EQ(Receiver(kOld3, raft::Ping{}), "old") << "late is better than never";
   Pass(kSecond);
   EXPECT_EQ(CarrierOf(kOld3, raft::Ping{}).purpose, Purpose::kUrgent);
-}
-
-TEST_F(LinksTest, APeerOfVersion1GetsNeitherThatConnectionNorWhatItDoesNotKnow) {
-  options_.hello.versions = {1, 2};
-  Launch(kOld3, "old").versions = {1, 1};
-  Start();
-  EXPECT_EQ(outgoing_.size(), 2u);
-  EXPECT_EQ(Receiver(kOld3, raft::Ping{}), "nowhere");
-  EXPECT_EQ(Receiver(kOld3, raft::Vote{}), "old");
-  EXPECT_EQ(links_->RouteOf({{kN1, kOld3, {}}, kHeartbeat})->version, 1);
 }
 
 TEST_F(LinksTest, SnapshotsHaveAConnectionOfTheirOwnToTheSameProcess) {
