@@ -34,9 +34,7 @@ void ApplyMaelstrom(const CLI::App& app, StdioFlags* flags) {
   if (!given("--stock-replies")) flags->stock_replies = true;
   if (!given("--request-timeout-ms")) flags->node.request_timeout_ms = 900;
   if (!given("--data-dir")) flags->node.data_dir = "auto";
-  if (!given("--bootstrap-delay-ms") && !given("--founding-delay-ms")) {
-    flags->bootstrap_delay_ms = 250;
-  }
+  if (!given("--bootstrap-delay-ms")) flags->bootstrap_delay_ms = 250;
 }
 
 // Replaces the data directory "auto" by a real path. On failure, logs the reason and returns false.
@@ -123,9 +121,6 @@ void AddStdioFlags(CLI::App* app, StdioFlags* flags) {
                   "bootstrapped")
       ->check(CLI::Range(int64_t{0}, flags::kDayMs))
       ->capture_default_str();
-  app->add_option("--founding-delay-ms", flags->bootstrap_delay_ms)  // alias from release 2ea0cca
-      ->check(CLI::Range(int64_t{0}, flags::kDayMs))
-      ->group("");
   group("Storage and recovery");
   flags::DescribeStorage(app, &flags->node);
   group("Members");

@@ -141,8 +141,7 @@ def report_sizes(results: list[Json]) -> Report:
                    cpu_us="servers' CPU per write, in µs", memory_mib="a node's memory, in MiB",
                    peak_mib="a node's peak memory, in MiB", disk_mib="a node's disk space, in MiB")
     parts = {
-        "restarts": by_size(restart_s="a node's restart, in s",  # only in the saved results of older releases
-                            load_s="a follower's restart from a snapshot, in s",
+        "restarts": by_size(load_s="a follower's restart from a snapshot, in s",
                             replay_s="a follower's restart from a snapshot and a log, in s",
                             catch_up_s="a new member's catch-up, in s"),
         "details": by_size(fill_s="time to load the keys, in s", fill_elections="elections while the keys are loaded",

@@ -94,7 +94,7 @@ TEST(KeyVersions, BeginWithTheEntryThatRaisesTheLevel) {
   EXPECT_EQ(loaded.Do(Write{"a", "2", {.index = 5}}), Result(Done{}));
 }
 
-// Release 3293cd5b has computed this number. Its nodes compare their hashes with ours.
+// Release 3293cd5b has computed this number. Its snapshots store such hashes.
 TEST(KeyVersions, AreNotInTheHashOfLevel1) {
   Store store(1);
   store.Do(Write{"a", "[]"});

@@ -41,8 +41,7 @@ void Reporter::Record(ReplicaReport own, uint64_t reads, uint64_t forwarded) {
   port_.WakeAt(next_);
 }
 
-// Status reports are sent as a field of a freshness query, because release 0.4 ignores unknown
-// fields but rejects unknown request kinds.
+// Sends the status reports, as a field of a freshness query.
 void Reporter::Send(Upstream* upstream, uint64_t max_line_bytes) {
   size_t bytes = 2 * BytesOf(own_);  // doubled to allow for the rest of the request
   if (request_ != 0 || bytes > max_line_bytes) return;

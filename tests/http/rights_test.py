@@ -273,15 +273,6 @@ class Table(WithCluster):
             self.assertEqual((response.status, response.json["mod_index"], response.headers["ETag"]), (404, 0, None))
             self.assertIn("Tidemark-Session", response.headers)
 
-    def test_the_scan_with_which_older_packages_have_a_token_judged_finds_nothing(self):
-        probe = "/v1/keys?prefix=&limit=1&keys_only=true&max_staleness_ms=0"
-        for session in {}, self.session:
-            response = self.server.get(probe, {**self.token, **session})
-            self.assertEqual([response.json[name] for name in ("items", "count", "more")], [[], 0, False])
-            self.assertIn("Tidemark-Session", response.headers)
-        foreign = self.server.get(probe, {**self.token, "Tidemark-Session": "00000001:1:1:00000001"})
-        self.assertEqual(foreign.json["reason"], "token_other_cluster")
-
     def test_pages_get_past_long_keys(self):
         keys = [f"shop/long/{LONG}{i}" for i in range(3)]
         self.server.ask("POST", "/v1/txn", [["w", key, 1] for key in keys], self.token)

@@ -145,11 +145,6 @@ class Routes(unittest.TestCase):
             self.assertEqual((page.json["next_url"], page.headers["Link"]), (url, f'<{url}>; rel="next"'))
         self.assertEqual(self.node.get("/kv/v1/backup", {"X-Forwarded-Prefix": "/kv"}).status, 404)
 
-    def test_the_link_of_an_older_node_may_have_an_empty_flag(self):
-        self.write_all(["older/a", "older/b"])
-        page = self.node.get("/v1/keys?prefix=older%2F&reverse=&keys_only=&after=older%2Fb")
-        self.assertEqual(page.json["items"], [{"key": "older/a"}])
-
     def test_an_etag_that_a_compressing_proxy_has_changed_names_the_same_version(self):
         for changed in 'W/"{}"', '"{}-gzip"', 'W/"{}-zstd"':
             tag = changed.format(self.node.put("weak", 1).headers["ETag"].strip('"'))

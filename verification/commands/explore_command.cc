@@ -150,8 +150,6 @@ void AddExploreCommand(CLI::App* app, int* exit_status) {
   explore
       ->add_option("--start", arguments->world.start,
                    "The state in which the search begins [bootstrapped]")
-      // "founded" is its name in the first release.
-      ->transform([](const std::string& name) { return name == "founded" ? "bootstrapped" : name; })
       ->check(CLI::IsMember(explore::StartNames()));
   explore->add_option("--nodes", arguments->world.nodes, "How many nodes [3]")
       ->check(CLI::Range(size_t{1}, explore::kMaxNodes));

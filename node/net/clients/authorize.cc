@@ -15,11 +15,6 @@ namespace {
 
 constexpr std::string_view kEmptyKey = R"("")";
 
-bool IsProbe(const protocol::Scan& scan, const protocol::ReadBounds& bounds) {
-  return bounds.max_staleness == Duration() &&
-         scan == protocol::Scan{.prefix = std::string(kEmptyKey), .limit = 1, .keys_only = true};
-}
-
 Access AccessFor(protocol::TxnOp::Kind kind) {
   using Kind = protocol::TxnOp::Kind;
   switch (kind) {
@@ -45,8 +40,8 @@ class KeyCheck {
 
   Permission operator()(const protocol::ReadRequest& read) const { return Read(read.key); }
   Permission operator()(const protocol::RywReadRequest& read) const { return Read(read.key); }
-  Permission operator()(protocol::ScanRequest& request) const {
-    return std::visit(Overloaded{[&](protocol::Scan& scan) { return Range(scan, request.bounds); },
+  Permission operator()(const protocol::ScanRequest& request) const {
+    return std::visit(Overloaded{[&](const protocol::Scan& scan) { return Range(scan); },
                                  [&](const protocol::BatchRead& batch) { return Batch(batch); }},
                       request.scan);
   }
@@ -100,10 +95,7 @@ class KeyCheck {
     return Key(Access::kRead, key);
   }
 
-  Permission Range(protocol::Scan& scan, const protocol::ReadBounds& bounds) const {
-    if (IsProbe(scan, bounds) && !rights_.Allows(Access::kRead, scan.prefix)) {
-      scan.start = scan.end = std::exchange(scan.prefix, "");
-    }
+  Permission Range(const protocol::Scan& scan) const {
     // `scan.after` needs no check, because it only narrows the range.
     if (scan.start.empty() && scan.end.empty()) return Prefix(scan.prefix);
     if (rights_.AllowsRange(scan.start, scan.end)) return {};
@@ -153,7 +145,7 @@ protocol::Error Permission::error() const {
           .key = key};
 }
 
-Permission Authorize(const Rights& rights, protocol::RequestBody* request) {
+Permission Authorize(const Rights& rights, const protocol::RequestBody* request) {
   if (const Access required = RequiredFor(*request); rights.access() < required) {
     return {Concat("this request needs the access \"", NameOf(required),
                    "\", and this connection has \"", NameOf(rights.access()),

@@ -20,11 +20,9 @@ struct Permission {
   bool hides_value = false;  // if true, the caller must apply HideValue() to the reply
 };
 
-// Checks `request` against `rights`. Two requests are allowed even outside the permitted prefixes,
-// because clients use them to validate a session token: a read of the key "", and older clients'
-// special scan of all keys. Neither reveals data: the value is hidden, and the scan gets an empty
-// range.
-Permission Authorize(const Rights& rights, protocol::RequestBody* request);
+// Checks `request` against `rights`. A read of the key "" is allowed even outside the permitted
+// prefixes, because clients use it to validate a session token. Its value is hidden.
+Permission Authorize(const Rights& rights, const protocol::RequestBody* request);
 
 // Rewrites a successful reply to a read of the key "" into a "key does not exist" error.
 void HideValue(protocol::ReplyBody* reply);

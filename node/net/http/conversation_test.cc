@@ -165,17 +165,6 @@ TEST_F(ConversationTest, OnlyAReadWithTheHeaderMayBeStale) {
   EXPECT_EQ(client_.asked.back().seen_index, Index(15));
 }
 
-TEST_F(ConversationTest, AtLevel1AReadIsLinearizableAndKeepsItsSession) {
-  Ask("GET /v1/keys/x?max_staleness_ms=9", "Tidemark-Session: 9f3a1c20:12:2:5be1c09a\r\n");
-  client_.Answer(protocol::Error{ErrorCode::kUnavailable, "low", {}, Reason::kLevelTooLow});
-  ASSERT_EQ(client_.asked.size(), 2u);
-  EXPECT_EQ(client_.asked[1].body, protocol::RequestBody(protocol::ReadRequest{"\"x\""}));
-  EXPECT_EQ(client_.asked[1].session, kToken);
-  client_.Answer(protocol::ReadOk{"7"}, kToken);
-  EXPECT_THAT(client_.output,
-              AllOf(StartsWith("HTTP/1.1 200"), Not(HasSubstr("ETag")), EndsWith("\r\n7\n")));
-}
-
 // The stamp of a later entry may be of another term, and If-Match would then never hold.
 TEST_F(ConversationTest, TheETagOfARetriedWriteHasNoStampOfAnotherEntry) {
   Put();

@@ -125,27 +125,7 @@ void RespondWithValue(std::string value, const std::optional<protocol::KeyMeta>&
   RespondWithJson(std::move(value), exchange);
 }
 
-// Falls back to a linearizable read while the cluster is at feature level 1, which lacks key
-// versions and staleness bounds. A linearizable read satisfies any bound, so HTTP reads work before
-// the last node is upgraded.
-void ReadAtLevel1(Exchange* exchange) {
-  std::optional<protocol::ClientRequest> request =
-      Translate(exchange, "read", {{"key", TextView(exchange->key())}});
-  if (!request) return;
-  exchange->Ask(*std::move(request), [](Reply&& reply, Exchange* again) {
-    if (reply.session) SetServedHeaders(protocol::ServedByFollower{again->site().node}, again);
-    if (RespondIfError(&reply, again)) return;
-    SetSessionHeader(reply, again);
-    RespondWithValue(std::move(std::get<protocol::ReadOk>(reply.body).value), std::nullopt, again);
-  });
-}
-
 void AnswerRead(Reply&& reply, Exchange* exchange) {
-  const auto* const error = std::get_if<protocol::Error>(&reply.body);
-  if (error != nullptr && error->reason == protocol::Reason::kLevelTooLow &&
-      !exchange->request().Find(Header::kIfMatch)) {
-    return ReadAtLevel1(exchange);
-  }
   if (RespondIfError(&reply, exchange)) return;
   auto& ok = std::get<protocol::RywReadOk>(reply.body);
   SetSessionHeader(reply, exchange);

@@ -32,23 +32,15 @@ JsonView NumberView(std::string_view text) {
   return digits ? JsonView::Number(text) : TextView(text);
 }
 
-// Returns whether the URL may be a next-page link from an older release. Such a link ends with the
-// `after` parameter, and writes a flag without a value as "flag=".
-bool MayBeLinkOfOlderNode(const std::vector<Parameter>& parameters) {
-  return parameters.back().name.starts_with("after") && !parameters.back().value.empty();
-}
-
-// Converts a query parameter to a JSON value. "flag=" counts as true only in a link from an older
-// release. Elsewhere it is refused as ambiguous: some clients send it for a missing value, and
-// others for a bare "flag".
-JsonView ViewOf(const Parameter& parameter, const std::vector<Parameter>& all) {
+// Converts a query parameter to a JSON value. "flag=" is refused as ambiguous: some clients send it
+// for a missing value, and others for a bare "flag".
+JsonView ViewOf(const Parameter& parameter) {
   const auto& [name, value, has_value] = parameter;
   if (name.ends_with("_ms") || name == "limit" || name == "if_index") return NumberView(value);
   constexpr std::string_view kFlags[] = {"reverse", "keys_only",       "count_only",
                                          "meta",    "prefer_follower", "linearizable"};
   if (std::ranges::find(kFlags, name) != std::end(kFlags)) {
-    const bool is_only_named = value.empty() && (!has_value || MayBeLinkOfOlderNode(all));
-    if (value == "true" || value == "1" || is_only_named) return JsonView::Bool(true);
+    if (value == "true" || value == "1" || !has_value) return JsonView::Bool(true);
     if (value == "false" || value == "0") return JsonView::Bool(false);
   }
   return TextView(value);
@@ -194,7 +186,7 @@ std::optional<protocol::ClientRequest> Translate(Exchange* exchange, std::string
   for (const Parameter& parameter : exchange->parameters()) {
     if (std::ranges::find(fields, parameter.name, &Field::first) != fields.end()) continue;
     views.Add(TextView(parameter.name));
-    views.Add(ViewOf(parameter, exchange->parameters()));
+    views.Add(ViewOf(parameter));
   }
   // Give every request a session, so that its reply has a session token.
   views.Add(TextView("session"));
