@@ -155,6 +155,8 @@ absl::StatusOr<std::unique_ptr<RecordedFile>> ReadRecordedFile(storage::FileSyst
   file->node = node->string_value();
   const json::Json* const release = line->Find("version");
   if (release != nullptr && release->is_string()) file->release = release->string_value();
+  // Releases 0.2 and 0.3 call themselves 0.1.0, whose own format cannot be read.
+  if (file->release == "0.1.0") file->release = file->format == 3 ? "0.2.0" : "0.3.0";
   const json::Json* const unix_us = line->Find("unix_us");
   if (unix_us != nullptr && unix_us->is_number()) file->unix_us = unix_us->AsInt64().value_or(0);
   file->stdio_context = StdioContextIn(*line);

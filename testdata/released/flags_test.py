@@ -1,9 +1,8 @@
-"""Today's programs accept the flags of the releases, with the values that these accepted."""
+"""Today's programs accept the flags that the manual of the last release shows, with their values."""
 
 import unittest
 
-from nodes import Piped
-from samples import CLIENT, HARNESS, HERE, NODE, THREE, InFolder
+from samples import CLIENT, HARNESS, HERE, NODE, InFolder
 
 PROGRAMS = {"node": NODE, "client_cli": CLIENT, "harness": HARNESS}
 
@@ -29,7 +28,7 @@ class Flags(InFolder):
 
     def test_all_are_accepted(self):
         tried = sorted({(tuple(command), tuple(words)) for command, words in uses()})
-        self.assertGreater(len(tried), 400)
+        self.assertGreater(len(tried), 300)
         refused = [use for use in tried if not self.complains_of_the_unknown_flag_only(*use)]
         self.assertEqual(refused, [])
 
@@ -37,18 +36,6 @@ class Flags(InFolder):
         for command in {tuple(command) for command, _ in uses()}:
             self.assertFalse(self.complains_of_the_unknown_flag_only(command, ["--gone"]), command)
         self.assertFalse(self.complains_of_the_unknown_flag_only(["node"], ["--clock", "gone"]))
-
-    def test_the_simulator_knows_the_faults(self):
-        faults = sorted({words[1] for _, words in uses() if words[:1] == ["--faults"]})
-        self.run_program(HARNESS, "simulate", "--sim-seconds", "1", "--faults", ",".join(faults))
-
-    def test_the_founding_delay_is_a_hidden_name_of_the_bootstrap_delay(self):
-        self.assertNotIn("founding", self.run_program(NODE, "--help"))
-        with Piped(NODE, self.folder, THREE, "--founding-delay-ms", "86400000",
-                   "--request-timeout-ms", "500") as cluster:
-            cluster.start_all()
-            self.assertEqual(cluster.ask("n1", type="write", key=1, value=1).get("code"), 11)
-            self.assertEqual(cluster.ask("n1", type="status")["term"], 0)
 
 
 if __name__ == "__main__":

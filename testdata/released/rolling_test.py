@@ -1,26 +1,23 @@
-"""Upgrades a cluster of a release node by node, while clients use it: rolling_test.py RELEASE
+"""Upgrades a cluster of the last release node by node, while clients and read replicas use it.
 
-The release is built from git, unless RELEASED_NODE names its node program.
+The release is built from git, unless RELEASED_NODE names its node program, with its client_cli in the same folder.
 """
 
 import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import threading
 import unittest
 from pathlib import Path
 
 from nodes import TEMPORARY, TIMEOUT_S, Served, wait_for
-from samples import NODE, THREE, InFolder, releases_from
+from samples import CLIENT, NEWEST_LEVEL, NODE, RELEASES, THREE, InFolder
 
-RELEASE = sys.argv.pop(1)
-HAS_VERSIONS = RELEASE != "3293cd5b"
-HAS_REPLICAS = RELEASE in releases_from("ab4b5c65")  # and level 3
-HAS_TODAYS_LEVEL = RELEASE in releases_from("fbbc2ba5")
+RELEASE = RELEASES[-1]
 # Bazel gives the test a link to this file in the repository.
 REPOSITORY = Path(__file__).resolve().parents[2]
-APPENDS_IN_EACH_PHASE = 100
 
 
 def why_not_buildable():
@@ -39,14 +36,16 @@ def build_release(folder):
     subprocess.run(["tar", "-x", "-C", sources], input=archive, check=True)
     # In batch mode Bazel leaves no server behind.
     subprocess.run(["bazel", "--batch", f"--output_user_root={folder / 'bazel'}", "build",
-                    "--noshow_progress", "--spawn_strategy=local", "//node"],
+                    "--noshow_progress", "--spawn_strategy=local", "//node", "//client_cli"],
                    cwd=sources, env={"PATH": os.environ["PATH"], "HOME": str(folder)}, check=True)
-    return sources / "bazel-bin/node/node"
+    return sources / "bazel-bin/node/node", sources / "bazel-bin/client_cli/client_cli"
 
 
 class Appender(threading.Thread):
     """Appends 1, 2, 3, … to a list of its own, each once. After each it reads the list in its
     session at another node or replica. It repeats what gets a temporary error, or loses its connection."""
+
+    WRITES_IN_EACH_PHASE = 100
 
     def __init__(self, cluster, endpoints, number):
         super().__init__(daemon=True)
@@ -55,7 +54,6 @@ class Appender(threading.Thread):
         self.key = f"list {number}"
         self.turn = number
         self.acknowledged = 0
-        self.retries = 0
         self.session = {}
         self.stops = threading.Event()
         self.failure = None
@@ -69,7 +67,6 @@ class Appender(threading.Thread):
                 reply = None
             if reply and reply.get("code") not in TEMPORARY:
                 return reply
-            self.retries += 1
             return None
 
         reply = wait_for(attempt, f"a node to serve {body}")
@@ -94,10 +91,49 @@ class Appender(threading.Thread):
         except (OSError, RuntimeError) as failure:
             self.failure = failure
 
+    def value(self):
+        return list(range(1, self.acknowledged + 1))
+
+
+class Counter(threading.Thread):
+    """Increments a key of its own with a client program, and then reads it in the same session at another endpoint."""
+
+    WRITES_IN_EACH_PHASE = 2
+
+    def __init__(self, program, addresses, folder, name):
+        super().__init__(daemon=True)
+        self.command = [program, f"--timeout-ms={TIMEOUT_S * 1000}", "--session-file", folder / f"{name}.session"]
+        self.addresses = addresses
+        self.key = name
+        self.acknowledged = 0
+        self.stops = threading.Event()
+        self.failure = None
+
+    def call(self, *words):
+        self.addresses = [*self.addresses[1:], self.addresses[0]]
+        done = subprocess.run([*self.command, "--connect", ",".join(self.addresses), *words], capture_output=True, text=True,
+                              stdin=subprocess.DEVNULL, check=False)
+        if done.returncode:
+            raise RuntimeError(f"{words} fails: {done.stderr}")
+        return done.stdout
+
+    def run(self):
+        try:
+            while not self.stops.is_set():
+                self.call("txn", "add", self.key, "1")
+                self.acknowledged += 1
+                if (found := self.call("get", self.key)) != f"{self.acknowledged}\n":
+                    raise RuntimeError(f"after increment {self.acknowledged} it reads {found}")
+        except RuntimeError as failure:
+            self.failure = failure
+
+    def value(self):
+        return self.acknowledged
+
 
 class RollingUpgrade(InFolder):
     def let_clients_work(self, clients):
-        goals = [client.acknowledged + APPENDS_IN_EACH_PHASE for client in clients]
+        goals = [client.acknowledged + client.WRITES_IN_EACH_PHASE for client in clients]
         for client, goal in zip(clients, goals):
             wait_for(lambda c=client, g=goal: c.acknowledged >= g or not c.is_alive(), "progress")
             self.assertTrue(client.is_alive(), client.failure)
@@ -128,25 +164,12 @@ class RollingUpgrade(InFolder):
                  and status["role"] == "follower" and status.get("snapshot_index", 0) > before,
                  f"{receiver} does not get its data and its vote back")
 
-    def expect_new_requests_refused(self, cluster, name):
-        status = cluster.ask(name, type="status", meta=True)
-        self.assertEqual((status["level"], status["knows_level"]), (1, 4))
-        for request in ({"type": "write", "key": "lock", "value": 1, "if_index": 0, "ttl_ms": 5},
-                        {"type": "read", "key": "old", "meta": True}, {"type": "scan"}):
-            self.assertEqual(cluster.ask(name, **request).get("reason"), "level_too_low", request)
+    def await_newest_level(self, cluster):
+        wait_for(lambda: all(cluster.ask(name, type="status", meta=True)["level"] == NEWEST_LEVEL for name in THREE),
+                 "the level to rise")
 
-    def expect_level_3_refused(self, cluster, name):
-        for request in ({"type": "txn", "txn": [["add", "counter", 1]]}, {"type": "batch_read", "keys": ["old"]}):
-            self.assertEqual(cluster.ask(name, **request).get("reason"), "level_too_low", request)
-
-    def expect_level_3_served(self, cluster):
-        wait_for(lambda: all(cluster.ask(name, type="status", meta=True)["level"] == 4 for name in THREE), "level 4")
-        for number, name in enumerate(THREE, 1):
-            self.assertEqual(cluster.call(name, type="txn", txn=[["add", "counter", 1]])["txn"][0][2], number)
-        self.assertEqual(cluster.call("n3", type="batch_read", keys=["counter"])["items"],
-                         [{"key": "counter", "value": 3}])
-
-    def expect_new_requests_served(self, cluster):
+    def expect_versions_and_expiry(self, cluster):
+        cluster.call("n1", type="write", key="old", value=1)
         # The nodes have loaded their snapshots at different moments, and must agree all the same.
         versions = {cluster.call(name, type="read", key="old", meta=True)["mod_index"]
                     for name in THREE}
@@ -182,20 +205,32 @@ class RollingUpgrade(InFolder):
             self.assertEqual((read["served_by"], read["value"], "ttl_ms" in read), (name, wanted, True))
             self.assertEqual(cluster.call(name, type="read", key="fed")["value"], wanted)
 
-    def upgrade(self, released, order):
+    def restart(self, cluster, name, program):
+        cluster.program = program
+        self.assertEqual(cluster.stop(name), 0)
+        cluster.start(name)
+        self.await_applied(cluster, name)
+
+    def expect_mixed_cluster_to_work(self, cluster, clients, replicas):
+        self.let_clients_work(clients)
+        self.expect_copies(cluster, replicas)
+        self.expect_versions_and_expiry(cluster)
+
+    def upgrade(self, released, released_client, order):
         # Snapshots are frequent, so that a node that was away is sent one.
         with Served(released, self.folder, THREE, "--snapshot-log-bytes", "65536") as cluster:
             cluster.start_all("--bootstrap")
-            replicas = self.start_replicas(cluster, released) if HAS_REPLICAS else []
-            clients = [Appender(cluster, THREE + replicas, number) for number in range(4)]
+            replicas = self.start_replicas(cluster, released)
+            sessions = Path(tempfile.mkdtemp(dir=self.folder))
+            addresses = [cluster.address(name) for name in THREE + replicas]
+            clients = [*(Appender(cluster, THREE + replicas, number) for number in range(4)),
+                       Counter(released_client, addresses, sessions, "released"), Counter(CLIENT, addresses, sessions, "new")]
+            self.await_applied(cluster, "n1")
             for client in clients:
                 self.addCleanup(client.stops.set)
                 client.start()
-            self.let_clients_work(clients)
-            cluster.call("n1", type="write", key="old", value=1)
             self.lead(cluster, "n1")
-            if HAS_REPLICAS:
-                self.expect_copies(cluster, replicas)
+            self.expect_mixed_cluster_to_work(cluster, clients, replicas)
             cluster.program = NODE
             for name in order:
                 self.assertEqual(cluster.stop(name), 0)
@@ -209,47 +244,19 @@ class RollingUpgrade(InFolder):
                 if name != order[-1]:
                     for leader in (name, order[-1]):
                         self.lead(cluster, leader)
-                        self.let_clients_work(clients)
-                        if HAS_REPLICAS:
-                            self.expect_copies(cluster, replicas)
-                        else:
-                            self.expect_level_3_refused(cluster, name)
-                        if HAS_VERSIONS:
-                            self.expect_new_requests_served(cluster)
-                            cluster.call("n1", type="write", key="old", value=1)
-                        else:
-                            self.expect_new_requests_refused(cluster, name)
-                if name == order[1] and HAS_REPLICAS:  # The level has not risen, so a node can still go back.
+                        self.expect_mixed_cluster_to_work(cluster, clients, replicas)
+                if name == order[1]:  # The level has not risen, so a node can still go back.
                     for program in released, NODE:
-                        cluster.program = program
-                        self.assertEqual(cluster.stop(name), 0)
-                        cluster.start(name)
-                        self.await_applied(cluster, name)
-            self.expect_new_requests_served(cluster)
-            self.expect_level_3_served(cluster)
-            self.let_clients_work(clients)
+                        self.restart(cluster, name, program)
+            self.await_newest_level(cluster)
+            self.expect_mixed_cluster_to_work(cluster, clients, replicas)
             for client in clients:
                 client.stops.set()
                 client.join(TIMEOUT_S)
                 self.assertIsNone(client.failure)
             self.expect_all_after_a_crash(cluster, clients)
             self.expect_copies(cluster, replicas)
-            if HAS_TODAYS_LEVEL:
-                self.roll_back(cluster, clients, released)
-                self.expect_copies(cluster, replicas)
-            else:
-                self.assertEqual(cluster.stop("n1"), 0)
-                self.assertIn("cannot be used", self.run_program(released, "check", "data/n1", status=3))
-        print(sum(client.acknowledged for client in clients), "appends,",
-              sum(client.retries for client in clients), "retries")
-
-    def roll_back(self, cluster, clients, released):
-        cluster.program = released
-        for name in THREE:
-            self.assertEqual(cluster.stop(name), 0)
-            cluster.start(name)
-            self.await_applied(cluster, name)
-        self.expect_all_after_a_crash(cluster, clients)
+        print(sum(client.acknowledged for client in clients), "writes")
 
     def expect_all_after_a_crash(self, cluster, clients):
         for name in THREE:
@@ -261,15 +268,14 @@ class RollingUpgrade(InFolder):
             self.assertFalse(cluster.ask(name, type="status").get("diverged"))
             self.assertIn("ttl_ms", cluster.call(name, type="read", key="lease", meta=True))
             for client in clients:
-                read = cluster.call(name, type="ryw_read", key=client.key, last_write_index=0,
-                                    session=client.session)
-                self.assertEqual(read["value"], list(range(1, client.acknowledged + 1)))
+                self.assertEqual(cluster.read(name, [client.key]), [[client.key, client.value()]])
 
     def test_with_the_leader_last_and_with_the_leader_first(self):
         ready = os.environ.get("RELEASED_NODE")
-        released = Path(ready).absolute() if ready else build_release(self.folder)
+        node = Path(ready or "").absolute()
+        released = (node, node.with_name("client_cli")) if ready else build_release(self.folder)
         for order in (["n3", "n2", "n1"], ["n1", "n2", "n3"]):
-            self.upgrade(released, order)
+            self.upgrade(*released, order)
             shutil.rmtree(self.data)
 
 

@@ -17,12 +17,11 @@ HERE = Path(__file__).absolute().parent
 NODE = Path("node/node").absolute()
 CLIENT = Path("client_cli/client_cli").absolute()
 HARNESS = Path("harness/harness").absolute()
-EXAMPLE = Path("testdata/released/example").absolute()
-ROUTE_EXAMPLE = Path("testdata/released/route_example").absolute()
 THREE = ["n1", "n2", "n3"]
 # The commits of 0.1, 0.2 and so on.
 RELEASES = ["2ea0cca", "3293cd5b", "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c", "e8bb32c7",
             "fbb5706c", "79f7e9b0", "4135b40f", "492a44cc", "05b83ef8", "effe706a"]
+NEWEST_LEVEL = 4
 
 
 def releases_from(first: str) -> list[str]:

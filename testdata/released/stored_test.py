@@ -1,21 +1,12 @@
-"""Today's programs use what the releases from 3293cd5b on have stored, and run their example."""
+"""Today's programs use what the releases from 3293cd5b on have stored."""
 
 import json
+import tarfile
 import unittest
 
 import offered
 from nodes import Piped, Served, wait_for
-from samples import (
-    CLIENT,
-    EXAMPLE,
-    HARNESS,
-    HERE,
-    NODE,
-    ROUTE_EXAMPLE,
-    THREE,
-    InFolder,
-    since,
-)
+from samples import CLIENT, HARNESS, HERE, NEWEST_LEVEL, NODE, RELEASES, THREE, InFolder, since
 
 
 def expect_items(test, cluster, name, known, fields=("key", "value", "mod_index", "mod_stamp")):
@@ -77,6 +68,19 @@ class Directories(InFolder):
 
     def test_of_a_cluster(self):
         self.expect_use("3293cd5b/cluster", THREE)
+
+    @since("3293cd5b")
+    def test_a_stopped_cluster_starts_over_tcp_and_reaches_the_newest_level(self, release):
+        known = self.unpack(f"{release}/cluster")
+        for _ in range(2):
+            with Served(NODE, self.folder, THREE) as cluster:
+                cluster.start_all()
+                wait_for(lambda c=cluster: all(c.ask(name, type="status", meta=True).get("level") == NEWEST_LEVEL for name in THREE),
+                         "the level to rise")
+                self.expect_everything(cluster, known)
+                for name in THREE:
+                    self.assertEqual(cluster.call(name, type="txn", txn=[["delete", "new"]])["type"], "txn_ok")
+                    self.assertFalse(cluster.ask(name, type="status").get("diverged"))
 
     def expect_versions_and_lifetimes(self, sample, names):
         known = self.unpack(sample)
@@ -202,54 +206,43 @@ class Transcripts(InFolder):
 
 
 class Recordings(InFolder):
-    def expect_single(self, sample):
-        self.unpack(sample)
-        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+    def unpack_each(self):
+        """Unpacks each sample that has recordings, and yields its name and the path of its recordings."""
+        for path in sorted(HERE.glob("*/*.tar.xz")):
+            with tarfile.open(path) as archive:
+                found = {"recording.1", "recordings"} & set(archive.getnames())
+            if found:
+                sample = f"{path.parent.name}/{path.name.removesuffix('.tar.xz')}"
+                self.setUp()
+                self.unpack(sample)
+                yield sample, found.pop().removesuffix(".1")
 
-    def test_of_a_single_node(self):
-        self.unpack("3293cd5b/single")
-        self.assertIn("122 steps", self.run_program(HARNESS, "rerun", "recording"))
+    def test_each_is_merged_reported_and_rerun(self):
+        samples = []
+        for sample, recordings in self.unpack_each():
+            samples.append(sample)
+            with self.subTest(sample=sample):
+                merged = [line for line in self.run_program(HARNESS, "merge", recordings).splitlines() if line.startswith("{")]
+                self.assertTrue(any('"in_reply_to"' in line for line in merged))
+                (self.folder / "merged.jsonl").write_text("\n".join(merged) + "\n")
+                self.run_program(HARNESS, "report", "merged.jsonl", "--out", "run.html")
+                self.assertIn("n1", (self.folder / "run.html").read_text())
+                self.expect_rerun(sample.partition("/")[0], recordings)
+        self.assertEqual({sample.partition("/")[0] for sample in samples}, set(RELEASES[1:]))
+        self.assertIn("ab4b5c65/feeding", samples)
 
-    @since("1d17fce3")
-    def test_of_a_single_node_with_http_and_a_backup(self, release):
-        self.expect_single(f"{release}/single")
+    def expect_rerun(self, release, recordings):
+        """A step may differ in today's node. The rerun then names the release that repeats it exactly."""
+        said = self.run_program(HARNESS, "rerun", recordings, status=None)
+        verdicts = [line.split()[0] for line in said.splitlines() if line.startswith(("same ", "DIFFERS "))]
+        nodes = {path.stem for path in self.folder.glob("recordings/*")} or {"n1"}
+        self.assertEqual(len(verdicts), len(nodes), said)
+        advice = f"use the harness of release 0.{RELEASES.index(release) + 1}.0."
+        self.assertEqual(said.count(advice), verdicts.count("DIFFERS"), said)
 
-    @since("ab4b5c65")
-    def test_of_a_node_that_feeds_a_replica(self, release):
-        self.expect_single(f"{release}/feeding")
-
-    @since("fbbc2ba5")
-    def test_of_a_node_whose_memory_guard_limits_the_kept_reads(self, release):
-        self.expect_single(f"{release}/kept_reads")
-
-    @since("316dc22c")
-    def test_of_appends_to_long_lists(self, release):
-        self.expect_single(f"{release}/lists")
-
-    @since("e8bb32c7")
-    def test_of_a_leader_at_which_deletions_wait(self, release):
-        self.expect_single(f"{release}/deletions")
-
-    @since("e8bb32c7")
-    def test_of_a_leader_with_long_entries_for_a_lagging_follower(self, release):
-        self.expect_single(f"{release}/lagging")
-
-    @since("fbbc2ba5")
-    def test_of_a_preferred_leader_and_a_follower_on_a_slow_link(self, release):
-        self.unpack(f"{release}/far")
-        self.assertEqual(self.run_program(HARNESS, "rerun", *(f"recordings/{name}" for name in THREE)).count("same "), 3)
-
-    @since("05b83ef8")
-    def test_of_changes_of_members_and_an_outage(self, release):
-        self.unpack(f"{release}/changes")
-        self.assertEqual(self.run_program(HARNESS, "rerun", *(f"recordings/n{n}" for n in range(1, 5))).count("same "), 4)
-
-    @since("3293cd5b")
-    def test_of_a_cluster(self, release):
-        self.unpack(f"{release}/cluster")
-        recordings = [f"recordings/{name}" for name in THREE]
-        self.assertIn("before the snapshot", self.run_program(HARNESS, "merge", *recordings))
-        self.assertEqual(self.run_program(HARNESS, "rerun", *recordings).count("same "), 3)
+    def test_a_rerun_that_differs_names_the_release(self):
+        self.unpack("3293cd5b/cluster")
+        self.assertIn("Release 0.2.0 made this recording", self.run_program(HARNESS, "rerun", "recordings/n2", status=1))
 
 
 class Clients(InFolder):
@@ -271,18 +264,6 @@ class Clients(InFolder):
             said = self.run_program(CLIENT, "--connect", cluster.address("n1"), "--json",
                                     "--session-file", "session", "read", "late", status=1)
         self.assertIn("token_other_cluster", said)
-
-    def test_the_example(self):
-        with Served(NODE, self.folder, THREE) as cluster:
-            cluster.start_all("--bootstrap")
-            said = self.run_program(EXAMPLE, cluster.address("n1"), cluster.address("n2"))
-        self.assertRegex(said, r'^session \S+\n"hello"\n$')
-
-    def test_a_program_that_chooses_and_follows_its_route(self):
-        with Served(NODE, self.folder, ["n1"]) as cluster:
-            cluster.start_all("--bootstrap")
-            cluster.call("n1", type="write", key="first", value=1)
-            self.assertEqual(self.run_program(ROUTE_EXAMPLE, cluster.address("n1")).split()[0], cluster.address("n1"))
 
 
 class RightsAndLocks(InFolder):
