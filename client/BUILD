@@ -79,6 +79,7 @@ bundled_library(
         "//common/text",
         "//protocol",
         "//protocol:codec",
+        "//protocol:fields",
         "//third_party:absl",
     ],
 )

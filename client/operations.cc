@@ -1,6 +1,8 @@
 // The Session methods that are built on top of reads, scans and writes.
 #include <algorithm>
 #include <chrono>
+#include <future>
+#include <memory>
 #include <random>
 #include <thread>
 #include <utility>
@@ -12,6 +14,7 @@
 #include "client/request_text.h"
 #include "common/base/overloaded.h"
 #include "common/net/clock.h"
+#include "protocol/command_fields.h"
 
 namespace tidemark::client {
 namespace {
@@ -35,6 +38,30 @@ void PauseAfterConflict(int conflicts) {
   const int max_us = 2'000 << std::min(conflicts, 6);
   std::this_thread::sleep_for(
       std::chrono::microseconds(std::uniform_int_distribution(0, max_us)(random)));
+}
+
+// Returns false if a node reports that the cluster's level lacks the operation "w_keep_ttl". The
+// client would retry that operation until its timeout, so it asks first.
+bool MayKeepTtl(ClientImpl* client, std::chrono::milliseconds timeout) {
+  constexpr uint32_t kNeeded = protocol::LevelOf(protocol::TxnOp::Kind::kWriteKeepTtl);
+  if (client->known_level() < kNeeded) {
+    const auto level = std::make_shared<std::promise<uint32_t>>();
+    const auto done = [level](const CallResult& result) {
+      const auto& reply = result.attempts.reply;
+      const auto* const ok = reply ? std::get_if<protocol::StatusOk>(&reply->typed.body) : nullptr;
+      level->set_value(ok == nullptr ? 0 : ok->level);
+    };
+    client->Start({.body = R"({"type": "status", "meta": true})"}, timeout, nullptr,
+                  {done, [level](const Failure&) { level->set_value(0); }});
+    client->set_known_level(level->get_future().get());
+  }
+  const uint32_t known = client->known_level();
+  return known == 0 || known >= kNeeded;
+}
+
+bool IsInvalid(const WriteResult& written) {
+  const auto* const failure = std::get_if<Failure>(&written);
+  return failure != nullptr && failure->kind == Failure::Kind::kInvalid;
 }
 
 }  // namespace
@@ -70,12 +97,21 @@ UpdateResult Session::Update(
     const std::optional<Json> value = function(std::move(old.value));
     if (!value) return UpdateOk{};
     const Meta meta = old.meta.value_or(Meta{});
-    Write write{key, *value, meta.mod_index, ttl};
-    const std::chrono::milliseconds passed((net::Now() - read_at).ToMillis());
-    // Keep the remaining TTL, but at least 1 ms: an overdue key may still exist, and a write cannot
-    // set a TTL of zero.
-    if (!ttl && meta.ttl) write.ttl = std::max(*meta.ttl - passed, std::chrono::milliseconds(1));
-    WriteResult written = Call(std::move(write), timeout);
+    const bool keeps_ttl = !ttl && meta.ttl;
+    const auto write = [&]() -> WriteResult {
+      if (keeps_ttl && MayKeepTtl(client_, timeout)) {
+        const Txn txn{{{"if_index", key, meta.mod_index}, {"w_keep_ttl", key, *value}}};
+        // During an upgrade, an older read replica refuses the operation as invalid.
+        if (WriteResult kept = Call(txn, timeout); !IsInvalid(kept)) return kept;
+      }
+      Write plain{key, *value, meta.mod_index, ttl};
+      // Write back the remaining TTL, but at least 1 ms: an overdue key may still exist, and a
+      // write cannot set a TTL of zero.
+      const std::chrono::milliseconds passed((net::Now() - read_at).ToMillis());
+      if (keeps_ttl) plain.ttl = std::max(*meta.ttl - passed, std::chrono::milliseconds(1));
+      return Call(std::move(plain), timeout);
+    };
+    WriteResult written = write();
     const auto* const failure = std::get_if<Failure>(&written);
     if (failure == nullptr || failure->reason != "index_mismatch" ||
         std::chrono::steady_clock::now() >= deadline) {

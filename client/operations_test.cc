@@ -103,15 +103,22 @@ TEST_F(OperationsTest, APrefixIsDeletedAlthoughItsValuesExceedAnAnswer) {
   EXPECT_EQ(Succeeded(session_.Count({})).count, 1U);
 }
 
-TEST_F(OperationsTest, UpdateSubtractsTheTimeOfItsFunctionFromTheLifetime) {
-  Watcher clock = Succeeded(session_.Watch({.key = "clock"}));
+TEST_F(OperationsTest, AKeyThatUpdateKeepsChangingExpires) {
+  Succeeded(session_.Call(Write{.key = "k", .value = 0, .ttl = milliseconds(300)}));
+  const auto increment = [](const std::optional<Json>& old) -> std::optional<Json> {
+    return old ? std::optional(Json(old->AsInteger().value() + 1)) : std::nullopt;
+  };
+  // The limit is far more than fit into the TTL, because each update needs a commit.
+  int updates = 0;
+  while (updates < 20'000 && Succeeded(session_.Update("k", increment)).value) ++updates;
+  EXPECT_FALSE(Look("k").value);
+}
+
+TEST_F(OperationsTest, UpdateWithATtlReplacesTheOldOne) {
   Succeeded(session_.Call(Write{.key = "k", .value = 1, .ttl = hours(1)}));
-  Succeeded(session_.Update("k", [&](std::optional<Json> old) {
-    Succeeded(session_.Call(Write{.key = "clock", .value = 1, .ttl = milliseconds(300)}));
-    for (size_t seen = 0; seen < 2;) seen += Succeeded(clock.Next()).changes.size();
-    return old;
-  }));
-  EXPECT_LE(Look("k").meta->ttl, hours(1) - milliseconds(250));
+  Succeeded(session_.Update(
+      "k", [](const auto& old) { return old; }, hours(3)));
+  EXPECT_GT(Look("k").meta->ttl, hours(2));
 }
 
 TEST_F(OperationsTest, OneMoreWriteReleasesTheValueThatTakeHasDeleted) {

@@ -77,9 +77,9 @@ struct Delete {
   bool operator==(const Delete&) const = default;
 };
 struct Operation {
-  // The kind of operation: "r" (read), "w" (write), "append", "add", "delete", "set_ttl" or
-  // "set_ttl_if_none" (in milliseconds), or "if_index", which requires that `value` is the key's
-  // mod_index before the transaction.
+  // The kind of operation: "r" (read), "w" (write), "w_keep_ttl", "append", "add", "delete",
+  // "set_ttl" or "set_ttl_if_none" (in milliseconds), or "if_index", which requires that `value` is
+  // the key's mod_index before the transaction.
   std::string f;
   Json key;
   // The operand; ignored if `f` is "r" or "delete". In a result, holds the sum for "add", the old

@@ -57,7 +57,7 @@ stdio::StdioOptions ToOptions(const StdioFlags& flags, bool seed_given) {
   stdio::StdioOptions options;
   options.server = flags::ServerOptionsOf(flags.node);
   // Cap the cluster's feature level (its protocol version), so that the level shown in users' test
-  // transcripts stays the same. Only `serve` needs level 4, for its memory limits.
+  // transcripts stays the same. Only `serve` reaches the later levels.
   options.server.raft.newest_level = server::kBatchLevel;
   options.server.bootstrap_delay = Duration::Millis(flags.bootstrap_delay_ms);
   options.server.raft.fast_reads = flags.fast_reads;

@@ -56,7 +56,17 @@ struct Delete {
 };
 
 struct TxnOp {
-  enum class Kind { kRead, kWrite, kAppend, kIfIndex, kAdd, kDelete, kSetTtl, kSetTtlIfNone };
+  enum class Kind {
+    kRead,
+    kWrite,
+    kAppend,
+    kIfIndex,
+    kAdd,
+    kDelete,
+    kSetTtl,
+    kSetTtlIfNone,
+    kWriteKeepTtl
+  };
   Kind kind = Kind::kRead;
   std::string key;
   // The operand in a request, or the outcome in a result:
@@ -75,6 +85,7 @@ struct TxnOp {
 constexpr bool HasResult(TxnOp::Kind kind) {
   switch (kind) {
     case TxnOp::Kind::kWrite:
+    case TxnOp::Kind::kWriteKeepTtl:
     case TxnOp::Kind::kAppend:
     case TxnOp::Kind::kIfIndex:
       return false;

@@ -63,6 +63,8 @@ constexpr CaseLabel LabelOf(TxnOp::Kind kind) {
       return {7, "set_ttl"};
     case TxnOp::Kind::kSetTtlIfNone:
       return {8, "set_ttl_if_none"};
+    case TxnOp::Kind::kWriteKeepTtl:
+      return {9, "w_keep_ttl"};
   }
   return {};
 }
@@ -102,9 +104,11 @@ constexpr uint32_t LevelOf(TxnOp::Kind kind) {
     case TxnOp::Kind::kDelete:
     case TxnOp::Kind::kSetTtl:
     case TxnOp::Kind::kSetTtlIfNone:
+      return 3;
+    case TxnOp::Kind::kWriteKeepTtl:
       break;
   }
-  return 3;
+  return 5;
 }
 inline uint32_t LevelOf(const Txn* txn) {
   uint32_t level = 1;

@@ -41,6 +41,7 @@ std::string RequestedValue(Kind kind, const Checked& op) {
       }
       return "";
     case Kind::kWrite:
+    case Kind::kWriteKeepTtl:
     case Kind::kAppend:
       break;
     case Kind::kIfIndex:

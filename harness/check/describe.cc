@@ -18,7 +18,8 @@ std::string StepText(const History& history, const TxnStep& step, bool answered)
     case TxnStep::Kind::kGet:
       return Concat("read ", key, " -> ", ValueText(history, step.value));
     case TxnStep::Kind::kWrite:
-      return Concat("write ", key, " = ", ValueText(history, step.value));
+      return Concat("write ", key, " = ", ValueText(history, step.value),
+                    step.keeps_ttl ? " with its ttl" : "");
     case TxnStep::Kind::kAppend:
       return Concat("append ", ValueText(history, step.value), " to ", key);
     case TxnStep::Kind::kAdd:

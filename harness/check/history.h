@@ -89,6 +89,7 @@ struct TxnStep {
   // The increment for kAdd, the TTL to set, or for kGet the log index of the key's last change (0:
   // none).
   int64_t number = 0;
+  bool keeps_ttl = false;  // only for kWrite: the key's TTL stays
 };
 using Transaction = std::vector<TxnStep>;
 

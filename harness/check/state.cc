@@ -42,6 +42,7 @@ Model::Model(const History& history) : history_(history), list_keys_(ListKeys(hi
   for (const Operation& op : history.operations()) {
     for (const TxnStep& step : StepsOf(history, op)) {
       if (step.kind == TxnStep::Kind::kAdd) counters_.insert(step.key);
+      if (step.keeps_ttl || step.kind == TxnStep::Kind::kAdd) keep_ttl_.insert(step.key);
     }
   }
   for (TextId id = 1; id < history.texts() && !counters_.empty(); ++id) {
@@ -61,7 +62,7 @@ void Model::NoteLifetimes(const Operation& op) {
   };
   if (const int64_t until = LivesUntil(history_, op); until != kNever) {
     lower(until, &lives_until_, std::pair(op.key, Of(op.key, op.value)));
-    if (counters_.contains(op.key)) lower(until, &key_lives_until_, op.key);
+    if (keep_ttl_.contains(op.key)) lower(until, &key_lives_until_, op.key);
   }
   for (const TxnStep& step : StepsOf(history_, op)) {
     if (SetsTtl(step)) lower(LivesUntil(op, step.number), &key_lives_until_, step.key);

@@ -75,6 +75,8 @@ class Model {
   // to one value: a counter's, or one set by a transaction step.
   absl::flat_hash_map<TextId, int64_t> key_lives_until_;
   absl::flat_hash_set<TextId> counters_;
+  absl::flat_hash_set<TextId>
+      keep_ttl_;  // the keys whose TTL may outlast the value that it was set with
   // The integer that each state stands for, if the history has counters. The method Add extends
   // this map and its inverse, `state_of_`.
   mutable absl::flat_hash_map<State, int64_t> integer_of_;

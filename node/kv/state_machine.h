@@ -163,6 +163,7 @@ class StateMachine : public Keyspace {
   void ExecuteOp(protocol::TxnOp* op);
   void Add(protocol::TxnOp* op);
   void Append(const protocol::TxnOp& op);
+  void PutKeepingTtl(std::string_view key, std::string_view value);
   void SetTtl(protocol::TxnOp* op);
   // Merges the recorded changes of each key that a transaction deleted into one change. Drops that
   // change if the key exists neither before nor after the transaction.

@@ -47,6 +47,7 @@ bool ReplacesValue(TxnOp::Kind kind) {
     case TxnOp::Kind::kSetTtlIfNone:
       return false;
     case TxnOp::Kind::kWrite:
+    case TxnOp::Kind::kWriteKeepTtl:
     case TxnOp::Kind::kAdd:
     case TxnOp::Kind::kDelete:
       break;
@@ -90,6 +91,8 @@ void StateMachine::ExecuteOp(TxnOp* op) {
       return;
     case TxnOp::Kind::kWrite:
       return Put(op->key, op->value);
+    case TxnOp::Kind::kWriteKeepTtl:
+      return PutKeepingTtl(op->key, op->value);
     case TxnOp::Kind::kAppend:
       return Append(*op);
     case TxnOp::Kind::kIfIndex:
@@ -139,12 +142,15 @@ void StateMachine::ClearReplacedBases(const Txn& txn) {
 void StateMachine::Add(TxnOp* op) {
   const Item* const item = data_.ItemOf(op->key);
   const int64_t before = item == nullptr ? 0 : IntegerIn(item->text()).value_or(0);
+  op->value = std::to_string(before + IntegerIn(op->value).value_or(0));
+  PutKeepingTtl(op->key, op->value);
+}
+
+void StateMachine::PutKeepingTtl(std::string_view key, std::string_view value) {
+  const Item* const item = data_.ItemOf(key);
   KeyVersion version = item == nullptr ? KeyVersion() : item->version();
   version.mod_index = versions_ ? last_applied_ : 0;
-  op->value = std::to_string(before + IntegerIn(op->value).value_or(0));
-  if (data_.Put(op->key, op->value, version) != last_applied_) {
-    NoteChange(op->key, Change::Kind::kWrite);
-  }
+  if (data_.Put(key, value, version) != last_applied_) NoteChange(key, Change::Kind::kWrite);
 }
 
 // Clamps a TTL that is out of range, and ignores a TTL if the cluster's feature level does not

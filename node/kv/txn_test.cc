@@ -115,6 +115,31 @@ TEST_F(Level3, AddKeepsTheLifetime) {
   EXPECT_EQ(store_->Get("n"), std::nullopt);
 }
 
+using Level5 = Level3;
+
+TEST_F(Level5, AKeyThatIsWrittenWithItsTtlKeptExpiresOnTime) {
+  store_.Do(Write{.key = "k", .value = "0", .ttl_ms = 100});
+  store_.Pass(0);
+  for (int i = 1; i <= 9; ++i) {
+    // Short and long values are stored in different ways.
+    const std::string value(i % 2 == 0 ? 1 : 5'000, '1');
+    EXPECT_EQ(Do({WKeepTtl("k", value)}), Values{value});
+    EXPECT_EQ(Changes(), "+k ");
+    store_.Pass(10);
+    EXPECT_EQ(store_->Get("k"), value);
+    EXPECT_EQ(store_->MetaOf("k")->ttl_ms, 100 - 10 * i);
+  }
+  store_.Reload();
+  store_.Pass(11);
+  EXPECT_EQ(store_->Get("k"), std::nullopt);
+}
+
+TEST_F(Level5, AWriteThatKeepsTheTtlGivesNoneToAKeyWithout) {
+  Do({W("old", "1"), WKeepTtl("old", "2"), WKeepTtl("new", "3")});
+  EXPECT_EQ(Do({R("old"), R("new")}), (Values{"2", "3"}));
+  EXPECT_EQ(store_->expiring(), 0u);
+}
+
 TEST_F(Level3, SettingALifetimeIsAChangeThatCountsFromTheNextTick) {
   store_.Do(Write{"k", "1", {}, 10});
   store_.Pass(0);

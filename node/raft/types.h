@@ -72,7 +72,7 @@ struct ConfiguredMember {
 using Level = Strong<struct LevelTag, uint32_t>;
 inline constexpr Level kFirstLevel(1);
 // The highest feature level that this program supports.
-inline constexpr Level kNewestLevel(4);
+inline constexpr Level kNewestLevel(5);
 
 // A node's description of itself, which it sends when a connection opens.
 struct PeerInfo {

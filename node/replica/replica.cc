@@ -24,9 +24,8 @@ using protocol::ErrorCode;
 
 namespace {
 
-// The highest cluster feature level that this replica reports as supported. It can report 4 even if
-// its upstream supports only 3, because level 4 adds no request that the upstream would reject.
-constexpr uint32_t kKnownLevel = 4;
+// The highest cluster feature level whose requests this replica can serve or forward.
+constexpr uint32_t kKnownLevel = 5;
 // If a timer fires this much too late, the replica assumes that its process was paused.
 constexpr Duration kPausedAfter = Duration::Millis(200);
 

@@ -98,6 +98,14 @@ Error TailFull(const NodeView& node) {
 // levels).
 Error MemberTooOld(const NodeView& node) {
   const NodeId& leader = node.leader();
+  if (node.options().raft.newest_level == kBatchLevel && node.raft().Allows(kBatchLevel)) {
+    return {.code = ErrorCode::kUnavailable,
+            .text = Concat("a cluster on stdin stays at level ", kBatchLevel.value(),
+                           ", which lacks this operation: ", phrases::kNothingDoneSentence,
+                           " Start the nodes with `serve`"),
+            .reason = Reason::kLevelTooLow,
+            .leader = leader};
+  }
   return {.code = ErrorCode::kUnavailable,
           .text = Concat("the cluster does not take this yet, since not all its members run a "
                          "release that knows it: ",
@@ -308,11 +316,12 @@ bool StoresNoValue(const raft::Payload& payload) {
            !std::holds_alternative<protocol::Cas>(outline);
   }
   const protocol::Command command = kv::CommandIn(payload);
-  return std::ranges::none_of(
-      std::get<protocol::Txn>(command.operation).ops, [](const protocol::TxnOp& op) {
-        using Kind = protocol::TxnOp::Kind;
-        return op.kind == Kind::kWrite || op.kind == Kind::kAppend || op.kind == Kind::kAdd;
-      });
+  return std::ranges::none_of(std::get<protocol::Txn>(command.operation).ops,
+                              [](const protocol::TxnOp& op) {
+                                using Kind = protocol::TxnOp::Kind;
+                                return op.kind == Kind::kWrite || op.kind == Kind::kWriteKeepTtl ||
+                                       op.kind == Kind::kAppend || op.kind == Kind::kAdd;
+                              });
 }
 
 Error TooManyWaiting(const NodeView& node, Index need, std::optional<Duration> expected) {

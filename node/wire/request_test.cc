@@ -554,7 +554,7 @@ TEST(Request, IsRefusedForTheFirstFieldThatIsWrong) {
            "body.txn[0]: expected 2 to 3 items, got 4"},
           {R"("type": "txn", "txn": [["x", 1, 2]])",
            R"(body.txn[0][0]: expected "r" or "w" or "append" or "if_index" or "add" or )"
-           R"("delete" or "set_ttl" or "set_ttl_if_none", got "x")"},
+           R"("delete" or "set_ttl" or "set_ttl_if_none" or "w_keep_ttl", got "x")"},
           {R"("type": "txn", "txn": [["w", 1]])", "body.txn[0][2]: expected a value, got nothing"},
           {R"("type": "txn", "txn": [["append", 1]])",
            "body.txn[0][2]: expected a value, got nothing"},

@@ -168,6 +168,18 @@ class RollingUpgrade(InFolder):
         wait_for(lambda: all(cluster.ask(name, type="status", meta=True)["level"] == NEWEST_LEVEL for name in THREE),
                  "the level to rise")
 
+    def expect_level_5_refused(self, cluster, name):
+        self.assertEqual(cluster.call(name, type="status", meta=True)["level"], 4)
+        self.assertEqual(cluster.ask(name, type="txn", txn=[["w_keep_ttl", "lease", 2]]).get("reason"), "level_too_low")
+
+    def expect_level_5_served(self, cluster, replicas):
+        """The replicas of the release follow such writes too."""
+        for name in THREE:
+            session = cluster.call(name, type="txn", txn=[["w_keep_ttl", "lease", name]], session={})["session"]
+            for replica in replicas:
+                read = cluster.call(replica, type="ryw_read", key="lease", session=session, meta=True, if_behind="wait")
+                self.assertEqual((read["served_by"], read["value"], "ttl_ms" in read), (replica, name, True))
+
     def expect_versions_and_expiry(self, cluster):
         cluster.call("n1", type="write", key="old", value=1)
         # The nodes have loaded their snapshots at different moments, and must agree all the same.
@@ -245,17 +257,21 @@ class RollingUpgrade(InFolder):
                     for leader in (name, order[-1]):
                         self.lead(cluster, leader)
                         self.expect_mixed_cluster_to_work(cluster, clients, replicas)
+                        self.expect_level_5_refused(cluster, name)
                 if name == order[1]:  # The level has not risen, so a node can still go back.
                     for program in released, NODE:
                         self.restart(cluster, name, program)
             self.await_newest_level(cluster)
             self.expect_mixed_cluster_to_work(cluster, clients, replicas)
+            self.expect_level_5_served(cluster, replicas)
             for client in clients:
                 client.stops.set()
                 client.join(TIMEOUT_S)
                 self.assertIsNone(client.failure)
             self.expect_all_after_a_crash(cluster, clients)
             self.expect_copies(cluster, replicas)
+            self.assertEqual(cluster.stop("n1"), 0)
+            self.assertIn("knows levels up to 4", self.run_program(released, "check", "data/n1", status=3))
         print(sum(client.acknowledged for client in clients), "writes")
 
     def expect_all_after_a_crash(self, cluster, clients):

@@ -21,7 +21,7 @@ THREE = ["n1", "n2", "n3"]
 # The commits of 0.1, 0.2 and so on.
 RELEASES = ["2ea0cca", "3293cd5b", "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c", "e8bb32c7",
             "fbb5706c", "79f7e9b0", "4135b40f", "492a44cc", "05b83ef8", "effe706a"]
-NEWEST_LEVEL = 4
+NEWEST_LEVEL = 5
 
 
 def releases_from(first: str) -> list[str]:

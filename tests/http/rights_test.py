@@ -34,7 +34,7 @@ SCANS = ([{**range_, **form} for range_ in INSIDE_RANGES for form in SCAN_FORMS 
          [({**range_, **form}, field) for range_, field in OUTSIDE_RANGES for form in SCAN_FORMS])
 WATCHES = ([{"prefix": "shop/"}, {"prefix": "flags/a"}, {"key": "shop/a"}],
            [({}, "prefix"), ({"key": ""}, '""'), ({"key": "other/a"}, "other/a"), *(({"prefix": one}, "prefix") for one in WIDE)])
-WRITING = [["w", 1], ["append", 1], ["add", 1], ["delete"], ["set_ttl", 1], ["set_ttl_if_none", 1]]
+WRITING = [["w", 1], ["w_keep_ttl", 1], ["append", 1], ["add", 1], ["delete"], ["set_ttl", 1], ["set_ttl_if_none", 1]]
 TXNS = ([[["r", "flags/a", None], ["if_index", "flags/none", 0], ["w", "shop/n", 1], ["add", "shop/n", 1], ["append", "shop/l", 1],
           ["set_ttl", "shop/n", 600_000], ["set_ttl_if_none", "shop/n", 600_000], ["delete", "shop/n"]]],
         [([["w", "shop/refused", 1], [kind, key, *rest]], key)

@@ -241,6 +241,8 @@ class Routes(unittest.TestCase):
         added, kept = run(["add", "hits", -5], ["set_ttl_if_none", "hits", 900_000]).json["txn"]
         self.assertEqual(added, ["add", "hits", -3])
         self.assertLessEqual(kept[2], 600_000)
+        self.assertEqual(run(["w_keep_ttl", "hits", -3]).json["txn"], [["w_keep_ttl", "hits", -3]])
+        self.assertLessEqual(int(self.node.get("/v1/keys/hits").headers["Tidemark-Ttl-Ms"]), 600_000)
         run(["set_ttl", "hits", 900_000])
         self.assertGreater(int(self.other.get("/v1/keys/hits").headers["Tidemark-Ttl-Ms"]), 600_000)
         self.assertEqual(run(["delete", "hits"], ["delete", "hits"], ["set_ttl", "hits", 1]).json["txn"],

@@ -294,6 +294,10 @@ protocol::Fated::Refusal ReferenceExecutor::Do(protocol::TxnOp* op, Version* ver
     case Kind::kWrite:
       *version = {index, op->value};
       break;
+    case Kind::kWriteKeepTtl:
+      version->value = op->value;
+      version->since = index;
+      break;
     case Kind::kAppend:
       if (op->key.size() > sizes_.key) return Refusal::kTooLarge;
       if (now && !IsList(*now)) return Refusal::kNotAList;

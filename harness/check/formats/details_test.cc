@@ -369,6 +369,17 @@ TEST(Lifetimes, AreKeptByAddAndReplacedBySetTtl) {
              Changes(8, 10, {Change(9, "write", "t"), Change(10, "expire", "t")}));
 }
 
+TEST(Lifetimes, AreKeptByWKeepTtlAndEndedByW) {
+  const auto gone = [](int64_t time) { return At(time, R"("f": "read", "key": "t")"); };
+  const std::string kept = TxnAt(40, 9, R"(["w_keep_ttl", "t", "new"])");
+  ExpectKept(kept + At(50, R"("f": "read", "key": "t", "value": "new", "mod_index": 9)"));
+  ExpectKept(kept + gone(150) + Changes(9, 10, {Change(10, "expire", "t")}));
+  ExpectBroken(kept + gone(120), "expiry", "before time 130");
+  ExpectNoOrder(TxnAt(40, 9, R"(["w", "t", "new"])") + gone(150));
+  ExpectKept(TxnAt(40, 0, R"(["w_keep_ttl", "t", "new"])") +
+             Changes(8, 10, {Change(9, "write", "t"), Change(10, "expire", "t")}));
+}
+
 TEST(Lifetimes, NoWindowOfARateLimitEndsEarly) {
   const auto hit = [](int64_t time, int sum) {
     return TxnAt(time, static_cast<int>(time),

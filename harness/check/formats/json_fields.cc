@@ -94,10 +94,12 @@ std::optional<TxnStep> JsonFields::Step(const Json& json, bool answered) {
     return std::nullopt;
   }
   const std::vector<Json>& parts = json.items();
-  const auto* const name = std::ranges::find(kStepNames, parts[0].string_value());
+  const bool keeps_ttl = parts[0].string_value() == kWriteKeepTtlName;
+  const auto* const name = std::ranges::find(kStepNames, keeps_ttl ? "w" : parts[0].string_value());
   if (name == std::end(kStepNames)) return std::nullopt;
   TxnStep step{static_cast<TxnStep::Kind>(name - kStepNames),
                history_->Intern(parts[1].Canonical())};
+  step.keeps_ttl = keeps_ttl;
   const bool adds = step.kind == TxnStep::Kind::kAdd;
   size_t at = 2;  // the index of the value in `parts`
   if (adds || SetsTtl(step)) {

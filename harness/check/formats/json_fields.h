@@ -19,6 +19,8 @@ namespace tidemark::check {
 // The JSON names of transaction steps, indexed by TxnStep::Kind. kGet has none.
 inline constexpr std::string_view kStepNames[] = {"r",      "w",       "append",         "add",
                                                   "delete", "set_ttl", "set_ttl_if_none"};
+// The name of a kWrite step with `keeps_ttl`.
+inline constexpr std::string_view kWriteKeepTtlName = "w_keep_ttl";
 
 class JsonFields {
  public:

@@ -135,7 +135,8 @@ void AppendSteps(const History& history, const Transaction& txn,
              ", ", condition.index, "]");
   }
   for (const TxnStep& step : txn) {
-    ConcatTo(out, out->back() == '[' ? "" : ", ", "[\"", kStepNames[static_cast<size_t>(step.kind)],
+    ConcatTo(out, out->back() == '[' ? "" : ", ", "[\"",
+             step.keeps_ttl ? kWriteKeepTtlName : kStepNames[static_cast<size_t>(step.kind)],
              "\", ", history.Text(step.key));
     if (step.kind == TxnStep::Kind::kAdd || SetsTtl(step)) ConcatTo(out, ", ", step.number);
     if (step.value != kMissing) ConcatTo(out, ", ", history.Text(step.value));

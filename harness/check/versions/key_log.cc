@@ -74,6 +74,8 @@ void KeyLog::AddSteps(uint32_t operation, const Operation& op, TextId key) {
     if (step.key != key || OnlyReads(step)) continue;
     const bool adds = step.kind == TxnStep::Kind::kAdd;
     const bool found_none = Ok(op) && step.value == kMissing;
+    if (is_first && IsPlaced(op) && step.keeps_ttl)
+      update.earliest_expiry = FoundAt(updates, op.index, op).earliest_expiry;
     if (std::exchange(is_first, false) && IsPlaced(op) && IsExact(step) && !found_none) {
       const KeyUpdate found = FoundAt(updates, op.index, op);
       existed = !adds || IntegerIn(history_.Text(step.value)) != step.number;
@@ -95,7 +97,7 @@ void KeyLog::AddSteps(uint32_t operation, const Operation& op, TextId key) {
     const bool deletes = step.kind == TxnStep::Kind::kDelete;
     update.kind = deletes ? Item::Kind::kDelete : Item::Kind::kWrite;
     update.value = adds || step.kind == TxnStep::Kind::kWrite ? step.value : kMissing;
-    if (!adds) {
+    if (!adds && !step.keeps_ttl) {
       update.earliest_expiry = kNever;
       update.keeps_ttl = false;
     }

@@ -131,9 +131,9 @@ TEST(CommandBytes, AreRefusedWithFieldAndOffset) {
             "flags at byte 2: no opening of a writer has a session"},
            {Concat("\4\0"s, kId, "\377\377\377\377"),
             "txn at byte 38: there is no room for 4294967295"},
-           {Concat("\4\0"s, kId, "\1\0\0\0\11\0\0\0\0\0\0\0\0"s),
+           {Concat("\4\0"s, kId, "\1\0\0\0\12\0\0\0\0\0\0\0\0"s),
             "txn.kind at byte 39: expected 1 (r) or 2 (w) or 3 (append) or 4 (if_index) or 5 (add) "
-            "or 6 (delete) or 7 (set_ttl) or 8 (set_ttl_if_none), got 9"},
+            "or 6 (delete) or 7 (set_ttl) or 8 (set_ttl_if_none) or 9 (w_keep_ttl), got 10"},
            {Concat("\2\0"s, kId, "\0\0\0\0\0\0\0\0\0\0\0\0\2"s),
             "create_if_not_exists at byte 47: expected 0 or 1, got 2"},
            {Concat("\3\0"s, kId, "\1\0\0\0001x"s), "the end at byte 39: 1 bytes too many"},

@@ -61,6 +61,7 @@ class Checker {
       case TxnOp::Kind::kRead:
         return Count(op, At(op.key).BytesRead());
       case TxnOp::Kind::kWrite:
+      case TxnOp::Kind::kWriteKeepTtl:
         return Put(op, ShapeOf(op.value));
       case TxnOp::Kind::kAppend:
         return Append(op);

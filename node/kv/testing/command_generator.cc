@@ -264,9 +264,10 @@ Txn CommandGenerator::ATxnOfLevel3() {
         {TxnOp::Kind::kSetTtl, key, std::to_string(Below(10) + 1)},
         {TxnOp::Kind::kSetTtlIfNone, key, std::to_string(Below(10) + 1)},
         {TxnOp::Kind::kWrite, key, kAdded[Below(6)]},
+        {TxnOp::Kind::kWriteKeepTtl, key, OneIn(3) ? AValue() : kAdded[Below(6)]},
     };
     const auto at = static_cast<std::ptrdiff_t>(Below(txn.ops.size() + 1));
-    txn.ops.insert(txn.ops.begin() + at, ops[Below(6)]);
+    txn.ops.insert(txn.ops.begin() + at, ops[Below(std::size(ops))]);
   }
   return txn;
 }

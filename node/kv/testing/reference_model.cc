@@ -388,7 +388,8 @@ bool ReferenceModel::HasRead(const Kept& kept) {
   if (txn == nullptr) return false;
   return std::any_of(txn->ops.begin(), txn->ops.end(), [](const TxnOp& op) {
     using Kind = TxnOp::Kind;
-    return op.kind != Kind::kWrite && op.kind != Kind::kAppend && op.kind != Kind::kIfIndex;
+    return op.kind != Kind::kWrite && op.kind != Kind::kWriteKeepTtl && op.kind != Kind::kAppend &&
+           op.kind != Kind::kIfIndex;
   });
 }
 

@@ -157,6 +157,8 @@ std::optional<Result> ReferenceModel::Do(TxnOp* op) {
       break;
     case TxnOp::Kind::kWrite:
       return Put(key, op->value, {});
+    case TxnOp::Kind::kWriteKeepTtl:
+      return Put(key, op->value, version);
     case TxnOp::Kind::kAppend: {
       if (auto too_large = TooLargeToPut(key, "", cluster_limits_)) return too_large;
       const std::string list = exists ? data_.at(key) : "[]";

@@ -15,6 +15,9 @@ inline protocol::TxnOp R(std::string key) {
 inline protocol::TxnOp W(std::string key, std::string v) {
   return {protocol::TxnOp::Kind::kWrite, std::move(key), std::move(v)};
 }
+inline protocol::TxnOp WKeepTtl(std::string key, std::string v) {
+  return {protocol::TxnOp::Kind::kWriteKeepTtl, std::move(key), std::move(v)};
+}
 inline protocol::TxnOp A(std::string key, std::string v) {
   return {protocol::TxnOp::Kind::kAppend, std::move(key), std::move(v)};
 }

@@ -22,6 +22,7 @@ Access AccessFor(protocol::TxnOp::Kind kind) {
     case Kind::kIfIndex:
       return Access::kRead;
     case Kind::kWrite:
+    case Kind::kWriteKeepTtl:
     case Kind::kAppend:
     case Kind::kAdd:
     case Kind::kDelete:

@@ -91,7 +91,7 @@ TEST_F(ReplicaItself, HasTheStatusOfItsCopy) {
                               .learner = true};
   EXPECT_TRUE(status(false) == expected);
   expected.level = 2;
-  expected.knows_level = 4;
+  expected.knows_level = 5;
   expected.data_bytes = 104;
   EXPECT_TRUE(status(true) == expected);
   Kill("a");

@@ -194,7 +194,8 @@ TEST(Frame, HasTheseNumbersForGood) {
   EXPECT_EQ(NumbersOf(protocol::kVerdicts),
             "2 token_other_cluster, 3 token_lost_history, 4 token_from_future");
   EXPECT_EQ(NumbersOf(protocol::kTxnOpKinds),
-            "1 r, 2 w, 3 append, 4 if_index, 5 add, 6 delete, 7 set_ttl, 8 set_ttl_if_none");
+            "1 r, 2 w, 3 append, 4 if_index, 5 add, 6 delete, 7 set_ttl, 8 set_ttl_if_none, 9 "
+            "w_keep_ttl");
   EXPECT_EQ(NumbersOf(protocol::kMemberChanges), "1 add, 2 remove, 3 replace, 4 promote, 5 demote");
   EXPECT_EQ(NumbersOf(protocol::kFates), "1 committed, 2 refused, 3 cancelled, 4 unknown");
   EXPECT_EQ(NumbersOf(protocol::kRefusals),

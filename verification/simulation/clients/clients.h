@@ -197,6 +197,7 @@ class Clients {
   void DrawTxnOps(Random* random, Call* call) const;
   // Turns some writes into writes of long values, or into renewals of their lifetimes.
   void DrawLongValues(Call* call) const;
+  void DrawKeptTtl(Call* call) const;
   static protocol::Txn StoreTxnOf(const Call& call);
   // Returns the time for which the history promises that such a lifetime lasts.
   int64_t RecordedTtl(uint64_t ttl_ms) const;

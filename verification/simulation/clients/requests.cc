@@ -35,6 +35,7 @@ check::TxnStep::Kind StepKindOf(protocol::TxnOp::Kind kind) {
     case Op::kRead:
       return Step::kRead;
     case Op::kWrite:
+    case Op::kWriteKeepTtl:
       return Step::kWrite;
     case Op::kAppend:
       return Step::kAppend;
@@ -225,6 +226,7 @@ void Clients::RecordTxn(const Call& call, check::Operation* operation) {
     check::TxnStep step{StepKindOf(op.kind), history_.Intern(op.key)};
     if (!protocol::HasResult(op.kind)) step.value = history_.Intern(op.value);
     if (step.kind == check::TxnStep::Kind::kAdd) step.number = std::stoll(op.value);
+    step.keeps_ttl = op.kind == protocol::TxnOp::Kind::kWriteKeepTtl;
     if (check::SetsTtl(step)) step.number = RecordedTtl(std::stoull(op.value));
     steps.push_back(step);
   }

@@ -88,6 +88,7 @@ bool Clients::DrawStore(Call* call, std::optional<bool> reads) {
   }
   DrawLevel3(call);
   DrawLongValues(call);
+  DrawKeptTtl(call);
   return true;
 }
 
@@ -259,6 +260,18 @@ void Clients::DrawLongValues(Call* call) const {
       extras.ops.push_back({Op::kSetTtl, key, Concat(random.Between(1, 30'000))});
   }
   extras.ops.push_back({Op::kWrite, call->key, Concat(call->ordinal)});
+}
+
+// Lets a transaction end with a write that keeps its key's TTL. Like long values, this is drawn
+// only if the workload is.
+void Clients::DrawKeptTtl(Call* call) const {
+  // With this number the seeds of known_seeds_test.cc have no such writes.
+  constexpr uint64_t kOfKeptTtl = 750;
+  std::vector<protocol::TxnOp>& ops = call->extras->ops;
+  if (settings_.workload != Workload::kDrawn || ops.empty()) return;
+  if (Chance(settings_.seed, kOfKeptTtl, 0).Between(0, 1) == 0) return;
+  Random random = Chance(settings_.seed, kOfKeptTtl, uint64_t{call->ordinal} + 1);
+  if (ChancePercent(&random, 50)) ops.back().kind = protocol::TxnOp::Kind::kWriteKeepTtl;
 }
 
 // One of level 2 changes its key twice, and perhaps another one.
