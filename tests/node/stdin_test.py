@@ -128,6 +128,16 @@ class OrderTest(unittest.TestCase):
                 with self.subTest(seed=seed, flags=flags):
                     self.play(Model(seed, 15_000), 100, [*flags, *SMALL_SEGMENTS], 4 if on_disk else 1)
 
+    def test_a_session_is_judged_after_the_writes_above_its_request(self):
+        write = {"type": "write", "key": "x", "value": 1}
+        for flags, _ in self.modes():
+            with self.subTest(flags=flags), Piped(*flags) as node:
+                first = node.ask([INIT, {**write, "session": {}}])[1]
+                seen = {"session": first["session"], "last_write_index": first["commit_index"] + 1}
+                replies = node.ask([write, {**write, "value": 2, **seen}, {"type": "read", "key": "x", **seen}])
+                self.assertEqual([reply["type"] for reply in replies], ["write_ok", "write_ok", "read_ok"])
+                self.assertEqual(replies[-1]["value"], 2)
+
     def test_the_longest_values_keep_their_order_with_the_default_sizes(self):
         for flags, on_disk in self.modes():
             with self.subTest(flags=flags):
