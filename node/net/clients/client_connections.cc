@@ -14,6 +14,10 @@
 namespace tidemark::net {
 namespace {
 
+// The staleness bound of a request for changes that names none. Without a bound, a node that is cut
+// off from its leader would tell a watcher that nothing has changed.
+constexpr Duration kWatchStaleness = Duration::Millis(5'000);
+
 // Requests and replies up to this size are served however full the buffers are, so that health
 // probes work.
 constexpr size_t kShortBytes = 1'024;
@@ -197,7 +201,9 @@ void ClientConnections::AddRequest(ServedConnection* connection, size_t number, 
                                    protocol::ClientRequest&& request) {
   turns_.End(connection);
   request.from = RefOf(connection->number(), number, request.from.in_session);
-  const auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
+  auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
+  if (changes != nullptr && !changes->bounds.max_staleness)
+    changes->bounds.max_staleness = kWatchStaleness;
   if (changes != nullptr && changes->max_wait > Duration() && connection->open())
     watching_.insert(connection->number());
   // Count the decoded size if it is larger: a short request takes several times the memory of its
