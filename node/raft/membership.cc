@@ -78,6 +78,17 @@ void Raft::SetMembership(Time now, const Membership& wanted) {
   AddPeers(now);
 }
 
+bool Raft::PostponePromotion(const NodeId& node) {
+  const ConfiguredMember* const member = log_.configuration()->Find(node);
+  if (member != nullptr && member->votes()) return false;
+  if (std::optional<Membership>& wanted = std::get<Leader>(role_).wanted) {
+    for (WantedMember& one : wanted->members) {
+      if (one.node == node) one.role = MemberRole::kLearner;
+    }
+  }
+  return true;
+}
+
 const Configuration* Raft::CommittedConfiguration() const {
   return log_.ConfigurationAt(commit_index_);
 }

@@ -97,6 +97,9 @@ class Raft {
   // committed entries are applied. The leader changes the Raft configuration step by step until it
   // matches `wanted`. Requires leads() and term_has_begun().
   void SetMembership(Time now, const Membership& wanted);
+  // If `node` has no vote, does not promote it before the next SetMembership, and returns true.
+  // Requires leads().
+  bool PostponePromotion(const NodeId& node);
   // Reports a new connection to a peer. `peer` is the peer's description of itself, and replaces
   // any earlier description under that name.
   void Connected(PeerInfo peer);

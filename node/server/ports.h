@@ -77,9 +77,10 @@ class LogPort {
   // this node's log.
   bool MayForward(const raft::Payload& command) const;
   // Appends `command` to the log and returns its position. REQUIRES: CanAppend(command).
-  raft::LogPosition Propose(raft::Payload command) {
-    return consensus_->Change()->Propose(std::move(command));
-  }
+  raft::LogPosition Propose(raft::Payload command);
+  // The last entry that Propose has appended to demote a node without a vote. Raft postpones that
+  // node's promotion until it is given the desired membership again.
+  raft::LogPosition last_demotion() const { return last_demotion_; }
   // Sends `peer` the entries that it lacks without waiting for the next heartbeat.
   void SendCatchUp(const NodeId& peer) { consensus_->Change()->SendCatchUp(peer); }
   // If `peer` is replicating normally and has acknowledged the committed entry at `index`,
@@ -112,6 +113,7 @@ class LogPort {
   Consensus* const consensus_;
   const raft::Raft* const raft_;
   bool disk_full_ = false;
+  raft::LogPosition last_demotion_;
   std::function<void()> before_hand_over_;
 };
 

@@ -261,8 +261,6 @@ Error QuorumDoubted(const NodeView& node, const protocol::Command& change) {
 
 Error Untrusted(const NodeView& node) {
   const bool removed(node.raft().removed_at());
-  // Advise a retry: after a mistaken --force-new-cluster, a healthy node that restarts can be
-  // fenced briefly.
   if (node.fenced() && !removed) {
     return {.code = ErrorCode::kUnavailable,
             .text = Concat(WhyUntrusted(node), "; ", phrases::kNothingDone,

@@ -156,6 +156,53 @@ TEST(AwaitedChange, IsIncompleteWhileTheVoterHasLostItsData) {
   EXPECT_FALSE(std::get<protocol::ChangeMemberOk>(*cluster.Answer(id)).changing);
 }
 
+// The demotion arrives at each moment at which the promotion may still be under way.
+TEST(AwaitedChange, NoPromotionFollowsADemotionThatWasReportedAsComplete) {
+  int reported = 0;
+  for (int64_t after_ms = 0; after_ms < 60; ++after_ms) {
+    Cluster::Setup setup = WithN3As(MemberRole::kLearner);
+    setup.delay = Duration::Millis(10);
+    Cluster cluster(setup);
+    cluster.Write("n2", "x", "0");
+    cluster.Advance(1'000 + after_ms);
+    const auto n3_votes = [&] {
+      return cluster.node("n1").raft().log().configuration()->Find("n3")->votes();
+    };
+    // n2 learns what is committed, but gets a new configuration late.
+    cluster.route = [](const PeerMessage& message) {
+      const auto* const append = In<raft::AppendEntries>(message);
+      const bool configures =
+          append != nullptr && std::ranges::any_of(append->entries, [](const raft::EntryRef& one) {
+            return ConfigurationIn(*one) != nullptr;
+          });
+      return std::vector{Duration::Millis(configures ? 40 : 0)};
+    };
+    cluster.Send("n1", protocol::WriteRequest{ChangeMember{ChangeKind::kPromote, "n3"}});
+    const int64_t id = cluster.Send(
+        "n2",
+        protocol::WriteRequest{.operation = ChangeMember{ChangeKind::kDemote, "n3"}, .wait = true});
+    ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(id) != nullptr; }));
+    if (std::get<protocol::ChangeMemberOk>(*cluster.Answer(id)).changing) continue;
+    ++reported;
+    EXPECT_FALSE(n3_votes() || cluster.AdvanceUntil(n3_votes, 500)) << after_ms;
+  }
+  EXPECT_EQ(reported, 60);
+}
+
+TEST(AwaitedChange, APromotionGoesOnAfterADemotionThatWasRefused) {
+  Cluster cluster(WithN3As(MemberRole::kLearner));
+  cluster.Write("n1", "x", "0");
+  LoseEntriesFor("n3", &cluster);
+  cluster.Ask("n1", protocol::WriteRequest{ChangeMember{ChangeKind::kPromote, "n3"}});
+  ChangeMember outdated{ChangeKind::kDemote, "n3"};
+  outdated.changed_at = 1;
+  EXPECT_TRUE(
+      std::holds_alternative<protocol::Error>(cluster.Ask("n1", protocol::WriteRequest{outdated})));
+  cluster.lose = nullptr;
+  EXPECT_TRUE(cluster.AdvanceUntil(
+      [&] { return cluster.node("n1").raft().log().configuration()->Find("n3")->votes(); }));
+}
+
 TEST(ReplacedMember, StaysUntilItsReplacementHasAllData) {
   for (const MemberRole role : {MemberRole::kVoter, MemberRole::kLearner}) {
     Cluster cluster(WithN3As(role));
