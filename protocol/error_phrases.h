@@ -33,6 +33,9 @@ inline constexpr char kWithoutTokens[] = "without --tokens";
 // client that gets this error may try a second endpoint. The first endpoint may be a replica whose
 // own access token allows fewer keys than the client's token does.
 inline constexpr char kOutsidePrefixes[] = "outside the prefixes";
+// Appears in the `state_diverged` error of a node whose data may be wrong, and not merely old. A
+// replica drops a copy that it got from such a node.
+inline constexpr char kDataDiffers[] = "data differs from that of other nodes";
 // Appears in the `no_leader` error of a fenced node, and is followed by the id of the new cluster.
 // `health` then tells the operator how to end the fence.
 inline constexpr char kForcedCluster[] = " has forced the new cluster ";

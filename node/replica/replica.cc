@@ -138,11 +138,27 @@ void Replica::Report() {
 
 void Replica::Handle(UpstreamReply& reply) {
   if (lazy_ != nullptr) lazy_->NoteFreshAsOf(freshness_.FreshAsOf());
+  const bool was_fed_wrong_data = upstreams_.TakeQuarantine(reply);
   const bool is_own = upstreams_.Handle(reply) || subscription_.Handle(reply) ||
                       failback_.Handle(reply) || reporter_.Handle(reply) ||
                       data_limit_.Handle(reply.reply);
   if (!is_own) forwards_.Handle(std::move(reply));
   UpdateUpstream();
+  if (was_fed_wrong_data) DropWrongCopy();
+}
+
+// Drops the copy, and makes the replicas below this one drop theirs too.
+void Replica::DropWrongCopy() {
+  const std::string why = Concat("it came from a node whose ", protocol::phrases::kDataDiffers);
+  feeds_.EndAllWith({.code = ErrorCode::kUnavailable,
+                     .text = Concat(options_.name, " has dropped its copy, because ", why),
+                     .reason = protocol::Reason::kStateDiverged});
+  if (upstreams_.current_upstream() != nullptr) {
+    upstreams_.Leave(Event::Kind::kUpstreamLost, "is left, so that a new copy can be loaded",
+                     Upstreams::NextUpstream::kRetry);
+  }
+  UpdateUpstream();
+  subscription_.Drop(why);
 }
 
 void Replica::Handle(ConnectionLost& lost) {

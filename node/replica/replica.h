@@ -119,6 +119,7 @@ class Replica final : private Subscription::Listener {
   protocol::StatusOk Status(bool meta) const;
   // Notifies the other components of changes in the upstreams and their connections.
   void UpdateUpstream();
+  void DropWrongCopy();
   void Advance();
   void Report();
   protocol::LogIndex UpstreamIndex() const;

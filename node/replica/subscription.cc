@@ -178,6 +178,7 @@ void Subscription::Take(const protocol::FeedOk& page) {
                                                                std::string(status.message())));
   }
   upstreams_.Admitted();
+  upstreams_.current_upstream()->has_fed = true;
   if (credits_.received() == 1)
     port_.Report(Event::Kind::kFollows, Concat("follows ", upstreams_.name()));
   // An earlier `compacted` error may have made a full reload pending. Cancel it if this page

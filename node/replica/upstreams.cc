@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::replica {
 
@@ -196,6 +197,19 @@ std::string Upstreams::NameOf(const Candidate& candidate) const {
 void Upstreams::DropCopy(std::string why) {
   reason_to_drop_ = std::move(why);
   cluster_ = ClusterId();
+}
+
+bool Upstreams::TakeQuarantine(const UpstreamReply& input) {
+  // A node whose disk was rolled back gives the same reason, but its data was only old.
+  const auto* const error = std::get_if<protocol::Error>(&input.reply.body);
+  if (error == nullptr || error->reason != protocol::Reason::kStateDiverged ||
+      error->text.find(protocol::phrases::kDataDiffers) == std::string::npos) {
+    return false;
+  }
+  const Candidate* const from = Find(input.connection).first;
+  if (from == nullptr || !from->has_fed) return false;
+  for (Candidate& candidate : all_) candidate.has_fed = false;
+  return true;
 }
 
 // Handles a refused access token. Closes all connections to the upstream, so that new ones

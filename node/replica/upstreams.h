@@ -54,6 +54,7 @@ struct Candidate : Upstream {
   // The upstream's cluster id if it has reported a leader, otherwise zero.
   ClusterId cluster;
   bool is_node = false;
+  bool has_fed = false;   // the replica's copy may hold values from this upstream
   bool suitable = false;  // whether its last status shows that it can serve replicas
   Time needed_until;      // keep the connections open until then
   Time redial_at;
@@ -122,6 +123,9 @@ class Upstreams {
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
   void MarkCurrentUpstreamAsSlow();
+  // Returns true, once, if `input` shows that an upstream that has fed this replica holds wrong
+  // data.
+  bool TakeQuarantine(const UpstreamReply& input);
   // Whether all other upstreams are marked as slow, while the current upstream is not. Returns
   // false if there are no other upstreams.
   bool OnlyOthersAreSlow() const;

@@ -132,7 +132,7 @@ std::string WhyUntrusted(const NodeView& node) {
     return node.self() + " stops, because its disk was rolled back to an older state";
   }
   if (node.fenced()) return node.fence_reason();
-  return node.self() + " serves nothing, because its data differs from that of other nodes";
+  return Concat(node.self(), " serves nothing, because its ", phrases::kDataDiffers);
 }
 
 // Returns the phrase for an expired request: "within N ms", or "before NODE had to stop".

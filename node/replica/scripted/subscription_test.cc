@@ -183,6 +183,52 @@ TEST_F(Subscribing, GivesASecondChanceOnlyToAFeedThatHasEnded) {
   }
 }
 
+class Quarantine : public Subscribing {
+ protected:
+  // Ends the feed from "a", which then answers with `text`. Returns how the replica goes on.
+  std::string AfterRefusal(const std::string& text) {
+    options_.upstreams = {"a", "b"};
+    StartAnew();
+    Mark();
+    const Error refusal{
+        .code = ErrorCode::kUnavailable, .text = text, .reason = Reason::kStateDiverged};
+    scripts_["a"].replies = {{kProbe, refusal}, {kCheck, refusal}, {kSubscribe, refusal}};
+    Feed(Unavailable(Reason::kCancelled));
+    return Resubscribed();
+  }
+
+  const std::string differs_ =
+      "n1 serves nothing, because its data differs from that of other nodes";
+};
+
+TEST_F(Quarantine, MakesAReplicaLoadAgainWhatTheNodeHasFedIt) {
+  EXPECT_EQ(AfterRefusal(differs_), "b loads at 10");
+}
+
+TEST_F(Quarantine, IsNotConcludedFromADiskThatWasRolledBack) {
+  EXPECT_EQ(AfterRefusal("n1 stops, because its disk was rolled back"), "b resumes at 10");
+}
+
+TEST_F(Quarantine, OfANodeThatHasFedNothingLeavesTheCopyAlone) {
+  options_.upstreams = {"a", "b", "c"};
+  Start();
+  Mark();
+  const Error refusal{
+      .code = ErrorCode::kUnavailable, .text = differs_, .reason = Reason::kStateDiverged};
+  scripts_["b"].replies = {{kProbe, refusal}, {kCheck, refusal}};
+  Kill("a");
+  EXPECT_EQ(Resubscribed(), "c resumes at 10");
+}
+
+TEST_F(Quarantine, IsPassedOnToTheReplicasBelow) {
+  Start();
+  Send(FeedRequest{.loads = true});
+  const int64_t credit = Send(FeedRequest{.kind = FeedRequest::Kind::kCredit});
+  Feed(Error{.code = ErrorCode::kUnavailable, .text = differs_, .reason = Reason::kStateDiverged});
+  EXPECT_EQ(Result(credit), "state_diverged");
+  EXPECT_TRUE(Has(error().text, "data differs from that of other nodes"));
+}
+
 TEST_F(Subscribing, LeavesAnUpstreamThatSendsNonsense) {
   const auto after = [&](Kind asked, const ReplyBody& body) {
     scripts_["a"].ignores = {kQuery};
