@@ -27,7 +27,9 @@ void CatchUpForecast::Advanced(Time now, Index applied) {
   const auto [since, applied_then] = behind_since_.value_or(Mark{now, applied});
   TM_ASSERT(since <= now && applied_then <= applied);
   if (now > since) {
-    const auto entries = static_cast<int64_t>(applied.value() - applied_then.value());
+    // A recovered cluster skips so many indexes that the product could overflow.
+    const auto entries =
+        static_cast<int64_t>(std::min(applied.value() - applied_then.value(), uint64_t{1} << 40));
     const int64_t sample = entries * kSecondUs / (now - since).us;
     entries_per_second_ =
         std::max<int64_t>(1, Smoothed(entries_per_second_.value_or(sample), sample));
