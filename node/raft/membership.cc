@@ -78,6 +78,17 @@ void Raft::SetMembership(Time now, const Membership& wanted) {
   AddPeers(now);
 }
 
+bool Raft::PostponePromotion(const NodeId& node) {
+  const ConfiguredMember* const member = log_.configuration()->Find(node);
+  if (member != nullptr && member->votes()) return false;
+  if (std::optional<Membership>& wanted = std::get<Leader>(role_).wanted) {
+    for (WantedMember& one : wanted->members) {
+      if (one.node == node) one.role = MemberRole::kLearner;
+    }
+  }
+  return true;
+}
+
 const Configuration* Raft::CommittedConfiguration() const {
   return log_.ConfigurationAt(commit_index_);
 }
@@ -202,9 +213,8 @@ bool Raft::HasTakenPlace(const WantedMember& wanted) const {
   // no Progress.
   if (replacement->votes()) return true;
   // A learner that is not in the configuration serves nobody, so there is no reason to wait.
-  const bool waits =
-      rules_.learner_awaits_replacement && log_.configuration()->Find(wanted.node) != nullptr;
-  if (wanted.role == MemberRole::kLearner && !waits) return true;
+  const bool serves = log_.configuration()->Find(wanted.node) != nullptr;
+  if (wanted.role == MemberRole::kLearner && !serves) return true;
   const Progress* peer = CountedPeer(replacement->node);
   return peer != nullptr && HasCaughtUp(*peer);
 }

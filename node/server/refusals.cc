@@ -98,6 +98,14 @@ Error TailFull(const NodeView& node) {
 // levels).
 Error MemberTooOld(const NodeView& node) {
   const NodeId& leader = node.leader();
+  if (node.options().raft.newest_level == kBatchLevel && node.raft().Allows(kBatchLevel)) {
+    return {.code = ErrorCode::kUnavailable,
+            .text = Concat("a cluster on stdin stays at level ", kBatchLevel.value(),
+                           ", which lacks this operation: ", phrases::kNothingDoneSentence,
+                           " Start the nodes with `serve`"),
+            .reason = Reason::kLevelTooLow,
+            .leader = leader};
+  }
   return {.code = ErrorCode::kUnavailable,
           .text = Concat("the cluster does not take this yet, since not all its members run a "
                          "release that knows it: ",
@@ -124,7 +132,7 @@ std::string WhyUntrusted(const NodeView& node) {
     return node.self() + " stops, because its disk was rolled back to an older state";
   }
   if (node.fenced()) return node.fence_reason();
-  return node.self() + " serves nothing, because its data differs from that of other nodes";
+  return Concat(node.self(), " serves nothing, because its ", phrases::kDataDiffers);
 }
 
 // Returns the phrase for an expired request: "within N ms", or "before NODE had to stop".
@@ -136,7 +144,6 @@ std::string WithinItsTime(const NodeView& node) {
 std::string WhatDidNotHappen(const NodeView& node, Awaited awaited) {
   if (node.leader().empty()) return "no leader was found";
   std::string unanswered = Concat("the leader, ", node.leader(), ", did not answer");
-  if (!node.rules().timeout_names_cause) return unanswered;
   switch (awaited) {
     case Awaited::kLeader:
       return node.leads() ? "no majority of the voters confirmed that this node leads" : unanswered;
@@ -254,8 +261,6 @@ Error QuorumDoubted(const NodeView& node, const protocol::Command& change) {
 
 Error Untrusted(const NodeView& node) {
   const bool removed(node.raft().removed_at());
-  // Advise a retry: after a mistaken --force-new-cluster, a healthy node that restarts can be
-  // fenced briefly.
   if (node.fenced() && !removed) {
     return {.code = ErrorCode::kUnavailable,
             .text = Concat(WhyUntrusted(node), "; ", phrases::kNothingDone,
@@ -309,11 +314,12 @@ bool StoresNoValue(const raft::Payload& payload) {
            !std::holds_alternative<protocol::Cas>(outline);
   }
   const protocol::Command command = kv::CommandIn(payload);
-  return std::ranges::none_of(
-      std::get<protocol::Txn>(command.operation).ops, [](const protocol::TxnOp& op) {
-        using Kind = protocol::TxnOp::Kind;
-        return op.kind == Kind::kWrite || op.kind == Kind::kAppend || op.kind == Kind::kAdd;
-      });
+  return std::ranges::none_of(std::get<protocol::Txn>(command.operation).ops,
+                              [](const protocol::TxnOp& op) {
+                                using Kind = protocol::TxnOp::Kind;
+                                return op.kind == Kind::kWrite || op.kind == Kind::kWriteKeepTtl ||
+                                       op.kind == Kind::kAppend || op.kind == Kind::kAdd;
+                              });
 }
 
 Error TooManyWaiting(const NodeView& node, Index need, std::optional<Duration> expected) {

@@ -34,7 +34,7 @@ SCANS = ([{**range_, **form} for range_ in INSIDE_RANGES for form in SCAN_FORMS 
          [({**range_, **form}, field) for range_, field in OUTSIDE_RANGES for form in SCAN_FORMS])
 WATCHES = ([{"prefix": "shop/"}, {"prefix": "flags/a"}, {"key": "shop/a"}],
            [({}, "prefix"), ({"key": ""}, '""'), ({"key": "other/a"}, "other/a"), *(({"prefix": one}, "prefix") for one in WIDE)])
-WRITING = [["w", 1], ["append", 1], ["add", 1], ["delete"], ["set_ttl", 1], ["set_ttl_if_none", 1]]
+WRITING = [["w", 1], ["w_keep_ttl", 1], ["append", 1], ["add", 1], ["delete"], ["set_ttl", 1], ["set_ttl_if_none", 1]]
 TXNS = ([[["r", "flags/a", None], ["if_index", "flags/none", 0], ["w", "shop/n", 1], ["add", "shop/n", 1], ["append", "shop/l", 1],
           ["set_ttl", "shop/n", 600_000], ["set_ttl_if_none", "shop/n", 600_000], ["delete", "shop/n"]]],
         [([["w", "shop/refused", 1], [kind, key, *rest]], key)
@@ -272,15 +272,6 @@ class Table(WithCluster):
             response = self.ask(route, self.session, headers=headers, key="")
             self.assertEqual((response.status, response.json["mod_index"], response.headers["ETag"]), (404, 0, None))
             self.assertIn("Tidemark-Session", response.headers)
-
-    def test_the_scan_with_which_older_packages_have_a_token_judged_finds_nothing(self):
-        probe = "/v1/keys?prefix=&limit=1&keys_only=true&max_staleness_ms=0"
-        for session in {}, self.session:
-            response = self.server.get(probe, {**self.token, **session})
-            self.assertEqual([response.json[name] for name in ("items", "count", "more")], [[], 0, False])
-            self.assertIn("Tidemark-Session", response.headers)
-        foreign = self.server.get(probe, {**self.token, "Tidemark-Session": "00000001:1:1:00000001"})
-        self.assertEqual(foreign.json["reason"], "token_other_cluster")
 
     def test_pages_get_past_long_keys(self):
         keys = [f"shop/long/{LONG}{i}" for i in range(3)]

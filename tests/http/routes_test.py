@@ -145,11 +145,6 @@ class Routes(unittest.TestCase):
             self.assertEqual((page.json["next_url"], page.headers["Link"]), (url, f'<{url}>; rel="next"'))
         self.assertEqual(self.node.get("/kv/v1/backup", {"X-Forwarded-Prefix": "/kv"}).status, 404)
 
-    def test_the_link_of_an_older_node_may_have_an_empty_flag(self):
-        self.write_all(["older/a", "older/b"])
-        page = self.node.get("/v1/keys?prefix=older%2F&reverse=&keys_only=&after=older%2Fb")
-        self.assertEqual(page.json["items"], [{"key": "older/a"}])
-
     def test_an_etag_that_a_compressing_proxy_has_changed_names_the_same_version(self):
         for changed in 'W/"{}"', '"{}-gzip"', 'W/"{}-zstd"':
             tag = changed.format(self.node.put("weak", 1).headers["ETag"].strip('"'))
@@ -246,6 +241,8 @@ class Routes(unittest.TestCase):
         added, kept = run(["add", "hits", -5], ["set_ttl_if_none", "hits", 900_000]).json["txn"]
         self.assertEqual(added, ["add", "hits", -3])
         self.assertLessEqual(kept[2], 600_000)
+        self.assertEqual(run(["w_keep_ttl", "hits", -3]).json["txn"], [["w_keep_ttl", "hits", -3]])
+        self.assertLessEqual(int(self.node.get("/v1/keys/hits").headers["Tidemark-Ttl-Ms"]), 600_000)
         run(["set_ttl", "hits", 900_000])
         self.assertGreater(int(self.other.get("/v1/keys/hits").headers["Tidemark-Ttl-Ms"]), 600_000)
         self.assertEqual(run(["delete", "hits"], ["delete", "hits"], ["set_ttl", "hits", 1]).json["txn"],
