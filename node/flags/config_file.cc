@@ -45,16 +45,27 @@ std::string UnwrapBytes(std::string_view text) {
   return out;
 }
 
-// Returns the error text `what`, prefixed with the line number. If that line has a hard-to-see
-// character that typically comes from pasting, the text names it.
-std::string AboutLine(std::string_view text, size_t number, std::string_view what) {
-  std::string output = Concat("line ", number, ": ", OneLine(what, 500));
-  for (const TextLine& line : TextLines(text)) {
-    const std::string_view pasted = line.number == number ? PastedCharacterIn(line.text) : "";
-    if (!pasted.empty()) ConcatTo(&output, " (the line has ", pasted, ")");
+// Builds the messages about the lines of a text.
+class LineMessages {
+ public:
+  explicit LineMessages(std::string_view text) {
+    for (const TextLine& line : TextLines(text)) {
+      const std::string_view pasted = PastedCharacterIn(line.text);
+      if (!pasted.empty()) pasted_[line.number] = pasted;
+    }
   }
-  return output;
-}
+
+  // Returns `what`, prefixed with the line number. If that line has a hard-to-see character that
+  // typically comes from pasting, the text names it.
+  std::string About(size_t number, std::string_view what) const {
+    const auto pasted = pasted_.find(number);
+    return Concat("line ", number, ": ", OneLine(what, 500),
+                  pasted == pasted_.end() ? "" : Concat(" (the line has ", pasted->second, ")"));
+  }
+
+ private:
+  std::map<size_t, std::string_view> pasted_;  // by line number
+};
 
 // Returns the length of the quoted string at the start of `text`, or 0 if it is not terminated.
 size_t LengthOfString(std::string_view text) {
@@ -80,11 +91,13 @@ bool NeedsQuotes(std::string_view value) {
 
 // Returns `text` with quotes around each unquoted value. Line numbers are unchanged.
 absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::string>* warnings) {
+  const LineMessages messages(text);
   std::string out;
   std::map<std::string_view, size_t> lines;  // the line number of each name
   bool value_follows = false;
   bool in_list = false;
   size_t line = 1;
+  size_t last_named_line = 0;
   for (std::string_view rest = text; !rest.empty();) {
     const char c = rest.front();
     std::string_view chunk = rest.substr(0, 1);
@@ -106,18 +119,21 @@ absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::s
       chunk = Trimmed(rest.substr(0, rest.find_first_of(in_list ? ",]#\n" : "#\n", address)));
       bare = std::exchange(value_follows, false);
     } else if (c == '=' && !in_list) {
-      const std::string_view before = text.substr(0, text.size() - rest.size());
-      const auto first = lines.emplace(Trimmed(before.substr(before.rfind('\n') + 1)), line).first;
-      if (first->second != line) {
-        wrong =
-            Concat(first->first, " is given again, after line ", first->second, ": leave one out");
+      if (std::exchange(last_named_line, line) != line) {
+        const std::string_view before = text.substr(0, text.size() - rest.size());
+        const auto [first, is_new] =
+            lines.emplace(Trimmed(before.substr(before.rfind('\n') + 1)), line);
+        if (!is_new) {
+          wrong = Concat(first->first, " is given again, after line ", first->second,
+                         ": leave one out");
+        }
       }
       value_follows = true;
     }
-    if (!wrong.empty()) return absl::InvalidArgumentError(AboutLine(text, line, wrong));
+    if (!wrong.empty()) return absl::InvalidArgumentError(messages.About(line, wrong));
     if (bare && warnings != nullptr && NeedsQuotes(chunk)) {
-      warnings->push_back(AboutLine(
-          text, line, Concat("this value needs quotes; it is read as ", QuotedForConfig(chunk))));
+      warnings->push_back(messages.About(
+          line, Concat("this value needs quotes; it is read as ", QuotedForConfig(chunk))));
     }
     out += bare ? QuotedForConfig(chunk) : chunk;
     line += static_cast<size_t>(std::count(chunk.begin(), chunk.end(), '\n'));
@@ -162,7 +178,7 @@ absl::StatusOr<std::vector<ConfigEntry>> ParseConfig(std::string_view text,
     std::string_view what = error.description();
     if (what.starts_with("Error while parsing")) what.remove_prefix(what.find(':') + 1);
     return absl::InvalidArgumentError(
-        AboutLine(*clean, error.source().begin.line, UnwrapBytes(Trimmed(what))));
+        LineMessages(*clean).About(error.source().begin.line, UnwrapBytes(Trimmed(what))));
   }
 }
 

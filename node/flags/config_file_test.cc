@@ -93,6 +93,15 @@ TEST(ConfigFileTest, AllSavedFormsGiveTheSame) {
   }
 }
 
+// In quadratic time, each of these lines would take longer than the test may run.
+TEST(ConfigFileTest, ALongLineIsRefusedInLinearTime) {
+  for (const std::string_view piece : {"QUJD", "''=", "[a"}) {
+    std::string line;
+    while (line.size() < 2'000'000) line += piece;
+    EXPECT_FALSE(ParseConfig(line).ok()) << piece;
+  }
+}
+
 TEST(ConfigFileTest, ErrorsNameTheLine) {
   struct Case {
     std::string_view text;

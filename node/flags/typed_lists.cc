@@ -46,8 +46,9 @@ std::vector<std::string> NumbersWithUnits(std::string text) {
 }  // namespace
 
 size_t LengthOfBracketedAddress(std::string_view text) {
+  if (!text.starts_with('[')) return 0;
   const size_t end = text.find_first_of("[],\"'\n", 1);
-  if (!text.starts_with('[') || end == text.npos || text[end] != ']') return 0;
+  if (end == text.npos || text[end] != ']') return 0;
   return std::ranges::count(text.substr(0, end), ':') >= 2 ? end + 1 : 0;
 }
 
