@@ -64,6 +64,11 @@ Source SourceOf(const GatewayOptions& options) {
   return options.virtual_clock ? Source::kStdinWithVirtualClock : Source::kStdin;
 }
 
+// How the errors begin that quote a line at other places than after "got".
+constexpr std::string_view kMalformedJson = "malformed JSON";
+constexpr std::string_view kUnknownType = "unknown request type";
+constexpr std::string_view kUnaskedReply = "a reply that this node did not ask for";
+
 constexpr size_t kExcerptBytes = 120;
 // The most bytes that are reparsed with the slower JSON parser to get a better error message.
 constexpr size_t kMaxDescribed = size_t{16} << 10;
@@ -109,15 +114,31 @@ void KeepReleasedWords(std::string* text) {
     text->replace(0, kLogged.size(), "malformed JSON: this is no JSON");
 }
 
+// Returns the start of an error's text, without the parts that quote the refused line. Those may be
+// from a value, even if they are a field's name or a type.
+std::string_view WithoutQuotations(std::string_view text) {
+  for (const std::string_view start : {kMalformedJson, kUnknownType, kUnaskedReply}) {
+    if (text.starts_with(start)) return start;
+  }
+  return text.substr(0, std::min(text.find(", got "), text.find("; got ")));
+}
+
+// More people may read the log of a server than may read its keys, so only stdin is quoted.
+std::string LogText(std::string_view error, std::string_view line, const GatewayOptions& options) {
+  if (options.of_one_client) error = WithoutQuotations(error);
+  std::string log = Concat("refused a message: ", Escaped(WithoutSecrets(error), 1000));
+  if (options.of_one_client) return log;
+  // Look beyond the excerpt, to recognize an access token that begins at the excerpt's end.
+  const std::string beginning = WithoutSecrets(line.substr(0, 2 * kExcerptBytes));
+  return Concat(log, "; it begins: ", Escaped(beginning, kExcerptBytes));
+}
+
 // Builds the refusal of `line`. `message` is the part of the line that could be parsed.
 template <typename Value>
 [[gnu::cold]] Incoming Refuse(const Value& message, std::string_view line, protocol::Error error,
                               const GatewayOptions& options) {
   TM_ASSERT(!error.text.empty());
-  // Look beyond the excerpt, to recognize an access token that begins at the excerpt's end.
-  const std::string beginning = WithoutSecrets(line.substr(0, 2 * kExcerptBytes));
-  std::string log = Concat("refused a message: ", Escaped(WithoutSecrets(error.text), 1000),
-                           "; it begins: ", Escaped(beginning, kExcerptBytes));
+  std::string log = LogText(error.text, line, options);
   KeepReleasedWords(&error.text);
   return {StringIn(message, "dest"),
           {},
@@ -147,10 +168,10 @@ Incoming RefuseUnknown(const JsonView& message, std::string_view line, std::stri
   TM_ASSERT(body != nullptr);
   protocol::Error error;
   if (body->Find("in_reply_to") != nullptr) {
-    error = Malformed(Concat("a reply that this node did not ask for: \"", Shortened(type), "\""));
+    error = Malformed(Concat(kUnaskedReply, ": \"", Shortened(type), "\""));
   } else {
     error.code = ErrorCode::kNotSupported;
-    error.text = Concat("unknown request type \"", Shortened(type),
+    error.text = Concat(kUnknownType, " \"", Shortened(type),
                         "\"; known: ", KnownRequests(SourceOf(options)));
   }
   return Refuse(message, line, std::move(error), options);
@@ -243,7 +264,7 @@ Incoming DecodeUncertain(std::string_view line, size_t number_end, const Gateway
   const size_t whole = WithoutLastNumber(line.substr(0, error.offset)).size();
   if (number_end > whole && number_end <= error.offset) DropLastNumber(&error.partial);
   return Refuse(error.partial, line,
-                Malformed(Concat("malformed JSON: ", std::string(json.status().message()))),
+                Malformed(Concat(kMalformedJson, ": ", std::string(json.status().message()))),
                 options);
 }
 

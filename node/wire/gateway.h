@@ -18,7 +18,7 @@ namespace tidemark::wire {
 
 // A refused message. `from` is set if the sender can be answered: the message has an integer
 // msg_id, and is not a reply. On stdin it must also have a `src`, and not be a peer message. `log`
-// is the text for stderr.
+// is the text for stderr. For a client's own connection, it shows no value.
 struct Refused {
   std::optional<protocol::ClientRef> from;
   protocol::Error error;

@@ -308,12 +308,46 @@ TEST(Log, HasNoAccessTokenWhereverTheTextIsShortened) {
   }
 }
 
-TEST(Log, ShowsAllOfALineButItsAccessToken) {
+TEST(Log, ShowsAllOfALineOnStdinButItsAccessToken) {
   const std::string line = Concat(R"({"type": "auth", "token": "shop.)", kAccessSecrets[0], "\"}");
-  EXPECT_EQ(
-      Refusal(line, /*truncated=*/false, kOfOneClient).log,
-      Concat("refused a message: ", Refusal(line, false, kOfOneClient).error.text,
-             R"(; it begins: {"type": "auth", "token": "****.)", std::string(64, '*'), "\"}"));
+  EXPECT_EQ(Refusal(line).log, Concat("refused a message: ", Refusal(line).error.text,
+                                      R"(; it begins: {"type": "auth", "token": "****.)",
+                                      std::string(64, '*'), "\"}"));
+}
+
+TEST(Log, NamesTheWrongFieldOfAClient) {
+  const std::string line = R"({"type":"write","msg_id":1,"key":"k","value":1,"ttl_ms":0})";
+  EXPECT_TRUE(Refusal(line, /*truncated=*/false, kOfOneClient)
+                  .log.starts_with("refused a message: ttl_ms: expected an integer from 1 to "));
+}
+
+TEST(Log, HasNoPartOfAClientsValue) {
+  const auto expect_hidden = [](const std::string& line) {
+    const std::string log = Refusal(line, /*truncated=*/false, kOfOneClient).log;
+    ASSERT_EQ(log.find("zz"), std::string::npos) << line << "\n" << log;
+  };
+  const std::string value = R"({"type":"zzz","zzzz":["zzz",{"zzz":1}],"zzzzz":2})";
+  for (const std::string& fields :
+       {Concat(R"("type":"write","key":1,"ttl_ms":0,"value":)", value),
+        Concat(R"("type":"write","key":1,"value":1,"ttl_ms":)", value),
+        Concat(R"("type":"cas","key":1,"from":)", value, R"(,"to":)", value),
+        Concat(R"("type":"txn","txn":[["w",1,)", value, R"(],[)", value, ",1,1]]"),
+        Concat(R"("type":"txn","txn":{"w":)", value, "}"),
+        Concat(R"("type":"txn","txn":[["add",1,)", value, "]]"),
+        Concat(R"("type":"write","key":1,"value":1,"session":"zzz")")}) {
+    const std::string line = Concat(R"({"msg_id":1,)", fields, "}");
+    for (size_t at = 0; at < line.size(); ++at) {
+      expect_hidden(line.substr(0, at));
+      expect_hidden(line.substr(at));
+      expect_hidden(line.substr(0, at) + line.substr(at + 1));
+      for (const char wrong : "\"\\,:{]z\xff"s) {
+        expect_hidden(line.substr(0, at) + wrong + line.substr(at + 1));
+      }
+    }
+  }
+  for (const std::string& line : {value, R"("zzz")"s, R"({"type":"zzz","in_reply_to":1})"s}) {
+    expect_hidden(line);
+  }
 }
 
 TEST(TypeInALine, IsEmptyUntilItIsComplete) {

@@ -1,4 +1,4 @@
-"""A node or a replica never logs an access token, even if the client sends the token wrongly."""
+"""A node or a replica never logs a value or an access token, even if the client sends it wrongly."""
 
 import json
 import socket
@@ -26,7 +26,7 @@ class LogSecretsTest(unittest.TestCase):
         return node
 
     def expect_masked(self, node):
-        wait_for(lambda: "***" in node.log() or self.token[5:11] in node.log(), "the refusal in the log")
+        wait_for(lambda: any(sign in node.log() for sign in ("refused a message", "***", self.token[5:11])), "the refusal in the log")
         node.kill()
         secret = self.token.partition(".")[2]
         for at in range(len(secret) - 8):
@@ -46,6 +46,16 @@ class LogSecretsTest(unittest.TestCase):
                     node = self.start(kind)
                     self.send(node, node.client_port, line + "\n")
                     self.expect_masked(node)
+
+    def test_a_refused_write_is_logged_without_its_value(self):
+        write = json.dumps({"type": "write", "msg_id": 1, "key": "login", "value": {"hunter2": "hunter2"}, "ttl_ms": 0})
+        for kind in "node", "replica":
+            for line in write, write.replace('"}', '" x}'), write.replace('"value"', '"if_index"'):
+                with self.subTest(kind=kind, line=line):
+                    node = self.start(kind)
+                    self.send(node, node.client_port, line + "\n")
+                    self.expect_masked(node)
+                    self.assertNotIn("hunter2", node.log())
 
     def test_a_token_in_the_wrong_place_of_a_request_is_not_logged(self):
         misdirected = json.dumps({"dest": self.token, "body": {"type": "status", "msg_id": 1}}) + "\n"
