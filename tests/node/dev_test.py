@@ -82,6 +82,15 @@ class Dev(unittest.TestCase):
         self.assertEqual((self.dir / "tidemark-dev/.gitignore").read_text(), "*\n")
         self.stop(process)
 
+    def test_the_staleness_bound_of_the_nodes_does_not_make_a_lazy_replica_fresh(self):
+        self.start("--in-memory", "--replicas=1", "--lazy-replicas=1", "--http-max-staleness-ms=0")
+        plain, lazy = re.findall(r"^  r\d +\S+ +(\S+)", self.said, re.MULTILINE)
+        wait_for(lambda: self.log.read_text().count("has loaded") == 2)
+        old = http(f"{lazy}/v1/keys/x", b"1")[1]["Tidemark-Session"]
+        self.assertEqual(http(f"{lazy}/v1/keys/x", session=old)[0], 1)
+        http(f"{lazy}/v1/keys/x", b"2")
+        self.assertEqual([http(f"{url}/v1/keys/x", session=old)[0] for url in (plain, lazy)], [2, 1])
+
     def test_replicas_of_a_new_cluster_start_without_a_warning(self):
         self.start("--nodes=3", "--replicas=2", "--lazy-replicas=1")
         wait_for(lambda: self.log.read_text().count("has loaded") >= 3)

@@ -181,11 +181,14 @@ int RunDevReplica(const std::vector<ServeFlags>& nodes, const flags::Settings& s
   std::vector<std::string> arguments = {"--id=" + ReplicaName(place), "--from=" + from,
                                         "--client-listen=" + ToString(own.clients),
                                         "--http-listen=" + ToString(own.http)};
-  if (place >= nodes.front().replicas) arguments.emplace_back("--lazy");
+  const bool is_lazy = place >= nodes.front().replicas;
+  if (is_lazy) arguments.emplace_back("--lazy");
   const ClientFlags& clients = nodes.front().clients;
   if (clients.security.insecure_network) arguments.emplace_back("--insecure-network");
   for (const std::string& host : clients.http_hosts) arguments.push_back("--http-hosts=" + host);
   for (const char* flag : kFlagsOfReplicasToo) {
+    // With the nodes' bound, a lazy replica would serve fresh data, and hide a lost token.
+    if (is_lazy && flag == std::string_view("--http-max-staleness-ms")) continue;
     if (const auto value = settings.GivenValueOf(flag))
       arguments.insert(arguments.end(), {flag, *value});
   }
