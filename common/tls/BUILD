@@ -47,6 +47,7 @@ bundled_tests(
         ":tls",
         "//common/base",
         "//common/base:status_text",
+        "//third_party:absl",
         "//third_party:gtest_main",
     ],
 )

@@ -17,7 +17,8 @@
 namespace tidemark::net {
 namespace {
 
-constexpr std::string_view kWhatACaFileHas = "It has to have the CA's certificate, in PEM";
+constexpr std::string_view kWhatACaFileHas =
+    "It has to have the CA's certificate, in PEM, and any revocation lists in PEM too";
 
 absl::Status Unusable(std::string_view what, std::string_view file, std::string_view why,
                       std::string_view todo) {
@@ -25,22 +26,76 @@ absl::Status Unusable(std::string_view what, std::string_view file, std::string_
       Concat("cannot use the ", what, " in ", file, ": ", why, ". ", todo));
 }
 
-// Repairs PEM text that was damaged by concatenating or pasting, and describes the first unusable
-// line in `*skipped`. OpenSSL would silently skip malformed parts, which might include a revocation
-// list.
-std::string PemOf(std::string_view bytes, std::string* skipped) {
-  std::string pem;
-  for (const TextLine& line : AllTextLines(bytes)) {
-    const bool binary = std::ranges::any_of(line.text, [](unsigned char c) { return c < '\t'; });
-    if (!binary && line.problem.empty()) {
-      ConcatTo(&pem, Trimmed(line.text), "\n");
-    } else if (skipped->empty()) {
-      *skipped =
-          Concat("line ", line.number, ": ",
-                 line.problem.empty() ? "this is no text; convert DER to PEM" : line.problem);
+bool IsBase64OfDer(std::string_view line) {
+  return line.size() >= 60 && line.starts_with('M') && std::ranges::all_of(line, [](char c) {
+           return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '+' || c == '/' ||
+                  c == '=';
+         });
+}
+
+// Follows the lines of a CA file, to find parts that are or may be revocation lists, but that
+// OpenSSL would silently skip. Other text may stand between the blocks, as in a system's bundle.
+class PemChecker {
+ public:
+  // Returns what is wrong with the next line, or an empty string.
+  std::string_view Take(std::string_view line) {
+    const bool begins = line.starts_with("-----BEGIN ") && line.ends_with("-----");
+    is_cut_ = !in_block_ && (kListBegins.starts_with(line) || line.starts_with("-----BEGIN"));
+    if (in_block_) {
+      in_block_ = !line.starts_with("-----END ");
+      return begins ? "the block above has no END line" : "";
     }
+    if (line.starts_with('#')) return "";
+    if (line == "Certificate Revocation List (CRL):") awaits_list_ = true;
+    in_block_ = begins;
+    if (line == kListBegins) {
+      awaits_list_ = false;
+      return "";
+    }
+    const bool is_marker = line.find("-BEGIN") != line.npos || line.find("-END") != line.npos;
+    if (is_marker && (line.find(" CRL") != line.npos || line.find("PKCS7") != line.npos)) {
+      return "a revocation list must begin with -----BEGIN X509 CRL-----";
+    }
+    return IsBase64OfDer(line) ? "this Base64 has no BEGIN line" : "";
   }
-  return absl::StrReplaceAll(pem, {{"----------BEGIN", "-----\n-----BEGIN"}});
+
+  // Returns what is wrong if the file ends here, or an empty string.
+  std::string_view End() const {
+    if (in_block_ || is_cut_) return "the file ends within a block";
+    return awaits_list_ ? "a revocation list is only described in text" : "";
+  }
+
+ private:
+  static constexpr std::string_view kListBegins = "-----BEGIN X509 CRL-----";
+  bool in_block_ = false;
+  bool is_cut_ = false;       // the last line is the start of a BEGIN line
+  bool awaits_list_ = false;  // the text of `openssl crl -text` has come, but not its block
+};
+
+// Returns the PEM text of a CA file, and repairs damage from concatenating or pasting. An error
+// names the first unusable line.
+absl::StatusOr<std::string> PemOf(std::string_view bytes) {
+  std::string pem;
+  PemChecker checker;
+  size_t number = 0;
+  const auto bad_line = [&number](std::string_view why) {
+    return absl::InvalidArgumentError(Concat("line ", number, ": ", why));
+  };
+  for (const TextLine& line : AllTextLines(bytes)) {
+    number = line.number;
+    if (!line.problem.empty()) return bad_line(line.problem);
+    if (std::ranges::any_of(line.text, [](unsigned char c) { return c < '\t'; })) {
+      return bad_line("this is no text; convert DER to PEM");
+    }
+    const std::string lines = absl::StrReplaceAll(std::string(Trimmed(line.text)),
+                                                  {{"----------BEGIN", "-----\n-----BEGIN"}});
+    for (const TextLine& part : TextLines(lines)) {
+      if (const std::string_view why = checker.Take(part.text); !why.empty()) return bad_line(why);
+    }
+    ConcatTo(&pem, lines, "\n");
+  }
+  if (!checker.End().empty()) return bad_line(checker.End());
+  return pem;
 }
 
 // Converts `time` to Unix seconds. Returns 0 if it is malformed.
@@ -136,9 +191,10 @@ absl::StatusOr<std::shared_ptr<const Trust>> Trust::Read(const std::string& file
   X509_STORE_set_flags(trust->store(), X509_V_FLAG_PARTIAL_CHAIN);
   const absl::StatusOr<std::string> bytes = ReadFileOrKept(file);
   if (!bytes.ok()) return Unusable("CA", file, MessageOf(bytes.status()), kWhatACaFileHas);
-  const std::string pem = PemOf(*bytes, &trust->skipped_);
+  const absl::StatusOr<std::string> pem = PemOf(*bytes);
+  if (!pem.ok()) return Unusable("CA", file, MessageOf(pem.status()), kWhatACaFileHas);
   trust->parts_.reset(
-      PEM_X509_INFO_read_bio(ReaderOf(pem).get(), nullptr, GivePassword, nullptr),
+      PEM_X509_INFO_read_bio(ReaderOf(*pem).get(), nullptr, GivePassword, nullptr),
       [](STACK_OF(X509_INFO) * parts) { sk_X509_INFO_pop_free(parts, X509_INFO_free); });
   if (trust->parts_ == nullptr) return Unusable("CA", file, TakeProblem(), kWhatACaFileHas);
   for (int i = 0; i < sk_X509_INFO_num(trust->parts_.get()); ++i) {
@@ -150,8 +206,7 @@ absl::StatusOr<std::shared_ptr<const Trust>> Trust::Read(const std::string& file
   }
   ERR_clear_error();
   if (!trust->cas_.empty()) return trust;
-  return Unusable("CA", file, trust->skipped_.empty() ? "it has no certificate" : trust->skipped_,
-                  kWhatACaFileHas);
+  return Unusable("CA", file, "it has no certificate", kWhatACaFileHas);
 }
 
 bool Trust::Verify(X509_STORE_CTX* verification) const {
@@ -220,8 +275,6 @@ bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
 // An outdated revocation list causes no warning if the file also has a current list from the same
 // issuer, as during a rotation.
 void Trust::Warn(std::time_t now, std::vector<std::string>* warnings) const {
-  if (!skipped_.empty())
-    warnings->push_back(Concat("a part of ", file_, " is not used: ", skipped_));
   const auto is_current = [now](const X509_CRL* list) {
     const ASN1_TIME* const next = X509_CRL_get0_nextUpdate(list);
     return next == nullptr || SecondsOf(next) > now;

@@ -17,6 +17,7 @@ namespace tidemark::net {
 // The trusted CAs for verifying the other side's certificates, and their revocation lists.
 class Trust {
  public:
+  // Fails if a part of the file is unusable, because that part might revoke a certificate.
   static absl::StatusOr<std::shared_ptr<const Trust>> Read(const std::string& file);
 
   X509_STORE* store() const { return store_.get(); }
@@ -27,7 +28,7 @@ class Trust {
   // ignored.
   bool Accepts(X509* certificate, STACK_OF(X509) * chain, std::optional<std::time_t> now) const;
   const std::vector<X509*>& cas() const { return cas_; }  // at least one
-  // Appends warnings about unusable parts of the CA file, and about outdated revocation lists.
+  // Appends warnings about outdated revocation lists.
   void Warn(std::time_t now, std::vector<std::string>* warnings) const;
 
  private:
@@ -36,7 +37,6 @@ class Trust {
 
   std::string file_;
   std::shared_ptr<X509_STORE> store_;
-  std::string skipped_;  // describes the first non-PEM part of the file; may be empty
   std::shared_ptr<STACK_OF(X509_INFO)> parts_;
   std::vector<X509*> cas_;  // `cas_` and `lists_` point into `parts_`
   std::vector<X509_CRL*> lists_;

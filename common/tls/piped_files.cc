@@ -67,6 +67,16 @@ void KeepIfPiped(const std::string& path) {
   kept.by_path[path] = pipe;
 }
 
+std::vector<std::string> KeptPipePaths() {
+  KeptPipes& kept = AllKeptPipes();
+  const MutexLock lock(kept.mutex);
+  std::vector<std::string> paths;
+  for (const auto& [path, pipe] : kept.by_path) {
+    if (VersionOfFile(path).empty()) paths.push_back(path);
+  }
+  return paths;
+}
+
 absl::StatusOr<std::string> ReadFileOrKept(const std::string& path) {
   const FileState file = StateOfFile(path);
   {

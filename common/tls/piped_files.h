@@ -4,6 +4,7 @@
 #define TIDEMARK_COMMON_TLS_PIPED_FILES_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -19,6 +20,9 @@ std::string VersionOfFile(const std::string& path);
 // If `path` is a pipe, waits for its contents, and keeps them for the whole process, because
 // several flags may name one pipe. Call this before the program serves.
 void KeepIfPiped(const std::string& path);
+
+// Returns the paths that KeepIfPiped has read, unless a regular file has taken their place.
+std::vector<std::string> KeptPipePaths();
 
 // Like ReadWholeFile and ReadTextFile, but never open a pipe. They return what KeepIfPiped has
 // read, even if the pipe has been removed since.

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
@@ -136,6 +137,7 @@ struct Tls::Shared {
 
   const TlsFiles files;
   const TlsUse use;
+  std::atomic<bool> has_unreported_reload = false;
 
   std::shared_ptr<const Credentials> Get() const {
     const MutexLock lock(mutex_);
@@ -353,7 +355,7 @@ class Tls::Connection final : public Transport {
   bool CertificateStillValid() const override {
     X509* const certificate = SSL_get0_peer_certificate(ssl_.get());
     const std::shared_ptr<const Trust> trust = tls_->Get()->trust;
-    return certificate == nullptr || trust == nullptr ||
+    return certificate == nullptr || trust == made_with_->trust ||
            trust->Accepts(certificate, SSL_get_peer_cert_chain(ssl_.get()), /*now=*/std::nullopt);
   }
 
@@ -363,7 +365,7 @@ class Tls::Connection final : public Transport {
   // Rechecks the peer's certificate if the TLS files were reloaded during the handshake, because it
   // may have been revoked meanwhile.
   bool AcceptedByNewFiles() {
-    if (made_with_ == tls_->Get() || CertificateStillValid()) return true;
+    if (CertificateStillValid()) return true;
     problem_ = "its certificate is not accepted any more";
     return false;
   }
@@ -470,7 +472,15 @@ absl::StatusOr<std::unique_ptr<Tls>> Tls::Load(const TlsFiles& files, TlsUse use
   return tls;
 }
 
-Reloaded Tls::Reload(bool always) { return shared_->Reload(always); }
+Reloaded Tls::Reload(bool always) {
+  Reloaded reloaded = shared_->Reload(always);
+  reloaded.taken |= shared_->has_unreported_reload.exchange(false);
+  return reloaded;
+}
+
+void Tls::Refresh() const {
+  if (shared_->Reload(/*always=*/false).taken) shared_->has_unreported_reload = true;
+}
 
 std::vector<std::string> Tls::Warnings(std::time_t now) const {
   const std::shared_ptr<const Credentials> used = shared_->Get();
@@ -504,7 +514,7 @@ std::unique_ptr<Transport> Tls::Accept(int fd, const std::string* refusal) const
 }
 
 std::unique_ptr<Transport> Tls::Connect(int fd, const std::string& host) const {
-  if (shared_->use.side == Side::kConnects) (void)shared_->Reload(/*always=*/false);
+  if (shared_->use.side == Side::kConnects) Refresh();
   auto connection = std::make_unique<Connection>(shared_, fd, /*accepts=*/false);
   if (!host.empty()) connection->RequireHost(host);
   return connection;

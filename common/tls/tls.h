@@ -68,12 +68,14 @@ class Tls {
 
   // The following functions may be called by any thread.
 
-  // Reloads the files that have changed, or all files if `always`. A side that only connects does
-  // this automatically before each connection.
+  // Reloads the files that have changed, or all files if `always`.
   //
   // The old certificate stays in use if the new one has an error (see Load), or if peers would
   // accept only the old one. A new CA file is used even then, because it may contain revocations.
   Reloaded Reload(bool always);
+  // Reloads the files that have changed, and leaves it to the next Reload to report that. A side
+  // that only connects does this automatically before each connection.
+  void Refresh() const;
   // Returns the problems that the operator should fix at the time `now`, such as certificates that
   // need renewal.
   std::vector<std::string> Warnings(std::time_t now) const;

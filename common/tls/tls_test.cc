@@ -6,8 +6,10 @@
 #include <cstdlib>
 #include <fstream>
 #include <initializer_list>
+#include <sstream>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "gmock/gmock.h"
@@ -117,6 +119,57 @@ TEST(Tls, RevocationCoversTheWholeChain) {
     EXPECT_THAT(Verdict(ca, {"by-issuer", "issuer"}), HasSubstr("revoked"));
   }
   EXPECT_EQ(Verdict({"root", "list"}, {"by-root"}), "");
+}
+
+std::string PemText(const char* name) {
+  std::ostringstream text;
+  text << std::ifstream(Made(Concat(name, ".pem"))).rdbuf();
+  return text.str();
+}
+
+std::string ProblemOfCaFile(const std::string& text) {
+  std::ofstream(Made("tried-ca")) << text;
+  return MessageOf(Tls::Load({.ca = Made("tried-ca")}).status());
+}
+
+TEST(Tls, ACaFileWithAnUnusableListIsRefused) {
+  const std::string root = PemText("root");
+  const std::string list = PemText("list");
+  std::string utf16 = "\xFF\xFE";
+  for (const char c : list) utf16.append({c, '\0'});
+  const std::pair<std::string, const char*> unusable[] = {
+      {PemText("der-list"), "convert DER to PEM"},
+      {utf16, "UTF-16"},
+      {list.substr(1), "must begin with -----BEGIN X509 CRL-----"},
+      {absl::StrReplaceAll(list, {{"X509 CRL", "CRL"}}), "must begin with"},
+      {absl::StrReplaceAll(list, {{"X509 CRL", "PKCS7"}}), "must begin with"},
+      {absl::StrReplaceAll(list, {{"\n", " "}}), "must begin with"},
+      {absl::StrReplaceAll(list, {{"-----", "\u2014\u2013"}}), "has no BEGIN line"},
+      {list.substr(0, list.find("-----END")) + root, "has no END line"},
+      {"Certificate Revocation List (CRL):\n  Version 2\n", "only described in text"},
+  };
+  for (const auto& [part, why] : unusable) {
+    EXPECT_THAT(ProblemOfCaFile(root + part), HasSubstr(why)) << part;
+  }
+  for (size_t size = 1; size + 1 < list.size(); ++size) {
+    EXPECT_NE(ProblemOfCaFile(root + list.substr(0, size)), "") << size;
+  }
+}
+
+TEST(Tls, ACaFileMayHaveTextBetweenItsBlocks) {
+  EXPECT_EQ(ProblemOfCaFile(Concat("## A bundle\n\nF\u0151tan\xFAs\n=====\n", PemText("root"),
+                                   "# -----BEGIN X509 CRL-----\nX509v3 CRL Distribution Points:\n",
+                                   PemText("stranger"), "Certificate Revocation List (CRL):\n",
+                                   PemText("list"), "\nThe end\n")),
+            "");
+}
+
+TEST(Tls, AReloadReportsFilesThatAConnectionHasAlreadyRead) {
+  const auto caller = Caller({"by-root"}, {"root"});
+  Joined("caller-ca", {"root", "stranger"});
+  EXPECT_EQ(Pair(*Server({"by-stranger"}, {"root"}), *caller).problem, "");
+  EXPECT_TRUE(caller->Reload(/*always=*/false).taken);
+  EXPECT_FALSE(caller->Reload(/*always=*/false).taken);
 }
 
 TEST(Tls, AnOutdatedListRevokesWhatItNamesAndNothingElse) {
@@ -371,7 +424,6 @@ TEST(Tls, WarnsOfWhatItUsesAllTheSame) {
   EXPECT_THAT(warnings({"by-root"}, {"root", "outdated-empty-list"}),
               ElementsAre(HasSubstr("outdated since 2020-02-01")));
   EXPECT_THAT(warnings({"by-root"}, {"root", "outdated-empty-list", "list"}), IsEmpty());
-  EXPECT_THAT(warnings({"by-root"}, {"root", "der-list"}), ElementsAre(HasSubstr("convert DER")));
   EXPECT_THAT(warnings({"only-server"}, {"root"}), ElementsAre(HasSubstr("clientAuth")));
   EXPECT_THAT(warnings({"by-stranger"}, {"root"}), ElementsAre(HasSubstr("not signed by the CA")));
 }
