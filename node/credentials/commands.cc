@@ -56,10 +56,6 @@ std::optional<int> Commands::Run() const {
   if (!certs_->parsed()) result = AddToken(path_, id_, access_);
   if (result.ok()) {
     std::puts(OneLine(*result).c_str());
-    if (certs_->parsed()) return host::kExitOk;
-    for (const std::string& warning : TokenWarnings(path_)) {
-      std::fprintf(stderr, "%s warning: %s\n", NodePrefix().c_str(), OneLine(warning).c_str());
-    }
     return host::kExitOk;
   }
   std::fprintf(stderr, "%s error: %s\n", NodePrefix().c_str(),

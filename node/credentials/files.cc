@@ -217,8 +217,8 @@ int LockDirectoryOf(const std::string& file) {
   return fd;
 }
 
-// Replaces the last line for `id` with `entry`, and removes the other lines for `id`. All other
-// bytes are kept. REQUIRES: `text` is a valid tokens file.
+// Replaces the last good line for `id` with `entry`, and removes the other good lines for `id`. All
+// other bytes are kept.
 std::string WithTokenReplaced(std::string_view text, const std::string& id,
                               std::string_view entry) {
   std::string result(text);
@@ -229,12 +229,12 @@ std::string WithTokenReplaced(std::string_view text, const std::string& id,
   bool replaced = false;
   for (size_t i = lines.size(); i-- > 0;) {
     const std::string_view line = lines[i].text;
-    const auto tokens = net::Tokens::Parse(Concat(line, "\n"), "");
-    if (!tokens.ok() || !tokens->contains(id)) continue;
+    const net::Tokens::Table tokens = net::Tokens::Parse(Concat(line, "\n"), "").table;
+    if (!tokens.contains(id)) continue;
     if (std::exchange(replaced, true)) {
       result.erase(offset(line), offset(lines[i + 1].with_marks) - offset(line));
     } else {
-      const std::string& hash = tokens->at(id).hash;
+      const std::string& hash = tokens.at(id).hash;
       result.replace(offset(line), line.rfind(hash) + hash.size(), entry);
     }
   }
@@ -248,8 +248,13 @@ absl::Status StoreToken(const std::string& file, const std::string& id, std::str
   if (!MayExist(file)) return WriteSecret(file, O_APPEND, Concat(entry, "\n"));
   const absl::StatusOr<std::string> text = ReadWholeFile(file);
   if (!text.ok()) return text.status();
-  if (const auto known = net::Tokens::Load(file); !known.ok()) return known.status();
-  if (const std::string replaced = WithTokenReplaced(*text, id, entry); replaced != *text) {
+  const std::string replaced = WithTokenReplaced(*text, id, entry);
+  // Check the result, so that a new token repairs a repeated id. Report the file's own problem,
+  // because the result may have other line numbers.
+  if (!net::Tokens::Parse(replaced, file).problem.ok()) {
+    return net::Tokens::Parse(*text, file).problem;
+  }
+  if (replaced != *text) {
     if (access(file.c_str(), W_OK) != 0) return SystemFailure(errno, Concat("cannot write ", file));
     return WriteFileAtomically(file, replaced);
   }
@@ -304,11 +309,6 @@ absl::StatusOr<std::string> AddToken(const std::string& file, const std::string&
   const std::string entry = Concat(id, " ", access, " ", net::Sha256(secret));
   if (absl::Status status = StoreToken(file, id, entry); !status.ok()) return status;
   return Concat(id, ".", secret);
-}
-
-std::vector<std::string> TokenWarnings(const std::string& file) {
-  const auto tokens = net::Tokens::Load(file);
-  return tokens.ok() ? (*tokens)->Warnings() : std::vector<std::string>();
 }
 
 }  // namespace tidemark::credentials

@@ -21,8 +21,6 @@ absl::StatusOr<std::string> WriteCertificates(const std::string& directory,
 // tokens with this id.
 absl::StatusOr<std::string> AddToken(const std::string& file, const std::string& id,
                                      const std::string& access);
-// Returns the warnings that a node would log when loading this tokens file.
-std::vector<std::string> TokenWarnings(const std::string& file);
 
 }  // namespace tidemark::credentials
 

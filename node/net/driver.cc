@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
+#include "common/tls/piped_files.h"
 #include "node/monitoring/service_manager.h"
 #include "node/net/http/http_connection.h"
 #include "node/net/http/problem.h"
@@ -282,6 +283,10 @@ void Driver::ReloadSecurity(bool always) {
     std::string text = Concat("a reload has failed: ", absl::StrJoin(reloaded.problems, ". "));
     mailbox_.Put(
         LogMessage{{logging::Level::kError, std::move(text), kSubject, /*recurs=*/true}, ""});
+  }
+  for (const std::string& pipe : always ? KeptPipePaths() : std::vector<std::string>()) {
+    Warner()(Concat(pipe, " was not read again, because it is a pipe: restart ", side_.id,
+                    " to use new contents"));
   }
   for (std::string& warning : security_->NewWarnings(std::time(nullptr))) {
     mailbox_.Put(LogMessage{{logging::Level::kWarning, std::move(warning)}, ""});

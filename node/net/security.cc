@@ -9,16 +9,19 @@
 #include "absl/strings/str_join.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/net/clock.h"
 #include "common/tls/sha256.h"
 #include "node/net/clients/refusal.h"
 
 namespace tidemark::net {
 namespace {
 
-absl::Status Unencrypted(const Endpoint& endpoint, std::string_view flags) {
+constexpr std::string_view kUnencrypted = "everything would be sent there unencrypted";
+
+absl::Status Exposed(const Endpoint& endpoint, std::string_view danger, std::string_view flags) {
   return absl::InvalidArgumentError(Concat("other machines can reach ", endpoint.ToString(),
-                                           ", and everything would be sent there unencrypted: use ",
-                                           flags, ", or allow it with --insecure-network"));
+                                           ", and ", danger, ": use ", flags,
+                                           ", or allow it with --insecure-network"));
 }
 
 // Returns a check that a certificate's URIs identify `node`. With another node's certificate, all
@@ -44,8 +47,7 @@ std::string SharedUri(std::string name) {
 
 }  // namespace
 
-Security::Security(const SecurityOptions& options)
-    : options_(options), token_file_({options.tokens}) {}
+Security::Security(const SecurityOptions& options) : options_(options) {}
 
 absl::StatusOr<std::unique_ptr<Security>> Security::Load(const NodeId& node,
                                                          const SecurityOptions& options) {
@@ -76,15 +78,9 @@ absl::StatusOr<std::unique_ptr<Security>> Security::Load(const NodeId& node,
   }
   if (!options.tokens.empty()) {
     (void)Sha256("");  // if OpenSSL is missing, fail at startup rather than at the first `auth`
-    const auto read = [&] {
-      absl::StatusOr<std::unique_ptr<Tokens>> tokens = Tokens::Load(options.tokens);
-      if (!tokens.ok()) return tokens.status();
-      security->tokens_ = *std::move(tokens);
-      return absl::OkStatus();
-    };
-    net::Reloaded loaded;
-    security->token_file_.Reload(/*always=*/true, read, &loaded);
-    if (!loaded.taken) return loaded.problems.front();
+    absl::StatusOr<std::unique_ptr<Tokens>> tokens = Tokens::Load(options.tokens);
+    if (!tokens.ok()) return tokens.status();
+    security->tokens_ = *std::move(tokens);
   }
   return security;
 }
@@ -92,10 +88,14 @@ absl::StatusOr<std::unique_ptr<Security>> Security::Load(const NodeId& node,
 absl::Status Security::CheckExposure(const Endpoint& clients, const Endpoint& peers) const {
   if (options_.insecure_network) return absl::OkStatus();
   if (clients_ == nullptr && !clients.IsLoopback()) {
-    return Unencrypted(clients, "--client-cert and --client-key");
+    return Exposed(clients, kUnencrypted,
+                   "--client-cert and --client-key, with --tokens or --client-ca");
+  }
+  if (tokens_ == nullptr && options_.clients.ca.empty() && !clients.IsLoopback()) {
+    return Exposed(clients, "anybody could read and write there", "--tokens or --client-ca");
   }
   if (peers_ == nullptr && peers.size() != 0 && !peers.IsLoopback()) {
-    return Unencrypted(peers, "--peer-cert, --peer-key and --peer-ca");
+    return Exposed(peers, kUnencrypted, "--peer-cert, --peer-key and --peer-ca");
   }
   return absl::OkStatus();
 }
@@ -140,32 +140,29 @@ std::vector<protocol::CertificateStatus> Security::CertificatesAt(std::time_t no
 
 Security::Reloaded Security::Reload(bool always) {
   Reloaded all;
+  // Returns whether new files are in use. `effect` is appended to each problem.
   const auto note = [&all](const net::Reloaded& part, std::string_view files,
-                           std::string_view former, bool* taken) {
-    *taken |= part.taken;
+                           std::string_view effect) {
     if (part.taken && part.problems.empty()) all.succeeded.push_back(files);
     for (const absl::Status& problem : part.problems) {
-      all.problems.push_back(Concat(MessageOf(problem), ". The former ", former, " in use"));
+      all.problems.push_back(Concat(MessageOf(problem), effect));
     }
+    return part.taken;
   };
   if (clients_ != nullptr) {
-    note(clients_->Reload(always), "the certificates for clients", "certificate for clients stays",
-         &all.for_clients);
+    all.for_clients |= note(clients_->Reload(always), "the certificates for clients",
+                            ". The former certificate for clients stays in use");
   }
   if (tokens_ != nullptr) {
-    net::Reloaded tokens;
-    token_file_.Reload(
-        always, [this] { return tokens_->Reload(); }, &tokens);
-    note(tokens, "the access tokens", "tokens stay", &all.for_clients);
+    all.for_clients |= note(tokens_->Reload(always, Now()), "the access tokens", "");
   }
   if (peers_ != nullptr) {
-    note(peers_->Reload(always), "the certificates for other nodes",
-         "certificate for other nodes stays", &all.for_peers);
+    all.for_peers = note(peers_->Reload(always), "the certificates for other nodes",
+                         ". The former certificate for other nodes stays in use");
   }
-  if (upstreams_ != nullptr) {
-    bool taken = false;  // unused: the next connection picks up the new files
+  if (upstreams_ != nullptr) {  // UpstreamPort rechecks its connections by itself
     note(upstreams_->Reload(always), "the certificates for upstreams",
-         "certificate for upstreams stays", &taken);
+         ". The former certificate for upstreams stays in use");
   }
   reload_failed_ = !all.problems.empty();
   return all;
@@ -176,9 +173,6 @@ std::vector<std::string> Security::NewWarnings(std::time_t now) {
   for (const Tls* const tls : {clients_.get(), peers_.get(), upstreams_.get()}) {
     if (tls == nullptr) continue;
     for (std::string& warning : tls->Warnings(now)) present.insert(std::move(warning));
-  }
-  if (tokens_ != nullptr) {
-    for (std::string& warning : tokens_->Warnings()) present.insert(std::move(warning));
   }
   std::vector<std::string> fresh;
   std::ranges::set_difference(present, warned_, std::back_inserter(fresh));

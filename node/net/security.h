@@ -39,8 +39,9 @@ class Security {
   static absl::StatusOr<std::unique_ptr<Security>> Load(const NodeId& node,
                                                         const SecurityOptions& options);
 
-  // Returns an error if `clients` or `peers` is reachable from other machines without TLS, unless
-  // --insecure-network allows that. `peers` may be an empty endpoint.
+  // Returns an error if `clients` or `peers` is reachable from other machines without TLS or
+  // without authentication, unless --insecure-network allows that. `peers` may be an empty
+  // endpoint.
   absl::Status CheckExposure(const Endpoint& clients, const Endpoint& peers) const;
   // Fills in the TLS and authentication fields of the argument.
   void Configure(ClientOptions* options) const;
@@ -61,7 +62,7 @@ class Security {
     bool for_peers = false;    // new peer certificates are in use
     // The groups of files that were read without any problem, such as "the access tokens".
     std::vector<std::string_view> succeeded;
-    // One message per unusable file: what is wrong, and what stays in use instead.
+    // One message per unusable file: what is wrong, and what is in use instead.
     std::vector<std::string> problems;
   };
   // Rereads the files that changed since their last successful read, or all files if `always`.
@@ -70,7 +71,7 @@ class Security {
   Reloaded Reload(bool always);
   // Thread-safe. Returns whether the last Reload() had problems.
   bool reload_failed() const { return reload_failed_; }
-  // Returns those warnings about certificates and tokens that are new since the last call. Call it
+  // Returns those warnings about certificates that are new since the last call. Call it
   // from the thread that calls Reload().
   std::vector<std::string> NewWarnings(std::time_t now);
 
@@ -82,7 +83,6 @@ class Security {
   std::unique_ptr<Tls> peers_;
   std::unique_ptr<Tls> upstreams_;
   std::unique_ptr<Tokens> tokens_;
-  WatchedFiles token_file_;
   std::set<std::string> warned_;
   std::atomic<bool> reload_failed_ = false;
 };

@@ -37,6 +37,7 @@ using ::testing::AllOf;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Not;
 using ::testing::Optional;
 
 // --- Files ---
@@ -130,7 +131,7 @@ TEST(SecurityFilesTest, TokensThatCannotBeReadAreNamed) {
               AllOf(HasSubstr(CertificateDir()), HasSubstr("Is a directory")));
 }
 
-TEST(SecurityFilesTest, OtherMachinesNeedTls) {
+TEST(SecurityFilesTest, OtherMachinesNeedTlsAndAuthentication) {
   const auto endpoint = [](const char* host) {
     const auto listening = Listen({host, 0});
     close(listening->fd);
@@ -146,7 +147,9 @@ TEST(SecurityFilesTest, OtherMachinesNeedTls) {
   EXPECT_THAT(check({}, everywhere, here), HasSubstr("--client-cert"));
   EXPECT_THAT(check({}, here, everywhere), HasSubstr("--peer-cert"));
   EXPECT_EQ(check({.insecure_network = true}, everywhere, everywhere), "");
-  EXPECT_EQ(check({.clients = FilesOf("n1-client", "")}, everywhere, here), "");
+  EXPECT_THAT(check({.clients = FilesOf("n1-client", "")}, everywhere, here),
+              HasSubstr("use --tokens or --client-ca"));
+  EXPECT_EQ(check({.clients = FilesOf("n1-client", "client-ca")}, everywhere, here), "");
 }
 
 // Whoever has begun a handshake earlier must not get in with a certificate that was revoked since.
@@ -200,7 +203,6 @@ class SecureClientsTest : public ::testing::Test {
       file << id << " " << access << " " << Sha256("secret") << "\n";
     }
   }
-  // As tools/token does it.
   void AddToken(const std::string& id, const std::string& access, const std::string& secret) {
     std::ofstream(tokens_, std::ios::app) << id << " " << access << " " << Sha256(secret) << "\n";
   }
@@ -432,6 +434,7 @@ TEST_F(SecureClientsTest, ATokenThatAnotherOneReplacesEndsItsConnections) {
   const auto tls = ClientTls("");
   Client reader(port_number_, tls.get());
   EXPECT_THAT(reader.Ask(AuthOf("reader.secret")), Optional(HasSubstr("auth_ok")));
+  SetTokens({{"writer", "write"}});
   AddToken("reader", "admin", "another secret");
   ASSERT_THAT(security_->Reload(/*always=*/true).problems, IsEmpty());
   port_->RecheckAccess();
@@ -463,13 +466,24 @@ TEST_F(SecureClientsTest, ARevokedCertificateEndsItsConnections) {
   StopCore();
 }
 
-TEST_F(SecureClientsTest, AnUnusableFileLeavesTheFormerOneInUse) {
+// A client would take an error with in_reply_to as a denial, and give up.
+TEST_F(SecureClientsTest, ATokenOnABadLineIsUnavailableAfterTwoSeconds) {
   StartWithEverything();
-  std::ofstream(tokens_) << "nonsense\n";
-  EXPECT_THAT(
-      security_->Reload(/*always=*/true).problems,
-      ElementsAre(HasSubstr("line 1: expected ID read|write|admin HASH, where HASH is the ")));
-  EXPECT_THAT(Told(*ClientTls(""), AuthOf("reader.secret")), HasSubstr("auth_ok"));
+  const auto tls = ClientTls("");
+  Client reader(port_number_, tls.get());
+  SetTokens({{"reader", "raed"}});
+  StoppedClock clock;
+  EXPECT_THAT(security_->Reload(/*always=*/true).problems,
+              ElementsAre(HasSubstr("line 1: \"raed\" is no access")));
+  EXPECT_THAT(reader.Ask(AuthOf("reader.secret")), Optional(HasSubstr("auth_ok")));
+  clock.Advance(Duration::Millis(2'000));
+  EXPECT_TRUE(security_->Reload(/*always=*/false).for_clients);
+  clock.Resume();
+  port_->RecheckAccess();
+  const auto is_unavailable = AllOf(HasSubstr("\"code\": 11"), Not(HasSubstr("in_reply_to")));
+  EXPECT_THAT(reader.Line(), Optional(is_unavailable));
+  EXPECT_THAT(Told(*tls, AuthOf("reader.secret")), is_unavailable);
+  EXPECT_THAT(Told(*tls, AuthOf("writer.secret")), HasSubstr("access_denied"));
   StopCore();
 }
 

@@ -78,7 +78,7 @@ class MaximumAge(WithCluster):
 
 class Framing(WithCluster):
     def setUp(self):
-        self.start("--http-hosts", "Store.example,other.example:80")
+        self.start("--http-hosts", "Store.example,other.example:80,dotted.example.")
 
     def test_pipelined_requests_see_those_before_them(self):
         requests = b"".join(b"PUT /v1/keys/x%bContent-Length: 4\r\n\r\n%d\r\nGET /v1/keys/x%b\r\n" % (HOST, i, HOST)
@@ -163,7 +163,8 @@ class Framing(WithCluster):
             self.assertEqual((refused.status, refused.json["limit"]), (413, "max_line_bytes"))
 
     def test_a_page_of_another_site_can_do_nothing(self):
-        for host in "127.0.0.1:1", "[::1]:7410", "10.0.0.7", "LOCALHOST", "store.example:8080", "other.example":
+        for host in "127.0.0.1:1", "[::1]:7410", "10.0.0.7", "LOCALHOST", "store.example:8080", "other.example", \
+                "other.example.", "dotted.example", "dotted.example.:80":
             self.assertEqual(self.node.get("/v1/status", {"Host": host}).status, 200, host)
         for host in "rebound.example", "localhost.rebound.example", "127.0.0.1.rebound.example:7410":
             refused = self.node.put("never", 1, {"Host": host})

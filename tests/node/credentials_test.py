@@ -195,16 +195,16 @@ class Credentials(unittest.TestCase):
             lines = list(pool.map(add, range(12)))
         self.assertCountEqual((self.dir / "tokens").read_text().splitlines(), lines)
 
-    def test_a_repeated_id_and_a_prefix_after_the_hash_get_a_warning(self):
-        def warnings(rest):
+    def test_a_repeated_id_and_a_prefix_after_the_hash_are_refused(self):
+        def add_token(rest, status):
             (self.dir / "tokens").write_text(f"a write {OLD} {rest}\n")
-            return subprocess.run([*TOKEN_COMMANDS[0], "tokens", "b", "read"], cwd=self.dir, capture_output=True, text=True, check=True).stderr
+            return self.node("token", "tokens", "b", "read", status=status)
 
         for rest in "shop/", "shop*", "users: # web", "app.", "prefix=shop/", "only shop/", "web read:a":
-            self.assertRegex(warnings(rest), "warning: tokens, line 1: .* looks like a prefix.* all keys")
+            self.assertRegex(add_token(rest, 2), "tokens, line 1: .* looks like a prefix.* begin a comment with #")
         for rest in "", "# shop/", "web", "note: for the shop.", "see https://wiki.example/tokens":
-            self.assertEqual(warnings(rest), "")
-        self.assertIn('line 2: the id "a" is repeated. Remove line 1', warnings(f"\na read {OLD}"))
+            add_token(rest, 0)
+        self.assertIn('line 2: the id "a" is repeated. Remove line 1', add_token(f"\na read {OLD}", 2))
 
 
 if __name__ == "__main__":

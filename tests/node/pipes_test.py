@@ -107,6 +107,14 @@ class Pipes(WithSecrets):
         self.assert_serves_after_a_reload(node)
         self.assertNotIn("tokens were reloaded", node.log())
 
+    def test_sighup_says_that_a_pipe_needs_a_restart(self):
+        for flag in "--tokens", "--client-ca":
+            pipe = self.named_pipe(self.for_clients[flag])
+            node = self.start_node(*(f"{name}={path}" for name, path in (self.for_clients | {flag: pipe}).items()))
+            self.assertNotIn("was not read again", node.log())
+            node.process.send_signal(signal.SIGHUP)
+            await_log(node, f"{pipe} was not read again, because it is a pipe: restart n1")
+
     def test_a_file_that_replaces_a_pipe_is_read_but_a_pipe_that_replaces_a_file_is_not(self):
         tokens = self.named_pipe(self.dir / "tokens")
         node = self.start_node(*(f"{flag}={path}" for flag, path in (self.for_clients | {"--tokens": tokens}).items()))
@@ -115,10 +123,10 @@ class Pipes(WithSecrets):
         (self.dir / "next").replace(tokens)
         node.process.send_signal(signal.SIGHUP)
         await_log(node, "tokens were reloaded")
-        self.named_pipe().replace(tokens)
-        node.process.send_signal(signal.SIGHUP)
-        await_log(node, "no regular file any more")
         self.assertEqual([node.web.put("x", 1, token).status for token in (node.authorization(), revoked)], [200, 401])
+        self.named_pipe().replace(tokens)
+        await_log(node, "no regular file any more. No token works")
+        self.assertEqual([node.web.put("x", 1, token).status for token in (node.authorization(), revoked)], [503, 503])
 
     def test_all_nodes_of_dev_get_the_contents_of_a_pipe(self):
         self.spawn(NODE, *DEV, "--nodes=3", "--insecure-network", "--tokens", self.named_pipe(self.dir / "tokens"))

@@ -17,8 +17,10 @@ class ReplicaTest(FleetTest):
         return node
 
     def token_flag(self, access):
+        """Returns a flag with which a replica sends its new access token without TLS."""
         self.new_token("tokens", "replica", access)
-        return f"--token-file={self.dir}/replica.token"
+        (self.dir / "replica.toml").write_text(f'token-file = "{self.dir}/replica.token"\ninsecure-network = true\n')
+        return f"--config={self.dir}/replica.toml"
 
     def assert_useless(self, replica, message):
         """The probe, the log and the errors say what is wrong, and no request gets data."""
@@ -135,6 +137,18 @@ class Access(ReplicaTest):
 class WrongUpstreams(ReplicaTest):
     def test_a_missing_access_token(self):
         self.assert_useless(self.replica([self.guarded_node()], ready=False), "access token")
+
+    def test_a_certificate_of_the_right_ca_for_another_host(self):
+        certs = self.dir / "certs"
+        subprocess.run([NODE, "certs", certs, "n1=127.0.0.2"], check=True, capture_output=True)
+        for host, is_named in ("127.0.0.2", True), ("127.0.0.3", False):
+            node = Node(self.stack, "n1", host=host)
+            node.start(f"--cluster=n1={node.peer}", "--bootstrap", "--in-memory",
+                       f"--client-cert={certs}/n1-client.pem", f"--client-key={certs}/n1-client.key")
+            replica = self.replica([node], f"--ca={certs}/client-ca.pem", ready=False)
+            refusal = f"its certificate does not name the host {host}"
+            wait_for(lambda replica=replica, refusal=refusal: replica.is_ready() or refusal in replica.why_not_ready())
+            self.assertEqual(replica.is_ready(), is_named)
 
     def test_a_needless_access_token_does_no_harm(self):
         (node,) = self.cluster()

@@ -161,37 +161,47 @@ void ClientConnection::Authenticate(const protocol::AuthRequest& auth) {
         Concat(options.node, " was started ", protocol::phrases::kWithoutTokens);
     return Refuse({auth.from, Denied(text), ""});
   }
-  if (std::optional<Tokens::Holder> holder = options.tokens->Check(auth.token)) {
-    holder_ = std::move(holder);
+  absl::StatusOr<Tokens::Holder> holder = options.tokens->Check(auth.token);
+  if (holder.ok()) {
+    holder_ = *std::move(holder);
     SetRights(holder_->rights);
     protocol::AppendAuthOk(options.node, TakeMsgId(bare_), auth.from, NameOf(rights_.access()),
                            out());
     return out()->push_back('\n');
   }
-  constexpr std::string_view kText = "the token is not valid";
-  const protocol::Error error = Denied(std::string(kText));
+  // Disconnect instead of replying, because clients take any error in reply to `auth` as a denial.
+  if (absl::IsUnavailable(holder.status())) return Disconnect(TokenError(holder.status()));
+  const protocol::Error error = Denied(std::string(holder.status().message()));
   if (++failed_authentications_ == kMaxFailedAuthentications) return Disconnect(error);
   waits_after_failure_ = true;
-  Refuse({auth.from, error, std::string(kText)});
+  Refuse({auth.from, error, error.text});
 }
 
 void ClientConnection::RecheckAccess() {
   if (!open() || !handshake_done() || !owner()->options().authenticates()) return;
-  if (holder_) SetRights(owner()->options().tokens->RightsOf(*holder_));
-  const bool revoked =
-      (holder_ && rights_.access() == Access::kNone) || !transport().CertificateStillValid();
-  if (!revoked) return Flush();
-  SetRights(Rights());
-  Disconnect(Revoked());
+  if (!transport().CertificateStillValid()) return ShutOut(Revoked());
+  if (!holder_) return;
+  absl::StatusOr<Rights> rights = owner()->options().tokens->RightsOf(*holder_);
+  if (!rights.ok()) return ShutOut(TokenError(rights.status()));
+  if (rights->access() == Access::kNone) return ShutOut(Revoked());
+  SetRights(*std::move(rights));
+  Flush();
+}
+
+void ClientConnection::ShutOut(const protocol::Error& error) {
+  rights_ = Rights();
+  EndWaitingRequests(error);
+  Disconnect(error);
 }
 
 void ClientConnection::SetRights(Rights rights) {
   const Rights former = std::exchange(rights_, std::move(rights));
   if (rights_.ReadsAllOf(former)) return;
-  const protocol::Error error =
-      rights_.access() == Access::kNone
-          ? Revoked()
-          : Denied("the rights of this connection were narrowed while the request waited");
+  EndWaitingRequests(
+      Denied("the rights of this connection were narrowed while the request waited"));
+}
+
+void ClientConnection::EndWaitingRequests(const protocol::Error& error) {
   for (const RequestTable::Request& request : requests_.EndWaiting()) {
     protocol::AppendReply(owner()->options().node, TakeMsgId(request.bare),
                           {{request.src, request.msg_id}, error}, /*stock=*/false, out());

@@ -58,6 +58,9 @@ class ClientConnection final : public ServedConnection {
   // Replaces the rights. If the client may now read less, fails its requests that are waiting for
   // changes.
   void SetRights(Rights rights);
+  // Takes all rights away, and disconnects.
+  void ShutOut(const protocol::Error& error);
+  void EndWaitingRequests(const protocol::Error& error);
   void Refuse(const wire::Refused& refused);
   // Adds the field `prefixes` to the error that was appended last.
   void AddPrefixes();

@@ -43,6 +43,11 @@ protocol::Error ServedConnection::Revoked() {
   return Denied("the token or certificate of this client is not accepted any more");
 }
 
+protocol::Error ServedConnection::TokenError(const absl::Status& status) {
+  if (!absl::IsUnavailable(status)) return Revoked();
+  return {.code = protocol::ErrorCode::kUnavailable, .text = std::string(status.message())};
+}
+
 bool ServedConnection::AwaitsHandshake(Time now) {
   if (handshake_done()) return false;
   const Duration limit = owner_->options().handshake_timeout;

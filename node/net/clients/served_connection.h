@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "common/base/time.h"
 #include "common/net/connection.h"
 #include "node/net/clients/access.h"
@@ -95,6 +96,8 @@ class ServedConnection : public Connection {
   protocol::Error ShuttingDown() const;
   static protocol::Error Denied(std::string text);
   static protocol::Error Revoked();
+  // Returns the error for a connection whose token Tokens::RightsOf has answered with `status`.
+  static protocol::Error TokenError(const absl::Status& status);
 
   // Returns whether the handshake is still pending. Closes the connection if the handshake has
   // timed out.

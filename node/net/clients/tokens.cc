@@ -16,6 +16,9 @@
 namespace tidemark::net {
 namespace {
 
+// How long a file that may be half written must stay the same before it counts.
+constexpr Duration kSettleTime = Duration::Millis(2'000);
+
 bool IsHash(std::string_view text) {
   return text.size() == 64 && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
@@ -27,118 +30,186 @@ std::optional<std::string> FindStrayPrefix(const std::vector<std::string>& words
     return word.starts_with('#') || word.starts_with("//");
   });
   for (auto word = words.begin(); word != comment; ++word) {
+    if (word->starts_with("read:") || word->starts_with("write:")) return *word;
     if (word->find("://") != std::string::npos) continue;
     // A word such as "users:" or "app." looks like a key prefix only if it is the only word.
     const bool is_alone = comment == words.begin() + 1;
     if (word->find_first_of(is_alone ? "/*:" : "/*") != std::string::npos ||
-        (is_alone && word->find_last_of("._-") == word->size() - 1) || word->starts_with("read:") ||
-        word->starts_with("write:")) {
+        (is_alone && word->find_last_of("._-") == word->size() - 1)) {
       return *word;
     }
   }
   return std::nullopt;
 }
 
+std::vector<std::string> WordsOf(const TextLine& line) {
+  // Treat no-break spaces, as pasted from a web page, as spaces. Otherwise they would become part
+  // of the id.
+  std::string text = absl::StrReplaceAll(std::string(line.text), {{"\u00A0", " "}});
+  // A line in UTF-16 or UTF-32 is bad, but its id must still be recognized.
+  if (!line.problem.empty()) {
+    std::erase_if(text, [](char c) { return c == '\0' || c == '\xFE' || c == '\xFF'; });
+  }
+  std::istringstream words(text);
+  return {std::istream_iterator<std::string>(words), {}};
+}
+
+absl::StatusOr<Tokens::Token> ParseToken(const std::vector<std::string>& words) {
+  if (words.size() < 3 || !IsHash(words[2]) || words[0].find('.') != std::string::npos) {
+    return absl::InvalidArgumentError(
+        "expected ID read|write|admin HASH, where HASH is the SHA-256 of the secret in "
+        "lower-case hexadecimal digits. In place of the access there may be a list without "
+        "spaces, such as write:shop/,read:flags/");
+  }
+  absl::StatusOr<Rights> rights = Rights::Parse(words[1]);
+  if (!rights.ok()) return rights.status();
+  if (const std::optional<std::string> prefix = FindStrayPrefix({words.begin() + 3, words.end()})) {
+    return absl::InvalidArgumentError(
+        Concat("\"", OneLine(*prefix, 100),
+               "\" looks like a prefix, but would restrict nothing after the hash. Put it in place "
+               "of the access, as in write:shop/, or begin a comment with #"));
+  }
+  return Tokens::Token{*std::move(rights), words[2]};
+}
+
+absl::StatusOr<const Tokens::Token*> FindToken(const Tokens::Contents& contents,
+                                               std::string_view id, std::string_view hash) {
+  if (contents.Suspends(id)) {
+    return absl::UnavailableError(
+        "the access token cannot be checked until this server's tokens file is repaired");
+  }
+  const auto found = contents.table.find(id);
+  if (found == contents.table.end() || found->second.hash != hash) {
+    return absl::UnauthenticatedError("the token is not valid");
+  }
+  return &found->second;
+}
+
 }  // namespace
+
+Tokens::Contents Tokens::Parse(std::string_view bytes, const std::string& path) {
+  Contents contents;
+  std::map<std::string, size_t> first_lines;  // by id
+  for (const TextLine& line : TextLines(bytes)) {
+    const std::vector<std::string> words = WordsOf(line);
+    if (words.empty() || words[0].starts_with('#')) continue;
+    const std::string& id = words[0];
+    absl::StatusOr<Token> token = ParseToken(words);
+    const size_t first = first_lines.emplace(id, line.number).first->second;
+    if (!line.problem.empty()) {
+      token = absl::InvalidArgumentError(std::string(line.problem));
+    } else if (token.ok() && first != line.number) {
+      token = absl::InvalidArgumentError(Concat("the id \"", OneLine(id, 100),
+                                                "\" is repeated. Remove line ", first,
+                                                " to keep only the later token"));
+    }
+    if (token.ok()) {
+      contents.table[id] = *std::move(token);
+      continue;
+    }
+    contents.table.erase(id);
+    contents.bad_ids.insert(id);
+    contents.problem.Update(absl::InvalidArgumentError(
+        Concat(path, ", line ", line.number, ": ", MessageOf(token.status()))));
+  }
+  return contents;
+}
 
 absl::StatusOr<std::unique_ptr<Tokens>> Tokens::Load(const std::string& path) {
   KeepIfPiped(path);
   std::unique_ptr<Tokens> tokens(new Tokens(path));
-  if (absl::Status status = tokens->Reload(); !status.ok()) return status;
+  Reading reading = tokens->Read(Time());
+  Contents first = tokens->ContentsOf(reading);
+  if (!first.problem.ok()) return first.problem;
+  tokens->Use(std::move(reading), std::move(first));
   return tokens;
 }
 
-absl::Status Tokens::Reload() {
-  const absl::StatusOr<std::string> text = ReadTextOrKept(path_);
-  if (!text.ok()) return text.status();
-  std::vector<std::string> warnings;
-  absl::StatusOr<Table> parsed = Parse(*text, path_, &warnings);
-  if (!parsed.ok()) return parsed.status();
+Reloaded Tokens::Reload(bool always, Time now) {
+  // Even `always` cannot read a pipe again. A pipe has no version.
+  const std::string version = VersionOfFile(path_);
+  if (!had_problem_ && version == in_use_.version && (!always || version.empty())) return {};
+  Reading reading = Read(now);
+  Contents next = ContentsOf(reading);
+  const auto report = [this](bool taken, const std::string& what, std::string_view effect) {
+    had_problem_ = true;
+    return Reloaded{taken, {absl::InvalidArgumentError(Concat(what, ". ", effect))}};
+  };
+  const std::string problem = MessageOf(next.problem);
+  const std::optional<Reading> earlier = std::exchange(waiting_, std::nullopt);
+  // If an unchanged file cannot be read, the fault is this process's, such as a lack of
+  // descriptors.
+  if (next.is_unreadable && in_use_.bytes.ok() && reading.version == in_use_.version) {
+    return report(/*taken=*/false, problem, "The former tokens stay in use");
+  }
+  const bool is_new = !reading.Continues(in_use_);
+  if (is_new && (!next.problem.ok() || next.table.empty())) {
+    if (earlier && reading.Continues(*earlier)) reading.since = earlier->since;
+    if (now < reading.since + kSettleTime) {
+      waiting_ = std::move(reading);
+      return report(/*taken=*/false, problem.empty() ? Concat(path_, " has no token") : problem,
+                    "The former tokens stay in use until the file has not changed for two seconds");
+    }
+  }
+  const std::string_view effect =
+      next.is_unreadable ? "No token works until the file can be read"
+                         : "Only the tokens on the file's good lines work until it is repaired";
+  Use(std::move(reading), std::move(next));
+  if (!problem.empty()) return report(/*taken=*/is_new, problem, effect);
+  had_problem_ = false;
+  return {.taken = true};
+}
+
+// A file that is written again and again may be caught at the same unfinished line each time. So
+// only complete lines are compared by their bytes alone.
+bool Tokens::Reading::Continues(const Reading& earlier) const {
+  if (!bytes.ok() || !earlier.bytes.ok()) {
+    return bytes.ok() == earlier.bytes.ok() && version == earlier.version;
+  }
+  return *bytes == *earlier.bytes && (bytes->ends_with('\n') || version == earlier.version);
+}
+
+Tokens::Reading Tokens::Read(Time now) const {
+  // Take the version first, or a change during the read would be missed.
+  return {VersionOfFile(path_), ReadFileOrKept(path_), now};
+}
+
+Tokens::Contents Tokens::ContentsOf(const Reading& reading) const {
+  if (reading.bytes.ok()) return Parse(*reading.bytes, path_);
+  return {.is_unreadable = true, .problem = reading.bytes.status()};
+}
+
+void Tokens::Use(Reading reading, Contents next) {
+  in_use_ = std::move(reading);
   const std::shared_ptr<const Table> former = table();
-  for (auto& [id, token] : *parsed) {
+  for (auto& [id, token] : next.table) {
     if (const auto old = former->find(id); old != former->end())
       token.requests = old->second.requests;
   }
-  auto shared = std::make_shared<const Table>(*std::move(parsed));
+  auto shared = std::make_shared<const Contents>(std::move(next));
   const MutexLock lock(mutex_);
-  table_.swap(shared);
-  warnings_.swap(warnings);
-  return absl::OkStatus();
+  contents_.swap(shared);
 }
 
-absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::string& path,
-                                            std::vector<std::string>* warnings) {
-  Table table;
-  for (const TextLine& line : TextLines(text)) {
-    // Treat no-break spaces, as pasted from a web page, as spaces. Otherwise they would become part
-    // of the id.
-    std::istringstream words(absl::StrReplaceAll(std::string(line.text), {{"\u00A0", " "}}));
-    std::string id;
-    std::string access;
-    std::string hash;
-    words >> id >> access >> hash;
-    if (id.empty() || id.starts_with('#')) continue;
-    const auto malformed = [&](std::string_view why) {
-      return absl::InvalidArgumentError(Concat(path, ", line ", line.number, ": ", why));
-    };
-    if (!IsHash(hash) || id.find('.') != std::string::npos) {
-      return malformed(
-          "expected ID read|write|admin HASH, where HASH is the SHA-256 of the secret in "
-          "lower-case hexadecimal digits. In place of the access there may be a list without "
-          "spaces, such as write:shop/,read:flags/");
-    }
-    absl::StatusOr<Rights> rights = Rights::Parse(access);
-    if (!rights.ok()) return malformed(MessageOf(rights.status()));
-    const std::vector<std::string> rest(std::istream_iterator<std::string>(words), {});
-    // Words after the hash are normally ignored. Reject a rights list there, because ignoring it
-    // would grant more than intended.
-    if (!rest.empty() && rest[0].find(':') != std::string::npos && Rights::Parse(rest[0]).ok()) {
-      return malformed("prefixes belong before the hash, in place of the access");
-    }
-    const auto warn = [&](const auto&... parts) {
-      if (warnings != nullptr)
-        warnings->push_back(Concat(path, ", line ", line.number, ": ", parts...));
-    };
-    if (const std::optional<std::string> prefix = FindStrayPrefix(rest)) {
-      warn("\"", OneLine(*prefix, 100),
-           "\" looks like a prefix, but words after the hash are ignored",
-           rights->Allows(Access::kRead, "") ? ", and this token has access to all keys" : "",
-           ". Put a prefix before the hash, as in write:shop/, or begin a comment with #");
-    }
-    if (const auto earlier = table.find(id); earlier != table.end()) {
-      warn("the id \"", OneLine(id, 100), "\" is repeated. Remove line ", earlier->second.line,
-           ": its token is ignored now, but would be valid again without this line");
-    }
-    table[id] = {*std::move(rights), hash, line.number};
-  }
-  return table;
+absl::StatusOr<Tokens::Holder> Tokens::Check(std::string_view token) const {
+  const std::string_view id = token.substr(0, token.find('.'));
+  const std::string hash = id == token ? "" : Sha256(token.substr(id.size() + 1));
+  const MutexLock lock(mutex_);
+  const absl::StatusOr<const Token*> found = FindToken(*contents_, id, hash);
+  if (!found.ok()) return found.status();
+  return Holder{std::string(id), hash, (*found)->rights, (*found)->requests};
 }
 
-std::optional<Tokens::Holder> Tokens::Check(std::string_view token) const {
-  const size_t dot = token.find('.');
-  if (dot == std::string_view::npos) return std::nullopt;
-  const std::string hash = Sha256(token.substr(dot + 1));
+absl::StatusOr<Rights> Tokens::RightsOf(const Holder& holder) const {
   const MutexLock lock(mutex_);
-  const auto found = table_->find(token.substr(0, dot));
-  if (found == table_->end() || found->second.hash != hash) return std::nullopt;
-  return Holder{found->first, hash, found->second.rights, found->second.requests};
-}
-
-Rights Tokens::RightsOf(const Holder& holder) const {
-  const MutexLock lock(mutex_);
-  const auto found = table_->find(holder.id);
-  const bool valid = found != table_->end() && found->second.hash == holder.hash;
-  return valid ? found->second.rights : Rights();
-}
-
-std::vector<std::string> Tokens::Warnings() const {
-  const MutexLock lock(mutex_);
-  return warnings_;
+  const absl::StatusOr<const Token*> found = FindToken(*contents_, holder.id, holder.hash);
+  if (!found.ok()) return found.status();
+  return (*found)->rights;
 }
 
 std::shared_ptr<const Tokens::Table> Tokens::table() const {
   const MutexLock lock(mutex_);
-  return table_;
+  return {contents_, &contents_->table};
 }
 
 }  // namespace tidemark::net

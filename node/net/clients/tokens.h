@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/base/mutex.h"
+#include "common/base/time.h"
+#include "common/tls/watched_files.h"
 #include "node/net/clients/rights.h"
 
 namespace tidemark::net {
@@ -40,38 +43,67 @@ class Tokens {
   struct Token {
     Rights rights;
     std::string hash;  // SHA-256 of the secret, in hexadecimal
-    size_t line = 0;
     Counter requests = std::make_shared<std::atomic<uint64_t>>(0);
   };
   using Table = std::map<std::string, Token, std::less<>>;  // keyed by token id
 
-  // Parses the contents of the file at `path`. Returns the same errors as Load.
-  static absl::StatusOr<Table> Parse(const std::string& text, const std::string& path,
-                                     std::vector<std::string>* warnings = nullptr);
+  // What a tokens file says.
+  struct Contents {
+    // Returns whether it is unclear if the tokens with this id should be valid.
+    bool Suspends(std::string_view id) const { return is_unreadable || bad_ids.contains(id); }
 
-  // Reads the file at `path`. Returns InvalidArgument, with the number of the line, if it is
-  // malformed, and the system's error if it cannot be read.
+    Table table;                                 // has none of `bad_ids`
+    std::set<std::string, std::less<>> bad_ids;  // the ids on bad lines, and repeated ids
+    bool is_unreadable = false;
+    absl::Status problem;  // names the first bad line, or says why the file is unreadable
+  };
+
+  // Parses the bytes of the file at `path`.
+  static Contents Parse(std::string_view bytes, const std::string& path);
+
+  // Reads the file at `path`. Returns InvalidArgument, with the number of the line, if it has a bad
+  // line, and the system's error if it cannot be read.
   static absl::StatusOr<std::unique_ptr<Tokens>> Load(const std::string& path);
+
+  // Reads the file again, if it has changed, if the last call had a problem, or if `always`. A
+  // clean file counts at once. One that has a bad line, has no token or is unreadable may be half
+  // written, so it counts once it has stayed the same for two seconds. A problem says which tokens
+  // are valid meanwhile. Call this from one thread only.
+  Reloaded Reload(bool always, Time now);
 
   // The following functions may be called by any thread.
 
-  // Reads the file again. If that fails, the tokens stay as they are.
-  absl::Status Reload();
-  // Returns nullopt if `token` is not valid.
-  std::optional<Holder> Check(std::string_view token) const;
-  // Returns the holder's current rights, which are empty if its token was removed or replaced.
-  Rights RightsOf(const Holder& holder) const;
-  // Returns warnings about lines that are valid, but probably grant more than intended.
-  std::vector<std::string> Warnings() const;
+  // Returns Unauthenticated if `token` is not valid. Returns Unavailable if its id is suspended
+  // until the file is repaired, so that a replica keeps its copy, and a client tries another node.
+  absl::StatusOr<Holder> Check(std::string_view token) const;
+  // Returns the holder's current rights, or an error as Check does.
+  absl::StatusOr<Rights> RightsOf(const Holder& holder) const;
   std::shared_ptr<const Table> table() const;
 
  private:
+  // What one read of the file has found.
+  struct Reading {
+    // Whether the file has stayed the same since `earlier`.
+    bool Continues(const Reading& earlier) const;
+
+    std::string version;
+    absl::StatusOr<std::string> bytes;
+    Time since;
+  };
+
   explicit Tokens(std::string path) : path_(std::move(path)) {}
 
+  Reading Read(Time now) const;
+  Contents ContentsOf(const Reading& reading) const;
+  void Use(Reading reading, Contents next);
+
   const std::string path_;
+  Reading in_use_;
+  std::optional<Reading> waiting_;  // a file that does not count yet
+  bool had_problem_ = false;
   mutable Mutex mutex_;
-  std::shared_ptr<const Table> table_ TM_GUARDED_BY(mutex_) = std::make_shared<const Table>();
-  std::vector<std::string> warnings_ TM_GUARDED_BY(mutex_);
+  std::shared_ptr<const Contents> contents_ TM_GUARDED_BY(mutex_) =
+      std::make_shared<const Contents>();
 };
 
 }  // namespace tidemark::net

@@ -151,7 +151,8 @@ void DescribeClientSecurity(CLI::App* app, ClientFlags* flags) {
   file("--tokens", &security->tokens,
        "tokens with which clients can authenticate (the command `token` creates them)");
   app->add_flag("--insecure-network", security->insecure_network,
-                "allow connections from other machines without TLS");
+                "allow connections from other machines without TLS or without authentication, and "
+                "access tokens without TLS");
 }
 
 Problem ToClientSide(const ClientFlags& flags, const NodeId& name,

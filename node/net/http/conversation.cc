@@ -16,6 +16,10 @@ namespace {
 
 constexpr std::string_view kRestOfPath = "{key}";
 
+std::string_view WithoutFinalDot(std::string_view name) {
+  return name.ends_with('.') ? name.substr(0, name.size() - 1) : name;
+}
+
 // Returns whether `host` is an IP address, localhost or a configured name. This blocks DNS
 // rebinding, which needs a host name that the attacker controls.
 bool IsKnownHost(const Site& site, std::string_view host) {
@@ -24,9 +28,10 @@ bool IsKnownHost(const Site& site, std::string_view host) {
   if (std::ranges::all_of(host, [](char c) { return c == '.' || (c >= '0' && c <= '9'); })) {
     return true;
   }
-  if (host.ends_with('.')) host.remove_suffix(1);
-  return SameWord(host, "localhost") ||
-         std::ranges::any_of(site.hosts, [host](auto& known) { return SameWord(host, known); });
+  const auto matches = [host](std::string_view known) {
+    return SameWord(WithoutFinalDot(host), WithoutFinalDot(known));
+  };
+  return matches("localhost") || std::ranges::any_of(site.hosts, matches);
 }
 
 // Returns the request's host. If `*target` is an absolute URL, as proxies may send, uses its host
@@ -313,14 +318,17 @@ bool Conversation::CheckAccess(const Route& route) {
   }
   const Request& request = parser_.request();
   const std::optional<std::string_view> authorization = request.Find(Header::kAuthorization);
-  std::optional<net::Rights> rights = channel_->RightsWith(authorization);
+  absl::StatusOr<net::Rights> rights = channel_->RightsWith(authorization);
   // Refuse cross-site browser requests. Such a page cannot read the response, but it could tell 200
   // from 404.
   const std::string_view site = request.Find(Header::kSecFetchSite).value_or("none");
   Problem problem;
   if (site != "none" && site != "same-origin") {
     problem = Denied(403, "a page of another site must not use a node");
-  } else if (!rights) {
+  } else if (absl::IsUnavailable(rights.status())) {
+    problem = ProblemOf({.code = protocol::ErrorCode::kUnavailable,
+                         .text = std::string(rights.status().message())});
+  } else if (!rights.ok()) {
     exchange_.closes_ = true;  // so each guess of a token needs a new connection
     std::string_view credentials = authorization.value_or("");
     problem =

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "node/net/clients/rights.h"
 #include "node/net/http/problem.h"
 #include "node/net/http/request.h"
@@ -41,8 +42,8 @@ class Channel {
   virtual std::string_view Date() const = 0;
   // Returns an error if the node has too many connections to serve this class of request.
   virtual std::optional<Problem> CheckAdmission(net::AdmissionClass request) = 0;
-  // Returns the rights that this Authorization header grants, or nullopt if it is invalid.
-  virtual std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) = 0;
+  // Returns the rights that this Authorization header grants, or an error as Tokens::Check does.
+  virtual absl::StatusOr<net::Rights> RightsWith(std::optional<std::string_view> authorization) = 0;
   // Passes `request`, of roughly `bytes` bytes, to the server. The reply goes to
   // Conversation::Answer.
   virtual void Submit(protocol::ClientRequest&& request, size_t bytes) = 0;

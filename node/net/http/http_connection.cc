@@ -97,17 +97,22 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   void RecheckAccess() override {
     if (!open() || !handshake_done() || !owner()->options().authenticates()) return;
     bool narrowed = false;
+    absl::Status token;
     if (holder_) {
-      const net::Rights now = owner()->options().tokens->RightsOf(*holder_);
+      const absl::StatusOr<net::Rights> rights = owner()->options().tokens->RightsOf(*holder_);
+      token = rights.status();
+      const net::Rights now = rights.value_or(net::Rights());
       const net::Rights former = std::exchange(holder_->rights, now);
-      narrowed = now.access() < former.access() || !now.ReadsAllOf(former);
+      narrowed = !rights.ok() || now.access() < former.access() || !now.ReadsAllOf(former);
     }
     if (narrowed) holder_.reset();
     const bool is_valid = transport().CertificateStillValid();
     // Narrowed rights matter only for a response in progress: the next request's token is checked
     // anyway.
     if (is_valid && !(narrowed && conversation_.is_answering())) return;
-    conversation_.Revoke({401, Revoked(), narrowed ? "invalid_token" : ""});
+    conversation_.Revoke(is_valid && absl::IsUnavailable(token)
+                             ? ProblemOf(TokenError(token))
+                             : Problem{401, Revoked(), narrowed ? "invalid_token" : ""});
     Continue();
   }
 
@@ -191,7 +196,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     return ProblemOf(owner()->TooManyConnections());
   }
 
-  std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) override {
+  absl::StatusOr<net::Rights> RightsWith(std::optional<std::string_view> authorization) override {
     const net::Tokens* const tokens = owner()->options().tokens;
     if (tokens == nullptr || !authorization) {
       holder_.reset();
@@ -199,9 +204,11 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     }
     if (!holder_ || !SameSecret(*authorization, authorization_)) {
       std::string_view token = *authorization;
-      const bool is_bearer = SameWord(TakeUntil(' ', &token), "Bearer");
-      holder_ = is_bearer ? tokens->Check(WithoutSpaces(token)) : std::nullopt;
-      if (!holder_) return std::nullopt;
+      holder_.reset();
+      if (!SameWord(TakeUntil(' ', &token), "Bearer")) return absl::UnauthenticatedError("");
+      absl::StatusOr<net::Tokens::Holder> holder = tokens->Check(WithoutSpaces(token));
+      if (!holder.ok()) return holder.status();
+      holder_ = *std::move(holder);
       authorization_ = *authorization;
     }
     holder_->CountRequest();

@@ -161,7 +161,12 @@ Problem ParseUpstreams(const ReplicaFlags& flags, ReplicaOptions* options) {
   if (upstreams.token_file.empty()) return "";
   KeepIfPiped(upstreams.token_file);
   const absl::Status token = ReadAccessToken(upstreams.token_file).status();
-  return token.ok() ? "" : Concat("--token-file: ", std::string(token.message()));
+  if (!token.ok()) return Concat("--token-file: ", std::string(token.message()));
+  if (tls.ca.empty() && !upstreams.insecure_network) {
+    return "--token-file: the access token would be sent unencrypted: use --ca, or allow it with "
+           "--insecure-network";
+  }
+  return "";
 }
 
 // Quotes `text` as JSON, and parses the result to check that it is valid UTF-8.

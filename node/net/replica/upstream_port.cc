@@ -33,7 +33,7 @@ constexpr size_t kMaxUnsentUpstream = size_t{128} << 20;
 // The msg_id of `auth` requests. The replica numbers its own requests from 1.
 constexpr int64_t kAuthId = 0;
 constexpr Duration kBetweenLookUps = Duration::Millis(5'000);
-constexpr Duration kBetweenTokenReads = Duration::Millis(1'000);
+constexpr Duration kBetweenCredentialReads = Duration::Millis(1'000);
 // The minimum interval between BytesArrived inputs, so that the step loop does not wake up for each
 // packet of a long reply.
 constexpr Duration kBetweenSignsOfLife = Duration::Millis(50);
@@ -87,6 +87,7 @@ class UpstreamPort::UpstreamConnection final : public Connection {
     if (unsent_bytes() > kMaxUnsentUpstream) return Close("it does not read the requests");
     if (handshake_done()) Flush();
   }
+  bool IsStillTrusted() const { return !handshake_done() || transport().CertificateStillValid(); }
 
  private:
   void OnOpen() override { Flush(); }
@@ -130,7 +131,8 @@ class UpstreamPort::UpstreamConnection final : public Connection {
         if (plain) reply = protocol::ReadReplyLine(*plain).reply;
         compressed_bytes = line.text.size();
       }
-      if (!reply) return stranger();
+      // Do not quote the reply, because it may have values.
+      if (!reply) return "it has sent a reply that this replica cannot read";
       has_replied_ = true;
       reply->to.request = *request;
       replies->emplace_back(
@@ -162,7 +164,7 @@ UpstreamPort::UpstreamPort(UpstreamOptions options, const Tls* tls, IoThread* th
     : options_(std::move(options)), tls_(tls), thread_(thread), deliver_(std::move(deliver)) {
   thread_->loop()->Post([this] {
     RefreshNames();
-    if (!options_.token_file.empty()) RefreshToken();
+    if (!options_.token_file.empty() || tls_ != nullptr) RefreshCredentials();
   });
 }
 
@@ -236,19 +238,36 @@ void UpstreamPort::RefreshNames() {
   thread_->loop()->RunAfter(kBetweenLookUps, [this] { RefreshNames(); });
 }
 
-// Sends a changed access token on the open connections too, so that revoking the old token breaks
-// no request.
-void UpstreamPort::RefreshToken() {
-  thread_->loop()->RunAfter(kBetweenTokenReads, [this] { RefreshToken(); });
-  const absl::StatusOr<std::string> token = ReadAccessToken(options_.token_file);
-  if (!token.ok()) return;
+void UpstreamPort::RefreshCredentials() {
+  thread_->loop()->RunAfter(kBetweenCredentialReads, [this] { RefreshCredentials(); });
+  // Read the token before the CA file. If both are replaced, the new token then does not go to an
+  // upstream that only the old CA file accepts.
+  const absl::StatusOr<std::string> token =
+      options_.token_file.empty() ? std::string() : ReadAccessToken(options_.token_file);
+  if (tls_ != nullptr) CloseUntrusted();
+  if (token.ok()) SendChangedToken(*token);
+}
+
+void UpstreamPort::CloseUntrusted() {
+  tls_->Refresh();
+  std::vector<std::shared_ptr<UpstreamConnection>> untrusted;
+  for (const auto& [id, link] : links_) {
+    if (link.connection && !link.connection->IsStillTrusted()) untrusted.push_back(link.connection);
+  }
+  for (const auto& connection : untrusted) {
+    connection->Close("its certificate is not accepted any more");
+  }
+}
+
+// The open connections get the new token too, so that revoking the old one breaks no request.
+void UpstreamPort::SendChangedToken(const std::string& token) {
   std::vector<std::shared_ptr<UpstreamConnection>> outdated;
   for (auto& [id, link] : links_) {
-    if (link.connection && std::exchange(link.token, *token) != *token)
+    if (link.connection && std::exchange(link.token, token) != token)
       outdated.push_back(link.connection);
   }
   for (const auto& connection : outdated) {
-    connection->unsent()->append(AuthLine(*token));
+    connection->unsent()->append(AuthLine(token));
     connection->Send();
   }
 }

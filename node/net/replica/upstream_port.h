@@ -55,9 +55,11 @@ class UpstreamPort {
   // Resolves an upstream's host name. If that fails and the connection id `waiting` is not zero,
   // reports that connection as lost.
   void Resolve(size_t upstream, replica::ConnectionId waiting);
-  // RefreshNames() and RefreshToken() reschedule themselves periodically.
+  // RefreshNames() and RefreshCredentials() reschedule themselves periodically.
   void RefreshNames();
-  void RefreshToken();
+  void RefreshCredentials();
+  void CloseUntrusted();
+  void SendChangedToken(const std::string& token);
   void DeliverOne(replica::Input input);
   void Lose(replica::ConnectionLost lost);
 

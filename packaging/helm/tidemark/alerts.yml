@@ -140,7 +140,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot reload its certificates or access tokens, and still uses the old ones"
+          summary: "{{ $labels.instance }} has a faulty file of certificates or access tokens"
           manual: docs/monitor.md#tidemarkreloadfailed
 
       # A replica has no age while it has no copy, or has never been fresh.

@@ -41,9 +41,8 @@ class FakeChannel final : public Channel {
   std::string_view Date() const override { return "Sun, 06 Nov 1994 08:49:37 GMT"; }
   std::optional<Problem> CheckAdmission(net::AdmissionClass /*request*/) override { return {}; }
   // The name of a role is its access token.
-  std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) override {
-    const absl::StatusOr<net::Rights> rights = net::Rights::Parse(authorization.value_or("admin"));
-    return rights.ok() ? std::optional(*rights) : std::nullopt;
+  absl::StatusOr<net::Rights> RightsWith(std::optional<std::string_view> authorization) override {
+    return net::Rights::Parse(authorization.value_or("admin"));
   }
   void Submit(protocol::ClientRequest&& request, size_t /*bytes*/) override {
     asked.push_back(std::move(request));
