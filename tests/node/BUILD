@@ -21,5 +21,9 @@ script_tests(
             "//docs:tutorial.md",
         ]},
         "health_test": {"data": ["//:tools/certs"]},
+        "revocations_test": {
+            "size": "medium",
+            "tags": ["slow"],
+        },
     },
 )
