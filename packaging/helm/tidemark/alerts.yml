@@ -122,13 +122,8 @@ groups:
           summary: "{{ $labels.instance }} has {{ humanizePercentage $value }} of the connections that it accepts"
           manual: docs/monitor.md#tidemarkconnectionsnearlimit
 
-      # Nodes before 0.11 lack the first metric. Short-lived certificates are usually renewed when a third of their
-      # lifetime is left.
       - alert: TidemarkCertificateExpires
-        expr: >-
-          tidemark_certificate_expiring_seconds < 21 * 86400
-          or (tidemark_certificate_remaining_seconds < 21 * 86400
-          unless tidemark_certificate_remaining_seconds > tidemark_certificate_lifetime_seconds / 4)
+        expr: tidemark_certificate_expiring_seconds < 21 * 86400
         labels: {severity: warning}
         annotations:
           summary: 'A certificate for the {{ $labels.port }} of {{ $labels.instance }} has {{ humanizeDuration $value }} left'
