@@ -6,7 +6,6 @@ import hashlib
 import os
 import pathlib
 import shutil
-import subprocess
 import tempfile
 import unittest
 
