@@ -1,6 +1,7 @@
 """Today's programs use what the releases from 3293cd5b on have stored."""
 
 import json
+import subprocess
 import tarfile
 import unittest
 
@@ -270,6 +271,16 @@ class RightsAndLocks(InFolder):
     @since("ab4b5c65")
     def test_access_tokens_with_prefixes_have_the_same_rights(self, release):
         rights = self.unpack(f"{release}/tokens")
+        # Each sample has a remark that looks like a prefix, and the first has a repeated id. Follow the node's advice.
+        file = self.folder / "tokens"
+        check = [NODE, "serve", "--tokens", file, "--insecure-network", "--print-config"]
+        if release == "ab4b5c65":
+            refused = subprocess.run(check, capture_output=True, text=True, check=False)
+            self.assertIn('line 2: the id "shop" is repeated. Remove line 1', refused.stderr)
+            file.write_text(file.read_text().partition("\n")[2])
+        refused = subprocess.run(check, capture_output=True, text=True, check=False)
+        self.assertRegex(refused.stderr, 'line 3: "shop/" looks like a prefix.* begin a comment with #')
+        file.write_text(file.read_text().replace(" shop/ and others", " # shop/ and others"))
         self.assertEqual([len(allowed) for allowed in rights.values()], [0, 3, 5, 8])
         self.assertEqual(offered.rights(NODE, self.folder, rights), rights)
 

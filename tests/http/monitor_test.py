@@ -266,7 +266,7 @@ class Metrics(unittest.TestCase):
         for path, false_line, true_line in [(cluster.dir / "tokens", tokens, certificates), (folder / "n1.pem", certificates, tokens),
                                             (folder / "peer-ca.pem", certificates, tokens)]:
             good, start = path.read_text(), len(node.log())
-            replace(path, "nonsense\n")
+            replace(path, "nonsense\n" + good * (path.name == "tokens"))  # the metrics need a token
             node.process.send_signal(signal.SIGHUP)
             wait_for(lambda start=start, line=true_line: re.search(f"(?s){line}.*error: a reload has failed", node.log()[start:]))
             self.assertNotIn(false_line, node.log()[start:])
@@ -282,7 +282,7 @@ class Metrics(unittest.TestCase):
         (node,) = self.enterContext(Cluster(["n1"], ["--bootstrap", f"--tokens={folder}/mounted/tokens", "--insecure-network"])).nodes
         node.token = token
         (folder / "mounted").rename(folder / "away")
-        wait_for(lambda: node.metrics()["reload_failed"])
+        wait_for(lambda: "a reload has failed" in node.log())
         (folder / "away").rename(folder / "mounted")
         wait_for(lambda: "were reloaded" in node.log().splitlines()[-1])
         self.assertEqual(node.metrics()["reload_failed"], 0)
@@ -307,8 +307,8 @@ class Metrics(unittest.TestCase):
         for target in "/v1/keys/a", "/v1/changes", "/metrics":
             node.get(target, Authorization=f"Bearer {token}")
         node.get("/v1/keys/a", Authorization="Bearer app.guessed")
-        file.write_text(file.read_text() + 2 * f"unused read {'a' * 64}\n")
-        wait_for(lambda: 'the id "unused" is repeated' in node.log())
+        new_token(file, "unused", "read")
+        wait_for(lambda: "unused" in counts())
         self.assertEqual(counts() | {"test": None}, {"app": 5, "test": None, "unused": 0})
 
     def test_the_duration_of_a_request_includes_its_way_to_the_leader(self):

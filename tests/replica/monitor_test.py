@@ -116,7 +116,7 @@ class AtASidecar(unittest.TestCase):
     def test_health_needs_no_credentials_and_still_notices_a_dead_member(self):
         cluster = self.enterContext(Cluster(["n1", "n2"], one_voter=True, tokens=True))
         (cluster.dir / "token").write_text(cluster.token)
-        sidecar = cluster.replica(cluster.nodes[0], f"--token-file={cluster.dir}/token")
+        sidecar = cluster.replica(cluster.nodes[0], f"--token-file={cluster.dir}/token", "--insecure-network")
         done = client(sidecar, "--json", "health")
         health = json.loads(done.stdout)
         self.assertEqual((done.returncode, health["state"], health["may_stop"]), (0, "available", False))
