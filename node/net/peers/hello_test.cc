@@ -194,25 +194,27 @@ TEST(ReasonToRefuseTest, NodesWithoutALogNeedTheSameBackup) {
   EXPECT_EQ(ReasonToRefuse(n1, n2), "");
 }
 
-TEST(HelloTest, AHandshakeFromAnEarlierReleaseParsesWithoutTheNewerFields) {
-  Hello hello = HelloOf("n1", 17);
-  hello.backup = 7;
-  hello.loads_in_place = true;
-  hello.replaces = ClusterId(9);
-  hello.cleared = false;
-  std::string bytes = BytesOf(hello);
-  const auto cut = [&](int count) {
-    bytes.resize(bytes.size() - count);
-    bytes[8] = static_cast<char>(bytes[8] - count);  // the lowest byte of the length
-    return (**ParseHello(bytes)).hello;
-  };
-  EXPECT_EQ(cut(0), hello);
-  hello.replaces = {};
-  hello.cleared = true;  // or a member of release 0.12 could not clear a fenced node
-  EXPECT_EQ(cut(5), hello);
-  hello.loads_in_place = false;
-  EXPECT_EQ(cut(1), hello);
-  EXPECT_EQ(cut(8), HelloOf("n1", 17));
+TEST(ReasonToRefuseTest, TellsANodeWithAShortHelloWhichReleaseComesFirst) {
+  // Releases before 0.13 omit the last two, three or four fields.
+  for (const int missing : {5, 6, 14}) {
+    std::string bytes = BytesOf(HelloOf("n2", 2));
+    bytes.resize(bytes.size() - missing);
+    bytes[8] = static_cast<char>(bytes[8] - missing);  // the lowest byte of the length
+    const auto parsed = ParseHello(bytes);
+    ASSERT_TRUE(parsed.ok() && *parsed) << parsed.status();
+    EXPECT_THAT(ReasonToRefuse(HelloOf("n1", 1), (**parsed).hello),
+                HasSubstr("n2 runs a release that is too old for n1: upgrade all nodes to 0.15"));
+  }
+}
+
+TEST(ReasonToRefuseTest, TellsANodeWithOldFramesWhichReleaseComesFirst) {
+  Hello n1 = HelloOf("n1", 1);
+  n1.versions = {4, 4};
+  Hello n2 = HelloOf("n2", 2);
+  n2.versions = {1, 3};
+  EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("upgrade all nodes to 0.15 first"));
+  n2.versions = {1, 4};
+  EXPECT_EQ(ReasonToRefuse(n1, n2), "");
 }
 
 TEST(CommonVersionTest, IsTheHighestThatBothSupport) {
