@@ -208,15 +208,6 @@ TEST_F(SnapshotFormat, AnotherFormatIsNoDamage) {
                    kFormatVersion, ". Start the program that wrote it"));
 }
 
-// During an upgrade, nodes of release 3293cd5b are sent these files.
-TEST_F(SnapshotFormat, IsTheOldestAsLongAsTheLevelIs) {
-  raft::Snapshot snapshot = SnapshotOf(7, 3);
-  EXPECT_EQ(EncodeSnapshotHeader(snapshot)[8], 8);
-  snapshot.configuration.level = raft::Level(2);
-  EXPECT_EQ(EncodeSnapshotHeader(snapshot)[8], 9);
-  EXPECT_TRUE(DecodeSnapshotHeader(EncodeSnapshotHeader(snapshot)).ok());
-}
-
 TEST_F(SnapshotFormat, AFullDiskIsSaidToBeFull) {
   files_.set_capacity(files_.used_bytes() + 100'000);
   absl::StatusOr<SnapshotWriter> writer = SnapshotWriter::Create(&files_, kPath, SnapshotOf(7, 3));

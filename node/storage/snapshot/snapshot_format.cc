@@ -63,7 +63,7 @@ std::string EncodeSnapshotHeader(const raft::Snapshot& snapshot) {
   TM_ASSERT(snapshot.last_included.index && snapshot.last_included.term);
   TM_ASSERT(!snapshot.configuration.members.empty());
   std::string header(kMagic);
-  AppendInteger(FormatOf(snapshot.configuration), &header);
+  AppendInteger(kFormatVersion, &header);
   header.append(kContentsAt - kContentsBytesAt, '\0');
   wire::AppendRecord(ToEntry(snapshot), &header);
   const size_t contents_bytes = header.size() - kContentsAt;

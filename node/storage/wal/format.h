@@ -15,17 +15,12 @@ namespace tidemark::storage {
 // The format version of the identity file, log and snapshots. Increment it when any of them
 // changes.
 inline constexpr uint32_t kFormatVersion = 9;
-// The oldest format version that can be read without conversion. Files are written in this version
-// unless they need a newer feature, so that an older release can still read them.
+// The oldest format version that can be read without conversion. The identity file and the log have
+// not changed since, and are still written in this version.
 inline constexpr uint32_t kOldestFormat = 8;
 
 constexpr bool ReadsFormat(uint32_t version) {
   return version >= kOldestFormat && version <= kFormatVersion;
-}
-
-// Returns the format version in which a snapshot with this configuration is written.
-inline uint32_t FormatOf(const raft::Configuration& configuration) {
-  return configuration.level <= raft::kFirstLevel ? kOldestFormat : kFormatVersion;
 }
 
 // The old format version that `node upgrade` can convert (node/upgrade). It writes the new
