@@ -382,8 +382,20 @@ class Recovery(Deployment):
         self.nodes["n1"].type(inline("recover#moving-a-directory-away", "systemctl"))
         self.await_health()
 
+    def force_beside_running_nodes(self):
+        """The force is refused, and the recipe does not leave it armed for the next start."""
+        host = self.nodes["n1"]
+        said = host.type(block("recover#a-new-cluster-from-one-survivor", "check"))
+        old_id = re.search(r"cluster (\w+), last entry", said)[1]
+        host.type(filled(block("recover#a-new-cluster-from-one-survivor", "OLD_ID"), {"OLD_ID": old_id}))
+        self.await_output(host, inline("recover#a-new-cluster-from-one-survivor", "journalctl"), "of the old cluster still runs")
+        host.type("test ! -e /run/tidemark.env")
+        host.type(inline("install#the-service", "restart"))
+        self.await_health()
+
     def begin_again_from_one_survivor(self):
         """One of the two nodes that are left has each acknowledged write, so the page's choice loses none."""
+        self.force_beside_running_nodes()
         self.nodes.pop("n3").power_off()
         last_entries = {}
         for node, host in self.nodes.items():
@@ -404,9 +416,6 @@ class Recovery(Deployment):
             self.own.type(filled(block("recover#a-new-cluster-from-one-survivor", "members add"),
                                  {"10.0.0.1": self.nodes[survivor].address, "n2 10.0.0.2": f"{node} {self.nodes[node].address}"}))
         self.await_health()
-        self.nodes[survivor].type(filled(block("recover#a-new-cluster-from-one-survivor", "OLD_ID"), {"OLD_ID": old_id}))
-        self.await_output(self.nodes[survivor], inline("recover#a-new-cluster-from-one-survivor", "journalctl"),
-                          f"While the flag is set, nodes of cluster {old_id} that return")
         for node in survivor, other:
             self.await_health()
             self.nodes[node].type(inline("install#the-service", "restart"))

@@ -5,8 +5,8 @@ node/net/peers/links/fence_test.cc has the orders in which their hellos may arri
 
 import contextlib
 import json
+import os
 import re
-import signal
 import socket
 import unittest
 
@@ -124,7 +124,7 @@ class Successor(Deployment):
         stream = self.enterContext(contextlib.closing(n1.web.connect()))
         stream.request("GET", "/v1/changes?key=x", headers={"Accept": "text/event-stream"})
         wait_for(lambda: n1.metrics()["open_requests"] == len(waiting) + 1)
-        self.start(n3, f"--force-new-cluster={self.old}")
+        self.start(n3)
         events = stream.getresponse().read().decode()
         self.assert_refusal(json.loads(events.partition("event: problem\ndata: ")[2]), new)
         connection.shutdown(socket.SHUT_WR)
@@ -154,12 +154,29 @@ class Successor(Deployment):
         health = self.health(self.nodes)
         self.assertEqual(health.count(f"it is fenced by the new cluster {new}"), 2, health)
         self.assertIn(f"--join={new}", health)
-        self.assertIn(f"stop the nodes of cluster {new} and then restart those of cluster {self.old}", health)
+        self.assertRegex(health, f"stop the nodes of cluster {new} and then restart .* of cluster {self.old}")
         self.assertNotIn("do not stop", health)
         for node in n1, n2:
             node.kill()
             self.start(node)
         self.assertEqual(self.write_at_each([n1, n2]), self.old)
+
+    def test_a_survivor_that_keeps_its_flag_restarts_beside_old_nodes(self):
+        n1, _, n3 = self.nodes
+        new = self.lose_two_and_let_them_return()
+        self.assertEqual(self.force(n3), new)
+        self.assert_fenced(n1, new)
+
+    def test_a_second_force_fences_the_nodes_of_the_first_cluster_too(self):
+        n1, n2, n3 = self.nodes
+        n1.kill()
+        n2.kill()
+        second = self.force(n3)
+        n3.kill()
+        self.start(n3, f"--force-new-cluster={second}")
+        third = self.write_at_each([n3])
+        self.return_fenced(n1)
+        self.assert_fenced(n1, third)
 
     def test_health_names_both_clusters_whichever_endpoint_comes_first(self):
         n1, n2, n3 = self.nodes
@@ -173,35 +190,52 @@ class Successor(Deployment):
 
 
 class Mistake(Deployment):
-    def test_a_cluster_outlives_a_forced_member_while_the_others_restart_in_turn(self):
-        n1, n2, n3 = self.nodes
-        new = self.force(n3)
-        for node, other in [(n1, n2), (n2, n1)] * 2:
-            self.restart_until_logged(node, f"connected to {other.name}")
-        self.assertEqual(self.write_at_each([n1, n2]), self.old)
-        # n2 is no endpoint, and only the second one knows it.
-        wait_for(lambda: all(part in self.health([n3, n1]) for part in (f"{self.old} (n1, n2)", f"{new} (n3)")))
+    def assert_force_is_refused(self, node, running):
+        node.kill()
+        before = sorted(os.listdir(self.stack.dir / "data" / node.name / node.name))
+        said = run(NODE, "serve", "--id", node.name, "--data-dir", self.stack.dir / "data" / node.name,
+                   "--cluster", loopback.members(self.nodes), "--client-listen", node.client, "--peer-listen", node.peer,
+                   f"--force-new-cluster={self.old}", status=3).stderr
+        self.assertRegex(said, f"no new cluster was forced, because ({running}) of the old cluster still runs")
+        after = os.listdir(self.stack.dir / "data" / node.name / node.name)
+        self.assertEqual([name for name in after if name.startswith(("replaced", "snapshot")) and name not in before], [])
 
-    def test_a_fenced_node_serves_again_once_a_healthy_member_has_cleared_it(self):
-        n1, n2, n3 = self.nodes
-        new = self.force(n3)
-        n2.process.send_signal(signal.SIGSTOP)
-        self.return_fenced(n1)
-        self.assert_fenced(n1, new)
-        n2.process.send_signal(signal.SIGCONT)
-        self.assertEqual(self.write_at_each([n1, n2]), self.old)
-        wait_for(n1.is_ready)
+    def test_a_force_beside_a_working_cluster_is_refused_and_changes_nothing(self):
+        n3 = self.nodes[2]
+        self.assert_force_is_refused(n3, "n1|n2")
+        self.start(n3)
+        self.assertEqual(self.write_at_each(self.nodes), self.old)
 
-    def test_the_only_voter_is_never_fenced(self):
+    def test_a_force_is_refused_even_if_the_node_that_answers_has_no_leader(self):
         n1, n2, n3 = self.nodes
-        for node in n2, n3:
-            run(CLIENT, "--connect", n1.client, "--timeout-ms=100000", "members", "demote", node.name, "--wait")
-        n2.kill()  # it would clear n1
+        n1.kill()
+        self.assert_force_is_refused(n3, "n2")
+        wait_for(lambda: "n3 was started with --force-new-cluster, and only checks" in n2.log())
+
+    def test_an_empty_node_prevents_no_force(self):
+        n1, n2, n3 = self.nodes
+        for node in self.nodes:
+            node.kill()
+        self.start(n1, folder="empty")
+        self.assertNotEqual(self.force(n3), self.old)
+        self.assertNotIn("is fenced", n1.log() + n2.log())
+
+    def test_the_way_back_loses_no_write_of_the_old_cluster(self):
+        n1, n2, n3 = self.nodes
+        n3.kill()
+        decided(n1, type="write", key="only-old", value=1)
+        n1.kill()
+        n2.kill()
         self.force(n3)
-        for _ in range(3):
-            self.restart_until_logged(n1, "n3 is in cluster")
-            self.assertEqual(self.write_at_each([n1]), self.old)
-        self.assertNotIn("is fenced", n1.log())
+        self.return_fenced(n1)
+        self.return_fenced(n2)
+        n3.kill()
+        for node in n1, n2:
+            node.kill()
+            self.start(node)
+        self.start(n3, folder="empty")
+        self.assertEqual(self.write_at_each(self.nodes), self.old)
+        self.assertEqual(decided(n3, type="read", key="only-old")["value"], 1)
 
 
 class Restore(Deployment):

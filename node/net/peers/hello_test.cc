@@ -53,6 +53,13 @@ TEST(HelloTest, IsParsedAsItWasWritten) {
   EXPECT_EQ((**parsed).bytes, bytes.size());
 }
 
+// Release 0.15 reads the last byte as "my cluster has had a leader", which would end its fence.
+TEST(HelloTest, EndsWithTheReplacedClusterAndAZero) {
+  Hello hello = HelloOf("n1", 17);
+  hello.replaces = ClusterId(0x04030201);
+  EXPECT_THAT(BytesOf(hello), ::testing::EndsWith(std::string("\1\2\3\4\0", 5)));
+}
+
 TEST(HelloTest, LeavesOutMembersThatDoNotFit) {
   Hello hello = HelloOf("n1", 17);
   for (const char* const node : {"a", "b", "c"}) hello.members[node] = std::string(10'000, 'x');

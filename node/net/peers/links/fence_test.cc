@@ -50,39 +50,17 @@ class Deployment {
         random_(seed) {}
 
   void Start(int number) { Launch(number, old_, OptionsAmong(voters_)); }
-  void Force() {
+  // Without its flag, the forced node names the replaced cluster only in its answers.
+  void Force(bool has_flag) {
     LinkOptions options = OptionsAmong(voters_);
-    options.hello.replaces = kReplaced;
+    if (has_flag) options.hello.replaces = kReplaced;
+    options.replaced = {kReplaced};
     Launch(voters_, new_, std::move(options));
-    ShowLeader(voters_);
-  }
-  // Starts a node whose log has the removal of the voter `removed`.
-  void StartAfterRemoval(int number, int removed) {
-    reduced_ = old_;
-    reduced_.members.erase(reduced_.members.begin() + removed - 1);
-    reduced_.removed = {{Voter(removed)}};
-    Launch(number, reduced_, OptionsAmong(voters_));
-  }
-  // The node learns that it was removed.
-  void TellRemoved(int number) {
-    Running& node = At(number);
-    node.view.removed = true;
-    node.links->Update(now_, node.view);
-    // Let the node's last calls arrive, which it made as a member.
-    RunUntil([] { return false; });
   }
   void Kill(int number) {
     const auto killed = running_.extract(NameOfVoter(number));
     if (killed.empty()) return;
     for (const auto& [id, other] : killed.mapped()->sockets) PostClose(other);
-  }
-  // The node has a leader for one step.
-  void ShowLeader(int number) {
-    Running& node = At(number);
-    for (const bool has_leader : {true, false}) {
-      node.view.has_leader = has_leader;
-      node.links->Update(now_, node.view);
-    }
   }
 
   // Delivers any one thing that is under way, or lets time pass.
@@ -169,14 +147,14 @@ class Deployment {
     const auto found = running_.find(call.address.host);
     if (found == running_.end()) return PostClose(caller);
     Running& callee = *found->second;
-    successor_was_heard_ |= call.hello.cluster == kSuccessor;
+    successor_was_heard_ |= call.hello.replaces == kReplaced;
     const Greeting greeting = callee.links->Greeted(now_, call.hello);
     if (greeting.id) callee.sockets[greeting.id] = caller;
     const End accepted{found->first, callee.view.boot_id, greeting.id};
     pending_.emplace_back([this, caller, accepted, answer = greeting.answer] {
       if (!IsOpen(caller)) return PostClose(accepted);
       Find(caller)->sockets[caller.id] = accepted;
-      successor_was_heard_ |= answer.cluster == kSuccessor;
+      successor_was_heard_ |= answer.replaces == kReplaced;
       Find(caller)->links->Answered(now_, caller.id, answer);
       if (!IsOpen(accepted)) PostClose(caller);
     });
@@ -192,7 +170,6 @@ class Deployment {
   const int voters_;
   const raft::Configuration old_;
   const raft::Configuration new_;
-  raft::Configuration reduced_;
   Random random_;
   Time now_;
   uint64_t boots_ = 0;
@@ -201,23 +178,20 @@ class Deployment {
   bool successor_was_heard_ = false;
 };
 
-// Nobody is elected between the restarts, as if each one came before the election had ended.
-TEST(FenceTest, AMistakenForceDoesNotSeparateMembersThatRestartInTurn) {
+TEST(FenceTest, OldNodesThatWorkTogetherAreAllFencedOnceTheyReachTheSuccessor) {
   for (uint64_t seed = 1; seed <= kFenceSeeds; ++seed) {
     const int voters = seed % 2 == 0 ? 3 : 5;
-    const int left = voters - 1;
     Deployment all(voters, seed);
-    for (int i = 1; i <= left; ++i) all.Start(i);
-    for (int i = 1; i <= left; ++i) all.ShowLeader(i);
-    all.Force();
-    for (int restarts = 0; restarts < 3 * left; ++restarts) {
-      const int restarted = all.Draw(1, left);
-      all.Start(restarted);
-      ASSERT_TRUE(all.RunUntil([&] { return all.Partners(restarted) > 1; })) << "seed " << seed;
+    for (int i = 1; i < voters; ++i) all.Start(i);
+    ASSERT_TRUE(all.RunUntil([&] { return all.Partners(1) == voters - 1; })) << "seed " << seed;
+    all.Force(/*has_flag=*/seed % 4 < 2);
+    for (int i = 1; i < voters; ++i) {
+      ASSERT_TRUE(all.RunUntil([&] { return all.IsFenced(i); })) << "seed " << seed;
     }
-    for (int i = 1; i <= left; ++i) {
-      ASSERT_TRUE(all.RunUntil([&] { return all.Partners(i) == left; })) << "seed " << seed;
-    }
+    all.Kill(voters);
+    all.Start(1);
+    ASSERT_FALSE(all.RunUntil([&] { return all.Partners(1) > 1 || !all.IsFenced(2); }))
+        << "seed " << seed;
   }
 }
 
@@ -229,7 +203,7 @@ TEST(FenceTest, OldNodesFindNoMajorityOnceOneHasHeardTheSuccessor) {
     Deployment all(voters, seed);
     const int forced_before = all.Draw(1, majority);
     for (int i = 1; i <= majority; ++i) {
-      if (i == forced_before) all.Force();
+      if (i == forced_before) all.Force(/*has_flag=*/seed % 4 < 2);
       all.Start(i);
       for (int steps = all.Draw(0, 30); steps > 0; --steps) all.Step();
     }
@@ -244,57 +218,19 @@ TEST(FenceTest, OldNodesFindNoMajorityOnceOneHasHeardTheSuccessor) {
   }
 }
 
-TEST(FenceTest, AMemberThatIsClearedLaterClearsTheFencedOnes) {
-  for (uint64_t seed = 1; seed <= kFenceSeeds; ++seed) {
-    Deployment all(/*voters=*/5, seed);
-    all.Force();
-    for (int i = 1; i <= 3; ++i) all.Start(i);
-    all.RunUntil([] { return false; });
-    ASSERT_EQ(all.Partners(1), 1) << "seed " << seed;
-    // n4 is gone again as soon as it has cleared n1.
-    all.Start(4);
-    all.ShowLeader(4);
-    ASSERT_TRUE(all.RunUntil([&] { return all.Reaches(1, 4); })) << "seed " << seed;
-    all.Kill(4);
-    ASSERT_TRUE(all.RunUntil([&] { return all.Partners(2) == 3; })) << "seed " << seed;
-  }
-}
-
-// n4 had a leader, and keeps running after its removal. n1 returns after n5 was forced.
-TEST(FenceTest, ARemovedNodeClearsNobodyIfEitherSideKnowsOfTheRemoval) {
-  for (uint64_t seed = 1; seed <= kFenceSeeds; ++seed) {
-    const bool sender_knows = seed % 2 == 1;
-    const bool receiver_knows = seed / 2 % 2 == 1;
-    Deployment all(/*voters=*/5, seed);
-    all.Start(4);
-    all.ShowLeader(4);
-    if (sender_knows) all.TellRemoved(4);
-    all.Force();
-    if (receiver_knows) {
-      all.StartAfterRemoval(1, /*removed=*/4);
-    } else {
-      all.Start(1);
-    }
-    all.RunUntil([] { return false; });
-    ASSERT_EQ(all.IsFenced(1), sender_knows || receiver_knows) << "seed " << seed;
-  }
-}
-
-// n1 has missed the removal of n4, and n5 was forced by mistake.
-TEST(FenceTest, AHealthyMemberClearsANodeThatARemovedNodeHasLeftFenced) {
-  for (uint64_t seed = 1; seed <= kFenceSeeds; ++seed) {
-    Deployment all(/*voters=*/5, seed);
-    all.Start(4);
-    all.ShowLeader(4);
-    all.TellRemoved(4);
-    all.Force();
-    all.Start(1);
-    ASSERT_TRUE(all.RunUntil([&] { return all.IsFenced(1); })) << "seed " << seed;
-    all.StartAfterRemoval(2, /*removed=*/4);
-    all.ShowLeader(2);
-    ASSERT_TRUE(all.RunUntil([&] { return all.Reaches(1, 2) && all.Reaches(2, 1); }))
-        << "seed " << seed;
-  }
+// Production has replaced n3 by another machine, and a copy of n3's directory was forced in a
+// drill.
+TEST(FenceTest, AForcedNodeWithoutItsFlagNamesTheReplacedClusterInNoCall) {
+  const raft::Configuration configuration = ConfigurationOf(kSuccessor, 3, 3);
+  LinkOptions options = OptionsAmong(3);
+  options.replaced = {kReplaced};
+  Links links(std::move(options), Time(), /*seed=*/1);
+  links.Update(Time(), {.node = Voter(3),
+                        .boot_id = raft::BootId(1),
+                        .cluster = kSuccessor,
+                        .configuration = &configuration});
+  ASSERT_EQ(links.output()->calls.size(), 2u);
+  for (const Call& call : links.output()->calls) EXPECT_FALSE(call.hello.replaces);
 }
 
 // n1 of the old cluster has just started. The test plays n2 and n3.
@@ -304,15 +240,14 @@ class FenceOfOneNodeTest : public ::testing::Test {
     links_.Update(now_, view_);
     calls_ = std::exchange(links_.output()->calls, {});
   }
-  static Hello HelloOfVoter(int number, ClusterId cluster, bool cleared) {
+  static Hello HelloOfVoter(int number, ClusterId cluster) {
     return {.node = Voter(number),
             .boot_id = raft::BootId(1),
             .cluster = cluster,
-            .level = raft::kFirstLevel,
-            .cleared = cleared};
+            .level = raft::kFirstLevel};
   }
   static Hello Successor() {
-    Hello hello = HelloOfVoter(3, kSuccessor, /*cleared=*/true);
+    Hello hello = HelloOfVoter(3, kSuccessor);
     hello.replaces = kReplaced;
     return hello;
   }
@@ -336,11 +271,11 @@ class FenceOfOneNodeTest : public ::testing::Test {
 TEST_F(FenceOfOneNodeTest, TheLogNamesTheSuccessorAndTheWaysOut) {
   Start();
   links_.Greeted(now_, Successor());
-  EXPECT_THAT(Logged(),
-              ::testing::AllOf(::testing::HasSubstr("n3 has forced the new cluster "
-                                                    "000004e3 in place of 0000001d"),
-                               ::testing::HasSubstr("--join=000004e3"),
-                               ::testing::HasSubstr("restart those of cluster 0000001d")));
+  EXPECT_THAT(Logged(), ::testing::AllOf(
+                            ::testing::HasSubstr("n3 has forced the new cluster "
+                                                 "000004e3 in place of 0000001d"),
+                            ::testing::HasSubstr("--join=000004e3"),
+                            ::testing::HasSubstr("restart all fenced nodes of cluster 0000001d")));
 }
 
 TEST_F(FenceOfOneNodeTest, TheSuccessorsRefusalOfACallFencesToo) {
@@ -351,18 +286,11 @@ TEST_F(FenceOfOneNodeTest, TheSuccessorsRefusalOfACallFencesToo) {
   EXPECT_TRUE(IsFenced());
 }
 
-TEST_F(FenceOfOneNodeTest, AHelloThatDoesNotFitItsCertificateNeitherFencesNorClears) {
+TEST_F(FenceOfOneNodeTest, AHelloThatDoesNotFitItsCertificateDoesNotFence) {
   Start();
-  const auto hear = [&](Hello hello, const Call& call) {
-    links_.Greeted(now_, hello, "wrong certificate");
-    hello.refusal = "no";
-    links_.Answered(now_, call.id, hello, "wrong certificate");
-  };
-  hear(Successor(), calls_.at(1));
+  links_.Greeted(now_, Successor(), "wrong certificate");
+  links_.Answered(now_, calls_.at(1).id, Successor(), "wrong certificate");
   EXPECT_FALSE(IsFenced());
-  links_.Greeted(now_, Successor());
-  hear(HelloOfVoter(2, kReplaced, /*cleared=*/true), calls_.at(0));
-  EXPECT_TRUE(IsFenced());
 }
 
 TEST_F(FenceOfOneNodeTest, ARestoredClusterAndTheSuccessorOfAnotherOneFenceNobody) {
@@ -375,52 +303,25 @@ TEST_F(FenceOfOneNodeTest, ARestoredClusterAndTheSuccessorOfAnotherOneFenceNobod
   }
 }
 
-TEST_F(FenceOfOneNodeTest, OnlyAClearedMemberOfItsOwnClusterClearsIt) {
-  const Member removed{"n4", Incarnation(4)};
-  configuration_.removed = {{removed}};
+TEST_F(FenceOfOneNodeTest, NeitherACallNorAnAnswerOfAMemberEndsTheFence) {
   Start();
   links_.Greeted(now_, Successor());
-  Hello empty = HelloOfVoter(2, kReplaced, /*cleared=*/true);
-  empty.level = {};
-  for (const Hello& hello : {HelloOfVoter(2, kReplaced, /*cleared=*/false),
-                             HelloOfVoter(2, kSuccessor, /*cleared=*/true),
-                             HelloOfVoter(4, kReplaced, /*cleared=*/true), empty}) {
-    EXPECT_FALSE(links_.Greeted(now_, hello).id);
-    EXPECT_TRUE(IsFenced());
-  }
-  const Greeting greeting = links_.Greeted(now_, HelloOfVoter(2, kReplaced, /*cleared=*/true));
-  EXPECT_TRUE(greeting.id);
-  EXPECT_TRUE(greeting.answer.cleared);
-  EXPECT_THAT(Logged(), ::testing::HasSubstr("n1 is no longer fenced"));
-}
-
-TEST_F(FenceOfOneNodeTest, ACallThatBeganBeforeTheFenceCanClearItAndBecomeALink) {
-  Start();
-  links_.Greeted(now_, Successor());
-  links_.Answered(now_, calls_.at(0).id, HelloOfVoter(2, kReplaced, /*cleared=*/true));
-  EXPECT_TRUE(links_.RouteOf({{Voter(1), Voter(2), {}}, raft::Body(raft::RequestVote{})}));
-}
-
-TEST_F(FenceOfOneNodeTest, AVoteThatWasUnderWayDoesNotClearIt) {
-  Start();
-  links_.Greeted(now_, Successor());
-  view_.has_leader = true;
-  links_.Update(now_, view_);
-  const Greeting greeting = links_.Greeted(now_, HelloOfVoter(2, kReplaced, /*cleared=*/false));
-  EXPECT_FALSE(greeting.id);
-  EXPECT_FALSE(greeting.answer.cleared);
-}
-
-TEST_F(FenceOfOneNodeTest, BeingClearedBreaksNoConnection) {
-  Start();
-  const Hello n2 = HelloOfVoter(2, kReplaced, /*cleared=*/false);
-  links_.Greeted(now_, n2);
+  const Hello n2 = HelloOfVoter(2, kReplaced);
+  EXPECT_FALSE(links_.Greeted(now_, n2).id);
   links_.Answered(now_, calls_.at(0).id, n2);
-  view_.has_leader = true;
-  links_.Update(now_, view_);
-  links_.Greeted(now_, Successor());
+  EXPECT_FALSE(links_.RouteOf({{Voter(1), Voter(2), {}}, raft::Body(raft::RequestVote{})}));
+  EXPECT_TRUE(IsFenced());
+}
+
+TEST_F(FenceOfOneNodeTest, TheCallBeforeAForceIsRefusedWithTheClusterAndChangesNothing) {
+  Start();
+  const Greeting greeting = links_.Greeted(now_, {.versions = kVersionsOfProbe, .node = {"n3"}});
+  EXPECT_FALSE(greeting.id);
+  EXPECT_THAT(greeting.answer.refusal, ::testing::HasSubstr("--force-new-cluster"));
+  EXPECT_EQ(greeting.answer.cluster, kReplaced);
+  EXPECT_TRUE(greeting.answer.level);
+  EXPECT_TRUE(links_.output()->empty());
   EXPECT_FALSE(IsFenced());
-  EXPECT_THAT(links_.output()->ends, ::testing::IsEmpty());
 }
 
 TEST_F(FenceOfOneNodeTest, ANodeWithoutDataIsNotFenced) {
