@@ -4,16 +4,13 @@
 
 #include "absl/status/status.h"
 #include "common/base/concat.h"
+#include "node/backup/first_snapshot.h"
 #include "node/kv/history.h"
 #include "node/raft/terms.h"
 #include "node/storage/snapshot/snapshot_load.h"
 
 namespace tidemark::backup {
 namespace {
-
-// The highest restorable index. The new cluster's indexes must stay exact as JSON numbers, because
-// clients send them back.
-constexpr protocol::LogIndex kHighestIndex = protocol::LogIndex{1} << 52;
 
 // Returns why the backup cannot be restored, or null.
 const char* RefusalReason(const Backup& backup) {

@@ -51,10 +51,13 @@ absl::StatusOr<std::optional<Restored>> FindRestored(storage::FileSystem* files,
 // Removes the restored backup, if any. Called once the node has a cluster's data.
 absl::Status RemoveRestored(storage::FileSystem* files, const std::string& node_dir);
 
-// Installs a new cluster's first snapshot: the backup in `node_dir`, with the configuration entry
-// `first` applied. Without a backup, `first` would be the first log entry.
-absl::Status InstallFirstSnapshot(storage::FileSystem* files, const std::string& node_dir,
-                                  const raft::Entry& first, storage::SnapshotStore* snapshots);
+// Installs a new cluster's first snapshot: the backup in `node_dir`, without the keys that have
+// expired by `now_us` (storage::WallClock), and with the configuration entry `first` applied.
+// Without a backup, `first` would be the first log entry. Returns a notice about the keys with a
+// lifetime, or an empty string if there were none.
+absl::StatusOr<std::string> FoundFromRestored(storage::FileSystem* files,
+                                              const std::string& node_dir, const raft::Entry& first,
+                                              uint64_t now_us, storage::SnapshotStore* snapshots);
 
 }  // namespace tidemark::backup
 

@@ -70,6 +70,10 @@ int RunExport(storage::FileSystem* file_system, const SeekableInput& input,
   } else if (counts->skipped > 0) {
     Warn(Concat("skipped ", counts->skipped,
                 counts->skipped == 1 ? " key that expires" : " keys that expire"));
+  } else if (counts->expired > 0) {
+    Warn(Concat("skipped ", counts->expired,
+                counts->expired == 1 ? " key that has" : " keys that have",
+                " expired since the backup"));
   } else if (counts->printed == 0) {
     Warn(Concat("the backup has no keys", options.prefix.empty() ? "" : " that begin with ",
                 options.prefix));
@@ -110,8 +114,9 @@ Commands::Commands(CLI::App* app)
         return std::string(prefix.empty() ? "it is empty: for all keys, leave the flag out" : "");
       });
   dump_
-      ->add_flag("--skip-expiring", export_options_.skip_expiring,
-                 "with --export: leave out the keys that expire, such as logins and locks")
+      ->add_flag(
+          "--skip-expiring", export_options_.skip_expiring,
+          "with --export: leave out all keys with a lifetime, also those that have time left")
       ->needs("--export");
 }
 

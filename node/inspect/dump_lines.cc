@@ -66,14 +66,6 @@ std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_from) {
   });
 }
 
-std::string ExportLine(const kv::KeyPart& key, uint64_t clock_ms) {
-  kv::KeyPart exported{key.key, key.value, {.ttl_ms = key.version.ttl_ms}};
-  if (key.version.deadline_ms != 0) {
-    exported.version.ttl_ms = std::max(key.version.deadline_ms, clock_ms + 1) - clock_ms;
-  }
-  return KeyLine(exported, /*versions_from=*/0);
-}
-
 std::string RecordLine(std::string_view file, uint64_t offset, bool in_snapshot,
                        const server::Record& record) {
   return Line([&](ObjectWriter* object) {

@@ -21,9 +21,6 @@ std::string SnapshotLine(std::string_view file, const raft::Snapshot& snapshot,
 // Formats one key. `versions_from` is the index from which the state tracks key versions, or 0 if
 // it tracks none.
 std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_from);
-// Formats a key as the client's `export` does. `clock_ms` is the snapshot's clock, from which the
-// remaining TTL is computed.
-std::string ExportLine(const kv::KeyPart& key, uint64_t clock_ms);
 // Formats one log record. `in_snapshot` is true for an entry that the snapshot also contains.
 std::string RecordLine(std::string_view file, uint64_t offset, bool in_snapshot,
                        const server::Record& record);

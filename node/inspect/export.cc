@@ -1,5 +1,7 @@
 #include "node/inspect/export.h"
 
+#include <algorithm>
+#include <optional>
 #include <variant>
 
 #include "common/base/concat.h"
@@ -27,6 +29,16 @@ absl::StatusOr<std::string> BackupAt(const storage::FileSystem& file_system,
       path, " is neither"));
 }
 
+// Returns the lifetime that a key has left `age_ms` after a snapshot whose clock shows `clock_ms`,
+// or nullopt if the key does not expire.
+std::optional<uint64_t> RemainingMs(const kv::KeyVersion& version, uint64_t clock_ms,
+                                    uint64_t age_ms) {
+  if (!version.expires()) return std::nullopt;
+  const uint64_t deadline_ms =
+      version.deadline_ms != 0 ? version.deadline_ms : clock_ms + version.ttl_ms;
+  return deadline_ms - std::min(deadline_ms, clock_ms + age_ms);
+}
+
 }  // namespace
 
 absl::StatusOr<ExportCounts> ExportBackup(storage::FileSystem* file_system, const std::string& path,
@@ -37,6 +49,9 @@ absl::StatusOr<ExportCounts> ExportBackup(storage::FileSystem* file_system, cons
   const auto ignore = [](const kv::StatePart&) { return absl::OkStatus(); };
   absl::Status status = storage::ReadSnapshotParts(file_system, *file, ignore).status();
   if (!status.ok()) return status;
+  const absl::StatusOr<storage::SnapshotTime> taken = storage::ReadSnapshotTime(file_system, *file);
+  if (!taken.ok()) return taken.status();
+  const uint64_t age_ms = taken->AgeMs(options.wall_clock()).value_or(0);
   std::string beginning;  // the prefix as a JSON string, without the closing quote
   if (!options.prefix.empty()) {
     json::AppendQuoted(options.prefix, &beginning);
@@ -49,11 +64,14 @@ absl::StatusOr<ExportCounts> ExportBackup(storage::FileSystem* file_system, cons
     if (head != nullptr && head->versions) clock_ms = head->versions->clock_ms;
     const auto* const key = std::get_if<kv::KeyPart>(&part);
     if (key == nullptr || !key->key.starts_with(beginning)) return absl::OkStatus();
-    if (options.skip_expiring && key->version.expires()) {
+    const std::optional<uint64_t> ttl_ms = RemainingMs(key->version, clock_ms, age_ms);
+    if (options.skip_expiring && ttl_ms) {
       ++counts.skipped;
+    } else if (ttl_ms == 0) {
+      ++counts.expired;
     } else {
       ++counts.printed;
-      print(ExportLine(*key, clock_ms));
+      print(KeyLine({key->key, key->value, {.ttl_ms = ttl_ms.value_or(0)}}, /*versions_from=*/0));
     }
     return absl::OkStatus();
   };

@@ -9,17 +9,20 @@
 
 #include "absl/status/statusor.h"
 #include "node/storage/files/file_system.h"
+#include "node/storage/snapshot/wall_clock.h"
 
 namespace tidemark::inspect {
 
 struct ExportOptions {
   std::string prefix;  // empty: all keys
   bool skip_expiring = false;
+  storage::WallClock wall_clock = storage::SystemWallClock;
 };
 
 struct ExportCounts {
   uint64_t printed = 0;
   uint64_t skipped = 0;  // keys left out because they have a TTL
+  uint64_t expired = 0;  // keys left out because their TTL has run out since the backup
 };
 
 // Prints the keys of the backup at `path`, which is a file or a freshly restored node directory.

@@ -11,6 +11,18 @@ using protocol::LogIndex;
 using protocol::Session;
 using protocol::Verdict;
 
+namespace {
+
+// Whether `index` is one of the first skipped indexes, to which Inherit maps a parent's lost
+// tokens. Judge refuses only these, because nodes of all releases must apply a write alike.
+bool FollowsParent(const std::vector<Parent>& parents, LogIndex index) {
+  return std::ranges::any_of(parents, [index](const Parent& parent) {
+    return index > parent.last && index - parent.last <= kSkippedByRestore;
+  });
+}
+
+}  // namespace
+
 History::History(const History* base)
     : base_(base),
       cluster_(base->cluster_),
@@ -31,9 +43,10 @@ void History::AddParent(const Parent& parent) {
   parents_hash_ = HashStep(HashStep(parents_hash_, parent.cluster), parent.last);
 }
 
+// The skipped range ends where the next term begins.
 bool History::Skipped(LogIndex index) const {
-  return std::ranges::any_of(parents(), [index](const Parent& parent) {
-    return index > parent.last && index - parent.last <= kSkippedByRestore;
+  return std::ranges::any_of(parents(), [&](const Parent& parent) {
+    return index > parent.last && RunAt(index) == RunAt(parent.last);
   });
 }
 
@@ -67,7 +80,7 @@ uint32_t History::StampAt(LogIndex index) const {
 Verdict History::Judge(const Session& session, LogIndex end) const {
   if (session.cluster != cluster_) return Verdict::kOtherCluster;
   if (session.index > end) return Verdict::kFromFuture;
-  if (Skipped(session.index)) return Verdict::kLostHistory;
+  if (FollowsParent(parents(), session.index)) return Verdict::kLostHistory;
   const TermRun* run = RunAt(session.index);
   const bool stands = run != nullptr && run->term == session.term && run->stamp == session.stamp;
   return stands ? Verdict::kHolds : Verdict::kLostHistory;

@@ -24,13 +24,13 @@ class MemoryLog final : public LogStore {
 
 }  // namespace
 
-NodeStorage NewMemoryStorage(Incarnation incarnation) {
+NodeStorage NewMemoryStorage(Incarnation incarnation, WallClock wall_clock) {
   NodeStorage storage;
   storage.incarnation = incarnation;
   storage.fresh = true;
   storage.log = std::make_unique<MemoryLog>();
   storage.memory = std::make_unique<MemoryFileSystem>();
-  auto snapshots = OpenSnapshots(storage.memory.get(), "snapshots");
+  auto snapshots = OpenSnapshots(storage.memory.get(), "snapshots", LoadedSnapshot(), wall_clock);
   TM_ASSERT(snapshots.ok());
   storage.snapshots = std::move(snapshots->store);
   return storage;

@@ -83,7 +83,7 @@ absl::Status OpenStores(FileSystem* file_system, LogLocation place, const Option
   // snapshots. If the newest snapshot came from another cluster, the log would still need an older
   // one.
   absl::StatusOr<OpenedSnapshots> snapshots =
-      OpenSnapshots(file_system, place.node_dir, *std::move(newest));
+      OpenSnapshots(file_system, place.node_dir, *std::move(newest), options.wall_clock);
   if (!snapshots.ok()) return snapshots.status();
   Append(std::move(snapshots->notices), &storage->notices);
   place.snapshot_bytes = snapshots->installed_bytes;

@@ -13,6 +13,7 @@
 #include "node/server/records.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/snapshot/snapshot_store.h"
+#include "node/storage/snapshot/wall_clock.h"
 #include "node/storage/wal/log_store.h"
 
 namespace tidemark::storage {
@@ -26,6 +27,7 @@ struct Options {
   uint64_t resident_log_bytes = 0;
   // The memory limit for the watchers' history of changes while entries are applied at startup.
   uint64_t change_history_bytes = uint64_t{16} << 20;
+  WallClock wall_clock = NoWallClock;
 };
 
 struct Owner {
@@ -67,7 +69,7 @@ bool IsOtherCluster(const absl::Status& status);
 
 // Returns storage that lives only in memory, so each start needs a new `incarnation` (id of the
 // node's data). The log stores nothing, so it is never full. Snapshots are files in memory.
-NodeStorage NewMemoryStorage(Incarnation incarnation);
+NodeStorage NewMemoryStorage(Incarnation incarnation, WallClock wall_clock = NoWallClock);
 
 }  // namespace tidemark::storage
 

@@ -387,7 +387,7 @@ class Recovery(Deployment):
         host = self.nodes["n1"]
         said = host.type(block("recover#a-new-cluster-from-one-survivor", "check"))
         old_id = re.search(r"cluster (\w+), last entry", said)[1]
-        host.type(filled(block("recover#a-new-cluster-from-one-survivor", "OLD_ID"), {"OLD_ID": old_id}))
+        host.type(filled(block("recover#a-new-cluster-from-one-survivor", "OLD_ID"), {"OLD_ID": old_id}), status=1)
         self.await_output(host, inline("recover#a-new-cluster-from-one-survivor", "journalctl"), "of the old cluster still runs")
         host.type("test ! -e /run/tidemark.env")
         host.type(inline("install#the-service", "restart"))

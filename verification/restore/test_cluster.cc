@@ -60,6 +60,7 @@ TestCluster::TestCluster(std::vector<NodeId> names, uint64_t seed)
   options_.bootstrap_after = Duration();
   options_.request_timeout = Duration::Millis(2'000);
   options_.raft.limits = kLimits;
+  start_options_ = {.directory = kDataDir, .storage = {4 * kLimits.line}, .compares_backups = true};
   for (const NodeId& name : names_) machines_[name] = std::make_unique<Machine>(this);
 }
 
@@ -82,10 +83,8 @@ absl::Status TestCluster::Restore(const NodeId& name, const std::string& backup)
 absl::Status TestCluster::Start(const NodeId& name) {
   Machine* const machine = machines_.at(name).get();
   TM_ASSERT(machine->node == nullptr);
-  const host::StartOptions options{.directory = kDataDir,
-                                   .storage = {4 * kLimits.line},
-                                   .seed = random_.Next(),
-                                   .compares_backups = true};
+  host::StartOptions options = start_options_;
+  options.seed = random_.Next();
   auto start = std::make_unique<host::NodeStart>(&machine->disk, options,
                                                  storage::Owner{name, names_}, nullptr);
   absl::StatusOr<storage::NodeStorage> opened = start->Open();

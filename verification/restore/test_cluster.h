@@ -36,6 +36,7 @@ class TestCluster {
   const std::vector<NodeId>& names() const { return names_; }
   // Of the nodes that are started from now on.
   server::Options* options() { return &options_; }
+  host::StartOptions* start_options() { return &start_options_; }
   storage::SimulatedFileSystem* disk(const NodeId& name);
   // Null if it does not run.
   const host::LocalNode* node(const NodeId& name);
@@ -75,6 +76,7 @@ class TestCluster {
   const std::vector<NodeId> names_;
   Random random_;
   server::Options options_;
+  host::StartOptions start_options_;
   Time now_;
   std::map<NodeId, std::unique_ptr<Machine>> machines_;
   std::multimap<Time, server::PeerMessage> messages_;

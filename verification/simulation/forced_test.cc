@@ -50,7 +50,9 @@ class Forced : public testing::TestWithParam<uint64_t> {
     return client;
   }
 
-  // Does what storage::ForceNewCluster does to a directory.
+  // Does what storage::ForceNewCluster does to a directory. Releases before 0.16 did no more, so
+  // logs like this one are in use. verification/restore/continuing_test.cc has the snapshot that
+  // follows.
   void Force(const NodeId& survivor) {
     server::testing::MemoryDisk& disk = cluster_.disk(survivor);
     const server::Recovered found = disk.Recover();

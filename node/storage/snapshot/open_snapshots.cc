@@ -89,11 +89,11 @@ absl::StatusOr<LoadedSnapshot> ReadNewestSnapshot(FileSystem* file_system,
 }
 
 absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system, const std::string& directory,
-                                              LoadedSnapshot newest) {
+                                              LoadedSnapshot newest, WallClock wall_clock) {
   absl::StatusOr<SnapshotNames> names = ListSnapshots(*file_system, directory);
   if (!names.ok()) return names.status();
   OpenedSnapshots opened;
-  auto store = std::make_unique<SnapshotDirectory>(file_system, directory);
+  auto store = std::make_unique<SnapshotDirectory>(file_system, directory, wall_clock);
   absl::Status removed = RemoveDrafts(*names, file_system, directory, &opened.notices);
   if (!removed.ok()) return removed;
   if (newest.snapshot) {

@@ -16,6 +16,7 @@
 #include "node/raft/snapshot.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/snapshot/snapshot_store.h"
+#include "node/storage/snapshot/wall_clock.h"
 
 namespace tidemark::storage {
 
@@ -58,7 +59,8 @@ struct OpenedSnapshots {
 // log may need an older snapshot. The caller must hold the node's lock, and `file_system` must
 // outlive the store.
 absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system, const std::string& directory,
-                                              LoadedSnapshot newest);
+                                              LoadedSnapshot newest,
+                                              WallClock wall_clock = NoWallClock);
 // Reads the newest snapshot and opens the store, for a directory without a log.
 absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system,
                                               const std::string& directory);

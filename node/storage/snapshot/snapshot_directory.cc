@@ -100,8 +100,8 @@ absl::Status SnapshotDirectory::Begin(const raft::Snapshot& snapshot) {
   // transfers. Waiting until this snapshot fails would let the log take the freed space before the
   // retry.
   if (!kept_.empty() && file_system_->FreeBytes(directory_) < bytes + bytes / 8) kept_.clear();
-  absl::StatusOr<SnapshotWriter> writer =
-      SnapshotWriter::Create(file_system_, PathOf(kTakingName), snapshot);
+  absl::StatusOr<SnapshotWriter> writer = SnapshotWriter::Create(
+      file_system_, PathOf(kTakingName), snapshot, SnapshotTime::At(wall_clock_()));
   if (!writer.ok()) return DropTaking(writer.status());
   taking_.emplace(*std::move(writer));
   return absl::OkStatus();

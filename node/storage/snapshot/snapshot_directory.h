@@ -20,6 +20,7 @@
 #include "node/storage/snapshot/snapshot_load.h"
 #include "node/storage/snapshot/snapshot_store.h"
 #include "node/storage/snapshot/snapshot_writer.h"
+#include "node/storage/snapshot/wall_clock.h"
 #include "node/storage/wal/read_entries.h"
 
 namespace tidemark::storage {
@@ -27,8 +28,8 @@ namespace tidemark::storage {
 class SnapshotDirectory final : public SnapshotStore {
  public:
   // `file_system` must outlive this object. The directory must not contain incomplete snapshots.
-  SnapshotDirectory(FileSystem* file_system, std::string directory)
-      : file_system_(file_system), directory_(std::move(directory)) {}
+  SnapshotDirectory(FileSystem* file_system, std::string directory, WallClock wall_clock)
+      : file_system_(file_system), directory_(std::move(directory)), wall_clock_(wall_clock) {}
 
   // Opens a snapshot that has just been renamed to its final name, and removes the other snapshots.
   // Also called at startup, in case the process was killed before removing them.
@@ -102,6 +103,7 @@ class SnapshotDirectory final : public SnapshotStore {
 
   FileSystem* file_system_;
   std::string directory_;
+  WallClock wall_clock_;
   EntryReader entries_{file_system_, directory_};
   std::optional<Installed> installed_;
   std::shared_ptr<std::atomic<uint64_t>> installed_bytes_ =

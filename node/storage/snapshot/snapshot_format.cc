@@ -40,9 +40,12 @@ uint64_t FrameChecksum(uint64_t position, std::string_view frame) {
   return Checksum(position, frame.substr(kPayloadBytesAt, kBlockFrameBytes - kPayloadBytesAt));
 }
 
-// Wraps the snapshot's configuration in a log entry with the snapshot's last index and term.
-raft::EntryRef ToEntry(const raft::Snapshot& snapshot) {
-  const raft::ConfigurationEntry configuration{snapshot.configuration, {}};
+// Wraps the snapshot's configuration in a log entry with the snapshot's last index and term. The
+// time takes the place of the entry's stamp, because release 0.15 ignores that field, and would
+// take a further one for damage.
+raft::EntryRef ToEntry(const raft::Snapshot& snapshot, SnapshotTime time) {
+  const raft::ConfigurationEntry configuration{snapshot.configuration,
+                                               raft::Stamp(time.unix_seconds)};
   return std::make_shared<raft::Entry>(raft::Entry{snapshot.last_included, configuration});
 }
 
@@ -59,13 +62,13 @@ absl::StatusOr<raft::Snapshot> DecodeContents(std::string_view contents) {
 
 }  // namespace
 
-std::string EncodeSnapshotHeader(const raft::Snapshot& snapshot) {
+std::string EncodeSnapshotHeader(const raft::Snapshot& snapshot, SnapshotTime time) {
   TM_ASSERT(snapshot.last_included.index && snapshot.last_included.term);
   TM_ASSERT(!snapshot.configuration.members.empty());
   std::string header(kMagic);
   AppendInteger(kFormatVersion, &header);
   header.append(kContentsAt - kContentsBytesAt, '\0');
-  wire::AppendRecord(ToEntry(snapshot), &header);
+  wire::AppendRecord(ToEntry(snapshot, time), &header);
   const size_t contents_bytes = header.size() - kContentsAt;
   TM_ASSERT(contents_bytes <= kMaxContentsBytes);
   PutInteger(static_cast<uint32_t>(contents_bytes), header.data() + kContentsBytesAt);
@@ -94,6 +97,13 @@ absl::StatusOr<raft::Snapshot> DecodeSnapshotHeader(std::string_view header) {
   const auto version = GetInteger<uint32_t>(header, kVersionAt);
   if (!ReadsFormat(version)) return OtherFormat(version);
   return DecodeContents(checked.substr(kContentsAt));
+}
+
+SnapshotTime DecodeSnapshotTime(std::string_view header) {
+  header.remove_suffix(kChecksumBytes);
+  const absl::StatusOr<server::Record> record = wire::DecodeRecord(header.substr(kContentsAt));
+  TM_ASSERT(record.ok());
+  return {ConfigurationIn(*std::get<raft::EntryRef>(*record))->stamp.value()};
 }
 
 std::string EncodeBlockFrame(uint64_t position, size_t state_bytes, std::string_view payload) {

@@ -11,13 +11,14 @@
 
 #include "absl/status/statusor.h"
 #include "node/raft/snapshot.h"
+#include "node/storage/snapshot/wall_clock.h"
 
 namespace tidemark::storage {
 
 // --- The header: which snapshot this is ----------------------------------------------------------
 
 // `snapshot` must have a configuration. Its size and checksum are not encoded.
-std::string EncodeSnapshotHeader(const raft::Snapshot& snapshot);
+std::string EncodeSnapshotHeader(const raft::Snapshot& snapshot, SnapshotTime time = {});
 
 // This many bytes from the beginning of the file are enough to know the length of the header.
 inline constexpr size_t kSnapshotStartBytes = 16;
@@ -27,6 +28,8 @@ inline constexpr size_t kSnapshotStartBytes = 16;
 // format or feature level. The messages do not name the file.
 absl::StatusOr<size_t> SnapshotHeaderBytes(std::string_view start);
 absl::StatusOr<raft::Snapshot> DecodeSnapshotHeader(std::string_view header);
+// REQUIRES: DecodeSnapshotHeader accepts `header`.
+SnapshotTime DecodeSnapshotTime(std::string_view header);
 
 // --- Blocks -------------------------------------------------------------------------------------
 

@@ -136,6 +136,12 @@ absl::StatusOr<raft::Snapshot> ReadSnapshotParts(
   return reader->snapshot();
 }
 
+absl::StatusOr<SnapshotTime> ReadSnapshotTime(FileSystem* file_system, const std::string& path) {
+  const absl::StatusOr<SnapshotReader> reader = SnapshotReader::Open(file_system, path);
+  if (!reader.ok()) return reader.status();
+  return reader->time();
+}
+
 absl::StatusOr<kv::StateHead> ReadStateHead(FileSystem* file_system, const std::string& path) {
   absl::StatusOr<SnapshotReader> reader = SnapshotReader::Open(file_system, path);
   if (!reader.ok()) return reader.status();

@@ -83,6 +83,9 @@ class SnapshotLoader {
 absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::string& path,
                                             Sorting sorting = Sorting::kNow);
 
+// Reads only the header of a snapshot file, and returns when the file was written.
+absl::StatusOr<SnapshotTime> ReadSnapshotTime(FileSystem* file_system, const std::string& path);
+
 // Reads only the StateHead at the beginning of a snapshot file.
 absl::StatusOr<kv::StateHead> ReadStateHead(FileSystem* file_system, const std::string& path);
 

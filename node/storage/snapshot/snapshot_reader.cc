@@ -38,12 +38,11 @@ absl::Status SnapshotReader::Take(size_t bytes, std::string* to) {
 }
 
 absl::Status SnapshotReader::ReadHeader(HeaderDecoder decode) {
-  std::string header;
-  if (absl::Status taken = Take(kSnapshotStartBytes, &header); !taken.ok()) return taken;
-  absl::StatusOr<size_t> bytes = SnapshotHeaderBytes(header);
+  if (absl::Status taken = Take(kSnapshotStartBytes, &header_); !taken.ok()) return taken;
+  absl::StatusOr<size_t> bytes = SnapshotHeaderBytes(header_);
   if (!bytes.ok()) return Damaged(std::string(bytes.status().message()));
-  if (absl::Status taken = Take(*bytes - header.size(), &header); !taken.ok()) return taken;
-  absl::StatusOr<raft::Snapshot> snapshot = decode(header);
+  if (absl::Status taken = Take(*bytes - header_.size(), &header_); !taken.ok()) return taken;
+  absl::StatusOr<raft::Snapshot> snapshot = decode(header_);
   if (absl::IsFailedPrecondition(snapshot.status())) {
     return absl::FailedPreconditionError(
         Concat(file_->path(), " cannot be used: ", std::string(snapshot.status().message())));

@@ -49,6 +49,9 @@ class SnapshotReader {
   // has been read.
   const raft::Snapshot& snapshot() const { return snapshot_; }
 
+  // REQUIRES: the file was opened with DecodeSnapshotHeader.
+  SnapshotTime time() const { return DecodeSnapshotTime(header_); }
+
   // Returns a DataLoss error that names the file and the offset of the current block.
   absl::Status Damaged(std::string_view what) const {
     return DamageAt(file_->path(), block_at_, what);
@@ -73,6 +76,7 @@ class SnapshotReader {
   uint64_t block_at_ = 0;
   uint64_t next_ = 0;  // how much of the file has been read
   RunningChecksum checksum_;
+  std::string header_;
   raft::Snapshot snapshot_;
   std::unique_ptr<ZSTD_DCtx, Free> context_;
   std::string payload_;

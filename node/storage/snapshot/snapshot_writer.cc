@@ -22,10 +22,11 @@ constexpr int kBlocksBetweenTries = 15;
 
 absl::StatusOr<SnapshotWriter> SnapshotWriter::Create(FileSystem* file_system,
                                                       const std::string& path,
-                                                      const raft::Snapshot& snapshot) {
+                                                      const raft::Snapshot& snapshot,
+                                                      SnapshotTime time) {
   absl::StatusOr<SnapshotDraft> draft = SnapshotDraft::Create(file_system, path);
   if (!draft.ok()) return draft.status();
-  absl::Status begun = draft->Append(EncodeSnapshotHeader(snapshot));
+  absl::Status begun = draft->Append(EncodeSnapshotHeader(snapshot, time));
   if (!begun.ok()) return begun;
   return SnapshotWriter(*std::move(draft), snapshot);
 }

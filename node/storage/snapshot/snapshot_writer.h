@@ -17,13 +17,14 @@
 
 namespace tidemark::storage {
 
-// Returns only file system errors, and must not be used after one. Equal states give equal files,
-// however their bytes are split among the calls of Add.
+// Returns only file system errors, and must not be used after one. Equal states and times give
+// equal files, however their bytes are split among the calls of Add.
 class SnapshotWriter {
  public:
   // Creates the file, or replaces it, and writes the header for `snapshot`.
   static absl::StatusOr<SnapshotWriter> Create(FileSystem* file_system, const std::string& path,
-                                               const raft::Snapshot& snapshot);
+                                               const raft::Snapshot& snapshot,
+                                               SnapshotTime time = {});
 
   absl::Status Add(std::string_view state);
   // Completes the file and syncs it. Returns the snapshot with its size and checksum.

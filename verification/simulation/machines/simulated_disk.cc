@@ -97,6 +97,7 @@ host::NodeStart SimulatedDisk::StartOf(const storage::Owner& owner, uint64_t see
   options.storage.resident_log_bytes = resident_log_bytes_;
   options.force_new_cluster = replaced;
   options.seed = seed;
+  options.finishes_force = false;  // verification/restore has the clusters that skip indexes
   return {files_.get(), std::move(options), owner, /*entropy=*/nullptr};
 }
 
