@@ -120,9 +120,9 @@ TEST(ReasonToRefuseTest, IsEmptyForNodesOfOneCluster) {
 TEST(ReasonToRefuseTest, NamesBothNodesAndWhatDiffers) {
   const Hello n1 = HelloOf("n1", 1);
   Hello n2 = HelloOf("n2", 2);
-  n2.versions = {2, 3};
+  n2.versions = {5, 6};
   EXPECT_THAT(ReasonToRefuse(n1, n2),
-              AllOf(HasSubstr("n2 supports versions 2 to 3"), HasSubstr("n1 version 1")));
+              AllOf(HasSubstr("n2 supports versions 5 to 6"), HasSubstr("n1 version 4")));
   n2 = HelloOf("n2", 2);
   n2.to = "n3";
   EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("n2 tried to reach n3 at the address of n1"));
@@ -215,8 +215,7 @@ TEST(ReasonToRefuseTest, TellsANodeWithAShortHelloWhichReleaseComesFirst) {
 }
 
 TEST(ReasonToRefuseTest, TellsANodeWithOldFramesWhichReleaseComesFirst) {
-  Hello n1 = HelloOf("n1", 1);
-  n1.versions = {4, 4};
+  const Hello n1 = HelloOf("n1", 1);
   Hello n2 = HelloOf("n2", 2);
   n2.versions = {1, 3};
   EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("upgrade all nodes to 0.15 first"));

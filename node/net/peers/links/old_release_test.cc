@@ -10,7 +10,6 @@ namespace {
 
 std::string LoggedAfterAnswer(Hello answer) {
   LinkOptions options;
-  options.hello.versions = {4, 4};
   options.cluster = {{"n1", {"a", kPeerPort}}, {"n2", {"b", kPeerPort}}};
   Links links(options, Time(), /*seed=*/1);
   links.Update(Time(), {.node = {"n1", Incarnation(1)}, .boot_id = raft::BootId(1)});
