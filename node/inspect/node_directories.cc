@@ -29,6 +29,15 @@ bool IsOfNode(const std::string& name) {
          name == storage::kRestoringName;
 }
 
+// Returns whether one of the `names` in `dir` passes `is_of_node`, and is not a folder that merely
+// has such a name.
+bool HasFile(const storage::FileSystem& file_system, const std::string& dir,
+             const std::vector<std::string>& names, bool (*is_of_node)(const std::string&)) {
+  return std::ranges::any_of(names, [&](const std::string& name) {
+    return is_of_node(name) && !file_system.List(Concat(dir, "/", name)).ok();
+  });
+}
+
 bool IsOfUpgrade(const std::string& name) { return name.ends_with(storage::kUpgradingSuffix); }
 
 // Returns whether `name` has only the characters of a node's directory name. Returns false for a
@@ -44,7 +53,7 @@ bool CanBeDirectoryName(std::string_view name) {
 bool IsNodeDirectory(const storage::FileSystem& file_system, const std::string& dir,
                      const std::string& name) {
   const absl::StatusOr<std::vector<std::string>> names = file_system.List(dir + "/" + name);
-  if (names.ok()) return std::any_of(names->begin(), names->end(), IsOfNode);
+  if (names.ok()) return HasFile(file_system, dir + "/" + name, *names, IsOfNode);
   return CanBeDirectoryName(name) && file_system.Exists(Concat(dir, "/", name, "/."));
 }
 
@@ -54,7 +63,7 @@ absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file
                                                  const std::string& dir) {
   absl::StatusOr<std::vector<std::string>> names = file_system.List(dir);
   if (!names.ok()) return names.status();
-  if (std::ranges::any_of(*names, IsOfStartedNode)) return FoundDirectories{{dir}, {}};
+  if (HasFile(file_system, dir, *names, IsOfStartedNode)) return FoundDirectories{{dir}, {}};
   FoundDirectories found;
   for (const std::string& name : *names) {
     if (name.ends_with(storage::kUpgradedSuffix)) {
@@ -72,7 +81,7 @@ absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file
   }
   if (!found.nodes.empty()) return found;
   // These names count last, because a stray file such as DIR/lock must not hide the nodes in DIR.
-  if (std::ranges::any_of(*names, IsOfNode)) return FoundDirectories{{dir}, {}};
+  if (HasFile(file_system, dir, *names, IsOfNode)) return FoundDirectories{{dir}, {}};
   for (const std::string& name : *names) {
     const std::string inner = Concat(dir, "/", name);
     if (!file_system.List(inner).ok() || !IsNodeDirectory(file_system, inner, name)) continue;
