@@ -1,8 +1,11 @@
 #include "client_cli/backup/check.h"
 
+#include <filesystem>
+#include <fstream>
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <system_error>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -39,11 +42,11 @@ std::vector<std::string> ArgumentsOf(const CheckBackup& command, std::vector<std
 
 // Runs the node binary's `check-backup`, and returns the JSON line that it prints.
 absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string& node,
-                                   const std::string& compared_directory = "") {
+                                   const std::string& flag = "") {
   const absl::StatusOr<std::vector<std::string>> program = FindNodeCommand(node);
   if (!program.ok()) return program.status();
   std::vector<std::string> arguments = ArgumentsOf(command, *program);
-  if (!compared_directory.empty()) arguments.push_back("--compare=" + compared_directory);
+  if (!flag.empty()) arguments.push_back(flag);
   const auto started = cluster::Process::Spawn({std::move(arguments), ""});
   if (!started.ok()) return started.status();
   cluster::Process& process = **started;
@@ -57,33 +60,59 @@ absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string
       Concat(AsOneWord(*program), " ", process.Reap(kTimeout).ToString()));
 }
 
+std::string ProblemIn(const json::Json& result) {
+  const json::Json* const text = result.Find("text");
+  return text != nullptr && text->is_string() ? std::string(text->string_value()) : result.Spaced();
+}
+
+absl::StatusOr<protocol::Session> CoversIn(const json::Json& result) {
+  const json::Json* const covers = result.Find("covers");
+  if (covers == nullptr || !covers->is_string()) return absl::UnknownError(ProblemIn(result));
+  const absl::StatusOr<client::Seen> seen = client::ParseToken(covers->string_value());
+  if (!seen.ok()) return seen.status();
+  return seen->tokens.front();
+}
+
 }  // namespace
 
 absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::string& directory,
                                             const std::string& node) {
-  const absl::StatusOr<json::Json> result = AskNode({file}, node, directory);
+  const absl::StatusOr<json::Json> result = AskNode({file}, node, "--compare=" + directory);
   if (!result.ok()) return result.status();
   OtherBackups others;
   for (const auto& [field, names] :
        {std::pair("covered", &others.covered), std::pair("foreign", &others.foreign),
         std::pair("damaged", &others.damaged)}) {
     const json::Json* const list = result->Find(field);
-    if (list == nullptr || !list->is_array()) {
-      const json::Json* const text = result->Find("text");
-      return absl::DataLossError(text != nullptr && text->is_string()
-                                     ? std::string(text->string_value())
-                                     : result->Spaced());
-    }
+    if (list == nullptr || !list->is_array()) return absl::DataLossError(ProblemIn(*result));
     for (const json::Json& name : list->items()) {
       if (name.is_string()) names->emplace_back(name.string_value());
     }
   }
-  const json::Json* const covers = result->Find("covers");
-  const absl::StatusOr<client::Seen> seen =
-      client::ParseToken(covers != nullptr && covers->is_string() ? covers->string_value() : "");
-  if (!seen.ok()) return seen.status();
-  others.compared_with = seen->tokens.front();
+  const absl::StatusOr<protocol::Session> covers = CoversIn(*result);
+  if (!covers.ok()) return covers.status();
+  others.compared_with = *covers;
   return others;
+}
+
+absl::StatusOr<std::optional<protocol::Session>> FindIntactBackup(const std::string& file,
+                                                                  const std::string& node) {
+  // The node's program does not inherit our streams, so resolve names such as /dev/stdout.
+  std::error_code error;
+  const std::filesystem::path path = std::filesystem::canonical(file, error);
+  if (error || !std::filesystem::is_regular_file(path, error)) return std::nullopt;
+  // Other files are replaced without the node's program, which need not be installed.
+  constexpr std::string_view kMagic = "TIDESNAP";
+  std::string start(kMagic.size(), '\0');
+  std::ifstream stream(path);
+  stream.read(start.data(), std::ssize(start));
+  if ((stream.good() || stream.eof()) && start != kMagic) return std::nullopt;
+  const absl::StatusOr<json::Json> result = AskNode({path}, node, "--only-covers");
+  if (!result.ok()) return result.status();
+  if (result->Find("damaged") != nullptr) return std::nullopt;
+  const absl::StatusOr<protocol::Session> covers = CoversIn(*result);
+  if (!covers.ok()) return covers.status();
+  return *covers;
 }
 
 void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer* out) {

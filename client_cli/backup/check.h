@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_CLIENT_CLI_BACKUP_CHECK_H_
 #define TIDEMARK_CLIENT_CLI_BACKUP_CHECK_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,11 @@ struct OtherBackups {
 // unusable. `node` is the node binary (--node).
 absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::string& directory,
                                             const std::string& node);
+
+// Returns what the backup in `file` covers. Returns nullopt if the file is missing, no plain file,
+// no backup or damaged, and an error if that cannot be told.
+absl::StatusOr<std::optional<protocol::Session>> FindIntactBackup(const std::string& file,
+                                                                  const std::string& node);
 
 void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer* out);
 

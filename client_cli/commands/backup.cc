@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/core.h"
+#include "client/reply.h"
 #include "client/request_text.h"
 #include "client_cli/backup/check.h"
 #include "client_cli/backup/further_pieces.h"
@@ -99,8 +100,10 @@ void FinishRotation(const RotateBackups& command, const protocol::BackupOk& back
 }
 
 // Downloads a backup to `path`. On failure, prints the error and returns nullopt. If `out_of_space`
-// is given, a disk-full error is stored there instead of printed.
+// is given, a disk-full error is stored there instead of printed. If `cluster` is set, the backup
+// must be of that cluster.
 std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
+                                                 std::optional<uint32_t> cluster,
                                                  const ShellOptions& options, const Sender& sender,
                                                  client::SessionState* session,
                                                  ReplyPrinter* replies,
@@ -108,9 +111,8 @@ std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
   Printer* const out = replies->out();
   // A `backup` request carries no session token, so validate the session with a read first.
   // Otherwise a backup of the wrong cluster, or of one that lost data, could replace a good backup.
-  std::optional<uint32_t> cluster;
   const auto note_cluster = [&cluster](const ScanPage& page, client::Scan*) {
-    cluster = page.ok.since.cluster;
+    cluster = cluster.value_or(page.ok.since.cluster);
     return false;
   };
   if (session->index() > 0 && !ForEachPage({.limit = 1, .keys_only = true}, /*counts=*/false,
@@ -130,7 +132,6 @@ std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
     client::Call call = sender.PlannedRead({.body = protocol::RequestText(pieces.request())},
                                            options.change_timeout.value_or(kSnapshotTimeout));
     call.plan.attempt_timeout = options.timeout;
-    call.level = 2;  // the feature level that backups need; older nodes are skipped
     return sender.RunAtMember(std::move(call));
   };
   std::optional<FurtherPieces> further;
@@ -161,9 +162,10 @@ std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
     }
     if (cluster && piece->covers.cluster != *cluster) {
       bar.reset();
-      out->Fail("token_other_cluster",
-                Concat(sender.nodes()[attempts.reply->endpoint],
-                       " belongs to another cluster than the session; ", kNoBackup));
+      out->Fail(
+          "token_other_cluster",
+          Concat(sender.nodes()[attempts.reply->endpoint],
+                 " belongs to another cluster than the session or the old backup; ", kNoBackup));
       return std::nullopt;
     }
     const absl::StatusOr<std::string> bytes = pieces.Take(*piece);
@@ -194,15 +196,46 @@ std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
   return last;
 }
 
-// Returns true only if a linearizable read confirms that the cluster contains `history`.
-bool ClusterContains(const protocol::Session& history, const Sender& sender) {
+// Sends a linearizable read that succeeds only if the cluster contains `history`.
+client::AttemptsResult AskForHistory(const protocol::Session& history, const Sender& sender) {
   client::SessionState session;
   session.TakeOver(history);
   const client::Scan scan{
       .limit = 1, .keys_only = true, .max_staleness = std::chrono::milliseconds(0)};
-  const client::AttemptsResult attempts =
-      sender.Run(sender.PlannedRead(client::CallOf(scan, &session)));
+  return sender.Run(sender.PlannedRead(client::CallOf(scan, &session)));
+}
+
+bool ClusterContains(const protocol::Session& history, const Sender& sender) {
+  const client::AttemptsResult attempts = AskForHistory(history, sender);
   return ReplyAs<protocol::ScanOk>(attempts) != nullptr;
+}
+
+// Returns the id of the cluster if it contains the backup in `file`, which covers `history`.
+// Otherwise prints why not, and returns nullopt.
+std::optional<uint32_t> ClusterThatMayReplace(const std::string& file,
+                                              const protocol::Session& history,
+                                              const Sender& sender, ReplyPrinter* replies) {
+  const client::AttemptsResult attempts = AskForHistory(history, sender);
+  if (const auto* const page = ReplyAs<protocol::ScanOk>(attempts)) return page->since.cluster;
+  if (!attempts.reply) {
+    replies->ReportNoReply(attempts, kNoBackup);
+    return std::nullopt;
+  }
+  const protocol::Error* const error = client::ErrorIn(attempts.reply->typed);
+  const std::optional<protocol::Reason> reason = error != nullptr ? error->reason : std::nullopt;
+  const bool is_foreign = reason == protocol::Reason::kTokenOtherCluster;
+  if (is_foreign || reason == protocol::Reason::kTokenLostHistory ||
+      reason == protocol::Reason::kTokenFromFuture) {
+    replies->out()->Fail("cannot_write", Concat(file,
+                                                is_foreign ? " is a backup of another cluster"
+                                                           : " has writes that this cluster lacks",
+                                                ", so it is not replaced; ", kNoBackup,
+                                                ". Move the file away, or name another one"));
+  } else {
+    replies->Report(attempts);
+    replies->out()->PrintNote(kNoBackup);
+  }
+  return std::nullopt;
 }
 
 // Like DownloadBackup, but prunes old backups and tries again if the volume is full.
@@ -212,8 +245,8 @@ std::optional<protocol::BackupOk> DownloadDraft(BackupRotation* rotation,
                                                 ReplyPrinter* replies) {
   Printer* const out = replies->out();
   absl::Status out_of_space;
-  std::optional<protocol::BackupOk> backup =
-      DownloadBackup(rotation->draft(), options, sender, session, replies, &out_of_space);
+  std::optional<protocol::BackupOk> backup = DownloadBackup(
+      rotation->draft(), std::nullopt, options, sender, session, replies, &out_of_space);
   if (out_of_space.ok()) return backup;
   const absl::Status pruned = rotation->PruneEarly(
       [&sender](const protocol::Session& history) { return ClusterContains(history, sender); });
@@ -221,7 +254,8 @@ std::optional<protocol::BackupOk> DownloadDraft(BackupRotation* rotation,
   if (rotation->pruned() > 0) {
     out->Hint(Concat("warning: the volume is full; pruned ", rotation->pruned(), " to make room"));
     out_of_space = absl::OkStatus();
-    backup = DownloadBackup(rotation->draft(), options, sender, session, replies, &out_of_space);
+    backup = DownloadBackup(rotation->draft(), std::nullopt, options, sender, session, replies,
+                            &out_of_space);
     if (out_of_space.ok()) return backup;
   }
   out->Fail("cannot_write",
@@ -242,8 +276,23 @@ void RunTakeBackup(const TakeBackup& command, const ShellOptions& options, const
     return out->Fail("cannot_write", Concat("cannot write ", command.file,
                                             ": Is a directory. Name a file, or add --keep N"));
   }
+  const absl::StatusOr<std::optional<protocol::Session>> old =
+      command.file == "-" ? std::optional<protocol::Session>()
+                          : FindIntactBackup(command.file, options.node_program);
+  if (!old.ok()) {
+    return out->Fail(
+        "cannot_check",
+        Concat(command.file,
+               " is not replaced, because it cannot be checked: ", MessageOf(old.status()), "; ",
+               kNoBackup, ". To go on without the check, move the file away, or name another one"));
+  }
+  std::optional<uint32_t> cluster;
+  if (old->has_value()) {
+    cluster = ClusterThatMayReplace(command.file, **old, sender, replies);
+    if (!cluster) return;
+  }
   const std::optional<protocol::BackupOk> backup =
-      DownloadBackup(command.file, options, sender, session, replies);
+      DownloadBackup(command.file, cluster, options, sender, session, replies);
   if (!backup || SharesStderr(command.file)) return;
   const std::string text = BackupSummary(command.file, *backup);
   if (out->format() == OutputFormat::kBare) return out->PrintNote(text);

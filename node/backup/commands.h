@@ -36,6 +36,7 @@ class Commands {
   std::string compared_dir_;
   bool if_empty_ = false;
   bool json_ = false;
+  bool only_covers_ = false;
 };
 
 }  // namespace tidemark::backup
