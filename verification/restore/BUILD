@@ -37,6 +37,7 @@ bundled_tests(
     deps = [
         ":test_cluster",
         "//common/base",
+        "//node/backup",
         "//node/kv",
         "//node/server",
         "//node/storage",
