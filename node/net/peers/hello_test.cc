@@ -53,6 +53,13 @@ TEST(HelloTest, IsParsedAsItWasWritten) {
   EXPECT_EQ((**parsed).bytes, bytes.size());
 }
 
+// Release 0.15 reads the last byte as "my cluster has had a leader", which would end its fence.
+TEST(HelloTest, EndsWithTheReplacedClusterAndAZero) {
+  Hello hello = HelloOf("n1", 17);
+  hello.replaces = ClusterId(0x04030201);
+  EXPECT_THAT(BytesOf(hello), ::testing::EndsWith(std::string("\1\2\3\4\0", 5)));
+}
+
 TEST(HelloTest, LeavesOutMembersThatDoNotFit) {
   Hello hello = HelloOf("n1", 17);
   for (const char* const node : {"a", "b", "c"}) hello.members[node] = std::string(10'000, 'x');
@@ -113,9 +120,9 @@ TEST(ReasonToRefuseTest, IsEmptyForNodesOfOneCluster) {
 TEST(ReasonToRefuseTest, NamesBothNodesAndWhatDiffers) {
   const Hello n1 = HelloOf("n1", 1);
   Hello n2 = HelloOf("n2", 2);
-  n2.versions = {2, 3};
+  n2.versions = {5, 6};
   EXPECT_THAT(ReasonToRefuse(n1, n2),
-              AllOf(HasSubstr("n2 supports versions 2 to 3"), HasSubstr("n1 version 1")));
+              AllOf(HasSubstr("n2 supports versions 5 to 6"), HasSubstr("n1 version 4")));
   n2 = HelloOf("n2", 2);
   n2.to = "n3";
   EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("n2 tried to reach n3 at the address of n1"));
@@ -194,25 +201,26 @@ TEST(ReasonToRefuseTest, NodesWithoutALogNeedTheSameBackup) {
   EXPECT_EQ(ReasonToRefuse(n1, n2), "");
 }
 
-TEST(HelloTest, AHandshakeFromAnEarlierReleaseParsesWithoutTheNewerFields) {
-  Hello hello = HelloOf("n1", 17);
-  hello.backup = 7;
-  hello.loads_in_place = true;
-  hello.replaces = ClusterId(9);
-  hello.cleared = false;
-  std::string bytes = BytesOf(hello);
-  const auto cut = [&](int count) {
-    bytes.resize(bytes.size() - count);
-    bytes[8] = static_cast<char>(bytes[8] - count);  // the lowest byte of the length
-    return (**ParseHello(bytes)).hello;
-  };
-  EXPECT_EQ(cut(0), hello);
-  hello.replaces = {};
-  hello.cleared = true;  // or a member of release 0.12 could not clear a fenced node
-  EXPECT_EQ(cut(5), hello);
-  hello.loads_in_place = false;
-  EXPECT_EQ(cut(1), hello);
-  EXPECT_EQ(cut(8), HelloOf("n1", 17));
+TEST(ReasonToRefuseTest, TellsANodeWithAShortHelloWhichReleaseComesFirst) {
+  // Releases before 0.13 omit the last two, three or four fields.
+  for (const int missing : {5, 6, 14}) {
+    std::string bytes = BytesOf(HelloOf("n2", 2));
+    bytes.resize(bytes.size() - missing);
+    bytes[8] = static_cast<char>(bytes[8] - missing);  // the lowest byte of the length
+    const auto parsed = ParseHello(bytes);
+    ASSERT_TRUE(parsed.ok() && *parsed) << parsed.status();
+    EXPECT_THAT(ReasonToRefuse(HelloOf("n1", 1), (**parsed).hello),
+                HasSubstr("n2 runs a release that is too old for n1: upgrade all nodes to 0.15"));
+  }
+}
+
+TEST(ReasonToRefuseTest, TellsANodeWithOldFramesWhichReleaseComesFirst) {
+  const Hello n1 = HelloOf("n1", 1);
+  Hello n2 = HelloOf("n2", 2);
+  n2.versions = {1, 3};
+  EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("upgrade all nodes to 0.15 first"));
+  n2.versions = {1, 4};
+  EXPECT_EQ(ReasonToRefuse(n1, n2), "");
 }
 
 TEST(CommonVersionTest, IsTheHighestThatBothSupport) {
