@@ -96,13 +96,7 @@ std::string RequestsOf(const recording::Timeline& test, const recording::Schedul
         "others have sent them is among the requests");
     return recording::InputsOnly(test);
   }
-  const bool faults = std::ranges::any_of(schedule.actions, [](const recording::Action& action) {
-    return action.kind == recording::Action::Kind::kFault;
-  });
-  // A single node without faults or flags gets the InputsOnly format, because scripts rely on how
-  // that format times the requests.
-  const bool plain = test.recorded.size() == 1 && !faults && schedule.launch.args.empty();
-  return plain ? recording::InputsOnly(test) : recording::RequestsOnly(schedule);
+  return recording::RequestsOnly(schedule);
 }
 
 int PrintTranscript(const recording::Timeline& test, const MergeArguments& arguments) {

@@ -217,10 +217,7 @@ class Runner {
     if (options_.only.empty() && workload == Workload::kRyw) return false;
     return std::ranges::all_of(scenarios_, [this, workload](const Scenario& one) {
       const bool asked_for = !one.built_in || !options_.only.empty();
-      // For compatibility, the workload stays optional even if --only names one of these three
-      // scenarios.
-      return !asked_for || one.workload != workload || one.name == "lost_reply" ||
-             one.name == "late_heartbeat_reply" || one.name == "new_leader_read";
+      return !asked_for || one.workload != workload;
     });
   }
 

@@ -446,12 +446,6 @@ class Scenarios(Case):
             self.harness(0, "run", "--like-maelstrom", "--nodes=1", "--nemesis=none", "--time-limit=0.1",
                          "--init-seconds=60", "--bin", node)
 
-    def test_lost_reply_needs_only_one_of_the_workloads(self) -> None:
-        node = self.variant("""
-    def handle(self, src, body):
-        super().handle(src, {**body, "type": body["type"].replace("ryw_read", "unknown")})""")
-        self.assertRegex(self.verdict(3, node, "--only=lost_reply"), "(?s)^SKIPPED  ryw.*NOT TESTED  lin-kv")
-
     def test_the_users_scenario_is_played_or_the_run_does_not_pass(self) -> None:
         self.file("mine.jsonl", ONE_WRITE.format(check="lin-kv", read="read"))
         flags = [*BRIEF, "--nodes=1", "--nemesis=none", "--scenario=mine.jsonl"]
