@@ -20,6 +20,7 @@
 #include "harness/check/describe.h"
 #include "harness/check/formats/files.h"
 #include "harness/check/report.h"
+#include "harness/check/unjudged.h"
 #include "harness/report/read_history.h"
 #include "harness/report/run.h"
 #include "harness/report/text.h"
@@ -125,8 +126,9 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
   }
   std::vector<std::string_view> ran;
   const auto begin = std::chrono::steady_clock::now();
-  const std::vector<check::Violation> violations =
+  std::vector<check::Violation> violations =
       check::WithoutRepeats(CheckHistory(*history, options, &ran));
+  if (violations.empty()) violations = check::FindUnjudged(*history, ran);
   const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - begin;
   Progress::Hide();
   std::printf("%s  %s  %zu operations, %.0f ms\n%s%s%s", violations.empty() ? "ok    " : "FAILED",

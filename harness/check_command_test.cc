@@ -206,6 +206,8 @@ TEST(CheckCommand, WhoIsNoSessionIsTold) {
   const Ran ran = RunCheck({Written("nemesis.edn", R"(
       {:type :info, :f :start, :value nil, :process :nemesis}
       {:type :invoke, :f :write, :value 1, :process 0}
+      {:type :invoke, :f :read, :value nil, :process 1}
+      {:type :ok, :f :read, :value 1, :process 1}
       {:type :info, :f :pause, :process "w"})")});
   EXPECT_EQ(ran.exit_status, 0) << ran.out;
   EXPECT_THAT(ran.out, HasSubstr("\n    left out: 1 event of process :nemesis\n"));

@@ -151,6 +151,29 @@ TEST(Reference, NoCheckObjectsToCountersAndBatchReads) {
   }
 }
 
+TEST(Reference, NoCheckAccusesAHistoryWithRepeatedValuesAndTimeouts) {
+  for (uint64_t seed = 1; seed <= 10'000; ++seed) {
+    History history = RandomHistory({.seed = seed,
+                                     .keys = 2,
+                                     .operations = 30,
+                                     .values = seed % 2 == 0 ? 3 : 12,
+                                     .indeterminate_percent = 20,
+                                     .txns = seed % 3 == 0,
+                                     .counters = seed % 9 == 0,
+                                     .moment = seed % 5 == 0 ? 25 : 1});
+    // Leave out none, some or all of the indexes.
+    Random random(seed);
+    const auto percent = static_cast<int64_t>(seed % 7 * 20);
+    for (Operation& op : history.operations()) {
+      if (random.Between(1, 100) > percent) continue;
+      op.index = 0;
+      op.need = 0;
+    }
+    const std::vector<Violation> violations = CheckHistory(history, {});
+    ASSERT_TRUE(violations.empty()) << violations[0].text << "\n" << Dump(seed, history);
+  }
+}
+
 TEST(Reference, WhatHasAWitnessIsFoundBySearch) {
   int broken = 0;
   for (uint64_t seed = 1; seed <= 400; ++seed) {

@@ -47,11 +47,14 @@ class Report {
   std::vector<Violation> Make() {
     // CheckVersions runs first, because it gives the clearest message when a key has expired early.
     if (options_.versions && HasVersions()) Add("versions", CheckVersions(history_));
-    if (options_.indexes && sessions_) Add("indexes", CheckSessionIndexes(history_));
+    if (options_.indexes && sessions_ && Any(history_, HasIndex))
+      Add("indexes", CheckSessionIndexes(history_));
     if (options_.values) Add("values", CheckSessionValues(history_));
     if (options_.values && HasTransactions()) Keep(CheckTransactions(history_));
     if (options_.lists && HasTransactions()) Add("lists", CheckLists(history_));
     if (CanBeOrdered() && !Witnessed() && options_.search && !Violated()) Search();
+    // Without a check of the order, nothing else would report this read.
+    if (stale_ && !options_.witness && !options_.search) violations_.push_back(*stale_);
     return std::move(violations_);
   }
 

@@ -134,6 +134,15 @@ TEST(Report, OptionsChoose) {
   EXPECT_THAT(ran, ElementsAre("search"));
 }
 
+TEST(Report, TheValuesAloneReportAStaleLinearizableRead) {
+  BuildHistory build;
+  build.Write(1, "1", {0, 10});
+  build.Write(1, "2", {20, 30});
+  build.Read(1, "1", {40, 50});
+  EXPECT_THAT(Names(CheckHistory(build.Done(), {.witness = false, .search = false})),
+              ElementsAre("read-your-writes"));
+}
+
 TEST(Report, EveryCheckAgreesOnHonestHistories) {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     const History history = RandomHistory({.seed = seed, .txns = true, .appends = seed % 2 == 0});

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -115,23 +116,20 @@ class ValueChecker {
   }
 
   void Read(uint32_t i, const Operation& op, TextId key, TextId value) {
-    if (written_.IsNothing(key, value)) return JudgeAge(i, op, key, nullptr);
-    if (written_.HasUnknownSums(key)) return;
-    const Written::Write* write = written_.Find(key, value);
-    if (write == nullptr || IsLater(*write, i)) return Invented(i, key, value);
-    if (write->failed) return NotFailed(i, key, *write);
-    if (!write->unique) return;
-    JudgeAge(i, op, key, write);
+    const std::optional<Written::Sources> sources = written_.SourcesOf(i, key, value);
+    if (!sources) return;
+    const bool found = !written_.IsNothing(key, value);
+    if (found && sources->count == 0) {
+      const std::optional<uint32_t> failed = written_.FailedWrite(i, key, value);
+      return failed ? NotFailed(i, key, *failed) : Invented(i, key, value);
+    }
+    JudgeAge(i, op, key, *sources, found);
+    if (!found || sources->count > 1) return;
+    written_.NoteSeen(*sources, i);
     if (!op.carried) return;
-    KnowledgeOf(op.session, key).Read(i, write->invoked, write->operation);
-    Hear(op.session, write->operation);
-  }
-
-  // Returns whether `write` was invoked after operation `read` returned. Session order breaks a tie
-  // in time only if no other operation wrote the same value.
-  bool IsLater(const Written::Write& write, uint32_t read) const {
-    if (write.invoked > history_.operations()[read].returned) return true;
-    return write.unique && Before(history_, read, write.operation);
+    const uint32_t write = written_.Last(*sources);
+    KnowledgeOf(op.session, key).Read(i, history_.operations()[write].invoked, write);
+    Hear(op.session, write);
   }
 
   // Records that `session` read the value written by `operation`. The session's later reads must be
@@ -149,21 +147,16 @@ class ValueChecker {
     }
   }
 
-  // Checks whether the session should have read a newer value. `write` wrote the value that was
-  // read, and is null if the key was missing.
-  void JudgeAge(uint32_t i, const Operation& op, TextId key, const Written::Write* write) {
+  // Checks whether the session should have read a newer value than any of `sources` wrote.
+  void JudgeAge(uint32_t i, const Operation& op, TextId key, Written::Sources sources,
+                bool found_key) {
     const Known known = KnowledgeOf(op.session, key).now();
     bool reported = false;
-    const auto is_old = [&](uint32_t newer) {
-      return write != nullptr
-                 ? Before(history_, write->operation, newer)
-                 : written_.LatestDelete(key, op.returned) < history_.operations()[newer].invoked;
-    };
     const auto judge = [&](std::string_view check, const Latest& newer, const Heard* heard) {
-      if (newer.invoked == INT64_MIN || !is_old(newer.operation)) return;
+      if (newer.invoked == INT64_MIN || !written_.AllPrecede(sources, newer.operation)) return;
       reported = true;
-      write != nullptr ? Stale(check, i, key, *write, newer.operation, heard)
-                       : Lost(check, i, key, newer.operation, heard);
+      found_key ? Stale(check, i, key, sources, newer.operation, heard)
+                : Lost(check, i, key, newer.operation, heard);
     };
     judge("read-your-writes", known.own, nullptr);
     judge("monotonic reads", known.read, nullptr);
@@ -188,18 +181,22 @@ class ValueChecker {
                          : "");
     });
   }
-  void NotFailed(uint32_t i, TextId key, const Written::Write& write) {
+  void NotFailed(uint32_t i, TextId key, uint32_t write) {
     findings_.Add("definite errors", i, [&] {
       return Compose(Describe(history_, i), " read of ", KeyText(history_, key), " what ",
-                     Describe(history_, write.operation), " wrote, although that was refused");
+                     Describe(history_, write), " wrote, although that was refused");
     });
   }
-  void Stale(std::string_view check, uint32_t i, TextId key, const Written::Write& write,
+  void Stale(std::string_view check, uint32_t i, TextId key, Written::Sources sources,
              uint32_t newer, const Heard* heard) {
     findings_.Add(check, i, [&] {
-      return Compose(Describe(history_, i), " read of ", KeyText(history_, key), " what ",
-                     Describe(history_, write.operation), " wrote, but the session ",
-                     HowKnown(newer, heard), ", which began after that write had ended");
+      const uint32_t write = written_.Last(sources);
+      return Compose(
+          Describe(history_, i), " read of ", KeyText(history_, key), " what ",
+          Describe(history_, write), " wrote, but the session ", HowKnown(newer, heard),
+          Before(history_, write, newer) ? ", which began after that write had ended"
+                                         : ", which took effect after that write",
+          sources.count > 1 ? ". The other writes of that value are too old as well" : "");
     });
   }
   void Lost(std::string_view check, uint32_t i, TextId key, uint32_t known, const Heard* heard) {
@@ -219,7 +216,7 @@ class ValueChecker {
 
   const History& history_;
   const absl::flat_hash_set<TextId> append_only_;
-  const Written written_;
+  Written written_;
   absl::flat_hash_map<std::pair<uint64_t, TextId>, Knowledge> known_;  // by session and key
   absl::flat_hash_map<uint64_t, std::vector<Heard>> heard_;
   Findings findings_;

@@ -184,11 +184,67 @@ TEST(SessionValues, AWriteOfNothingIsADelete) {
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
-TEST(SessionValues, AValueWrittenTwiceProvesNothing) {
+TEST(SessionValues, ANewerWriteOfTheSameValueExplainsARead) {
   BuildHistory build = TwoWritesWithoutIndexes();
   build.Write(3, "1", {35, 36});
   build.RywRead(1, "1", {40, 50});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
+}
+
+TEST(SessionValues, AWriteThatIsTooOldOrTooLateExplainsNothing) {
+  for (const During during : {During{11, 19}, During{51, 60}, During{51, kNever}}) {
+    BuildHistory build = TwoWritesWithoutIndexes();
+    build.Write(3, "1", during);
+    build.RywRead(1, "1", {40, 50});
+    EXPECT_THAT(FoundByValues(&build), ElementsAre("read-your-writes")) << during.invoked;
+  }
+}
+
+TEST(SessionValues, ARepeatedValueIsJudgedWithinOneMoment) {
+  BuildHistory build;
+  for (const char* value : {"1", "1", "1", "2"}) build.Write(1, value, {7, 7});
+  build.RywRead(1, "1", {7, 7});
+  build.Write(1, "1", {7, 7});
+  EXPECT_THAT(FoundByValues(&build), ElementsAre("read-your-writes"));
+  build.Done().operations()[1].session = 2;
+  EXPECT_THAT(FoundByValues(&build), IsEmpty()) << "the other session may have been later";
+}
+
+TEST(SessionValues, IndexesOrderWritesAndDeletesThatOverlap) {
+  for (const char* value : {"1", ""}) {
+    for (const uint64_t index : {0, 2, 4}) {
+      BuildHistory build;
+      build.Write(2, value, {0, 10}).index = 1;
+      build.Write(3, value, {1, 11}).index = index;
+      build.Write(1, "2", {2, 12}).index = 3;
+      build.RywRead(1, value, {20, 30});
+      EXPECT_EQ(FoundByValues(&build).size(), index == 2 ? 1u : 0u) << value << " at " << index;
+    }
+  }
+}
+
+TEST(SessionValues, AWriteWithoutAReplyHasEndedOnceItsValueWasRead) {
+  const auto found = [](int64_t first_read_returned, bool is_written_twice) {
+    BuildHistory build;
+    build.Write(2, "1", {0, kNever});
+    if (is_written_twice) build.Write(4, "1", {1, 2});
+    build.RywRead(3, "1", {5, first_read_returned});
+    build.Write(1, "2", {20, 30});
+    build.RywRead(1, "1", {40, 50});
+    return FoundByValues(&build);
+  };
+  EXPECT_THAT(found(19, false), ElementsAre("read-your-writes"));
+  EXPECT_THAT(found(20, false), IsEmpty());
+  EXPECT_THAT(found(19, true), IsEmpty()) << "the first read may have seen the other write";
+}
+
+TEST(SessionValues, AnAddWithoutAReplyExcusesOnlyTheReadsThatMayHaveSeenIt) {
+  for (const int64_t invoked : {50, 51}) {
+    BuildHistory build = TwoWritesWithoutIndexes();
+    build.RywRead(1, "1", {40, 50});
+    build.Txn(2, {{TxnStep::Kind::kAdd, build.Text("x"), kMissing, -1}}, {invoked, kNever});
+    EXPECT_EQ(FoundByValues(&build).size(), invoked == 50 ? 0u : 1u);
+  }
 }
 
 TEST(SessionValues, AFailedCasThatMetAnOldValueIsARead) {

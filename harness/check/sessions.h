@@ -14,21 +14,22 @@ namespace tidemark::check {
 // operations without an index.
 std::vector<Violation> CheckSessionIndexes(const History& history);
 
-// Checks the session guarantees using only values, never `index` or `need`, so it also catches a
-// node that misreports its index. The workload must write each value to a key only once; a value
-// written twice is skipped. Also finds values that were never written ("invented value") and
-// effects of definite failures ("definite errors").
+// Checks the session guarantees using values and times. It never looks at a read's `index` or
+// `need`, so it also catches a node that misreports the state that it has read. Also finds values
+// that were never written ("invented value") and effects of definite failures ("definite errors").
 //
-// If the write of r returned before the write of s was invoked, a session that knows s must not
-// read r. A session knows:
+// A session that knows the write s must not read a value whose writes all precede s, by time or by
+// their log indexes. Writes that began after the read do not count. A write without a reply has
+// ended once a read has returned its value, if no other write can have supplied that value. A
+// session knows:
 // - its own writes ("read-your-writes");
-// - what it has read and remembers ("monotonic reads");
+// - what it has read and remembers, if only one write can have supplied it ("monotonic reads");
 // - for each such value, what the writer's session had written ("monotonic writes") or read and
 //   remembered ("writes-follow-reads") by then. This is not followed on to a third session.
 //
 // Keys that only appends change are left to CheckLists. On other keys with appends, a list counts
 // as written by the operation that supplied its last element. The sum of an `add` counts as a
-// written value, so reads of a key with an unanswered `add` prove nothing.
+// written value, so a read proves nothing once an unanswered `add` to its key has begun.
 std::vector<Violation> CheckSessionValues(const History& history);
 
 // Checks keys that hold JSON lists and change only by appends in transactions. Of any two lists

@@ -54,14 +54,14 @@ def txn(*steps, **fields):
 
 class Verdicts(HarnessCase):
     def passes(self, histories):
-        """Checks all histories with one command."""
+        """Checks all histories with one command. One in which nothing saw data counts as passed."""
         for number, history in enumerate(histories):
             (self.folder / str(number)).write_text("".join(json.dumps(op) + "\n" for op in history))
         done = subprocess.run([HARNESS, "check", *map(str, range(len(histories)))], cwd=self.folder, capture_output=True,
                               text=True, check=False, timeout=HANG)
-        verdicts = re.findall(r"^(ok|FAILED) ", done.stdout, re.MULTILINE)
+        verdicts = re.split(r"^(?=ok |FAILED )", done.stdout, flags=re.MULTILINE)[1:]
         self.assertEqual(len(verdicts), len(histories), done.stderr)
-        return [verdict == "ok" for verdict in verdicts]
+        return [verdict.startswith("ok") or "nothing to judge" in verdict for verdict in verdicts]
 
     def expect(self, passes, histories):
         self.assertGreater(len(histories), 0)

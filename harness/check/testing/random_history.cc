@@ -146,7 +146,10 @@ class Player {
     op->txn = history_.AddTxn(std::move(steps));
     history_.MutableDetails(op)->max_staleness = 0;
   }
-  TextId NewValue() { return history_.Intern(Concat(++values_)); }
+  TextId NewValue() {
+    return history_.Intern(
+        Concat(options_.values > 0 ? random_.Between(1, options_.values) : ++values_));
+  }
 
   size_t KeyNumber(TextId key) const { return key - keys_.front(); }
   TextId Now(size_t key) const { return versions_[key].back().value; }

@@ -13,6 +13,7 @@ struct RandomHistoryOptions {
   int sessions = 4;
   int keys = 3;
   int operations = 100;
+  int values = 0;  // how many different values are written; 0: each write has a new one
   int indeterminate_percent = 10;  // of updates; half of them take effect, some of those late
   bool ryw_reads = true;
   bool deletes = true;
@@ -25,8 +26,7 @@ struct RandomHistoryOptions {
   int64_t moment = 1;              // the clock's resolution, in the unit of the times
 };
 
-// Every written value is a different number, except for sums. Updates and ryw_reads name their log
-// index.
+// All values are numbers. Updates and ryw_reads name their log index.
 History RandomHistory(const RandomHistoryOptions& options);
 
 }  // namespace tidemark::check

@@ -10,6 +10,9 @@
 
 namespace tidemark::check {
 
+// Returns the key range that the reply to a scan or to `changes` covers.
+KeyRange RangeOf(const History& history, const Operation& op);
+
 // Adds the changes reported to watchers to `log`. These changes reveal expiries, and the log
 // indexes of unanswered updates.
 void LearnChanges(const History& history, KeyLog* log, Findings* findings);
@@ -18,10 +21,9 @@ void LearnChanges(const History& history, KeyLog* log, Findings* findings);
 // out.
 void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings* findings);
 
-// Checks that a reply to `changes` lists every change in its index range exactly once, in log
-// order.
-void CheckChanges(const History& history, uint32_t operation, const KeyLog& log,
-                  Findings* findings);
+// Checks that each reply to `changes` lists every change in its index range exactly once, in log
+// order. Call it last, because it needs the expiries that reads have revealed to `log`.
+void CheckChanges(const History& history, const KeyLog& log, Findings* findings);
 
 }  // namespace tidemark::check
 

@@ -48,10 +48,7 @@ class VersionChecker {
     for (uint32_t i = 0; i < operations.size(); ++i) Take(i, operations[i]);
     // The remaining checks run last, because they need the expiries that the reads above revealed.
     CheckNoneComesBack();
-    for (uint32_t i = 0; i < operations.size(); ++i) {
-      if (operations[i].function != Function::kChanges || !Ok(operations[i])) continue;
-      CheckChanges(history_, i, log_, &findings_);
-    }
+    CheckChanges(history_, log_, &findings_);
     return std::move(findings_).Take();
   }
 
