@@ -74,12 +74,23 @@ int PrintGolden(const recording::Schedule& schedule, const MergeArguments& argum
   if (!golden.ok()) return FailMerge(kNoGolden, MessageOf(golden.status()));
   std::string summary = Concat("This transcript reproduces ", golden->reproduced, " of the ",
                                answers, " answers of a recorded run.");
+  if (golden->lost_detours > 0) {
+    ConcatTo(&summary, " Reads that waited or were redirected in the run, but not here: ",
+             golden->lost_detours, ".");
+  }
   for (const std::string& remark : golden->remarks) ConcatTo(&summary, " ", remark);
   transcript::PrintJsonLines(Concat(recording::NoteLine(summary), "\n", golden->text));
   transcript::ReportError("merge", summary);
   transcript::ReportError(
       "merge", Concat("to replay it: ", HarnessCommand(), " replay", Repeated(player), " FILE"));
-  return 0;
+  if (golden->lost_detours == 0) return 0;
+  return FailMerge(
+      kNoGolden,
+      "the transcript has lost a wait or a redirect, so a node that ignores last_write_index may "
+      "pass "
+      R"(it. It was printed anyway. To keep a follower behind, add a line such as {"hold_entries": "n2", "until_read": true} )"
+      "above the write, and run replay --update. Without until_read, the follower redirects the "
+      "read");
 }
 
 std::set<std::string> Unrecorded(const recording::Timeline& test) {

@@ -58,6 +58,9 @@ class Take {
           Reproduces(transcript::EscapeLiteral(*answer->Find("body")), *request.answer);
       golden_.reproduced += same ? 1 : 0;
       if (!same) differ->push_back(index);
+      const Detour detour =
+          answer == nullptr ? Detour::kNone : DetourOf(schedule_, request, *answer->Find("body"));
+      golden_.lost_detours += detour < DetourOf(schedule_, request, *request.answer) ? 1 : 0;
     }
     if (hand_overs_ > 0) {
       golden_.remarks.push_back(
@@ -157,7 +160,10 @@ absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::Pl
   const EffectOrder order(schedule);
   std::set<size_t> moved;
   int64_t seed = 1;
-  for (int tried = 0; tried < tries && (!best || best->reproduced < recorded); ++tried) {
+  const auto losses = [recorded](const Golden& golden) {
+    return recorded - golden.reproduced + golden.lost_detours;
+  };
+  for (int tried = 0; tried < tries && (!best || losses(*best) > 0); ++tried) {
     Progress::Emit(Concat("try ", tried + 1, " of ", tries,
                           best ? Concat(", best ", best->reproduced, " of ", recorded) : ""));
     std::vector<size_t> differ;
@@ -169,7 +175,7 @@ absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::Pl
       golden->remarks.push_back(
           Concat("Requests that are sent later, so that races end as in the run: ", count, "."));
     }
-    if (!best || golden->reproduced > best->reproduced) best = *std::move(golden);
+    if (!best || losses(*golden) < losses(*best)) best = *std::move(golden);
     for (const size_t request : differ) order.AddRivalsOf(request, &moved);
     if (moved.size() == count) ++seed;
   }

@@ -14,8 +14,9 @@ namespace tidemark::recording {
 
 struct Golden {
   std::string text;
-  size_t reproduced = 0;             // the number of recorded replies reproduced
-  std::vector<std::string> remarks;  // one sentence per other difference from the recording
+  size_t reproduced = 0;    // the number of recorded replies reproduced
+  size_t lost_detours = 0;  // the reads that waited or were redirected, and no longer do
+  std::vector<std::string> remarks = {};  // one sentence per other difference from the recording
 };
 
 // AsRecorded and OneAtATime verify their transcript by replaying it. They return any error from

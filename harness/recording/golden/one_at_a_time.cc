@@ -61,7 +61,8 @@ Duration QuietFor(const Schedule& schedule) {
 struct Learned {
   bool left_out = false;
   bool unanswered = false;
-  std::optional<Json> answer;  // the expected reply, with wildcards where runs differ
+  Detour detour = Detour::kNone;  // the longest in any run, because the leader may vary
+  std::optional<Json> answer;     // the expected reply, with wildcards where runs differ
   // By request field: the transcript variable that fills it.
   std::map<std::string, std::string> brings;
   // By reply field: the transcript variable that captures it.
@@ -189,6 +190,8 @@ class Serializer {
   void Learn(size_t index, const Json& message) {
     const Asked& request = schedule_.requests[index];
     passes_on_ |= TextAt(message, "src") != request.node;
+    Detour& detour = learned_[index].detour;
+    detour = std::max(detour, DetourOf(schedule_, request, *message.Find("body")));
     std::optional<Json>& known = learned_[index].answer;
     const Json actual = transcript::EscapeLiteral(message);
     if (known) NoteOptionalFields(*known->Find("body"), *actual.Find("body"));
@@ -361,6 +364,11 @@ class Serializer {
         if (name != "msg_id" && varied && transcript::IsAny(value)) ++open[name];
       }
       golden.reproduced += recorded && Reproduces(body, *recorded) ? 1 : 0;
+    }
+    for (size_t index = 0; index < learned_.size(); ++index) {
+      const Asked& request = schedule_.requests[index];
+      if (request.answer && learned_[index].detour < DetourOf(schedule_, request, *request.answer))
+        ++golden.lost_detours;
     }
     golden.remarks.emplace_back("It sends one request at a time, so that none of them race.");
     if (const auto further = open.extract("...")) {

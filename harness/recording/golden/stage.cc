@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <variant>
 
 #include "cluster/bad_line.h"
 #include "cluster/envelope.h"
+#include "cluster/plain_reply.h"
 #include "common/base/concat.h"
 #include "common/json/nested_limits.h"
 #include "harness/recording/directive_text.h"
@@ -175,6 +177,24 @@ std::string UnansweredLine(const Asked& request) {
 
 bool Reproduces(const Json& expected, const Json& recorded) {
   return transcript::SameJson(Signature(expected), Signature(recorded), nullptr);
+}
+
+Detour DetourOf(const Schedule& schedule, const Asked& request, const Json& reply) {
+  const Json* const prefers_follower = request.body.Find("prefer_follower");
+  if (TextAt(request.body, "type") != "ryw_read" ||
+      (prefers_follower != nullptr && *prefers_follower == Json::Bool(false)))
+    return Detour::kNone;
+  const Json meant = cluster::NormalizeReply(reply);
+  const std::string server = TextAt(meant, "served_by");
+  if (TextAt(meant, "reason").find("redirected") != std::string::npos ||
+      (!server.empty() && server != request.node))
+    return Detour::kRedirect;
+  // Another node than Tidemark's may count the time that it takes to serve any read.
+  const double shortest_ms = schedule.launch.own ? 1 : 10;
+  const Json* const waited = meant.Find("waited_ms");
+  const bool waits = waited != nullptr && waited->is_number() &&
+                     std::strtod(waited->Spaced().c_str(), nullptr) >= shortest_ms;
+  return waits ? Detour::kWait : Detour::kNone;
 }
 
 }  // namespace tidemark::recording

@@ -83,6 +83,11 @@ std::string UnansweredLine(const Asked& request);
 // an error.
 bool Reproduces(const json::Json& expected, const json::Json& recorded);
 
+// What a read went through because its node was behind. A redirect may follow a wait.
+enum class Detour : uint8_t { kNone, kWait, kRedirect };
+// Returns the detour that the body `reply` reports for `request`.
+Detour DetourOf(const Schedule& schedule, const Asked& request, const json::Json& reply);
+
 }  // namespace tidemark::recording
 
 #endif  // TIDEMARK_HARNESS_RECORDING_GOLDEN_STAGE_H_
