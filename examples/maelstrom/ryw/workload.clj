@@ -23,12 +23,18 @@
     :ryw_read (cond-> {:type "ryw_read", :key k, :last_write_index index}
                 sessions? (assoc :session session))))
 
+(defn- need
+  "The index that a read asks for. Another node's session token may be any JSON."
+  [{:keys [last_write_index session]}]
+  (let [index (when (map? session) (get session "index"))]
+    (max last_write_index (if (integer? index) index 0))))
+
 (defn- answered [sessions? op body reply]
   (cond-> (case (:f op)
             :write    (assoc op :commit-index (:commit_index reply))
             :ryw_read (assoc op
                              :value     [(:key body) (:value reply)]
-                             :need      (:last_write_index body)
+                             :need      (need body)
                              :as-of     (or (:proved_index reply)
                                             (:follower_applied_index reply)
                                             (get (:session reply) "index"))
