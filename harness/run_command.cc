@@ -177,12 +177,15 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
       ->excludes("--list-scenarios");
   command->add_flag("--keep-going", options.keep_going,
                     "Play all scenarios and workloads, even after a failure");
-  command->add_flag(
-      "--strict", options.strict,
-      "Do not pass if a scenario is played but cannot be carried out, for example because the "
-      "nodes hold no elections. Scenarios that need more nodes or other options are still skipped");
+  command
+      ->add_flag_function(
+          "--strict", [arguments](int64_t count) { arguments->options.strict = count > 0; },
+          "Demand that every scenario that is played is carried out; --strict=false demands none "
+          "[those "
+          "that you name, and a change of leader unless the leader is fixed]")
+      ->take_last();
   command->add_flag("--fail-on-warning", options.fail_on_warning,
-                    "Exit with status 1 if there is a warning");
+                    "Exit with status 1 for any warning, even if it is only advice");
   command->add_option("--junit", options.junit, "Also write the results to this file, as JUnit XML")
       ->type_name("FILE");
   command

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <random>
 #include <utility>
+#include <vector>
 
 #include "common/base/concat.h"
 
@@ -51,10 +52,15 @@ ClientPool::ClientPool(Trial* trial, const Options& options, const Dialect& dial
       timeout_(std::max(Duration::Millis(500), options.latency * 10)),
       writer_(trial->transport().names().front()),
       keys_(FirstKey()) {
-  for (size_t i = 0; i < kSize; ++i) members_.push_back({trial_.clients().Add(), NewKey()});
+  for (size_t i = 0; i < kSize; ++i) Add(trial_.clients().Add());
 }
 
 ClientPool::~ClientPool() = default;
+
+size_t ClientPool::Add(Client* client) {
+  members_.push_back({client, NewKey()});
+  return members_.size() - 1;
+}
 
 void ClientPool::AllowFor(Duration write_time) { timeout_ = std::max(timeout_, write_time * 3); }
 
@@ -78,18 +84,19 @@ std::string ClientPool::AnyNode() {
   return trial_.transport().world().Running(name) ? name : names[random_.Next() % names.size()];
 }
 
-const Call& ClientPool::Write(size_t who, const std::string& node, Duration timeout, Then then) {
+const Call& ClientPool::Write(size_t who, const std::string& node, const Json& value,
+                              Duration timeout, Then then) {
   Member& member = members_[who];
-  return trial_.clients().Ask(member.client, node, {Function::kWrite, member.key, NewValue()},
-                              timeout, [this, &member, then = std::move(then)](const Call& call) {
+  return trial_.clients().Ask(member.client, node, {Function::kWrite, member.key, value}, timeout,
+                              [this, &member, then = std::move(then)](const Call& call) {
                                 member.write_failed = !call.ok;
                                 if (call.ok) writer_ = call.node;
                                 if (call.ok && then) then(call);
                               });
 }
 
-const Call& ClientPool::Cas(size_t who, const std::string& node) {
-  const Request request = {Function::kCas, members_[who].key, NewValue(), NewValue()};
+const Call& ClientPool::Cas(size_t who, const std::string& node, const Json& from, const Json& to) {
+  const Request request = {Function::kCas, members_[who].key, to, from};
   return trial_.clients().Ask(members_[who].client, node, request, timeout_ * 2);
 }
 
@@ -123,10 +130,13 @@ const Call& ClientPool::Somewhere(const Attempt& attempt, Duration limit) {
   }
 }
 
-const Call& ClientPool::WriteSomewhere(size_t who, Duration limit) {
-  return Somewhere([&](const std::string& node,
-                       Duration timeout) -> const Call& { return Write(who, node, timeout); },
-                   limit);
+const Call& ClientPool::WriteSomewhere(size_t who, Duration limit,
+                                       const std::optional<Json>& value) {
+  return Somewhere(
+      [&](const std::string& node, Duration timeout) -> const Call& {
+        return Write(who, node, value ? *value : NewValue(), timeout);
+      },
+      limit);
 }
 
 const Call& ClientPool::ReadSomewhere(size_t who, Duration limit) {
@@ -167,7 +177,7 @@ void ClientPool::AskRyw(size_t who) {
     return;
   }
   const bool to_writer = member.write_failed && random_.Between(0, 2) > 0;
-  Write(who, to_writer ? writer_ : AnyNode(), timeout_, [this, who](const Call&) {
+  Write(who, to_writer ? writer_ : AnyNode(), NewValue(), timeout_, [this, who](const Call&) {
     Read(who, who, AnyNode(), timeout_, random_.Between(0, 7) > 0);
   });
 }

@@ -55,14 +55,25 @@ class MaelstromEmulation {
     };
   }
 
-  bool Run() {
+  Verdict Run() {
     Launch();
     const Time ready = bed_.Now();
     const uint64_t between = bed_.between();
     if (!Over()) Work(ready + options_.time_limit);
     if (!Over()) Finish(ready, bed_.between() - between);
     if (!bed_.trouble().empty()) std::fprintf(stderr, "%s\n", bed_.trouble().c_str());
-    return !Over() && complaints_.empty();
+    if (!bed_.trouble().empty())
+      return {{.headline = "The run could not be completed."}, Status::kBroken};
+    if (!complaints_.empty())
+      return {{.headline = "Maelstrom would reject the output that is shown above."},
+              Status::kBroken};
+    if (Over()) return {{.headline = "Interrupted."}, Status::kNoVerdict};
+    if (replies_ == 0)
+      return {{.headline = "No request was answered in time."}, Status::kNoVerdict};
+    return {{.headline = Concat("Maelstrom would accept the form of every message, in a run with ",
+                                replies_, replies_ == 1 ? " reply" : " replies",
+                                ". The answers were not checked.")},
+            Status::kKept};
   }
 
  private:
@@ -88,7 +99,9 @@ class MaelstromEmulation {
     for (size_t i = 0; i < 2 * bed_.names().size(); ++i) pool_.push_back(clients_.Add());
     Nemesis nemesis(options_, &bed_);
     Time next = bed_.Now();
-    while (bed_.Now() < end && !Over()) {
+    // A verdict needs at least one reply, so a slow node gets more time.
+    const auto until = [&] { return replies_ > 0 ? end : end + options_.init_limit; };
+    while (bed_.Now() < until() && !Over()) {
       nemesis.Act();
       clients_.Expire();
       if (bed_.Now() >= next) {
@@ -96,7 +109,7 @@ class MaelstromEmulation {
         next = std::max(next, bed_.Now() - Duration::Millis(20)) +
                Duration{random_.Between(0, static_cast<int64_t>(2e6 / options_.rate))};
       }
-      bed_.Pass(std::min({end, next, nemesis.Next(), clients_.NextDeadline()}));
+      bed_.Pass(std::min({until(), next, nemesis.Next(), clients_.NextDeadline()}));
     }
   }
 
@@ -121,6 +134,7 @@ class MaelstromEmulation {
   void Hear(const Reply& reply) {
     const Call* const call = clients_.Hear(reply);
     if (call == nullptr) return;
+    ++replies_;
     if (call->served) served_.push_back(call->ended);
     const std::string wrong = Malformed(*call, reply.body);
     if (wrong.empty()) return;
@@ -165,11 +179,12 @@ class MaelstromEmulation {
   std::vector<Client*> pool_;
   std::set<std::string> complaints_;
   std::vector<Time> served_;
+  size_t replies_ = 0;
 };
 
 }  // namespace
 
-bool RunLikeMaelstrom(const Options& options, const Place& place) {
+Verdict RunLikeMaelstrom(const Options& options, const Place& place) {
   return MaelstromEmulation(options, place).Run();
 }
 

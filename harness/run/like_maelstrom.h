@@ -5,12 +5,13 @@
 
 #include "harness/run/options.h"
 #include "harness/run/testbed.h"
+#include "harness/run/verdict.h"
 
 namespace tidemark::run {
 
 // Runs the nodes, writes run.history to the results folder, and prints statistics as a JSON line.
-// Returns whether Maelstrom would have accepted the nodes; stderr says why not.
-bool RunLikeMaelstrom(const Options& options, const Place& place);
+// The verdict says whether Maelstrom would have accepted the nodes; stderr says why not.
+Verdict RunLikeMaelstrom(const Options& options, const Place& place);
 
 }  // namespace tidemark::run
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -56,7 +57,8 @@ struct Options {
   std::vector<std::string> scenario_files;  // the user's own scenarios
   // If not empty, play only these scenarios, regardless of `faults`, and inject no random faults.
   std::vector<std::string> only;
-  bool strict = false;      // do not pass if a scenario could not be carried out
+  // Whether all scenarios that are played must be carried out, or none. Unset: see DemandFor.
+  std::optional<bool> strict;
   bool keep_going = false;  // continue after a failure
   bool fail_on_warning = false;
   std::string junit;  // the JUnit report's path; empty: none

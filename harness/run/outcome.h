@@ -3,13 +3,24 @@
 #define TIDEMARK_HARNESS_RUN_OUTCOME_H_
 
 #include <algorithm>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "harness/transcript/script/warning_kind.h"
 #include "harness/workload/trial.h"
 
 namespace tidemark::run {
+
+struct Warning {
+  transcript::WarningKind kind = transcript::WarningKind::kLooseLine;
+  // Sanitized for printing: a lower-case line, optionally followed by an indented example.
+  std::string text;
+};
+
+// Why a run may pass only if a scenario is carried out.
+enum class Demand : uint8_t { kNone, kLeaderChange, kNamed, kStrict };
 
 struct Outcome {
   workload::Result result;
@@ -20,12 +31,12 @@ struct Outcome {
   Duration took = {};                // how long the scenario ran
   bool crashed = false;              // a node exited during the scenario
   bool awaited_election = false;     // a step was skipped because no election came in time
-  // Warnings, sanitized for printing. Each is a lower-case line, optionally followed by an indented
-  // example.
-  std::vector<std::string> warnings = {};
+  Demand demand = Demand::kNone;
+  std::vector<Warning> warnings = {};
   std::string exception = {};  // an uncaught exception found in a node's stderr; may be empty
 
   bool failed() const { return !result.violations.empty() || !trouble.empty(); }
+  bool MissesDemand() const { return demand != Demand::kNone && !not_carried_out.empty(); }
   bool HadElection() const {
     std::set<std::string> leaders;
     for (const workload::Call& call : result.calls) {

@@ -109,7 +109,10 @@ class Runner {
     if (options_.like_maelstrom) {
       std::error_code error;
       const Place place = {NewFolder(), fs::absolute(options_.store, error) / ""};
-      return RunLikeMaelstrom(options_, place) ? Status::kKept : Status::kBroken;
+      const Verdict verdict = RunLikeMaelstrom(options_, place);
+      // Scripts parse stdout, which has only the figures.
+      std::fprintf(stderr, "%s  %s\n", LabelOf(verdict.status), verdict.headline.c_str());
+      return verdict.status;
     }
     const bool both = options_.workloads.empty();
     Status worst = Status::kKept;
@@ -202,6 +205,10 @@ class Runner {
         test.outcomes.push_back(schedule.Finish());
       }
     }
+    for (Outcome& outcome : test.outcomes) {
+      if (const Scenario* const scenario = test.ScenarioOf(outcome))
+        outcome.demand = DemandFor(*scenario, options_, fixed_leader_.IsEvident());
+    }
     PutWorstLast(&test);
     const Status status = Report(test, reached, serves);
     const bool violated = !test.outcomes.back().result.violations.empty();
@@ -263,6 +270,17 @@ class Runner {
       conditions_.init_time = schedule.init_time();
       const bool violated = !test->outcomes[0].result.violations.empty();
       only_lacks_ = reached == ProbeStage::kNotOffered && !schedule.crashed() && !violated;
+      if (CaughtSignal() != 0) return reached;
+      if (reached == ProbeStage::kNoNumbers) {
+        test->status.Begin("the node did not store a number; starting again with strings only");
+        continue;
+      }
+      if (test->Failed() && MayRememberClients(test)) {
+        test->status.Begin(
+            "the nodes share files, and may remember an earlier cluster's clients; starting again "
+            "with new ones, and only one cluster at a time");
+        continue;
+      }
       if (violated || CaughtSignal() != 0) return reached;
       if (reached == ProbeStage::kBadToken && std::exchange(dialect_.try_tokens, false)) {
         test->status.Begin(
@@ -277,17 +295,29 @@ class Runner {
     }
   }
 
+  // Until it is known whether clusters share files, clients are called c1, c2 and so on. Returns
+  // whether these names may have caused the first cluster's failure, because a new cluster finds
+  // that one's data. The clients then get new names.
+  bool MayRememberClients(WorkloadRun* test) {
+    const workload::Result& first = test->outcomes[0].result;
+    if (knows_files_ || std::ranges::none_of(first.calls, &Call::ok)) return false;
+    if (NewSchedule(test).LookFor(first.calls[0].key()) != Schedule::Found::kYes) return false;
+    knows_files_ = true;
+    conditions_.shares_files = true;
+    return true;
+  }
+
   // Detects whether separate clusters share files, which would corrupt their data and cause false
   // alarms. May start a second cluster to find out. Returns that cluster's outcome if it failed to
   // start; otherwise nullopt.
   std::optional<Outcome> FindSharedFiles(WorkloadRun* test) {
     using Found = Schedule::Found;
     if (std::exchange(knows_files_, true)) return std::nullopt;
-    conditions_.shares_files = true;  // assume the worst until a second cluster shows otherwise
     Found found = Found::kYes;
     if (!WritesToNamedFolder(options_.command, began_)) {
       Schedule schedule = NewSchedule(test);
       found = schedule.LookFor(test->outcomes[0].result.calls[0].key());
+      conditions_.shares_files = found != Found::kNo;
       if (found == Found::kNotStarted) return schedule.Finish();
       // Only note the second cluster's failure. The first cluster survived the same requests, so
       // the cause may be files that it left behind.
@@ -354,15 +384,12 @@ class Runner {
            std::ranges::any_of(test.outcomes, &Outcome::HadElection);
   }
 
-  // Returns the warnings that no earlier workload has shown. Returns none if there was a wrong
-  // answer.
-  std::vector<std::string> NewWarnings(const WorkloadRun& test) {
+  // Returns the workload's warnings, or none if there was a wrong answer.
+  static std::vector<Warning> AllWarnings(const WorkloadRun& test) {
     if (!test.outcomes.back().result.violations.empty()) return {};
-    std::vector<std::string> warnings = WarningsOf(test.outcomes);
+    std::vector<Warning> warnings = WarningsOf(test.outcomes);
     for (const Scenario& scenario : test.scenarios)
       warnings.insert(warnings.end(), scenario.warnings.begin(), scenario.warnings.end());
-    std::erase_if(warnings,
-                  [this](const std::string& one) { return !warnings_.insert(one).second; });
     return warnings;
   }
 
@@ -379,15 +406,13 @@ class Runner {
   // Prints and saves the workload's verdict. `serves` says whether the nodes worked well enough to
   // play scenarios.
   Status Report(const WorkloadRun& test, ProbeStage reached, bool serves) {
-    Verdict verdict = VerdictOn(test.outcomes, options_);
-    const std::vector<std::string> warnings = NewWarnings(test);
-    if (options_.fail_on_warning && !warnings.empty() && verdict.status == Status::kKept) {
-      verdict.status = Status::kBroken;
-      verdict.guarantee = "warning";
-      verdict.headline = "No answer was wrong, but --fail-on-warning is set.";
-    }
+    std::vector<Warning> warnings = AllWarnings(test);
+    const Verdict verdict = WithWarnings(VerdictOn(test.outcomes, options_), warnings, options_);
+    // Show no warning that an earlier workload has shown.
+    std::erase_if(warnings,
+                  [this](const Warning& one) { return !warnings_.insert(one.text).second; });
     const std::string no_election = WhyNoElection(test);
-    const Scoreboard board(test.scenarios, test.outcomes, options_.strict);
+    const Scoreboard board(test.scenarios, test.outcomes);
     // If the requests before the scenarios failed, omit the scenario counts from the headline,
     // where they would look like the cause of the failure.
     const bool counts_first = serves && (test.outcomes.size() > 1 || !test.Failed());
@@ -407,7 +432,7 @@ class Runner {
                   : "  A node should refuse a request that it does not know with error 10. To "
                     "leave out lin-kv, add -w ryw.\n";
     }
-    for (const std::string& warning : warnings) text += workload::Indented("warning: " + warning);
+    for (const Warning& warning : warnings) text += workload::Indented("warning: " + warning.text);
     board.AddResults(test.workload, &results_);
     results_.push_back({Concat(NameOf(test.workload), "/verdict"), ResultOf(verdict.status), text});
     results_.back().warnings = warnings.size();
@@ -425,10 +450,9 @@ class Runner {
   }
 
   Schedule NewSchedule(WorkloadRun* test) {
-    const bool may_share_files = !knows_files_ || conditions_.shares_files;
     return {options_,
             test->workload,
-            {NewFolder(), "", conditions_.own_folder, may_share_files},
+            {NewFolder(), "", conditions_.own_folder, conditions_.shares_files},
             &dialect_,
             &test->status};
   }
@@ -503,6 +527,8 @@ int RunWorkloads(Options options) {
   if (!options.like_maelstrom) {
     absl::Status ready = CheckOutputsSpareInputs(options);
     if (!ready.ok()) return RefuseRun(options, MessageOf(ready));
+    // BeginJunit reports it if this fails.
+    fs::create_directories(fs::path(options.junit).parent_path(), error);
     ready = transcript::BeginJunit(options.junit, kRunSuite);
     if (!ready.ok()) return RefuseRun(options, MessageOf(ready), Status::kNoVerdict);
     RemoveOldResults(options);

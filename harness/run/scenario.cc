@@ -244,10 +244,12 @@ class RequestAdapter {
     return numbers->try_emplace(value.Canonical(), std::ssize(*numbers) + 1).first->second;
   }
 
-  // Maps a value to an integer. "0" becomes 0, because Maelstrom also writes 0 and some nodes
+  // Maps a value to an integer. 0 and "0" become 0, because Maelstrom also writes 0 and some nodes
   // mistake it for a missing value.
   Json IntegerFor(const Json& value) {
-    return Json::Number(value == Json::String("0") ? int64_t{0} : NumberOf(value, &values_));
+    const Json zero = Json::Number(int64_t{0});
+    if (value == zero || value == Json::String("0")) return zero;
+    return Json::Number(NumberOf(value, &values_));
   }
 
   Json Key(const Json& key) {
@@ -296,8 +298,9 @@ absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options) {
   return chosen;
 }
 
-std::string ScenarioWarning(const std::string& name, const transcript::Warning& warning) {
-  return OneLine(Concat(name, ":", warning.line, ": ", transcript::FullText(warning))) + "\n";
+Warning ScenarioWarning(const std::string& name, const transcript::Warning& warning) {
+  return {warning.kind,
+          OneLine(Concat(name, ":", warning.line, ": ", transcript::FullText(warning))) + "\n"};
 }
 
 std::string ScenarioList() {

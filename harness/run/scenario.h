@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "harness/run/client_pool.h"
 #include "harness/run/options.h"
+#include "harness/run/outcome.h"
 #include "harness/transcript/script/script.h"
 
 namespace tidemark::run {
@@ -26,14 +27,14 @@ struct Scenario {
   std::string left_out = {};   // why the options exclude the scenario; empty if they do not
   std::string arguments = {};  // the `harness run` arguments that play only this scenario
   bool built_in = false;
-  std::vector<std::string> warnings = {};  // warnings from parsing `text`
+  std::vector<Warning> warnings = {};  // warnings from parsing `text`
 };
 
 // Returns the built-in scenarios and the user's own, or those of Options::only. Prints warnings.
 absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options);
 
-// Returns a warning about a scenario in the form of Outcome::warnings.
-std::string ScenarioWarning(const std::string& name, const transcript::Warning& warning);
+// Returns a transcript's warning as one about the scenario `name`.
+Warning ScenarioWarning(const std::string& name, const transcript::Warning& warning);
 
 // Returns a line for each built-in scenario, with its name and its title.
 std::string ScenarioList();

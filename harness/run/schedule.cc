@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "absl/strings/str_join.h"
 #include "common/base/concat.h"
@@ -78,12 +79,27 @@ ProbeStage Schedule::Survey() {
   ReadMissingKey();
   probes_.AwaitLeader(bed_.names(), options_.ElectionLimit());
   pool_.SendRandomRequests(pool_.timeout(), 60, nullptr);
+  if (dialect_.strings) WriteAndRead(Json::String(""));
+  trial_.Judge();
+  if (trial_.over()) return ProbeStage::kTested;
+  if (dialect_.strings && !dialect_.stores_numbers.has_value()) {
+    dialect_.stores_numbers = StoresNumbers();
+    if (dialect_.stores_numbers == false) return ProbeStage::kNoNumbers;
+  }
+  if (!dialect_.strings || dialect_.stores_numbers == true) {
+    WriteAndRead(Json::Number(int64_t{0}));
+  } else {
+    trial_.Note("The node seems to store only strings, so the value 0 was not tested.");
+  }
   return ProbeStage::kTested;
 }
 
 ProbeStage Schedule::SurveyWrites() {
   const Duration limit = std::max(options_.init_limit, options_.ElectionLimit());
-  const Call& first = pool_.WriteSomewhere(kPlainClient, limit);
+  // A node that remembers the clients of an earlier run must not take this write for a duplicate,
+  // because its key later shows whether clusters share files.
+  const Call& first =
+      pool_.WriteSomewhere(pool_.Add(trial_.clients().Named(bed_.NewStranger())), limit);
   if (!first.ok) {
     bed_.Fail(Concat("No node acknowledged a write.\nThe last attempt:", WhatCameOf(first)));
     return ProbeStage::kNoWrite;
@@ -175,7 +191,7 @@ ProbeStage Schedule::SurveyLinKv() {
   if (!optional) return ProbeStage::kTested;
   // Require cas too: without it the node is not a lin-kv store, and its `read` may promise less.
   const Call* const cas = twice([&] {
-    const Call& call = pool_.Cas(kPlainClient, pool_.writer());
+    const Call& call = pool_.Cas(kPlainClient, pool_.writer(), pool_.NewValue(), pool_.NewValue());
     trial_.Await(call);
     return &call;
   });
@@ -214,12 +230,49 @@ bool Schedule::HasTokens(Duration limit) {
   return false;
 }
 
+size_t Schedule::AddPlainClient() {
+  const size_t who = pool_.Add(trial_.clients().Add());
+  if (pool_[kPlainClient].token) pool_[who].token = Json::Object();
+  return who;
+}
+
+// A node whose values are typed as strings may refuse a number, convert it, or crash.
+bool Schedule::StoresNumbers() {
+  const size_t who = AddPlainClient();
+  const Duration limit = pool_.timeout() * 4;
+  const Json number = Json::Number(int64_t{7});
+  if (!pool_.WriteSomewhere(who, limit, number).ok || trial_.over()) return false;
+  const Call& read = pool_.ReadSomewhere(who, limit);
+  return read.found && read.reply && *read.reply->Find("value") == number && !trial_.over();
+}
+
+// Tests a value that many languages treat as false, so that a node may mistake it for a missing
+// key.
+void Schedule::WriteAndRead(const Json& falsy) {
+  trial_.Judge();
+  if (trial_.over()) return;
+  const size_t who = AddPlainClient();
+  const Duration limit = pool_.timeout() * 4;
+  if (pool_.WriteSomewhere(who, limit, falsy).ok) {
+    for (const std::string& node : bed_.names()) {
+      if (!trial_.over()) trial_.Await(pool_.Read(who, who, node, pool_.timeout()));
+    }
+    if (!IsRyw() && !trial_.over()) trial_.Await(pool_.Cas(who, pool_.writer(), falsy, falsy));
+  } else {
+    trial_.Note(
+        Concat("No write of ", falsy.Spaced(), " was acknowledged, so that value was not tested."));
+  }
+  if (!bed_.trouble().empty())
+    occasion_ = Concat("\nThe last requests wrote and read the value ", falsy.Spaced(), ".");
+}
+
 Schedule::Found Schedule::LookFor(const Json& key) {
   if (!Launch()) return Found::kNotStarted;
-  Client& client = pool_[kPlainClient];
+  const size_t who = pool_.Add(trial_.clients().Named(bed_.NewStranger()));
+  Client& client = pool_[who];
   if (IsRyw() && dialect_.has_tokens) client.token = Json::Object();
-  for (int attempt = 0;
-       attempt < 3 && pool_.WriteSomewhere(kPlainClient, options_.RecoveryLimit()).ok; ++attempt) {
+  for (int attempt = 0; attempt < 3 && pool_.WriteSomewhere(who, options_.RecoveryLimit()).ok;
+       ++attempt) {
     const Call& read = trial_.clients().Ask(&client, pool_.writer(),
                                             {ReadOf(trial_.workload()), key}, pool_.timeout() * 4);
     if (trial_.Await(read)) return read.found ? Found::kYes : Found::kNo;
@@ -234,7 +287,9 @@ void Schedule::CheckSilence() {
   SilenceCheck silence(options_, &trial_, &pool_, &probes_);
   if (IsRyw() && options_.nodes >= 3 && options_.faults.contains(FaultKind::kLag))
     dropped_read_ = silence.FindDroppedRead();
-  if (dropped_read_.empty()) warnings_ = silence.FindIgnoredRequests();
+  if (!dropped_read_.empty()) return;
+  for (std::string& text : silence.FindIgnoredRequests())
+    warnings_.push_back({transcript::WarningKind::kIgnoredRequest, std::move(text)});
 }
 
 // --- Random faults ---

@@ -16,14 +16,15 @@
 
 namespace tidemark::run {
 
-// How far the initial check of the node's features got. If it fell short of kTested without a wrong
-// answer or a signal, Outcome::trouble says why.
+// How far the initial check of the node's features got. If it fell short of kNoNumbers without a
+// wrong answer or a signal, Outcome::trouble says why.
 enum class ProbeStage : uint8_t {
   kNotStarted,  // a node did not answer init
   kNoWrite,     // the first writes were not acknowledged, or a node failed
   kStalled,     // the nodes served a write or a read, but not the next one
   kBadToken,    // a node failed during the request with a session token
   kNotOffered,  // the node writes, but lacks something else that the workload needs
+  kNoNumbers,   // a number as a value was not returned, and may have done harm to the cluster
   kTested,
 };
 
@@ -63,6 +64,9 @@ class Schedule {
   ProbeStage SurveyLinKv();
   void ReadMissingKey();
   bool HasTokens(Duration limit);
+  size_t AddPlainClient();
+  bool StoresNumbers();
+  void WriteAndRead(const json::Json& falsy);
   bool IsRyw() const { return trial_.workload() == Workload::kRyw; }
 
   const Options& options_;
@@ -77,7 +81,7 @@ class Schedule {
   // A line appended to the testbed's error to say what led to it; may be empty.
   std::string occasion_;
   std::string dropped_read_;  // the error about an unanswered read; reported if `bed_` has no error
-  std::vector<std::string> warnings_;
+  std::vector<Warning> warnings_;
 };
 
 }  // namespace tidemark::run

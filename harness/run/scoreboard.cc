@@ -24,6 +24,7 @@ std::string_view WordsFor(Score score) {
     case Score::kNoVerdict:
       return "had no verdict";
     case Score::kNotCarriedOut:
+    case Score::kExcused:
       return "not carried out";
     case Score::kNotPlayed:
       return "not played";
@@ -31,6 +32,10 @@ std::string_view WordsFor(Score score) {
       return "left out";
   }
   return "";
+}
+
+bool IsSkipped(Score score) {
+  return score == Score::kExcused || score == Score::kNotPlayed || score == Score::kLeftOut;
 }
 
 std::string RuleLine(const Scenario& scenario) {
@@ -41,9 +46,8 @@ std::string RuleLine(const Scenario& scenario) {
 
 }  // namespace
 
-Scoreboard::Scoreboard(const std::vector<Scenario>& scenarios, const std::vector<Outcome>& outcomes,
-                       bool strict)
-    : strict_(strict) {
+Scoreboard::Scoreboard(const std::vector<Scenario>& scenarios,
+                       const std::vector<Outcome>& outcomes) {
   std::map<std::string, const Outcome*> by_name;
   for (const Outcome& outcome : outcomes) by_name.emplace(outcome.scenario, &outcome);
   for (const Scenario& scenario : scenarios) {
@@ -58,9 +62,11 @@ Scoreboard::Scoreboard(const std::vector<Scenario>& scenarios, const std::vector
     } else if (outcome->failed()) {
       rows_.push_back({&scenario, outcome, outcome->crashed ? Score::kCrashed : Score::kNoVerdict,
                        OneLine(outcome->trouble.substr(0, outcome->trouble.find('\n')), 120)});
+    } else if (outcome->not_carried_out.empty()) {
+      rows_.push_back({&scenario, outcome, Score::kPassed});
     } else {
       rows_.push_back({&scenario, outcome,
-                       outcome->not_carried_out.empty() ? Score::kPassed : Score::kNotCarriedOut,
+                       outcome->MissesDemand() ? Score::kNotCarriedOut : Score::kExcused,
                        outcome->not_carried_out});
     }
   }
@@ -68,11 +74,6 @@ Scoreboard::Scoreboard(const std::vector<Scenario>& scenarios, const std::vector
 
 std::string Scoreboard::Row::Words() const {
   return Concat(WordsFor(score), why.empty() ? "" : ": ", why);
-}
-
-bool Scoreboard::IsSkipped(Score score) const {
-  return score == Score::kNotPlayed || score == Score::kLeftOut ||
-         (score == Score::kNotCarriedOut && !strict_);
 }
 
 std::string Scoreboard::Counts() const {
@@ -84,10 +85,9 @@ std::string Scoreboard::Counts() const {
   };
   for (const Score score : {Score::kFailed, Score::kCrashed, Score::kNoVerdict,
                             Score::kNotCarriedOut, Score::kPassed}) {
-    if (!IsSkipped(score)) add(std::ranges::count(rows_, score, &Row::score), WordsFor(score));
+    add(std::ranges::count(rows_, score, &Row::score), WordsFor(score));
   }
-  add(std::ranges::count_if(rows_, [this](const Row& row) { return IsSkipped(row.score); }),
-      "skipped");
+  add(std::ranges::count_if(rows_, [](const Row& row) { return IsSkipped(row.score); }), "skipped");
   return text + ".";
 }
 
@@ -125,7 +125,7 @@ std::string Scoreboard::LinesOf(Score score) const {
 std::string Scoreboard::Lines() const {
   const std::string failures =
       Concat(LinesOf(Score::kFailed), LinesOf(Score::kCrashed), LinesOf(Score::kNoVerdict));
-  return failures.empty() ? LinesOf(Score::kNotCarriedOut) : failures;
+  return failures.empty() ? LinesOf(Score::kNotCarriedOut) + LinesOf(Score::kExcused) : failures;
 }
 
 std::string Scoreboard::LeftOutLine() const {

@@ -19,15 +19,14 @@ class Scoreboard {
     kCrashed,
     kNoVerdict,  // another error, such as output that is not a message
     kNotCarriedOut,
+    kExcused,  // not carried out, but the run does not demand that; it counts as skipped
     kPassed,
     kNotPlayed,
     kLeftOut,
   };
 
-  // Both lists must outlive this object. Unless the run is `strict`, a scenario that could not be
-  // carried out counts as skipped.
-  Scoreboard(const std::vector<Scenario>& scenarios, const std::vector<Outcome>& outcomes,
-             bool strict);
+  // Both lists must outlive this object.
+  Scoreboard(const std::vector<Scenario>& scenarios, const std::vector<Outcome>& outcomes);
 
   // Returns, for example, "1 scenario failed, 20 passed, 12 skipped."
   std::string Counts() const;
@@ -49,10 +48,8 @@ class Scoreboard {
     std::string Words() const;
   };
 
-  bool IsSkipped(Score score) const;
   std::string LinesOf(Score score) const;
 
-  const bool strict_;
   std::vector<Row> rows_;
 };
 

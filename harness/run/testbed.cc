@@ -1,11 +1,12 @@
 #include "harness/run/testbed.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cmath>
 #include <csignal>
 #include <filesystem>
-#include <iterator>
 #include <optional>
+#include <random>
 #include <system_error>
 #include <variant>
 
@@ -78,7 +79,7 @@ Testbed::Testbed(const Options& options, Place place)
     : options_(options),
       place_(std::move(place)),
       names_(NodeNames(options)),
-      first_client_(place_.may_share_files ? FirstKey() / 10 : 0),
+      last_client_(place_.shares_files ? FirstKey() / 10 : 0),
       world_(WorldFor(options, place_)),
       random_(options.seed) {
   for (const std::string& name : names_) {
@@ -131,7 +132,15 @@ bool Testbed::AwaitsInit() const {
 }
 
 std::string Testbed::NewClient() {
-  return *clients_.insert(Concat("c", first_client_ + std::ssize(clients_))).first;
+  while (clients_.contains(Concat("c", last_client_))) ++last_client_;
+  return *clients_.insert(Concat("c", last_client_)).first;
+}
+
+std::string Testbed::NewStranger() {
+  if (place_.shares_files) return NewClient();
+  // The number fits into 16 bits, because a node may use it as an index.
+  static std::atomic<uint64_t> strangers = std::random_device()();
+  return *clients_.insert(Concat("c", 1'000 + strangers++ % 64'000)).first;
 }
 
 Time Testbed::Send(const std::string& client, const std::string& node, const Json& body) {

@@ -22,10 +22,10 @@ namespace tidemark::run {
 using workload::Trace;
 
 struct Place {
-  std::string scratch;           // an empty folder
-  std::string logs;              // if not empty, a node's stderr goes to `logs` + its name + ".log"
-  bool own_folder = true;        // nodes run in a folder below `scratch`
-  bool may_share_files = false;  // nodes may find the data of an earlier cluster
+  std::string scratch;        // an empty folder
+  std::string logs;           // if not empty, a node's stderr goes to `logs` + its name + ".log"
+  bool own_folder = true;     // nodes run in a folder below `scratch`
+  bool shares_files = false;  // the nodes seem to find the data of earlier clusters
 };
 
 // Returns an error text that says why a line printed by `node` is not a valid message. Returns an
@@ -57,6 +57,9 @@ class Testbed final : public workload::Transport, private cluster::Network::Obse
   bool AwaitsInit() const;
 
   std::string NewClient() override;
+  // Returns a client's name that an earlier cluster has hardly used, even if it is not yet known
+  // that the clusters share files.
+  std::string NewStranger();
   Time Send(const std::string& client, const std::string& node, const json::Json& body) override;
   void Pass(Time until) override;
 
@@ -96,9 +99,9 @@ class Testbed final : public workload::Transport, private cluster::Network::Obse
   const Options& options_;
   const Place place_;
   const std::vector<std::string> names_;
-  // A node may remember its clients' requests. So if it may find an earlier cluster's data, the
+  // A node may remember its clients' requests. So if it finds an earlier cluster's data, the
   // clients get new names.
-  const int64_t first_client_;
+  int64_t last_client_;
   cluster::RealWorld world_;
   Random random_;
   Trace trace_;

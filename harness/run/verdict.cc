@@ -167,7 +167,10 @@ std::string Remarks(const std::vector<Outcome>& outcomes, const Options& options
     add("The scenarios find more bugs with three nodes, so also run with --nodes 3.");
   if (SomeWasNotCarriedOut(outcomes)) {
     if (const std::string missing = WhatIsMissing(outcomes); !missing.empty()) add(missing);
-    if (!options.strict) {
+    if (std::ranges::any_of(outcomes, &Outcome::MissesDemand)) {
+      add("A scenario that was not carried out has not tested its rule. To pass without it, add "
+          "--strict=false.");
+    } else if (!options.strict.has_value()) {
       add("A scenario that was not carried out has not tested its rule. To demand all, add "
           "--strict.");
     }
@@ -178,7 +181,31 @@ std::string Remarks(const std::vector<Outcome>& outcomes, const Options& options
   return absl::StrJoin(notes, "\n");
 }
 
+// Returns which demand the outcomes miss, as the end of a sentence; empty if they miss none.
+std::string_view MissedDemand(const std::vector<Outcome>& outcomes) {
+  const auto missed = std::ranges::find_if(outcomes, &Outcome::MissesDemand);
+  switch (missed == outcomes.end() ? Demand::kNone : missed->demand) {
+    case Demand::kLeaderChange:
+      return "the harness could not replace the leader.";
+    case Demand::kNamed:
+      return "a scenario that you named could not be carried out.";
+    case Demand::kStrict:
+      return "--strict demands that every scenario is carried out.";
+    case Demand::kNone:
+      break;
+  }
+  return "";
+}
+
 }  // namespace
+
+Demand DemandFor(const Scenario& scenario, const Options& options, bool leader_is_fixed) {
+  if (options.strict.has_value()) return *options.strict ? Demand::kStrict : Demand::kNone;
+  if (!scenario.built_in || !options.only.empty()) return Demand::kNamed;
+  // Any design with elections can play these two, whichever node wins.
+  const bool replaces_leader = scenario.name == "old_leader" || scenario.name == "leader_killed";
+  return replaces_leader && !leader_is_fixed ? Demand::kLeaderChange : Demand::kNone;
+}
 
 Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) {
   const Result& last = outcomes.back().result;
@@ -213,10 +240,9 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
     verdict.details += Indented(StderrOfUntested(outcomes.back()));
     return verdict;
   }
-  if (options.strict && SomeWasNotCarriedOut(outcomes)) {
-    return NotTested(
-        "No answer was wrong, but --strict demands that every scenario is carried out.",
-        Concat(served, Remarks(outcomes, options)));
+  if (const std::string_view missed = MissedDemand(outcomes); !missed.empty()) {
+    return NotTested(Concat("No answer was wrong, but ", missed),
+                     Concat(served, Remarks(outcomes, options)));
   }
   const bool ryw = last.workload == Workload::kRyw;
   return {
@@ -226,6 +252,29 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
        .details = Indented(Concat(served, ryw && options.nodes > 1 ? FollowerReads(outcomes) : "",
                                   FaultsText(outcomes, options), Remarks(outcomes, options)))},
       Status::kKept};
+}
+
+Verdict WithWarnings(Verdict verdict, const std::vector<Warning>& warnings,
+                     const Options& options) {
+  using transcript::Severity;
+  const auto severity = [](const Warning& warning) { return SeverityOf(warning.kind); };
+  const auto worst = std::ranges::max_element(warnings, {}, severity);
+  if (verdict.status != Status::kKept || worst == warnings.end() ||
+      !Fails(worst->kind, options.fail_on_warning))
+    return verdict;
+  verdict.status = Status::kBroken;
+  verdict.guarantee = "warning";
+  if (severity(*worst) == Severity::kWrong) {
+    verdict.headline = worst->kind == transcript::WarningKind::kIgnoredRequest
+                           ? "A node ignores a kind of request."
+                           : "A request got two different replies.";
+  } else if (options.fail_on_warning) {
+    verdict.headline = "No answer was wrong, but --fail-on-warning is set.";
+  } else {
+    verdict.status = Status::kNoVerdict;
+    verdict.headline = "No answer was wrong, but your scenario checks less than it says.";
+  }
+  return verdict;
 }
 
 }  // namespace tidemark::run

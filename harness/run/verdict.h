@@ -6,6 +6,7 @@
 
 #include "harness/run/options.h"
 #include "harness/run/outcome.h"
+#include "harness/run/scenario.h"
 #include "harness/workload/explanation.h"
 
 namespace tidemark::run {
@@ -14,9 +15,16 @@ struct Verdict : workload::Explanation {
   Status status = Status::kNoVerdict;
 };
 
-// Returns the workload's verdict.
+// Returns why `scenario` must be carried out, if it is played. Most built-in scenarios need not be,
+// because they rely on the luck of an election, or on a design that a correct node may not have.
+Demand DemandFor(const Scenario& scenario, const Options& options, bool leader_is_fixed);
+
+// Returns the workload's verdict, without regard to warnings.
 // REQUIRES: if any outcome has failed, the last one is a failure.
 Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options);
+
+// Returns `verdict`, but no pass if one of `warnings` rules that out.
+Verdict WithWarnings(Verdict verdict, const std::vector<Warning>& warnings, const Options& options);
 
 }  // namespace tidemark::run
 

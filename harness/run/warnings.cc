@@ -13,6 +13,7 @@
 namespace tidemark::run {
 namespace {
 
+using transcript::WarningKind;
 using workload::Call;
 
 // Counts the occurrences of one mistake, and keeps the first as an example.
@@ -45,18 +46,23 @@ class ReplyAudit {
     }
   }
 
-  void AppendWarnings(std::vector<std::string>* warnings) const {
+  void AppendWarnings(std::vector<Warning>* warnings) const {
     // Warn about a wrong field only if at least this many replies have it: a race can cause a few,
     // but a bug recurs.
     constexpr size_t kMinUntrue = 3;
-    if (second_replies_.count > 0) {
+    const auto add_duplicates = [&](WarningKind kind, const Sightings& seen,
+                                    std::string_view what) {
+      if (seen.count == 0) return;
       warnings->push_back(
-          Concat(second_replies_.count, second_replies_.count == 1 ? " request" : " requests",
-                 " got a second reply. Answer each request once.\n", second_replies_.example));
-    }
+          {kind, Concat(seen.count, seen.count == 1 ? " request" : " requests", " got ", what,
+                        ". Answer each request once.\n", seen.example)});
+    };
+    add_duplicates(WarningKind::kSecondReply, different_replies_, "a second, different reply");
+    add_duplicates(WarningKind::kRepeatedReply, repeated_replies_, "a second reply");
     const auto add = [&](const Sightings& seen, std::string_view what) {
       if (seen.count < kMinUntrue) return;
-      warnings->push_back(Concat(seen.count, " replies ", what, ".\n", seen.example));
+      warnings->push_back({WarningKind::kImplausibleField,
+                           Concat(seen.count, " replies ", what, ".\n", seen.example)});
     };
     add(served_by_, "have a served_by that cannot have served the read");
     add(reason_, "have a reason that tells of a redirect that did not happen");
@@ -71,9 +77,10 @@ class ReplyAudit {
   // log.
   void AddSecondReply(const Outcome& outcome, const Call& call, const workload::Reply& second) {
     if (HadFault(outcome, cluster::FaultKind::kRestart, call.invoked, second.at)) return;
-    second_replies_.Add(outcome, call,
-                        Concat(second.node, " -> ", second.client, "  ",
-                               OneLine(second.body.Spaced(), 400), " (the second reply)"));
+    Sightings& seen = call.second_reply_differs ? different_replies_ : repeated_replies_;
+    seen.Add(outcome, call,
+             Concat(second.node, " -> ", second.client, "  ", OneLine(second.body.Spaced(), 400),
+                    " (the second reply)"));
   }
 
   void CheckServedBy(const Outcome& outcome, const Call& read, const workload::Traffic& traffic) {
@@ -109,7 +116,8 @@ class ReplyAudit {
     waited_ms_.Add(outcome, read, Concat("The reply came after ", took, " ms."));
   }
 
-  Sightings second_replies_;
+  Sightings different_replies_;
+  Sightings repeated_replies_;
   Sightings served_by_;
   Sightings reason_;
   Sightings waited_ms_;
@@ -118,8 +126,8 @@ class ReplyAudit {
 
 }  // namespace
 
-std::vector<std::string> WarningsOf(const std::vector<Outcome>& outcomes) {
-  std::vector<std::string> warnings;
+std::vector<Warning> WarningsOf(const std::vector<Outcome>& outcomes) {
+  std::vector<Warning> warnings;
   ReplyAudit audit;
   for (const Outcome& outcome : outcomes) {
     warnings.insert(warnings.end(), outcome.warnings.begin(), outcome.warnings.end());

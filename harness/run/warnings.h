@@ -1,8 +1,7 @@
-// Finds mistakes of a node that do not cause a wrong answer.
+// Finds mistakes of a node that the history of its answers does not show.
 #ifndef TIDEMARK_HARNESS_RUN_WARNINGS_H_
 #define TIDEMARK_HARNESS_RUN_WARNINGS_H_
 
-#include <string>
 #include <vector>
 
 #include "harness/run/outcome.h"
@@ -11,7 +10,7 @@ namespace tidemark::run {
 
 // Returns the outcomes' own warnings, and one for each kind of mistake that their replies show
 // often enough.
-std::vector<std::string> WarningsOf(const std::vector<Outcome>& outcomes);
+std::vector<Warning> WarningsOf(const std::vector<Outcome>& outcomes);
 
 }  // namespace tidemark::run
 

@@ -33,6 +33,14 @@ bool HasText(const Json& body, const char* member, const std::string& text) {
   return found != nullptr && found->is_string() && found->string_value() == text;
 }
 
+// Returns what a reply says about the outcome of its request.
+std::string ResultOf(const Json& reply) {
+  std::string result;
+  for (const char* field : {"type", "code", "value"})
+    ConcatTo(&result, reply.Find(field) != nullptr ? reply.Find(field)->Canonical() : "", " ");
+  return result;
+}
+
 Json BodyOf(const Request& request, const Client& client, int64_t msg_id) {
   std::vector<Json::Member> body = {
       {"type", Json::String(std::string(check::FunctionName(request.function)))},
@@ -120,6 +128,8 @@ const Call& Clients::Ask(Client* client, const std::string& node, const Request&
   op.invoked = call.invoked.us;
   op.returned = check::kNever;
   history_.Add(op);
+  if (!Reads(op.function) && request.value == Json::String(""))
+    empty_writes_.emplace(op.key, calls_.size() - 1);
 
   client->open = calls_.size() - 1;
   client->deadline = call.invoked + timeout;
@@ -136,8 +146,11 @@ const Call* Clients::Hear(const Reply& reply) {
   if (found == asked_.end()) return nullptr;
   Asked& asked = found->second;
   Call& call = calls_[asked.call];
-  if (std::exchange(asked.answered, true) && !asked.repeated && !call.second_reply) {
-    call.second_reply = reply;
+  if (!asked.result) {
+    asked.result = ResultOf(reply.body);
+  } else if (!asked.repeated && !call.second_reply_differs) {
+    call.second_reply_differs = ResultOf(reply.body) != asked.result;
+    if (call.second_reply_differs || !call.second_reply) call.second_reply = reply;
   }
   if (!call.open()) return nullptr;
   Client* const client = Named(reply.client);
@@ -203,9 +216,9 @@ void Clients::TakeAnswer(Client* client, size_t number) {
   }
   if (!call->ok) return;
 
-  // Null and "" count as not found: typed languages return them for a missing key, and no client
-  // writes them.
-  call->found = Reads(op->function) && acknowledged && value != nullptr && cluster::HasValue(reply);
+  // Typed languages return null or "" for a missing key. So "" is a value only if it was written.
+  call->found = Reads(op->function) && acknowledged && value != nullptr &&
+                (cluster::HasValue(reply) || (value->is_string() && MayHoldEmptyString(op->key)));
   if (call->found) op->value = history_.Intern(value->Canonical());
   const Json token = MeantField(call->reply, "session");
   const bool new_token = client->token && !token.is_null() && token != *client->token;
@@ -221,6 +234,13 @@ void Clients::TakeAnswer(Client* client, size_t number) {
     client->index = index.value_or(0);
     client->index_from = number;
   }
+}
+
+bool Clients::MayHoldEmptyString(check::TextId key) const {
+  const auto [begin, end] = empty_writes_.equal_range(key);
+  return std::any_of(begin, end, [this](const auto& write) {
+    return history_.operations()[write.second].outcome != Outcome::kFailed;
+  });
 }
 
 // Records in `op` the log index at which the follower says it read. Ignores replies without

@@ -44,8 +44,10 @@ struct Call {
   bool ok = false;                   // acknowledged, or a read that found no such key
   bool served = false;               // `ok` is true, or a cas found a different value or no key
   std::optional<size_t> index_from;  // for a ryw_read: the write call whose commit_index it sends
-  // The first duplicate reply. Not set if the client reused the request's msg_id.
+  // The first duplicate reply that differs, or else the first duplicate. Not set if the client
+  // reused the request's msg_id.
   std::optional<Reply> second_reply;
+  bool second_reply_differs = false;  // from the first reply, in its type, code or value
 
   bool open() const { return ended == Time::Never(); }
   bool IsRead() const;
@@ -108,12 +110,13 @@ class Clients {
   struct Asked {
     size_t call = 0;  // the index of the latest call with this msg_id
     bool repeated = false;
-    bool answered = false;  // a reply arrived, even if after the timeout
+    std::optional<std::string> result = {};  // of the first reply, even if that came too late
   };
 
   void End(Client* client, const Reply* reply);
   void TakeAnswer(Client* client, size_t number);
   void TakeFollowersIndex(const Call& call, check::Operation* op);
+  bool MayHoldEmptyString(check::TextId key) const;
 
   Transport& transport_;
   std::deque<Client> clients_;
@@ -122,6 +125,7 @@ class Clients {
   std::map<std::pair<std::string, int64_t>, Asked> asked_;  // by client and msg_id
   std::deque<Call> calls_;
   check::History history_;
+  std::multimap<check::TextId, size_t> empty_writes_;  // the calls that write "", by key
   int64_t last_id_ = 0;
   std::string leader_;
   // Whether a reported log index of 0 means "unset". True once a node has returned a value together

@@ -42,6 +42,18 @@ bool WasCutOff(const Result& result, const std::string& node, Time from, Time to
          std::none_of(messages.begin(), messages.end(), reached);
 }
 
+// Returns a further sentence if `read` found nothing where `write` had put 0 or "", unless the
+// reply says that its node was behind.
+std::string FalsyValueHint(const Call& write, const Call& read) {
+  const std::string value = write.IsRead() ? "" : ValueOf(write);
+  const std::optional<int64_t> applied = read.Integer("follower_applied_index");
+  if (read.found || (value != "0" && value != R"("")") ||
+      (applied && applied < write.Integer("commit_index")))
+    return "";
+  return Concat(" Does the node take the value ", value,
+                " for a missing key, or leave it out of a message?");
+}
+
 std::string Cause(const Result& result, const Call& write, const Call& read) {
   if (AcknowledgedAlone(result, write)) {
     return Concat(write.node, " acknowledged the write while it was cut off, so before the write ",
@@ -164,7 +176,7 @@ Explanation WrongRead(const Result& result, const check::Violation& violation,
         "That error code promises that the write has no effect. If the outcome is unknown, reply "
         "with code 13.";
   } else if (violation.check == "read-your-writes") {
-    explanation.cause = Cause(result, *other, read);
+    explanation.cause = Cause(result, *other, read) + FalsyValueHint(*other, read);
   }
   explanation.details = Concat(
       Exchange(other->IsRead() ? "the earlier read" : "the write", *other),

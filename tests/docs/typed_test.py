@@ -44,12 +44,13 @@ esac
 """
 MAELSTROM = r"""#!/bin/bash
 [[ $* =~ ^test\ -w\ lin-kv\ --bin\ ([^ ]+)\ --node-count\ ([0-9]+)\ .*\ --\ (.*) ]] || exit 2
-# Every run must be correct. A longer one follows only if a busy machine has left no write to judge.
+# Every run must be correct. A longer one follows only if a busy machine has left no read or no write to judge.
 for seconds in 1 2 4 8 16 32; do
   tools/like_maelstrom --nodes "${BASH_REMATCH[2]}" --seconds $seconds --init-seconds 120 --store run \
     -- "${BASH_REMATCH[1]}" ${BASH_REMATCH[3]} || exit
   "$PROGRAMS/harness/harness" check run/run.history | tee checked
   status=${PIPESTATUS[0]}
+  grep -q 'nothing to judge' checked && continue
   if [ $status = 1 ] || grep -q 'write: [1-9][0-9]* ok' checked; then exit $status; fi
 done
 exit 1

@@ -10,7 +10,7 @@ sys.dont_write_bytecode = True
 import slips
 from run_case import EXAMPLES, HARNESS, Case, run_command
 
-RYW = ["--workload=ryw", "--hold=500ms", "--time-limit=0.1"]
+RYW = ["--workload=ryw", "--hold=500ms", "--time-limit=0.1", "--strict=false"]
 LAG, CALM = [*RYW, "--nemesis=lag"], [*RYW, "--nemesis=none"]
 START = [{"start": ["n1", "n2", "n3"]}, {"check": "ryw"}]
 ONE_NODE = '{"start": ["n1"]}\n{"check": "ryw"}\n{"roles": ["$L"]}\n{"read_back": true}\n'
@@ -89,7 +89,7 @@ class Slips(Case):
             ("crash", r"serve: self.values.get.* -> self.values\[", CALM, "^NOT TESTED .* exited with status 1"),
             ("stale", "apply: self.values.* -> pass", [*CALM, "--jobs=2"], "^FAILED .* did not read its own write"),
             ("silent", "stop_waiting: .* -> pass", LAG, "^NOT TESTED .* never answered a ryw_read"),
-            ("dropped", r"handle: self.send\(self.leader, body\) -> pass", CALM, r"^PASSED .* 1 warning\."),
+            ("dropped", r"handle: self.send\(self.leader, body\) -> pass", CALM, r"^FAILED .* ignores a kind of request\. 1 warning\."),
             ("twice", "commit: self.writes.pop.* -> self.writes.get", CALM, r"^PASSED .* 1 warning\."),
             ("untrue", r"look_at_reads: .* -> time.monotonic\(\) \+ since", CALM, r"^PASSED .* 1 warning\."),
         ]:
@@ -161,7 +161,7 @@ class Silence(Case):
     def serve(self, read, waited):
         if json.dumps(read["key"]) in self.values:
             super().serve(read, waited)""")
-        said = self.verdict(0, node, *CALM, "--nodes=1", "--scenario", self.file("one.jsonl", ONE_NODE))
+        said = self.verdict(1, node, *CALM, "--nodes=1", "--scenario", self.file("one.jsonl", ONE_NODE))
         self.assertIn("ryw_read of a missing key unanswered", said)
         self.assertNotIn("one cluster", self.progress)
 
@@ -201,8 +201,15 @@ class Warnings(Transcribing):
 
     def test_a_warning_about_a_scenario_counts(self):
         path = self.transcript(write("x", "new"), request("c1", "n1", "ryw_read", key="x", last_write_index=7))
-        said = self.verdict(1, self.variant("    pass"), *RYW, f"--scenario={path}", f"--only={path}", "--fail-on-warning")
-        self.assertRegex(said, "warning: t.jsonl:4: .*last_write_index")
+        said = self.verdict(3, self.variant("    pass"), *RYW, f"--scenario={path}", f"--only={path}")
+        self.assertRegex(said, "(?s)checks less than it says.*warning: t.jsonl:4: .*last_write_index")
+
+    def test_a_second_reply_that_differs_fails(self):
+        node = self.variant("""
+    def serve(self, read, waited):
+        super().serve(read, waited)
+        self.reply(read, type="ryw_read_ok", value="never written")""")
+        self.assertRegex(self.verdict(1, node, *CALM, "--nodes=1"), "(?s)two different replies.*never written")
 
     def test_a_warning_does_not_replace_the_verdict_on_a_crash(self):
         flags = *RYW, "--scenario", self.transcript(write("x", "never read")), "--fail-on-warning"
@@ -341,7 +348,7 @@ class Causes(Transcribing):
 class FixedLeader(Transcribing):
     def test_later_waits_are_short_and_the_verdict_says_why_scenarios_were_skipped(self):
         said = self.verdict(0, self.variant("    pass"), "--workload=ryw", "--hold=1.6", "--jobs=1", "--junit=results.xml",
-                            "--only=leader_killed", "--only=old_leader")
+                            "--only=leader_killed", "--only=old_leader", "--strict=false")
         self.assertIn("2 scenarios need an election, but no follower ever began one.", said.splitlines()[0])
         self.assertEqual(re.findall(r"within (\S+) s", (self.folder / "results.xml").read_text()), ["4.00", "3.00"])
 

@@ -117,7 +117,7 @@ VARIANTS = {
     "followers_refuse": (FORWARDS, "if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
     "followers_stay_silent": (FORWARDS, "return\n        if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
 }
-MAY_WARN = {"followers_stay_silent"}
+IGNORES_REQUESTS = {"followers_stay_silent"}  # so a run fails, although no answer is wrong
 # Harmless ways in which other Rafts differ from the example. The example keeps its pending requests when it steps down,
 # appends without delay, and sends up to 16 entries per message.
 TRAITS = {
@@ -259,8 +259,9 @@ def measure(name: str, combination: int, options: argparse.Namespace) -> tuple[b
     flags = [f"--jobs={options.clusters}"] if options.clusters else []
     if name in VARIANTS:
         began = time.monotonic()
-        status, _ = run(node, store, "--strict", *flags, *([] if name in MAY_WARN else ["--fail-on-warning"]))
-        return status == 0, f"status {status} in {time.monotonic() - began:.0f} s"
+        status, said = run(node, store, "--strict", "--fail-on-warning", *flags)
+        is_right = "ignores a kind of request" in said if name in IGNORES_REQUESTS else status == 0
+        return is_right, f"status {status} in {time.monotonic() - began:.0f} s"
     for workload in ["ryw"] if name in ONLY_IN_RYW else ["lin-kv", "ryw"]:
         for scenario in SCENARIOS[name].split():
             if "found a wrong reply" in play(node, scenario, workload, store):

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Runs right, wrong and broken nodes under `harness run`."""
+import json
 import os
 import re
 import shlex
@@ -13,8 +14,9 @@ sys.dont_write_bytecode = True
 import raft_mistakes
 from run_case import EXAMPLES, HARNESS, NODE, ON_DISK, RUN_TRIES, SCREEN, Case
 
-BRIEF = ["--hold=500ms", "--time-limit=0.3"]
+BRIEF = ["--hold=500ms", "--time-limit=0.3", "--strict=false"]  # a busy machine needs longer for an election
 PATIENT = "--hold=60"  # for runs in which the harness never waits in vain
+ALONE = ["--nodes=1", "--workload=ryw", "--nemesis=none", "--time-limit=0.1"]
 FEW = "--jobs=2"  # the test of a failed run is then replayed twice instead of six times
 
 ONE_WRITE = """{{"start": ["n1"]}}
@@ -163,7 +165,7 @@ class Run(Case):
         node = self.variant(ACKNOWLEDGES_ALONE + ON_DISK)
         self.assertIn("no read missed that write", self.verdict(0, node, PATIENT, "-wryw", "--only=leader_alone"))
         self.assertIn("acknowledged a write while it was cut off",
-                      self.verdict(0, node, "--hold=3", "-wryw", "--only=old_leader"))
+                      self.verdict(0, node, "--hold=3", "-wryw", "--only=old_leader", "--strict=false"))
 
     def test_waiting_for_a_lost_index_does_not_hide_the_loss(self) -> None:
         self.convicted(self.variant(WAITS_FOR_ITS_INDEX), *BRIEF, FEW, "--nemesis=restart")
@@ -192,7 +194,7 @@ class Run(Case):
         said = self.verdict(0, node, *BRIEF, "--workload=ryw", "--nemesis=lag", "--junit=results.xml")
         self.assertRegex(said, r"^PASSED  ryw: \d+ scenarios? (passed, \d+ )?skipped\. ")
         self.assertRegex(said, "could not be carried out. For example, follower_cut_off: .*--hold")
-        self.assertRegex(said, "(?s)No write was acknowledged while one node was down.*add --strict")
+        self.assertRegex(said, "(?s)No write was acknowledged while one node was down")
         self.assertNotIn("left out", said)
         report = xml.etree.ElementTree.parse(self.folder / "results.xml")
         for name, why in ("all_restarted", "it needs --durable"), ("rival_updates", "it is only for lin-kv"):
@@ -357,22 +359,31 @@ class Scenarios(Case):
         cases = xml.etree.ElementTree.parse(self.folder / "results.xml").iter("testcase")
         return {f"{case.get('classname')}/{case.get('name')}": [part.tag for part in case] for case in cases}
 
-    def test_a_design_without_elections_passes_unless_the_run_is_strict(self) -> None:
-        node, flags = example("right.py"), [*BRIEF, "--workload=ryw", "--only=leader_killed", "--junit=results.xml"]
-        said = self.verdict(0, node, *flags)
-        self.assertRegex(said, "(?s)1 scenario skipped.*leader_killed  not carried out: ")
-        self.assertRegex(said, "(?s)The leader never changed.*add --strict")
-        self.assertEqual(self.junit(), {"ryw/leader_killed": ["skipped"], "ryw/verdict": []})
-        self.assertRegex(self.verdict(3, node, *flags, "--strict"), "1 scenario not carried out.*--strict")
+    def test_a_scenario_that_is_named_must_be_carried_out(self) -> None:
+        node, flags = example("right.py"), ["--hold=500ms", "--workload=ryw", "--only=leader_killed", "--junit=results.xml"]
+        said = self.verdict(3, node, *flags)
+        self.assertRegex(said, "(?s)1 scenario not carried out.*that you named.*The leader never changed.*add --strict=false")
         self.assertEqual(self.junit(), {"ryw/leader_killed": ["error"], "ryw/verdict": ["error"]})
+        self.assertRegex(self.verdict(0, node, *flags, "--strict=false"), "(?s)1 scenario skipped.*leader_killed  not carried out: ")
+        self.assertEqual(self.junit(), {"ryw/leader_killed": ["skipped"], "ryw/verdict": []})
+
+    def test_a_design_without_elections_passes_unless_the_run_is_strict(self) -> None:
+        node, flags = example("right.py"), ["--hold=500ms", "--time-limit=0.1", "--workload=ryw", "--nemesis=kill"]
+        self.assertRegex(self.verdict(0, node, *flags), "(?s)no follower ever began one.*add --strict\\.")
+        self.assertIn("--strict demands", self.verdict(3, node, *flags, "--strict"))
+
+    def test_followers_that_campaign_must_replace_their_leader(self) -> None:
+        node = self.variant(CHATTERS.format(refuses=False))
+        said = self.verdict(3, node, "--hold=500ms", "--time-limit=0.1", "--workload=ryw", "--nemesis=kill")
+        self.assertRegex(said, "(?s)could not replace the leader.*--strict=false.*leader_killed  not carried out")
 
     def test_the_report_gives_quorum_advice_if_one_stopped_node_blocks_all_writes(self) -> None:
         advice, flags = "No write was acknowledged while one node was down", ["--workload=ryw", "--only=missed_writes"]
         self.assertIn(advice, self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, *flags))
         node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and write['key'] == 'x'"))
         stuck = self.file("stuck.jsonl", WRITES_WITHOUT_A_FOLLOWER)
-        said = self.verdict(0, node, PATIENT, *flags, f"--scenario={stuck}", f"--only={stuck}")
-        self.assertRegex(said, "(?s)1 scenario passed, 1 skipped.*stuck.jsonl  not carried out")
+        said = self.verdict(3, node, PATIENT, *flags, f"--scenario={stuck}", f"--only={stuck}")
+        self.assertRegex(said, "(?s)1 scenario not carried out, 1 passed.*stuck.jsonl  not carried out")
         self.assertNotIn(advice, said)
 
     def test_a_run_can_go_on_after_a_failure_and_names_the_rule_and_a_command(self) -> None:
@@ -426,6 +437,41 @@ class Scenarios(Case):
         super().reply(request, **body)""")
         self.fails(node, "--workload=ryw", "--only=same_msg_id", FEW, shows='c3 wrote "third"')
 
+    def test_a_node_must_not_take_zero_or_an_empty_string_for_a_missing_key(self) -> None:
+        for value in "0", '""':
+            node = self.variant(f"""
+    def apply(self, index):
+        super().apply(index)
+        self.values = {{key: value for key, value in self.values.items() if value != {value}}}""")
+            said = self.verdict(1, node, *ALONE, FEW)
+            self.assertRegex(said, f"(?s)wrote {value}, and then read nothing.*take the value {value} for a missing key")
+
+    def test_a_node_may_store_only_strings_and_answer_a_missing_key_with_an_empty_one(self) -> None:
+        for with_a_number in ("sys.exit(1)", 'return self.reply(request, type="error", code=12)',
+                              'request["value"] = str(request["value"])', 'request["value"] = ""'):
+            node = self.variant(f"""
+    def write(self, request):
+        if not isinstance(request["value"], str):
+            {with_a_number}
+        super().write(request)
+    def serve(self, read, _):
+        self.reply(read, type="ryw_read_ok", value=self.values.get(json.dumps(read["key"]), ""))""")
+            self.assertIn("the value 0 was not tested", self.verdict(0, node, *ALONE))
+
+    def test_clients_have_short_names_if_the_nodes_share_no_files(self) -> None:
+        node = self.variant("""
+    def handle(self, src, body):
+        assert int(src[1:]) < 2**16 and body["msg_id"] < 10**6
+        super().handle(src, body)""")
+        self.file("mine.jsonl", ONE_WRITE.format(check="ryw", read="ryw_read"))
+        self.verdict(0, node, *ALONE, "--scenario=mine.jsonl")
+        said = self.verdict(1, self.variant("    def apply(self, index): self.applied = index"), *ALONE, FEW)
+        self.assertRegex(said, "^FAILED  ryw: .*c1 wrote ")
+
+    def test_the_folder_of_the_junit_report_is_created(self) -> None:
+        self.verdict(0, self.variant("    pass"), *ALONE, "--junit=new/folder/results.xml")
+        self.assertIn("<testsuite", (self.folder / "new/folder/results.xml").read_text())
+
     def test_a_node_for_lin_kv_must_not_take_zero_for_a_missing_key(self) -> None:
         node = self.variant("""
     def handle(self, src, body):
@@ -436,15 +482,27 @@ class Scenarios(Case):
             return self.send(self.leader, body)
         value = self.values.get(json.dumps(body["key"]))
         self.reply(body, **dict(type="read_ok", value=value) if value else dict(type="error", code=20))""")
-        self.fails(node, "--workload=lin-kv", "--only=same_msg_id", FEW, shows="c1 wrote 0 ")
+        self.fails(node, "--workload=lin-kv", "--only=same_msg_id", FEW, shows=r"c\d+ wrote 0 ")
 
     def test_like_maelstrom_starts_a_script_by_a_relative_path_or_a_command(self) -> None:
         command = self.variant("""
     def reply(self, request, commit_index=None, **body):
         super().reply(request, **body)""")
         for node in "./node.py", command:
-            self.harness(0, "run", "--like-maelstrom", "--nodes=1", "--nemesis=none", "--time-limit=0.1",
-                         "--init-seconds=60", "--bin", node)
+            figures = self.harness(0, "run", "--like-maelstrom", "--nodes=1", "--nemesis=none", "--time-limit=0.1",
+                                   "--init-seconds=60", "--bin", node)
+            self.assertIn("ok", json.loads(figures))
+            self.assertRegex(self.progress, "^PASSED  Maelstrom would accept")
+
+    def test_like_maelstrom_does_not_pass_a_node_that_answers_nothing(self) -> None:
+        node = self.variant("""
+    def handle(self, src, body):
+        if body["type"] == "init":
+            super().handle(src, body)""")
+        commands = (["run", "--like-maelstrom", "--nodes=1", "--nemesis=none", "--time-limit=0.1", "--bin", node,
+                     f"--init-seconds={2**n}"] for n in range(RUN_TRIES))
+        self.search(3, "", commands)
+        self.assertIn("NOT TESTED  No request was answered", self.progress)
 
     def test_the_users_scenario_is_played_or_the_run_does_not_pass(self) -> None:
         self.file("mine.jsonl", ONE_WRITE.format(check="lin-kv", read="read"))
@@ -504,7 +562,7 @@ class Scenarios(Case):
         node = self.file("node.sh", f"touch '{self.folder}/started'")
         self.harness(0, "new", "mine")
         (self.folder / "folder").mkdir()
-        for report in "no/such/folder.xml", "folder":
+        for report in "node.sh/below-a-file.xml", "folder":
             self.verdict(3, node, "--junit", report)
             self.harness(3, "replay", "--node", node, "--junit", report, "mine.jsonl")
             self.assertFalse((self.folder / "started").exists())

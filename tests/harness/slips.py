@@ -40,8 +40,8 @@ from typing import Any
 Body = dict[str, Any]
 RIGHT = Path("examples/ryw_nodes/right.py").absolute()
 HARNESS = os.path.abspath(os.environ.get("HARNESS", "bazel-bin/harness/harness"))
-MUST_NOT_PASS = ("crash", "stale", "silent")
-FAULTS = (*MUST_NOT_PASS, "dropped", "twice", "untrue")  # the worst first
+MUST_NOT_PASS = ("crash", "stale", "silent", "dropped")
+FAULTS = (*MUST_NOT_PASS, "twice", "untrue")  # the worst first
 NODES = ("n1", "n2", "n3")
 CLIENTS = ("c1", "c2", "c3")
 REPLACED_BY_SIMULATION = ("__init__", "run", "send")

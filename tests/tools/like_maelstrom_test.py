@@ -102,7 +102,10 @@ class LikeMaelstrom(unittest.TestCase):
 
     def check(self):
         command = ["harness/harness", "check", os.path.join(self.folder, "run.history")]
-        return subprocess.run(command, capture_output=True, text=True, timeout=280)
+        checked = subprocess.run(command, capture_output=True, text=True, timeout=280)
+        if "nothing to judge" in checked.stdout:  # the run was too short for a busy machine
+            checked.returncode = None
+        return checked
 
     def longer_and_longer(self):
         """On a busy machine, a short run may end before the node has answered enough requests."""

@@ -71,6 +71,28 @@ TEST_F(WorkloadClientsTest, TheSecondOfSeveralRepliesIsKept) {
   EXPECT_NE(write.second_reply.value().body.Find("second"), nullptr);
 }
 
+TEST_F(WorkloadClientsTest, AReplyThatDiffersIsKeptEvenIfTheFirstCameTooLate) {
+  const workload::Call& write = Write();
+  trial_.Pass(Duration::Millis(100));
+  Answer(write);
+  Answer(write, R"("type": "write_ok", "commit_index": 6)");
+  EXPECT_TRUE(write.second_reply && !write.second_reply_differs);
+  Answer(write, R"("type": "error", "code": 11)");
+  EXPECT_TRUE(write.second_reply_differs);
+  EXPECT_NE(write.second_reply.value().body.Find("code"), nullptr);
+}
+
+TEST_F(WorkloadClientsTest, AnEmptyStringIsAValueOnlyIfItMayHaveBeenWritten) {
+  const auto is_found_after = [&](const char* answer_to_write) {
+    const workload::Request write = {check::Function::kWrite, key_, json::Json::String("")};
+    Answer(clients_.Ask(client_, "n1", write, workload::kNoTimeout), answer_to_write);
+    Read(R"("value": "")");
+    return clients_.calls().back().found;
+  };
+  EXPECT_FALSE(is_found_after(R"("type": "error", "code": 11)"));
+  EXPECT_TRUE(is_found_after(kWritten));
+}
+
 TEST_F(WorkloadClientsTest, AMsgIdThatWasUsedTwiceMayBeAnsweredTwice) {
   const workload::Call& first = Write("n1", 7);
   const workload::Call& second = Write("n1", 7);

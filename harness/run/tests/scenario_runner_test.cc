@@ -168,8 +168,9 @@ TEST_F(ScenarioRunnerTest, BlankLinesAndLatencyDoNotMoveOrHideAWarning) {
   const Scenario scenario = With(Concat("\n", kIdleFault, "\n\n", R"({"start": ["n3"]})", "\n\n"));
   for (const int latency_ms : {0, 50}) {
     options_.latency = Duration::Millis(latency_ms);
-    EXPECT_THAT(Play({scenario}).at(0).outcome.warnings,
-                ElementsAre(StartsWith(R"(name:5: this "partition")")));
+    EXPECT_THAT(
+        Play({scenario}).at(0).outcome.warnings,
+        ElementsAre(testing::Field(&Warning::text, StartsWith(R"(name:5: this "partition")"))));
   }
 }
 
@@ -182,7 +183,8 @@ TEST_F(ScenarioRunnerTest, AWarningNamesASkippedLineByItsPlaceInTheFile) {
   options_.latency = Duration::Millis(50);
   const Scenario scenario = With(Concat(Write(2), R"({"if_served": "c1"})", "\n\n\n", kRead));
   EXPECT_THAT(Play({scenario}).at(0).outcome.warnings,
-              Contains(AllOf(StartsWith("name:5: "), HasSubstr("line 8 was skipped"))));
+              Contains(testing::Field(
+                  &Warning::text, AllOf(StartsWith("name:5: "), HasSubstr("line 8 was skipped")))));
 }
 
 TEST_F(ScenarioRunnerTest, ANodeThatEndsDuringTheScenarioHasCrashed) {

@@ -16,7 +16,10 @@ class ScoreboardTest : public ::testing::Test {
     scenarios_.push_back({outcome.scenario});
     outcomes_.push_back(outcome);
   }
-  Scoreboard Board(bool strict) const { return {scenarios_, outcomes_, strict}; }
+  Scoreboard Board(bool strict) {
+    for (Outcome& outcome : outcomes_) outcome.demand = strict ? Demand::kStrict : Demand::kNone;
+    return {scenarios_, outcomes_};
+  }
 
   std::vector<Scenario> scenarios_ = {{"unplayed"}, {.name = "large", .left_out = "too few nodes"}};
   std::vector<Outcome> outcomes_;

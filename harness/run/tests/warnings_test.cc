@@ -1,5 +1,8 @@
 #include "harness/run/warnings.h"
 
+#include <string>
+#include <vector>
+
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "harness/run/tests/outcomes.h"
@@ -12,14 +15,28 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
+std::vector<std::string> TextsOf(const std::vector<Outcome>& outcomes) {
+  std::vector<std::string> texts;
+  for (const Warning& warning : WarningsOf(outcomes)) texts.push_back(warning.text);
+  return texts;
+}
+
+TEST(RunWarnings, ASecondReplyIsWrongOnlyIfItDiffers) {
+  Outcome twice = ReadsAtFollower("");
+  twice.result.calls[0].second_reply = {"c1", "n2", ObjectWith(""), AtMs(400)};
+  EXPECT_EQ(SeverityOf(WarningsOf({twice}).at(0).kind), transcript::Severity::kAdvice);
+  twice.result.calls[0].second_reply_differs = true;
+  EXPECT_EQ(SeverityOf(WarningsOf({twice}).at(0).kind), transcript::Severity::kWrong);
+}
+
 TEST(RunWarnings, ASecondReplyIsExcusedOnlyByARestartSinceTheRequest) {
   Outcome twice = ReadsAtFollower("");
   twice.result.calls[0].second_reply = {"c1", "n2", ObjectWith(""), AtMs(400)};
-  EXPECT_THAT(WarningsOf({WithFault(twice, cluster::Restart{"n2"}, 300)}), IsEmpty());
+  EXPECT_THAT(TextsOf({WithFault(twice, cluster::Restart{"n2"}, 300)}), IsEmpty());
   for (const Outcome& outcome : {twice, WithFault(twice, cluster::Restart{"n2"}, 99),
                                  WithFault(twice, cluster::Restart{"n2"}, 401),
                                  WithFault(twice, cluster::Pause{"n2"}, 300)}) {
-    EXPECT_THAT(WarningsOf({outcome}), ElementsAre(HasSubstr("1 request got a second reply")));
+    EXPECT_THAT(TextsOf({outcome}), ElementsAre(HasSubstr("1 request got a second reply")));
   }
 }
 
@@ -27,52 +44,52 @@ TEST(RunWarnings, AFieldMustBeUntrueInThreeServedRywReads) {
   const Outcome two = ReadsAtFollower(R"("served_by": "n1")", 2);
   Outcome third = ReadsAtFollower(R"("served_by": "n1")");
   third.scenario = "later";
-  EXPECT_THAT(WarningsOf({two, third}), ElementsAre(HasSubstr("3 replies have a served_by")));
-  EXPECT_THAT(WarningsOf({two, third}), ElementsAre(Not(HasSubstr("in later"))));
+  EXPECT_THAT(TextsOf({two, third}), ElementsAre(HasSubstr("3 replies have a served_by")));
+  EXPECT_THAT(TextsOf({two, third}), ElementsAre(Not(HasSubstr("in later"))));
   Outcome refused = third, plain_read = third;
   refused.result.calls[0].ok = false;
   plain_read.result.calls[0].function = check::Function::kRead;
-  EXPECT_THAT(WarningsOf({two, refused, plain_read}), IsEmpty());
+  EXPECT_THAT(TextsOf({two, refused, plain_read}), IsEmpty());
 }
 
 TEST(RunWarnings, ServedByMayNameTheReplierANodeThatSpokeOrNoNode) {
-  EXPECT_THAT(WarningsOf({ReadsAtFollower(R"("served_by": "n2")", 3)}), IsEmpty());
-  EXPECT_THAT(WarningsOf({ReadsAtFollower(R"("served_by": "leader")", 3)}), IsEmpty());
-  EXPECT_THAT(WarningsOf({WithMessage(ReadsAtFollower(R"("served_by": "n1")", 3), {"n1", "n2"})}),
+  EXPECT_THAT(TextsOf({ReadsAtFollower(R"("served_by": "n2")", 3)}), IsEmpty());
+  EXPECT_THAT(TextsOf({ReadsAtFollower(R"("served_by": "leader")", 3)}), IsEmpty());
+  EXPECT_THAT(TextsOf({WithMessage(ReadsAtFollower(R"("served_by": "n1")", 3), {"n1", "n2"})}),
               IsEmpty());
 }
 
 TEST(RunWarnings, ARedirectNeedsAMessageOrAReplyFromAnotherNode) {
   Outcome outcome = ReadsAtFollower(R"("reason": "redirected")", 3);
-  EXPECT_THAT(WarningsOf({outcome}), ElementsAre(HasSubstr("n2 heard from no other node")));
-  EXPECT_THAT(WarningsOf({WithMessage(outcome, {"n1", "n2"})}), IsEmpty());
+  EXPECT_THAT(TextsOf({outcome}), ElementsAre(HasSubstr("n2 heard from no other node")));
+  EXPECT_THAT(TextsOf({WithMessage(outcome, {"n1", "n2"})}), IsEmpty());
   outcome.result.calls[0].replier = "n1";
-  EXPECT_THAT(WarningsOf({outcome}), IsEmpty());
+  EXPECT_THAT(TextsOf({outcome}), IsEmpty());
 }
 
 TEST(RunWarnings, ANodeMayServeItsOwnRedirectOnlyAfterAFault) {
   const Outcome outcome =
       WithMessage(ReadsAtFollower(R"("reason": "redirected", "served_by": "n2")", 3), {"n1", "n2"});
-  EXPECT_THAT(WarningsOf({WithFault(outcome, cluster::Restart{"n1"}, 201)}),
+  EXPECT_THAT(TextsOf({WithFault(outcome, cluster::Restart{"n1"}, 201)}),
               ElementsAre(HasSubstr("names the node that was asked")));
-  EXPECT_THAT(WarningsOf({WithFault(outcome, cluster::Restart{"n1"}, 10)}), IsEmpty());
+  EXPECT_THAT(TextsOf({WithFault(outcome, cluster::Restart{"n1"}, 10)}), IsEmpty());
 }
 
 TEST(RunWarnings, WaitedMsMustFitTheTimeOfTheRequestUnlessANodeWasPaused) {
   for (const char* fits : {"-20", "0", "120", "null"})
-    EXPECT_THAT(WarningsOf({ReadsAtFollower(Concat(R"("waited_ms": )", fits), 3)}), IsEmpty());
+    EXPECT_THAT(TextsOf({ReadsAtFollower(Concat(R"("waited_ms": )", fits), 3)}), IsEmpty());
   for (const char* untrue : {"-21", "121"}) {
     const Outcome outcome = ReadsAtFollower(Concat(R"("waited_ms": )", untrue), 3);
-    EXPECT_THAT(WarningsOf({outcome}), ElementsAre(HasSubstr("have a waited_ms")));
-    EXPECT_THAT(WarningsOf({WithFault(outcome, cluster::Pause{"n2"}, 150)}), IsEmpty());
+    EXPECT_THAT(TextsOf({outcome}), ElementsAre(HasSubstr("have a waited_ms")));
+    EXPECT_THAT(TextsOf({WithFault(outcome, cluster::Pause{"n2"}, 150)}), IsEmpty());
   }
 }
 
 TEST(RunWarnings, AQuarterOfTheLongWaitsMustBeUntrue) {
   const Outcome untrue = ReadsAtFollower(R"("waited_ms": 500)", 3);
-  EXPECT_EQ(WarningsOf({untrue, ReadsAtFollower(R"("waited_ms": 50)", 9)}).size(), 1u);
-  EXPECT_EQ(WarningsOf({untrue, ReadsAtFollower(R"("waited_ms": 50)", 10)}).size(), 0u);
-  EXPECT_EQ(WarningsOf({untrue, ReadsAtFollower(R"("waited_ms": 20)", 10)}).size(), 1u);
+  EXPECT_EQ(TextsOf({untrue, ReadsAtFollower(R"("waited_ms": 50)", 9)}).size(), 1u);
+  EXPECT_EQ(TextsOf({untrue, ReadsAtFollower(R"("waited_ms": 50)", 10)}).size(), 0u);
+  EXPECT_EQ(TextsOf({untrue, ReadsAtFollower(R"("waited_ms": 20)", 10)}).size(), 1u);
 }
 
 }  // namespace
