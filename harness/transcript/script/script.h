@@ -15,6 +15,7 @@
 #include "cluster/fault.h"
 #include "common/json/json.h"
 #include "harness/transcript/script/redaction.h"
+#include "harness/transcript/script/warning_kind.h"
 #include "harness/workload/workload.h"
 
 namespace tidemark::transcript {
@@ -179,6 +180,7 @@ struct Warning {
   int cited_line = 0;
   // If the warning is about an unused $capture that does not look mistyped, the capture's name.
   std::string spare_capture = {};
+  WarningKind kind = WarningKind::kLooseLine;
 };
 
 struct Script {
