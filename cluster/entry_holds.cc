@@ -43,6 +43,12 @@ void EntryHolds::EndAll() {
   }
 }
 
+bool EntryHolds::KeepsMessagesUntilRead(const std::string& node) const {
+  const auto held = held_.find(node);
+  return held != held_.end() && held->second.until_read && !held->second.asked &&
+         !held->second.whole.empty();
+}
+
 void EntryHolds::Release(Held* held, Time entries_at, Time answers_at) {
   for (auto& [index, message] : held->entries) later_.emplace(entries_at, std::move(message));
   for (Message& message : held->whole) later_.emplace(entries_at, std::move(message));
@@ -129,6 +135,7 @@ bool EntryHolds::Admit(Message* message, Time now) {
     if (text == held.last_entries) held.unheard_leader = message->from;
     held.last_entries = std::move(text);
     if (held.whole.size() < kMaxWholeMessages) held.whole.push_back(*message);
+    NoteReaction(message->to, now);  // the read may have come before these entries
     return false;
   }
   held.entries[envelope->Integer("prev_index").value_or(0)] = *message;

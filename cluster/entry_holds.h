@@ -39,6 +39,8 @@ class EntryHolds {
   // Ends all holds. The withheld messages become due at once.
   void EndAll();
   bool Has(const std::string& node) const { return held_.contains(node); }
+  // Returns whether whole messages of a third-party node program wait for the node's next read.
+  bool KeepsMessagesUntilRead(const std::string& node) const;
   // Returns whether Admit may withhold or change a message from or to this node.
   bool Affects(const std::string& node) const { return Has(node) || answers_at_.contains(node); }
 

@@ -32,8 +32,8 @@ uint64_t SeedOf(uint64_t world_seed, const std::string& name, int starts) {
 int64_t LocalMs(Time started_at, Time at) { return ((at - started_at).us + 999) / 1000; }
 
 void AppendAdvance(const std::string& name, int64_t msg_id, int64_t ms, std::string* out) {
-  ConcatTo(out, R"({"src": "harness", "dest": ")", name,
-           R"(", "body": {"type": "advance", "msg_id": )", msg_id, R"(, "ms": )", ms, "}}\n");
+  ConcatTo(out, R"({"src": "harness", "dest": )", json::Json::String(name).Spaced(),
+           R"(, "body": {"type": "advance", "msg_id": )", msg_id, R"(, "ms": )", ms, "}}\n");
 }
 
 absl::Status BrokenClock(const std::string& name, std::string_view what, std::string_view line) {
