@@ -36,7 +36,7 @@ def _golden_test_impl(ctx):
     ctx.actions.write(
         output = ctx.outputs.executable,
         content = _SCRIPT.format(
-            flags = "--fail-on-warning " if ctx.attr.fail_on_warning else "",
+            flags = ("--fail-on-warning " if ctx.attr.fail_on_warning else "") + ("" if ctx.attr.strict else "--strict=false "),
             srcs = " ".join([_quoted(src.short_path) for src in srcs]),
             **{name: _quoted(word) for name, word in words.items()}
         ),
@@ -55,6 +55,7 @@ Options of `harness replay` can be added in `args`, or on the command line:
 
     bazel test //kv:two_clients --test_arg=--trace --test_output=all   # shows the whole conversation
     bazel run //kv:two_clients -- --update                             # writes down what came
+    bazel run //kv:two_clients -- --update --accept-weaker             # even if the test then demands less
 """,
     attrs = {
         "clock": attr.string(
@@ -63,7 +64,7 @@ Options of `harness replay` can be added in `args`, or on the command line:
             doc = "`real` for a node that does not follow the harness's virtual clock, as most do.",
         ),
         "fail_on_warning": attr.bool(
-            doc = "Fails a transcript that gets a warning, for example because one of its lines checks nothing.",
+            doc = "Also fails a transcript whose warnings are only advice. All other warnings always fail.",
         ),
         "harness": attr.label(
             default = Label("//harness"),
@@ -91,6 +92,10 @@ Options of `harness replay` can be added in `args`, or on the command line:
         "srcs": attr.label_list(
             allow_files = [".jsonl"],
             doc = "Further transcripts.",
+        ),
+        "strict": attr.bool(
+            default = True,
+            doc = "`False` lets a checked transcript skip a step that the node's design cannot take, such as an election.",
         ),
     },
     test = True,

@@ -41,7 +41,8 @@ struct ReplayArguments {
   int jobs = 0;
   bool update = false;
   bool trace = false;
-  bool strict = false;
+  bool strict = true;
+  bool accept_weaker = false;
   bool fail_on_warning = false;
   std::string junit;
   std::string report;  // the path of the HTML report; empty: write none
@@ -69,8 +70,11 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
   }
   options.update = arguments.update;
   options.fail_on_warning = arguments.fail_on_warning;
+  options.accept_weaker = arguments.accept_weaker;
   options.confirmations = arguments.repeat;
-  options.update_command = [repeated = Repeated(arguments.player)](const std::string& path) {
+  const std::string repeated =
+      Repeated(arguments.player) + (arguments.strict ? "" : " --strict=false");
+  options.update_command = [repeated](const std::string& path) {
     return UpdateCommand(repeated, path);
   };
   options.review_command = HarnessCommand() + " review";
@@ -103,8 +107,7 @@ int Replay(const ReplayArguments& arguments) {
   std::vector<transcript::LeftOut> left_out;
   const absl::StatusOr<std::vector<std::string>> files = FindFiles(arguments, &left_out);
   std::ranges::sort(left_out, {}, &transcript::LeftOut::path);
-  for (const transcript::LeftOut& file : left_out)
-    summary.AddLeftOut(file, arguments.fail_on_warning);
+  for (const transcript::LeftOut& file : left_out) summary.AddLeftOut(file);
   if (!files.ok()) return FailReplay(arguments, Verdict::kUnreadable, MessageOf(files.status()));
   for (const std::string& output : {arguments.junit, arguments.report}) {
     if (const absl::Status spared = transcript::CheckReportPath(output, *files); !spared.ok())
@@ -172,15 +175,19 @@ void AddReplayCommand(CLI::App* app, int* exit_status) {
       "replay",
       "Replay transcripts with real nodes, and compare their answers with the expected ones");
   AddSelection(replay, arguments.get());
-  replay->add_flag(
+  CLI::Option* const update = replay->add_flag(
       "--update", arguments->update,
       "Rewrite the transcripts: replace each expected line that differs by the actual one");
+  replay
+      ->add_flag("--accept-weaker", arguments->accept_weaker,
+                 "Let --update also make changes after which a transcript demands less")
+      ->needs(update);
   replay->add_flag(
       "--strict", arguments->strict,
-      "Fail a checked transcript if a step, such as an election, cannot be carried out");
+      "Fail a checked transcript if a step, such as an election, cannot be carried out. "
+      "--strict=false skips such a step [true]");
   replay->add_flag("--fail-on-warning", arguments->fail_on_warning,
-                   "Fail a transcript that gets a warning, for example because a fault touched "
-                   "nothing. With --update: leave that transcript as it is");
+                   "Also fail a transcript whose warnings are only advice, and do not update it");
   replay->add_flag("--trace", arguments->trace,
                    "Print the whole conversation, even if everything is as expected");
   replay

@@ -32,13 +32,10 @@ void ReplaySummary::Add(const std::string& path, const transcript::Replayed& rep
   if (run_ == 0) Print();
 }
 
-void ReplaySummary::AddLeftOut(const transcript::LeftOut& file, bool fails) {
+void ReplaySummary::AddLeftOut(const transcript::LeftOut& file) {
   const std::string text = Concat(OneLine(file.path), ": warning: not replayed: ", file.why, "\n");
-  left_out_.push_back({.path = file.path,
-                       .verdict = fails ? Verdict::kMismatch : Verdict::kPassed,
-                       .text = text,
-                       .skipped = !fails,
-                       .warnings = 1});
+  left_out_.push_back(
+      {.path = file.path, .verdict = Verdict::kMismatch, .text = text, .warnings = 1});
   Progress::Hide();
   std::fputs(text.c_str(), stdout);
   std::fflush(stdout);
@@ -71,7 +68,7 @@ Verdict ReplaySummary::Finish() const {
   size_t passed = 0, failed = 0, warnings = 0;
   for (const Result& result : AllResults()) {
     worst = std::max(worst, result.verdict);
-    if (!result.skipped) ++(result.verdict == Verdict::kPassed ? passed : failed);
+    ++(result.verdict == Verdict::kPassed ? passed : failed);
     warnings += result.warnings;
   }
   const transcript::Screen screen = {transcript::TerminalColumns(), transcript::TerminalRows()};

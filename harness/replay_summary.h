@@ -19,8 +19,8 @@ class ReplaySummary {
 
   // Adds one run. After the last run of a transcript, prints its result: the first failure, if any.
   void Add(const std::string& path, const transcript::Replayed& replayed, double ms);
-  // Warns of a file that is not replayed. If `fails` is true, the file counts as a failure.
-  void AddLeftOut(const transcript::LeftOut& file, bool fails);
+  // Reports a file that is not replayed. It counts as a failure.
+  void AddLeftOut(const transcript::LeftOut& file);
   // Prints how many transcripts passed. Returns the worst verdict.
   transcript::Verdict Finish() const;
   // Returns one result per transcript.

@@ -30,6 +30,7 @@ enum ReviewExit : int { kDone = 0, kNotDone = 1, kWrongUse = 2 };
 struct ReviewArguments {
   std::string name;
   std::string decided;  // the name after --accept or --refuse
+  bool accept_weaker = false;
 };
 
 void Print(const std::string& text) { std::fputs(text.c_str(), stdout); }
@@ -96,7 +97,7 @@ int Review(const ReviewArguments& arguments, bool accepts, bool refuses) {
   if (named.empty()) return NothingNamed(name);
   if (accepts || refuses) {
     const Decision decision = accepts ? Decision::kAccept : Decision::kRefuse;
-    return Report(transcript::DecideAll(named, decision, Print));
+    return Report(transcript::DecideAll(named, decision, Print, arguments.accept_weaker));
   }
   if (!transcript::HasTerminal()) {
     const std::string harness = HarnessCommand();
@@ -135,8 +136,13 @@ void AddReviewCommands(CLI::App* app, int* exit_status) {
                                          "Refuse all changes of this transcript or folder")
                             ->expected(0, 1)
                             ->excludes(accept);
+  review
+      ->add_flag("--accept-weaker", arguments->accept_weaker,
+                 "Accept all changes, even if the transcript then demands less")
+      ->excludes(refuse);
   review->callback([arguments, exit_status, accept, refuse] {
-    *exit_status = Review(*arguments, accept->count() > 0, refuse->count() > 0);
+    *exit_status =
+        Review(*arguments, accept->count() > 0 || arguments->accept_weaker, refuse->count() > 0);
   });
 }
 

@@ -2,12 +2,15 @@
 
 #include <cstdio>
 #include <iostream>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "cluster/envelope.h"
 #include "cluster/node_command.h"
+#include "cluster/temp_dir.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/json.h"
@@ -18,6 +21,7 @@
 #include "harness/report/read_replay.h"
 #include "harness/transcript/script/fill_in.h"
 #include "harness/transcript/script/pattern.h"
+#include "harness/transcript/update/idle_faults.h"
 
 namespace tidemark {
 namespace {
@@ -64,6 +68,23 @@ absl::Status DrawSession(const SessionDrawing& drawing) {
   return WriteFileAtomically(drawing.page, report::Page(*run));
 }
 
+// Prints the recorded transcript at stdin without the faults that did nothing.
+absl::Status DropIdleFaults(const std::string& node) {
+  const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
+  if (!dir.ok()) return dir.status();
+  transcript::PlayOptions options;
+  options.command = NodeCommand({node});
+  options.dir = dir->path();
+  std::string text(std::istreambuf_iterator<char>(std::cin), {});
+  std::cout << transcript::WithoutIdleFaults(std::move(text), options) << std::flush;
+  return absl::OkStatus();
+}
+
+int ExitStatusOf(const absl::Status& status) {
+  if (!status.ok()) std::fprintf(stderr, "%s\n", MessageOf(status).c_str());
+  return status.ok() ? 0 : 1;
+}
+
 }  // namespace
 
 void AddSessionCommands(CLI::App* app, int* exit_status) {
@@ -72,12 +93,11 @@ void AddSessionCommands(CLI::App* app, int* exit_status) {
   CLI::App* draw = app->add_subcommand("draw-session")->group("");
   draw->add_option("node", drawing->node)->required();
   draw->add_option("page", drawing->page)->required();
-  draw->callback([drawing, exit_status] {
-    const absl::Status drawn = DrawSession(*drawing);
-    if (drawn.ok()) return;
-    std::fprintf(stderr, "%s\n", MessageOf(drawn).c_str());
-    *exit_status = 1;
-  });
+  draw->callback([drawing, exit_status] { *exit_status = ExitStatusOf(DrawSession(*drawing)); });
+  auto node = std::make_shared<std::string>();
+  CLI::App* drop = app->add_subcommand("drop-idle-faults")->group("");
+  drop->add_option("node", *node)->required();
+  drop->callback([node, exit_status] { *exit_status = ExitStatusOf(DropIdleFaults(*node)); });
 }
 
 }  // namespace tidemark

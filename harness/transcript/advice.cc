@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <string_view>
-#include <variant>
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
@@ -27,9 +26,9 @@ std::string ExitIn(const std::optional<std::string>& line) {
   return line ? HowItEnded(ParseLines({*line})[0]) : "";
 }
 
-bool ExpectsExit(const ScriptLine& line) {
-  const auto* const expected = std::get_if<Expected>(&line.step);
-  return expected != nullptr && expected->json.Find("exit") != nullptr;
+// Describes the crash at which a replay has stopped, or returns "".
+std::string CrashIn(const Script& script, const std::optional<Mismatch>& mismatch) {
+  return mismatch && !ExpectsExit(script) ? HowItCrashed(ParseLines({mismatch->actual})[0]) : "";
 }
 
 // Describes a node's unexpected exit, or returns "". An exit with status 0 counts only if the
@@ -38,7 +37,7 @@ std::string UnexpectedExit(const UpdatedTranscript& settled, const std::vector<C
   for (const Change& change : settled.played.mismatch ? changes : NewCrashes(changes)) {
     if (std::string exit = ExitIn(change.after); !exit.empty()) return exit;
   }
-  return "";
+  return CrashIn(settled.script, settled.played.mismatch);
 }
 
 std::string ExitAdvice(const std::string& exit) {
@@ -87,9 +86,7 @@ std::string WhyNotAcceptable(const Script& script, const Mismatch& first,
     return Concat("The checker has found a wrong reply", elsewhere, ". Fix the node.\n");
   if (const std::string exit = UnexpectedExit(settled, changes); !exit.empty())
     return ExitAdvice(Concat(exit, exit == ExitIn(first.actual) ? "" : elsewhere));
-  // With the real clock, later replays may not repeat a crash, so check the first mismatch too.
-  const std::string crash = HowItCrashed(ParseLines({first.actual})[0]);
-  if (!crash.empty() && std::ranges::none_of(script.lines, ExpectsExit)) return ExitAdvice(crash);
+  if (const std::string crash = CrashIn(script, first); !crash.empty()) return ExitAdvice(crash);
   if (settled.needed_line != 0) return AdviceOnNeededLine(script.bytes, settled);
   if (!script.check) return "";
   const bool is_shown = WasNotServed(script, first);
@@ -101,7 +98,8 @@ std::string WhyNotAcceptable(const Script& script, const Mismatch& first,
 
 std::string HowToAccept(const std::string& path, const ReplayOptions& options, const Script& script,
                         const Mismatch& first, const UpdatedTranscript& settled,
-                        const std::vector<Change>& changes) {
+                        const std::vector<Change>& changes, const std::vector<Warning>& warnings) {
+  if (GravestOf(warnings) == Severity::kWrong) return std::string(kFixTheNode);
   const bool lacks_time = first.kind == Mismatch::Kind::kUnanswered;
   // True if waiting longer only made the request fail with an error, because the node's peers are
   // not running.
@@ -114,7 +112,8 @@ std::string HowToAccept(const std::string& path, const ReplayOptions& options, c
   }
   return Concat(lacks_time ? "To let time pass and add the answers: "
                            : "If what came is right, accept it with: ",
-                options.update_command(path), "\n");
+                options.update_command(path), NeedsAcceptWeaker(warnings) ? " --accept-weaker" : "",
+                "\n");
 }
 
 }  // namespace
@@ -123,9 +122,13 @@ Outlook PlayOn(const std::string& path, const ReplayOptions& options, const Scri
                const PlaybackResult& played) {
   const Mismatch& first = *played.mismatch;
   const bool real_clock = options.play.real_clock;
-  absl::StatusOr<UpdatedTranscript> settled =
-      Settle(script.bytes, options.play, real_clock ? 0 : 1);
   Outlook outlook;
+  // A crash leaves no pending changes, so further runs would only wait for its missing replies.
+  if (const std::string crash = CrashIn(script, first); real_clock && !crash.empty())
+    return {Paragraph(NotCompared(script, played.stopped_at)), ExitAdvice(crash), std::nullopt};
+  PlayOptions play = options.play;
+  play.stops_at_crash = true;
+  absl::StatusOr<UpdatedTranscript> settled = Settle(script.bytes, play, real_clock ? 0 : 1);
   if (!settled.ok()) {
     outlook.advice = Concat(OneLine(MessageOf(settled.status())), "\n");
     return outlook;
@@ -144,7 +147,8 @@ Outlook PlayOn(const std::string& path, const ReplayOptions& options, const Scri
   // Use the second replay's warnings, unless only that replay sent a write before a leader was
   // elected.
   if (!is_early || failed_early) outlook.warnings = warnings;
-  if (is_offered) outlook.advice = HowToAccept(path, options, script, first, *settled, changes);
+  if (is_offered)
+    outlook.advice = HowToAccept(path, options, script, first, *settled, changes, warnings);
   if (is_offered && !is_early && options.keep_pending) {
     const absl::Status kept = KeepPending(path, script.bytes, settled->text, warnings).status();
     if (!kept.ok()) outlook.report = Concat("\n", OneLine(MessageOf(kept)), "\n");

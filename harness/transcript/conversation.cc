@@ -78,10 +78,11 @@ void Conversation::Follow(const cluster::Line& line, const cluster::World& world
   // Messages between running nodes are recorded by the network, so skip them here.
   const bool leaves = !world.Owns(line.to);
   if (recording_ != nullptr && leaves) recording_->Message(line.at, line.text);
-  // A receiver that has sent no request counts as a peer, not as a client.
-  peer_spoken_to_ |= leaves && !clients_.contains(line.to);
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line.text);
   const std::optional<int64_t> id = envelope ? envelope->Integer("in_reply_to") : std::nullopt;
+  // A receiver that has sent no request counts as a peer. But a `raw` line may get a reply too.
+  const bool is_reply = id || (envelope && envelope->type() == "error");
+  peer_spoken_to_ |= leaves && !is_reply && !clients_.contains(line.to);
   if (envelope && !id && leaves && spelling_advice_.empty())
     spelling_advice_ = cluster::AdviceOnInReplyTo(ParseLines({envelope->body})[0]);
   const std::optional<size_t> number =

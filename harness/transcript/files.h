@@ -37,6 +37,10 @@ absl::Status CheckSparesInputs(const std::string& output, const std::vector<std:
 // named like a transcript or a history: in `--report *.jsonl`, the first file is the flag's value.
 absl::Status CheckReportPath(const std::string& report, const std::vector<std::string>& inputs);
 
+// Returns at most the last 256 KiB of a file, beginning with a whole line if there is one; empty if
+// there is no such file.
+std::string EndOfFile(const std::string& path);
+
 // Returns at most the last `lines` lines of a file; empty if there is no such file.
 std::string TailOf(const std::string& path, int lines);
 

@@ -1,11 +1,11 @@
 #include "harness/transcript/judge.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/one_line.h"
-#include "common/text/whole_file.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/hints.h"
 #include "harness/transcript/report.h"
@@ -29,7 +29,7 @@ Replayed Judge::Run(const Script& script, const PlaybackResult& played) const {
   }
   if (!played.mismatch) return played.checked ? Passed(played) : AssertsSomething(script);
   const Mismatch& mismatch = *played.mismatch;
-  const std::string log = ReadWholeFile(StderrFile(options_.play, mismatch.node)).value_or("");
+  const std::string log = EndOfFile(StderrFile(options_.play, mismatch.node));
   return {Verdict::kMismatch,
           Concat(Report(script, mismatch, log, {path_, options_.colour}), Explained(played))};
 }
@@ -39,14 +39,23 @@ std::string Judge::Hint(const Script& script, const PlaybackResult& played,
   return Paragraph(BestHint(script, played, options_.play, otherwise));
 }
 
+bool Judge::IsFailure(const Warning& warning) const {
+  return Fails(warning.kind, options_.fail_on_warning) &&
+         !(options_.accept_weaker && CanBeAccepted(warning.kind));
+}
+
 void Judge::AddWarnings(std::vector<Warning> warnings, Replayed* replayed) const {
   if (warnings.empty()) return;
   replayed->warnings = warnings.size();
+  const auto is_failure = [this](const Warning& warning) { return IsFailure(warning); };
+  const bool fails =
+      replayed->verdict == Verdict::kPassed && std::ranges::any_of(warnings, is_failure);
+  const bool is_advice = GravestOf(warnings) == Severity::kAdvice;
   const std::string text = WarningsText(path_, std::move(warnings));
-  if (options_.fail_on_warning && replayed->verdict == Verdict::kPassed) {
+  if (fails) {
     replayed->verdict = Verdict::kMismatch;
-    replayed->text =
-        Concat(text, "With --fail-on-warning, a warning is a failure.\n", replayed->text);
+    replayed->text = Concat(
+        text, is_advice ? "With --fail-on-warning, a warning is a failure.\n" : "", replayed->text);
   } else {
     replayed->text += text;
   }

@@ -26,6 +26,9 @@ class Judge {
   // Returns the most likely hint for a failed replay (BestHint), after a blank line.
   std::string Hint(const Script& script, const PlaybackResult& played,
                    const std::string& otherwise = "") const;
+  // Returns whether the warning fails a replay, or stops an update.
+  bool IsFailure(const Warning& warning) const;
+  // Adds the warnings to the text, and fails the replay if one of them is a failure.
   void AddWarnings(std::vector<Warning> warnings, Replayed* replayed) const;
 
  private:

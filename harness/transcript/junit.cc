@@ -106,7 +106,11 @@ std::string JunitXml(const std::vector<Result>& results, std::string_view suite)
 
 absl::Status BeginJunit(const std::string& path, std::string_view suite) {
   if (path.empty()) return absl::OkStatus();
-  if (!IsJunitStream(path)) return WriteJunitError(path, suite, "The tests did not finish.");
+  if (!IsJunitStream(path)) {
+    std::error_code error;  // writing the file reports a folder that cannot be made
+    std::filesystem::create_directories(std::filesystem::path(path).parent_path(), error);
+    return WriteJunitError(path, suite, "The tests did not finish.");
+  }
   // Check the permission without opening the file: opening and closing a named pipe would send its
   // reader an end-of-file.
   if (!DescriptorNamed(path, STDOUT_FILENO) && access(path.c_str(), W_OK) == 0)

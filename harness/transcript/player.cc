@@ -184,6 +184,7 @@ class Player {
     checked_.AwaitReplies();
     if (play_.options().tolerant) AwaitLateAnswers(&play_, &golden_);
     if (!play_.stopped()) golden_.End();
+    if (!play_.stopped()) checked_.ReadBackIfNoReadWasServed();
   }
 
   // Collects warnings about lines that had no effect. Faults and `never` directives get none if
@@ -256,6 +257,19 @@ PlaybackResult Play(const Script& script, const PlayOptions& options) {
   PlayOptions here = options;
   here.own_folder = false;
   return Player(script, here).Play();
+}
+
+PlaybackResult PlayWithRetry(const Script& script, const PlayOptions& options) {
+  PlaybackResult played = Play(script, options);
+  const auto has = [&](WarningKind kind) {
+    return std::ranges::count(played.warnings, kind, &Warning::kind) > 0;
+  };
+  const bool is_wrong = has(WarningKind::kSecondReply) ||
+                        (played.mismatch && played.mismatch->kind != Mismatch::Kind::kCannot);
+  const bool has_missed_step =
+      played.mismatch ? played.step_timed_out : has(WarningKind::kSkippedStep);
+  return options.real_clock && has_missed_step && !is_wrong ? Play(script, options)
+                                                            : std::move(played);
 }
 
 }  // namespace tidemark::transcript

@@ -57,6 +57,8 @@ struct PlayOptions {
   // With `tolerant`, do not wait for an expected reply whose request was deleted from the
   // transcript.
   bool skips_orphans = false;
+  // With `tolerant`, stop at a crash if the transcript expects no exit.
+  bool stops_at_crash = false;
   bool trace = false;  // fill PlaybackResult::trace with all exchanged messages
   // If not null, receives the replay's messages and directives.
   Recording* recording = nullptr;
@@ -131,12 +133,18 @@ struct PlaybackResult {
   // The requests that have a msg_id and are not judged by the history checker, with their replies,
   // in sending order.
   std::vector<RoundTrip> round_trips = {};
-  std::string spelling_advice = {};  // advice on a malformed in_reply_to
+  bool step_timed_out = false;  // the mismatch is a step that could not be carried out in time
+  bool fails_only_if_strict = false;  // without PlayOptions::strict, that step would be skipped
+  std::string spelling_advice = {};   // advice on a malformed in_reply_to
 };
 
 // Replays the script without printing anything. All nodes that it started have exited when it
 // returns.
 PlaybackResult Play(const Script& script, const PlayOptions& options);
+
+// Like Play. But with the real clock, plays the script once more if a step was not carried out,
+// because an election or a busy machine can make a correct node miss a step.
+PlaybackResult PlayWithRetry(const Script& script, const PlayOptions& options);
 
 // Creates the cluster for a script whose first `start` directive is `start`, without starting any
 // node. Set `keeps_data` if the script restarts a node with its data, and `checked` if it has a

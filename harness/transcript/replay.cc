@@ -30,7 +30,7 @@ Replayed PlayText(const std::string& path, const ReplayOptions& options, const s
   absl::StatusOr<Script> script = ParseScript(text);
   if (!script.ok()) return judge.Unreadable(script.status());
   if (const absl::Status kind = RefuseMergedRun(*script); !kind.ok()) return judge.Unreadable(kind);
-  const PlaybackResult played = Play(*script, options.play);
+  const PlaybackResult played = PlayWithRetry(*script, options.play);
   Replayed replayed = judge.Run(*script, played);
   std::vector<Warning> warnings = Appended(script->warnings, played.warnings);
   if (played.run.ok() && options.keep_pending) ForgetPending(path);
@@ -44,8 +44,8 @@ Replayed PlayText(const std::string& path, const ReplayOptions& options, const s
     if (outlook.warnings) warnings = *std::move(outlook.warnings);
     advice = std::move(outlook.advice);
   }
-  replayed.text += judge.Hint(*script, played, advice);
   judge.AddWarnings(std::move(warnings), &replayed);
+  replayed.text += judge.Hint(*script, played, advice);
   replayed.text.insert(0, TraceText(played.trace));
   return replayed;
 }

@@ -26,8 +26,8 @@ struct ReplayOptions {
   // On a mismatch, save the actual output as pending changes for later review (pending.h).
   bool keep_pending = false;
   bool colour = false;
-  // If true, a transcript with a warning fails, and is not updated.
-  bool fail_on_warning = false;
+  bool fail_on_warning = false;  // even advice fails a transcript, and stops its update
+  bool accept_weaker = false;    // an update may make a transcript demand less
 };
 
 struct Replayed {

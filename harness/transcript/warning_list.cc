@@ -1,6 +1,8 @@
 #include "harness/transcript/warning_list.h"
 
 #include <algorithm>
+#include <functional>
+#include <span>
 
 #include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
@@ -25,6 +27,17 @@ std::vector<Warning> Renumbered(std::vector<Warning> warnings, std::string_view 
   return warnings;
 }
 
+Severity GravestOf(const std::vector<Warning>& warnings) {
+  Severity gravest = Severity::kAdvice;
+  for (const Warning& warning : warnings) gravest = std::max(gravest, SeverityOf(warning.kind));
+  return gravest;
+}
+
+void SortBySeverity(std::vector<Warning>* warnings) {
+  std::ranges::stable_sort(*warnings, std::greater(),
+                           [](const Warning& warning) { return SeverityOf(warning.kind); });
+}
+
 std::string FullText(const Warning& warning) {
   if (warning.cited_line == 0) return warning.text;
   return absl::StrReplaceAll(warning.text, {{"$0", Concat(warning.cited_line)}});
@@ -37,9 +50,12 @@ std::string Formatted(const Warning& warning) {
 std::string WarningsText(std::string_view path, std::vector<Warning> warnings) {
   constexpr size_t kMaxWarnings = 20;
   std::ranges::stable_sort(warnings, {}, &Warning::line);
+  SortBySeverity(&warnings);
+  const std::span shown(warnings.data(), std::min(warnings.size(), kMaxWarnings));
+  std::ranges::stable_sort(shown, {}, &Warning::line);
   std::string text;
-  for (size_t i = 0; i < std::min(warnings.size(), kMaxWarnings); ++i)
-    ConcatTo(&text, OneLine(Concat(path, ":", Formatted(warnings[i]))), "\n");
+  for (const Warning& warning : shown)
+    ConcatTo(&text, OneLine(Concat(path, ":", Formatted(warning))), "\n");
   if (warnings.size() > kMaxWarnings)
     ConcatTo(&text, "… and ", warnings.size() - kMaxWarnings, " more warnings\n");
   return text;

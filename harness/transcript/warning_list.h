@@ -16,12 +16,17 @@ std::vector<Warning> Appended(std::vector<Warning> all, const std::vector<Warnin
 std::vector<Warning> Renumbered(std::vector<Warning> warnings, std::string_view from,
                                 std::string_view to);
 
+// Returns Severity::kAdvice if there are no warnings.
+Severity GravestOf(const std::vector<Warning>& warnings);
+// Moves graver warnings to the front.
+void SortBySeverity(std::vector<Warning>* warnings);
+
 // Returns the warning's text with "$0" replaced by `cited_line`.
 std::string FullText(const Warning& warning);
 // Returns "LINE: warning: TEXT".
 std::string Formatted(const Warning& warning);
 
-// Formats the first 20 warnings in line order, followed by a count of the rest.
+// Formats the 20 gravest warnings in line order, followed by a count of the rest.
 std::string WarningsText(std::string_view path, std::vector<Warning> warnings);
 
 }  // namespace tidemark::transcript

@@ -55,6 +55,7 @@ script_tests(
         flags_test = {"data": CLIENT + ["//:tools/token"]},
         golden_demands_test = {"tags": ["slow"]},
         golden_promises_test = {"data": CLIENT},
+        honest_goldens_test = {"data": CLIENT},
         # It also limits the time for drawing.
         page_benchmark = {
             "data": STALE_READ,

@@ -123,10 +123,10 @@ class InFolder(HarnessCase):
         self.replay(0, lines, traits, "--strict", "--fail-on-warning", **how)
 
     def assert_warns(self, lines, line, words, traits="", **how):
-        """The transcript passes, with one warning, which is about `line`."""
-        said = self.replay(0, lines, traits, **how)
+        """The transcript fails for one warning, which is about `line`."""
+        said = self.replay(1, lines, traits, **how)
         self.assertRegex(said, f"t.jsonl:{lines.index(line) + 1}: warning: .*{re.escape(words)}")
-        self.assertIn("1 passed, 0 failed, 1 warning\n", said)
+        self.assertIn("0 passed, 1 failed, 1 warning\n", said)
 
 
 class EachDirective(InFolder):
@@ -184,10 +184,11 @@ class Requests(InFolder):
         peers = [message(name, "n1", "vote", in_reply_to=1) for name in ("east", "n7", "lin-kv")]
         self.assert_quiet([{**ONE, "nodes": ["n1", "east"]}, *peers, *echo(1)])
 
-    def test_silence_needs_time(self):
+    def test_silence_gets_time(self):
         for clock in CLOCKS:
             with self.subTest(clock):
-                self.assert_warns([TWO, {"pause": "n2"}, ask("relay", 1), unanswered(1)], unanswered(1), "no time passes", clock=clock)
+                self.assert_quiet([TWO, {"pause": "n2"}, ask("relay", 1), unanswered(1)], clock=clock)
+                self.replay(1, [TWO, ask("relay", 1), unanswered(1)], clock=clock)
 
     def test_a_second_reply_gets_a_warning_at_the_line_of_its_request(self):
         self.assert_warns([*WRITES, READ], READ, '"value": "old"', "again_stale")
@@ -201,8 +202,8 @@ class Requests(InFolder):
 
 class Faults(InFolder):
     def test_a_wipe_that_leaves_data_gets_a_warning_and_deletes_nothing(self):
-        for clock, traits, path in [("real", "file {name}.data", "n1.data"), ("virtual", "file data/{name}/log", "data/n1/log"),
-                                    ("real", "file store.json", "store.json"), ("real", "--data-dir own", "own/n1/values"),
+        for clock, traits, path in [("real", "file {name}.data", "n1.data"), ("real", "file data/{name}/log", "data/n1/log"),
+                                    ("real", "file {name}.log", "n1.log"), ("real", "--data-dir own", "own/n1/values"),
                                     ("virtual", "--data-dir own", "own/n1/values")]:
             with self.subTest(traits, clock=clock):
                 self.assert_warns(read_after(WIPE, 1), WIPE, "may keep its data", traits, clock=clock)
@@ -214,6 +215,7 @@ class Faults(InFolder):
 
     def test_a_wipe_gets_a_warning_wherever_the_harness_runs_the_node(self):
         self.assert_warns([*WRITES, WIPE, READ], WIPE, "n1.data", "file {name}.data", clock="real")
+        self.assert_warns([*WRITES, WIPE, READ], WIPE, "store.json", "file store.json", clock="real")
         self.assert_warns([*read_after(WIPE, 1), {"restart": "n1"}], WIPE, "n1.data", "file {data}/{name}.data")
         self.assert_warns(read_after(WIPE, 1, {**ONE, "args": ["--data-dir", "own"]}), WIPE, "own data directory", None)
 
@@ -226,7 +228,7 @@ class Faults(InFolder):
         self.assert_quiet(lines, "file {name}.data", clock="real")
         self.assert_quiet(lines, "file __pycache__/module.pyc", clock="real", keeps_files=True)
         self.assert_quiet(read_after(WIPE, None), clock="real", keeps_files=True)
-        for clock, path in ("real", "build.log"), ("virtual", "n1.log"), ("virtual", "session1"):
+        for clock, path in ("real", "build.log"), ("real", "results"), ("virtual", "n1.log"), ("virtual", "session1"):
             self.assert_quiet(read_after(WIPE, 1), f"file {path}", clock=clock)
 
     def test_a_node_in_two_groups_of_a_partition_gets_a_warning(self):
@@ -248,7 +250,7 @@ class Faults(InFolder):
 
 class VirtualClock(InFolder):
     def test_a_timer_runs_in_the_first_millisecond_that_is_not_before_it(self):
-        for at_ms, due in (100, 100), (100.0, 100), (100.5, 101), (0.25, 1):
+        for at_ms, due in (100, 100), (100.0, 100), (100.5, 101), (1.25, 2):
             with self.subTest(at_ms):
                 begin = [ONE, ask("remind", 1, at_ms=at_ms)]
                 self.assert_quiet([*begin, {"advance_ms": due - 1}, unanswered(1)])

@@ -69,7 +69,7 @@ class LostIndexes(GoldenCase):
         self.assertRegex(said, f"t.jsonl:{len(lines)}: warning: .*this read sends the index .* under a new name")
         self.assertEqual(self.lines(), lines)
         self.assertIn("under a new name", self.harness(1, "replay", "t"))
-        self.assertIn("under a new name", self.harness(0, "replay", "--update", "t"))
+        self.assertIn("under a new name", self.harness(0, "replay", "--update", "--accept-weaker", "t"))
         self.replay(0, [*self.lines(), ECHO], *STRICT_UPDATE)
 
     def test_a_copied_case_needs_a_new_name_for_its_index(self):
@@ -126,13 +126,13 @@ class UnusedCaptures(GoldenCase):
     case = staticmethod(LostIndexes.case)
 
     def assert_stays(self, lines, words):
-        self.assertRegex(self.replay(1, lines, *STRICT_UPDATE), words)
-        self.assertRegex(self.replay(0, lines, "--update"), words)
-        self.assertRegex(self.harness(0, "replay", "t"), words)
+        for flags in ["--update"], ["--update", "--accept-weaker"], []:
+            self.assertRegex(self.replay(1, lines, *flags), words)
+            self.assertEqual(self.lines(), lines)
 
-    def test_an_update_replaces_the_capture_of_a_deleted_read_and_a_replay_only_warns(self):
+    def test_an_update_replaces_the_capture_of_a_deleted_read_for_which_a_replay_fails(self):
         lines = [*self.BEGIN, *self.case(1, "$index_1")[:2], *self.case(3, "$index_2", "$index_2"), reply(value=3)]
-        self.assertIn('"$index_1" is used nowhere else, so it matches any value. If', self.replay(0, lines))
+        self.assertIn('"$index_1" is used nowhere else, so it matches any value. If', self.replay(1, lines))
         self.replay(0, lines, *STRICT_UPDATE)
         self.assertIsInstance(self.lines()[3]["body"]["commit_index"], int)
         self.assertEqual(self.lines()[4:], lines[4:])
@@ -169,7 +169,6 @@ class UnusedCaptures(GoldenCase):
         lines = [THREE, *handed_over(1, "$index"), *handed_over(3, "$index_2")]
         for edited in lines, lines[:-1]:
             self.assert_stays(edited, '"[$]index_2" is used nowhere else')
-            self.assertRegex(self.harness(0, "replay", "--update", "t"), "used nowhere else")
 
     def test_a_capture_stays_if_the_update_changes_the_value_of_a_read(self):
         self.assert_stays([*self.BEGIN, *self.case(1, "$index_1")[:2], *self.case(3, "$index_2", "$index_2"), reply(value=1)],
@@ -202,7 +201,7 @@ class UnusedCaptures(GoldenCase):
     def test_a_capture_stays_if_its_value_varies(self):
         node = self.node(VARIANT % "def reply(self, r, **body): super().reply(r, **body, id=__import__('os').getpid())")
         lines = [ONE, OLD, reply(id="$id")]
-        self.assertIn("used nowhere else", self.replay(0, lines, "--update", node))
+        self.assertIn("used nowhere else", self.replay(1, lines, "--update", node))
         self.assertEqual(self.lines(), lines)
 
 
@@ -276,12 +275,14 @@ class BrokenNodes(GoldenCase):
         (warning,) = warnings(self.replay(1, lines, node, *STRICT_UPDATE))
         self.assertRegex(warning, f":8: .*{words}.*check your edit and the node$")
         self.assertEqual(self.lines(), lines)
-        for status, *command in (1, "replay", node), (0, "diff"), (0, "review", "--accept"):
+        for status, *command in (1, "replay", node), (0, "diff"), (1, "review", "--accept"):
             self.assertEqual(warnings(self.harness(status, *command, "t")), [warning], command)
-        self.assertEqual(warnings(self.replay(0, lines, node, "--update")), [warning])
-        self.harness(0, "replay", "t", node, *STRICT_UPDATE)
+        status = int(words == "stale read")
+        self.assertEqual(warnings(self.harness(status, "review", "--accept-weaker", "t")), [warning])
+        self.assertEqual(warnings(self.replay(status, lines, node, "--update", "--accept-weaker")), [warning])
+        self.harness(status, "replay", "t", node, *STRICT_UPDATE)
 
-    def test_a_stale_read_gets_a_warning_until_it_is_recorded(self):
+    def test_a_stale_read_is_never_recorded(self):
         for fields in ("type='ryw_read_ok', value='old'", "type='ryw_read_ok'", "type='error', code=20.0",
                        "type='ryw_read_ok', value='new', served_by='n2', follower_applied_index=1.0"):
             with self.subTest(fields):

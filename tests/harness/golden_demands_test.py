@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the promise of docs/golden.md that an update never demands less without a warning.
+"""Checks the promise of docs/golden.md that an update never demands less unasked.
 
 The transcripts have faked peers, faults, slow replies and two clients. SEED and SIZE choose other transcripts.
 """
@@ -19,6 +19,7 @@ SIZE = int(os.environ.get("SIZE", "1"))  # how many transcripts for each change 
 NODE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "changing_node.py")
 START = {"start": ["n1", "n2"], "nodes": ["n1", "n2", "n3"]}
 STRICT_UPDATE = "--update", "--fail-on-warning"
+WEAK_UPDATE = "--update", "--accept-weaker"
 FAULTS = ({"pause": "n2"}, {"resume": "n2"}), ({"hold": "n2"}, {"release": True})
 # For each change of the node, what a block must be like so that the change weakens the block's lines.
 WEAKENING = {
@@ -100,7 +101,7 @@ class Property(GoldenCase):
         for change, lines, target in self.cases(changes):
             with self.subTest(change, lines=lines):
                 self.file.write_text("".join(json.dumps(line) + "\n" for line in lines))
-                update = subprocess.run([HARNESS, "replay", "--update", *clock, node(change, target), "t.jsonl"],
+                update = subprocess.run([HARNESS, "replay", *WEAK_UPDATE, *clock, node(change, target), "t.jsonl"],
                                         cwd=self.folder, env=ENVIRONMENT, capture_output=True, text=True, check=False)
                 if not clock:
                     self.assertEqual(update.returncode, 0, update.stdout)
@@ -158,7 +159,7 @@ class Warnings(GoldenCase):
             with self.subTest(change):
                 self.assertEqual(warnings_in(self.replay(1, self.LINES, *STRICT_UPDATE, node(change, 1))), [("3", text)])
                 self.assertEqual(self.lines(), [*self.LINES])
-                for status, *command in (1, "replay", node(change, 1)), (0, "review", "--accept"):
+                for status, *command in (1, "replay", node(change, 1)), (1, "review", "--accept"), (0, "review", "--accept-weaker"):
                     self.assertEqual(warnings_in(self.harness(status, *command, "t")), [("3", text)])
                 self.harness(0, "replay", "t", *STRICT_UPDATE, node(change, 1))
 
@@ -174,6 +175,12 @@ class Warnings(GoldenCase):
         for target, line in (1, "2"), (3, "7"):
             said = self.replay(1, lines, *STRICT_UPDATE, node("no_gossip", target))
             self.assertEqual([number for number, _ in warnings_in(said)], [line])
+
+    def test_a_paragraph_below_a_peers_reply_may_lose_its_request(self):
+        begin = [START, put(1), done(1), {"src": "n3", "dest": "n1", "body": {"type": "gossip_ok", "in_reply_to": 1}}]
+        for status, blank in (0, "\n"), (1, ""):
+            self.file.write_text("".join(json.dumps(line) + "\n" for line in begin) + blank + json.dumps(gossip(2)) + "\n")
+            self.harness(status, "replay", "t", *STRICT_UPDATE, node())
 
     def test_a_request_can_be_moved_down_without_its_lines(self):
         self.replay(0, [START, gossip(1), done(1), put(2), done(2), put(1, gossip=True)], *STRICT_UPDATE, node())
@@ -221,14 +228,13 @@ class RealClock(GoldenCase):
         self.assertIn("was not updated", said)
         self.assertEqual(self.lines(), lines)
 
-    def test_silence_needs_a_line_that_waits_unless_the_node_has_no_peer(self):
-        request, silence = put(1, ms=600_000), {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [1]}}
+    def test_an_unanswered_request_gets_time_unless_a_line_waits(self):
+        silence = {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [1]}}
         for between in [], [{"advance_ms": 0}], [{"in_turn": True}, {"note": ""}]:
             with self.subTest(between):
-                said = self.replay(0, [START, {"advance_ms": 1}, request, *between, silence], *REAL_TIME, node())
-                self.assertIn("warning: no time passes after the request in line 3", said)
+                self.replay(1, [START, {"advance_ms": 1}, put(1, ms=200), *between, silence], *REAL_TIME, node())
         strict = "--fail-on-warning", *REAL_TIME
-        self.replay(0, [START, request, {"advance_ms": 1}, silence], *strict, node())
+        self.replay(0, [START, put(1, ms=600_000), {"advance_ms": 1}, silence], *strict, node())
         self.replay(0, [START, ask("unknown"), put(2), done(2), silence], *strict, node())
         self.replay(0, [ONE, ask("unknown"), silence], *strict, node())
 

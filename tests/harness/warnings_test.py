@@ -71,10 +71,14 @@ class InFolder(HarnessCase):
         self.replay(0, lines, "--fail-on-warning", *flags)
 
     def assert_warns(self, lines, line, words, *flags):
-        """The transcript passes, with one warning, which is about `line`."""
-        said = self.replay(0, lines, *flags)
+        """The transcript fails for one warning, which is about `line`."""
+        said = self.replay(1, lines, *flags)
         self.assertRegex(said, f"t.jsonl:{lines.index(line) + 1}: warning: .*{re.escape(words)}")
-        self.assertTrue(said.endswith("1 passed, 0 failed, 1 warning\n"), said)
+        self.assertTrue(said.endswith("0 passed, 1 failed, 1 warning\n"), said)
+
+    def assert_advises(self, lines, line, words, *flags):
+        self.assertRegex(self.replay(0, lines, *flags), f"t.jsonl:{lines.index(line) + 1}: warning: .*{re.escape(words)}")
+        self.replay(1, lines, "--fail-on-warning", *flags)
 
     def scripted(self, *values):
         (self.folder / "node.py").write_text(SCRIPTED)
@@ -94,7 +98,7 @@ class Faults(InFolder):
     def test_a_fault_that_ends_before_anything_happens_gets_a_warning(self):
         for fault, end in [({"partition": [["n3"]]}, HEAL), ({"partition": [["n3"]]}, {"partition": [["n2"]]}),
                            ({"drop": ["n1", "n3"]}, HEAL), ({"hold": "n3"}, {"release": True}), ({"hold_entries": "n3"}, HEAL),
-                           ({"delay_ms": 5}, {"delay_ms": 6}), ({"pause": "n3"}, {"resume": "n3"})]:
+                           ({"pause": "n3"}, {"resume": "n3"})]:
             with self.subTest(fault):
                 self.assert_warns([*self.BEGIN, fault, end, *written(2)], fault, "no time passes")
         self.assert_warns([*self.BEGIN, {"kill": "n3"}], {"kill": "n3"}, "no time passes")
@@ -102,9 +106,15 @@ class Faults(InFolder):
     def test_a_fault_that_meets_no_message_gets_a_warning(self):
         for fault, words in [({"partition": [["n1", "n2", "n3"]]}, "no link"), ({"overtake": "n3"}, "no message is held"),
                              ({"drop": ["n2", "n3"]}, "no message used"), ({"hold": ["n2", "n3"]}, "no message used"),
-                             ({"delay_ms": 5, "link": ["n2", "n3"]}, "no message used"), ({"hold_entries": "n1"}, '"entries"')]:
+                             ({"hold_entries": "n1"}, '"entries"')]:
             with self.subTest(fault):
                 self.assert_warns([*self.BEGIN, fault, *written(2)], fault, words)
+
+    def test_an_idle_delay_and_a_link_that_is_quiet_in_real_time_get_only_advice(self):
+        delay, link, drop = {"delay_ms": 5}, {"delay_ms": 5, "link": ["n2", "n3"]}, {"drop": ["n2", "n3"]}
+        self.assert_advises([*self.BEGIN, delay, {"delay_ms": 6}, *written(2)], delay, "no time passes")
+        self.assert_advises([*self.BEGIN, link, *written(2)], link, "no message used")
+        self.assert_advises([THREE, drop, *written(1)], drop, "no message used", *self.scripted())
 
     def test_a_condition_after_a_fault_gives_it_nothing_to_act_on(self):
         kill = {"kill": "n3"}
@@ -141,9 +151,9 @@ class Faults(InFolder):
         lines = [THREE, pause, CHECK, {"resume": "n3"}, write("new"), ask("ryw_read", key="x")]
         self.assert_warns(lines, pause, "no time passes")
 
-    def test_silence_needs_time_unless_the_node_has_no_peer(self):
+    def test_silence_gets_time_unless_the_transcript_has_given_it_some(self):
         silence = {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [2]}}
-        self.assert_warns([*self.BEGIN, write(2, msg_id=2), silence], silence, "no time passes")
+        self.assertIn('must stay "unanswered"', self.replay(1, [*self.BEGIN, write(2, msg_id=2), silence]))
         self.assert_quiet([*self.BEGIN, {"partition": [["n1"]]}, write(2, msg_id=2), {"advance_ms": 10}, silence])
 
 
@@ -192,7 +202,7 @@ class Assertions(InFolder):
     def test_a_check_needs_a_read_that_could_be_stale(self):
         begin, read = [THREE, CHECK, write("new")], ask("ryw_read", "n2", key="x")
         self.assert_quiet([*begin, read])
-        self.assert_warns([*begin, {"pause": "n2"}, read], CHECK, "no read was served")
+        self.assert_quiet([*begin, {"pause": "n2"}, read])
         self.assert_quiet([*begin, {"pause": "n2"}, read, {"read_back": True}])
         self.assert_warns([*begin, ask("ryw_read", key="y")], CHECK, "could be stale")
         self.assert_warns([*begin, ask("ryw_read", client="c2", key="x")], CHECK, "could be stale")
@@ -220,8 +230,9 @@ class Assertions(InFolder):
 
     def test_a_step_that_was_not_carried_out_excuses_only_a_read_back(self):
         begin = [THREE, CHECK, write("new"), {"kill": "n1"}, {"kill": "n3"}, {"pause": "n2"}]
-        self.assert_quiet([*begin, {"read_back": ["n2"]}])
-        self.assert_warns([*begin, ask("ryw_read", "n2", key="x"), {"if_served": "c1", "else": "paused"}], CHECK, "no read was served")
+        self.assert_quiet([*begin, {"read_back": ["n2"]}], "--strict=false")
+        self.assert_warns([*begin, ask("ryw_read", "n2", key="x"), {"if_served": "c1", "else": "paused"}], CHECK, "no read was served",
+                          "--strict=false")
 
     def test_a_read_back_that_finds_nothing_to_read_gets_a_warning(self):
         """The scripted node returns no commit_index, so no client has an index to read with."""
@@ -245,12 +256,12 @@ class Assertions(InFolder):
 class Updates(InFolder):
     READS = (ONE, ask("ryw_read", msg_id=1, key="x"))
 
-    def test_a_value_that_varies_is_shown_and_with_the_flag_not_written(self):
+    def test_a_value_that_varies_is_shown_and_written_only_with_the_flag(self):
         lines = [*self.READS, reply(type="ryw_read_ok", in_reply_to=1, value="new")]
         both = 't.jsonl:2: warning: this ryw_read returned "old" in one run and "new" in another'
-        self.assertIn(both, self.replay(0, lines, "--update", *self.scripted("old", "new")))
+        self.assertIn(both, self.replay(0, lines, "--update", "--accept-weaker", *self.scripted("old", "new")))
         self.assertEqual(self.lines()[-1]["body"]["value"], "<any>")
-        self.assertIn(both, self.replay(1, lines, "--update", "--fail-on-warning", *self.scripted("old", "new")))
+        self.assertIn(both, self.replay(1, lines, "--update", *self.scripted("old", "new")))
         self.assertEqual(self.lines(), lines)
         self.assertIn("warning: this ryw_read", self.replay(1, lines, *self.scripted("old", "older")))
         self.assertIn('returned no value in one run and "new"', self.replay(1, lines, "--update", *self.scripted("missing", "new")))
@@ -264,7 +275,8 @@ class Updates(InFolder):
         lines = [THREE, {"in_turn": True}, write(1, msg_id=1), kill, ask("read", "n2", msg_id=2, key="x")]
         self.assertIn("t.jsonl:4: warning", self.replay(1, lines, "--update", "--fail-on-warning"))
         self.assertEqual(self.lines(), lines)
-        remedy = re.search(r"t.jsonl:4: warning: this fault overtook the write.* write (\{.*\}) above", self.replay(0, lines, "--update"))
+        remedy = re.search(r"t.jsonl:4: warning: this fault overtook the write.* write (\{.*\}) above",
+                           self.replay(0, lines, "--update", "--accept-weaker"))
         lines = self.lines()
         self.assert_quiet(lines, "--update")
         lines.insert(lines.index(kill), json.loads(remedy[1]))
@@ -272,7 +284,7 @@ class Updates(InFolder):
         self.assertEqual([line["body"]["type"] for line in self.lines() if line.get("dest") == "c1"], ["write_ok", "read_ok"])
 
     def test_a_warning_names_the_line_of_the_file_as_the_update_leaves_it(self):
-        lines = [THREE, write(1, msg_id=1), WAIT, {"kill": "n3"}]
+        lines = [THREE, write(1, msg_id=1), WAIT, {"delay_ms": 5}]
         self.assertIn("t.jsonl:4: warning", self.replay(1, lines, "--update", "--fail-on-warning"))
         self.assertIn("t.jsonl:5: warning", self.replay(0, lines, "--update"))
 
@@ -283,8 +295,8 @@ class Updates(InFolder):
 
 
 class Reports(InFolder):
-    def test_a_warning_fails_only_with_the_flag_and_is_in_the_junit_file(self):
-        lines = [THREE, *written(1), {"kill": "n3"}]
+    def test_advice_fails_only_with_the_flag_and_is_in_the_junit_file(self):
+        lines = [THREE, *written(1), {"delay_ms": 5}]
         for status, flags, element in (0, [], "system-out"), (1, ["--fail-on-warning"], "failure"):
             self.replay(status, lines, "--junit=junit.xml", *flags)
             self.assertIn("t.jsonl:4: warning", ElementTree.parse(self.folder / "junit.xml").find(f".//{element}").text)
@@ -305,7 +317,7 @@ class Reports(InFolder):
         self.assertIn("1 passed, 1 failed", self.harness(2, "replay", "."))
 
     def test_a_later_run_that_passes_with_a_warning_does_not_hide_a_failure(self):
-        lines = [ONE, ask("ryw_read", msg_id=1, key="x"), reply(value="new", **OPEN), {"kill": "n1"}]
+        lines = [ONE, ask("ryw_read", msg_id=1, key="x"), reply(value="new", **OPEN), {"delay_ms": 5}]
         said = self.replay(1, lines, "--repeat=2", "--jobs=1", *self.scripted("old", *["new"] * 20))
         self.assertIn("FAILED  t.jsonl  1 of 2 runs", said)
 
@@ -334,8 +346,7 @@ class Reports(InFolder):
         self.assertTrue(self.harness(0, "replay", "--fail-on-warning", ".").endswith("1 passed, 0 failed\n"))
         self.save([ONE], "other.json")
         (self.folder / "link.jsonl").symlink_to("gone")
-        self.assertRegex(self.harness(0, "replay", "."), "(?s)link.jsonl: warning.*other.json: warning.*1 passed, 0 failed, 2 warnings")
-        self.assertIn("1 passed, 2 failed", self.harness(1, "replay", "--fail-on-warning", "."))
+        self.assertRegex(self.harness(1, "replay", "."), "(?s)link.jsonl: warning.*other.json: warning.*1 passed, 2 failed, 2 warnings")
 
     def screen(self, rows, path="t.jsonl"):
         """Returns what a terminal with 80 columns shows after a replay, above the shell's prompt."""
@@ -375,8 +386,8 @@ class LongLists(InFolder):
         self.assertEqual(self.lines(), [ONE, *(line for pair in pairs for line in pair)])
 
     def test_only_the_first_of_many_warnings_are_shown(self):
-        said = self.replay(0, [ONE, ask("echo", msg_id=1, echo=[0] * 500), reply(echo=[f"$c{n}" for n in range(500)], **OPEN)])
-        self.assertIn("… and 480 more warnings\n1 passed, 0 failed, 500 warnings", said)
+        said = self.replay(1, [ONE, ask("echo", msg_id=1, echo=[0] * 500), reply(echo=[f"$c{n}" for n in range(500)], **OPEN)])
+        self.assertIn("… and 480 more warnings\n\n0 passed, 1 failed, 500 warnings", said)
 
 
 if __name__ == "__main__":

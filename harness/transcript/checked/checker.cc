@@ -150,10 +150,11 @@ void Checker::WarnOfSecondResult(const Json& reply, Asked* asked) {
        std::span(world_.faults().applied()).subspan(asked->earlier_faults)) {
     if (std::holds_alternative<cluster::Restart>(fault)) return;
   }
-  warnings.push_back({asked->line, Concat("a request of this line got a second, different reply, "
-                                          "which the checker does not judge: ",
-                                          Shortened(reply.Spaced(), 200),
-                                          ". Let the node answer each request once")});
+  warnings.push_back(
+      {WarningKind::kSecondReply, asked->line,
+       Concat("a request of this line got a second, different reply, "
+              "which the checker does not judge: ",
+              Shortened(reply.Spaced(), 200), ". Let the node answer each request once")});
 }
 
 // --- The script's requests ---
@@ -161,6 +162,7 @@ void Checker::WarnOfSecondResult(const Json& reply, Asked* asked) {
 absl::Status Checker::Ask(const CheckedRequest& step, const std::string& node) {
   LastRequest& last = last_[step.client];
   AwaitReply(last);
+  if (step.request.function != check::Function::kWrite) AwaitHeldCommit(node);
   trial_.Judge();
   if (trial_.over()) return absl::OkStatus();
   if (trial_.workload() == workload::Workload::kRyw && last.call != nullptr &&
@@ -192,6 +194,17 @@ void Checker::Burst(int64_t count, const std::string& node) {
 
 void Checker::AwaitReply(const LastRequest& last) {
   if (last.call != nullptr) trial_.Await(*last.call, last.wait_until - Now());
+}
+
+// Many leaders announce a commit only with their next heartbeat. If that is slower than the
+// follower's patience, the entries that `until_read` releases could not be applied in time. So the
+// read waits until the leader has sent the entries once more, together with their commit.
+void Checker::AwaitHeldCommit(const std::string& node) {
+  constexpr Duration kSlowHeartbeat = Duration::Millis(2000);
+  const cluster::EntryHolds& holds = world_.network().entry_holds();
+  if (!holds.KeepsMessagesUntilRead(node)) return;
+  const uint64_t kept = holds.Kept(node);
+  trial_.Until([&] { return holds.Kept(node) > kept; }, kSlowHeartbeat);
 }
 
 void Checker::AwaitReplies() {
@@ -247,7 +260,7 @@ absl::Status Checker::ReadBack(const std::vector<std::string>& group) {
           : nullptr;
   if (left_out != nullptr) {
     play_.played().warnings.push_back(
-        {play_.current().number,
+        {WarningKind::kLooseLine, play_.current().number,
          Concat("a write of ", left_out->client,
                 " was not read back, because its write_ok had no integer as its commit_index. Let "
                 R"(the node send one, or add "session": {} to the write if the node needs that)")});

@@ -67,6 +67,7 @@ class Checker final : private workload::Transport {
   bool Hear(const cluster::Line& line);
   void WarnOfSecondResult(const json::Json& reply, Asked* asked);
   void AwaitReply(const LastRequest& last);
+  void AwaitHeldCommit(const std::string& node);
   bool MustRecover() const;
 
   Playback& play_;

@@ -30,11 +30,17 @@ std::string WhyNothingWasJudged(const workload::Result& result, bool has_expecte
     if (!call.IsRead()) written.insert(call.key().Canonical());
   }
   if (!served) {
-    return R"(no read was served, so the checker had no read to judge. Add {"read_back": true}, )"
-           "or a read at a node that can serve it";
+    return "no read was served, so the checker had no read to judge. Add a read at a node that can "
+           "serve it";
   }
   return "no read that was served could be stale. Let a client read a key after its own write of "
          "that key has been acknowledged";
+}
+
+bool HasReadBack(const Script& script) {
+  return std::ranges::any_of(script.lines, [](const ScriptLine& line) {
+    return std::holds_alternative<ReadBack>(line.step);
+  });
 }
 
 }  // namespace
@@ -94,10 +100,11 @@ void CheckedSteps::WarnOfSkippedChecks(const IfServed& condition) {
     const bool reads = asked != nullptr && asked->request.function != check::Function::kWrite;
     if (!reads && !std::holds_alternative<Expected>(step)) continue;
     return play_.played().warnings.push_back(
-        {play_.current().number,
-         Concat("the last request of ", condition.client, " was not served, so line $0 ",
-                R"(was skipped. Give that request a longer "wait_ms", or add )",
-                R"("else": "REASON" here if the skip is expected)"),
+        {WarningKind::kSkippedStep, play_.current().number,
+         Concat(
+             "the last request of ", condition.client, " was not served, so line $0 ",
+             R"(was skipped. Give that request a longer "wait_ms". If the skip is expected, add )",
+             R"("else": "REASON" here, and replay with --strict=false)"),
          lines[i].number});
   }
 }
@@ -141,6 +148,31 @@ void CheckedSteps::AwaitReplies() {
   if (checker_) checker_->AwaitReplies();
 }
 
+void CheckedSteps::ReadBackIfNoReadWasServed() {
+  const Script& script = play_.script();
+  if (!script.check || skips_ || !HasCheckedRead(script) || HasReadBack(script)) return;
+  const std::deque<workload::Call>& calls = checker().trial().clients().calls();
+  const auto is_served_read = [](const workload::Call& call) {
+    return call.served && call.function != check::Function::kWrite;
+  };
+  // If nothing at all was served, Finish reports that.
+  if (std::ranges::any_of(calls, is_served_read) || !checker().CheckServed().ok()) return;
+  NoteSilence(calls);
+  play_.EndProhibitions();
+  play_.set_line(script.lines.size() - 1);
+  Do(ReadBack{});
+}
+
+// A request without a reply satisfies a `never` that forbids this reply.
+void CheckedSteps::NoteSilence(const std::deque<workload::Call>& calls) {
+  for (const workload::Call& call : calls) {
+    if (call.reply) continue;
+    play_.prohibitions().NoteSilence(
+        {call.client, call.node, call.request.Find("msg_id")->AsInt64().value_or(0)},
+        call.request.Find("type")->string_value());
+  }
+}
+
 void CheckedSteps::Judge() {
   if (!checker_) return;
   checker_->trial().Judge();
@@ -169,35 +201,26 @@ void CheckedSteps::Finish() {
 void CheckedSteps::Warn() {
   PlaybackResult& played = play_.played();
   if (!played.checked) return;
-  for (const workload::Call& call : played.checked->calls) {
-    if (call.reply) continue;
-    play_.prohibitions().NoteSilence(
-        {call.client, call.node, call.request.Find("msg_id")->AsInt64().value_or(0)},
-        call.request.Find("type")->string_value());
-  }
+  NoteSilence(played.checked->calls);
   const Script& script = play_.script();
   const auto is_check = [](const ScriptLine& line) {
     return std::holds_alternative<CheckReplies>(line.step);
   };
-  const auto reads_back = [](const ScriptLine& line) {
-    return std::holds_alternative<ReadBack>(line.step);
-  };
   // True if the script has a `read_back`, and some step could not be carried out. Then do not warn
   // about the reads: a design without elections may serve nothing after a fault.
-  const bool excused =
-      !played.not_carried_out.empty() && std::ranges::any_of(script.lines, reads_back);
+  const bool excused = !played.not_carried_out.empty() && HasReadBack(script);
   if (excused || !HasCheckedRead(script)) return;
   const std::string why = WhyNothingWasJudged(*played.checked, script.expects);
   if (!why.empty())
-    played.warnings.push_back({std::ranges::find_if(script.lines, is_check)->number, why});
+    played.warnings.push_back(
+        {WarningKind::kLooseLine, std::ranges::find_if(script.lines, is_check)->number, why});
 }
 
 Checker& CheckedSteps::checker() { return checker_ ? *checker_ : checker_.emplace(&play_); }
 
 // Returns true if `status` is OK or the replay has already stopped. Otherwise reports that the step
-// could not be carried out. Some correct designs make a step impossible, so a transcript with a
-// `check` directive normally still passes. It fails if expected lines follow the step, if strict
-// mode is on, or if the error is not DeadlineExceeded.
+// could not be carried out. Some correct designs make a step impossible. So without strict mode, a
+// checked transcript skips a step that has timed out, unless expected lines follow.
 bool CheckedSteps::CarriedOut(const absl::Status& status) {
   Judge();
   if (status.ok() || play_.stopped()) return true;
@@ -205,11 +228,14 @@ bool CheckedSteps::CarriedOut(const absl::Status& status) {
   const bool expects_more = std::any_of(
       script.lines.begin() + static_cast<ptrdiff_t>(play_.line()), script.lines.end(),
       [](const ScriptLine& line) { return std::holds_alternative<Expected>(line.step); });
-  if (!absl::IsDeadlineExceeded(status) || !script.check || expects_more ||
-      play_.options().strict) {
+  const bool may_skip = absl::IsDeadlineExceeded(status) && script.check && !expects_more;
+  if (!may_skip || play_.options().strict) {
+    play_.played().step_timed_out = absl::IsDeadlineExceeded(status);
+    play_.played().fails_only_if_strict = may_skip;
     play_.Cannot(MessageOf(status));
   } else {
-    play_.played().not_carried_out.push_back({play_.current().number, MessageOf(status)});
+    play_.played().not_carried_out.push_back(
+        {WarningKind::kSkippedStep, play_.current().number, MessageOf(status)});
   }
   return false;
 }

@@ -4,6 +4,7 @@
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_CHECKED_STEPS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_CHECKED_STEPS_H_
 
+#include <deque>
 #include <optional>
 
 #include "absl/status/status.h"
@@ -37,6 +38,9 @@ class CheckedSteps {
   // Call before each fault. Before the first one, may check that the leader has not changed.
   void BeforeFault();
   void AwaitReplies();
+  // A correct node may refuse a transcript's reads. The writes are then read back, so that the
+  // checker has something to judge. Call after the last line.
+  void ReadBackIfNoReadWasServed();
   // Stops the playback if a reply is wrong. The mismatch is recorded later, by Finish.
   void Judge();
   // Runs the history checker and records its result. Call last, even if the replay stopped early.
@@ -50,6 +54,7 @@ class CheckedSteps {
  private:
   Checker& checker();
   void EndFaults();
+  void NoteSilence(const std::deque<workload::Call>& calls);
   void WarnOfSkippedChecks(const IfServed& condition);
   // If `status` is an error, reports the failed step (see CarriedOut), and skips all later steps
   // except {"read_back": true}.

@@ -13,6 +13,10 @@
 namespace tidemark::transcript {
 namespace {
 
+constexpr std::string_view kNoMessage =
+    "no message used its links while it lasted. Check its nodes and their order (from, to), or "
+    R"(write {"advance_ms": 1000} below it)";
+
 // Returns whether the transcript waits for or causes elections. Such a transcript blocks links as a
 // precaution, so some of its faults may affect no message.
 bool SteersElections(const Script& script) {
@@ -53,7 +57,7 @@ std::optional<FaultEffects::Kind> FaultEffects::KindToFollow(const cluster::Faul
 
 absl::Status FaultEffects::Inject(const cluster::Fault& fault, const ScriptLine* line) {
   if (const std::string why = line == nullptr ? "" : WhyMisleading(fault); !why.empty())
-    misleading_.push_back({line->number, why});
+    misleading_.push_back({WarningKind::kIdleFault, line->number, why});
   const auto has_ended = [this](const Target& target) { return !InForce(target); };
   // First stop tracking expired faults: a `hold_entries` fault can end by itself after a read.
   EndWatches(has_ended);
@@ -158,7 +162,8 @@ std::string FaultEffects::WhyMisleading(const cluster::Fault& fault) const {
     if (place.empty()) return "";
     return Concat(R"(this "wipe" does not remove )", place, ", so ", restart->node,
                   " may keep its data. Use the virtual clock, and store data only in DIR/",
-                  restart->node, R"( if the harness passes --data-dir DIR. Or remove "wipe")");
+                  restart->node, R"( if the harness passes --data-dir DIR. Or remove "wipe". )",
+                  "If that is only a log, let the node print it to stderr");
   }
   const auto* const partition = std::get_if<cluster::Partition>(&fault);
   if (partition == nullptr) return "";
@@ -193,9 +198,7 @@ std::string FaultEffects::WhyIdle(const Effect& effect, bool needs_message) cons
                   knows_list ? "" : ", and rename that list if your node has another name for it");
   }
   if (!needs_message || effect.kind == Kind::kPause || effect.kind == Kind::kKill) return "";
-  return "no message used its links while it lasted. Check its nodes and their order (from, to), "
-         "or "
-         R"(write {"advance_ms": 1000} below it)";
+  return std::string(kNoMessage);
 }
 
 std::vector<Warning> FaultEffects::Finish(bool is_cut_short) {
@@ -229,7 +232,11 @@ std::vector<Warning> FaultEffects::Finish(bool is_cut_short) {
         WhyIdle(effect, !steers && !(is_cut(effect) && effective_cuts.contains(effect.began)));
     if (why.empty()) continue;
     const std::string name(DirectiveIn(ParseLines({effect.line->text})[0]));
-    warnings.push_back({effect.line->number, Concat("this \"", name, "\" touched nothing: ", why)});
+    // Followers rarely talk to each other, and with the real clock any link may be quiet for a
+    // while.
+    const bool is_quiet = effect.kind == Kind::kDelay || (why == kNoMessage && is_real_time_);
+    warnings.push_back({is_quiet ? WarningKind::kQuietLink : WarningKind::kIdleFault,
+                        effect.line->number, Concat("this \"", name, "\" touched nothing: ", why)});
   }
   return warnings;
 }

@@ -22,9 +22,12 @@ namespace tidemark::transcript {
 
 class FaultEffects {
  public:
-  // Both arguments must outlive this object.
-  FaultEffects(const Script& script, cluster::World* world)
-      : script_(script), world_(*world), kept_data_(script, *world) {}
+  // `script` and `world` must outlive this object.
+  FaultEffects(const Script& script, cluster::World* world, bool is_real_time)
+      : script_(script),
+        world_(*world),
+        is_real_time_(is_real_time),
+        kept_data_(script, *world, is_real_time) {}
 
   // Injects the fault. `line` is null if the fault has no transcript line of its own.
   absl::Status Inject(const cluster::Fault& fault, const ScriptLine* line);
@@ -77,6 +80,7 @@ class FaultEffects {
 
   const Script& script_;
   cluster::World& world_;
+  const bool is_real_time_;
   const KeptData kept_data_;
   std::vector<Warning> misleading_;
   std::vector<Effect> effects_;

@@ -43,6 +43,17 @@ bool MayWait(const Step& step) {
          !std::holds_alternative<Show>(step) && !std::holds_alternative<AnyOrder>(step);
 }
 
+// Returns whether only one node runs, and the transcript writes all that this node hears from
+// others. Waiting would then only show how the node gives up on its silent peers.
+bool PlaysAllPartners(const Script& script) {
+  const auto has_services = [](const ScriptLine& line) {
+    const auto* const start = std::get_if<Start>(&line.step);
+    return start != nullptr && !start->services.empty();
+  };
+  return script.run.size() == 1 && !PlayedPeers(script).empty() &&
+         std::ranges::none_of(script.lines, has_services);
+}
+
 }  // namespace
 
 GoldenSteps::GoldenSteps(Playback* playback)
@@ -148,6 +159,8 @@ void GoldenSteps::CompareGroup(const std::vector<size_t>& group) {
     }
     if (play_.stopped()) return;
     if (!next) break;
+    if (play_.IsFinalCrash(*next))
+      return play_.Note(Mismatch::Kind::kDiffers, lines[taken.size()], *next);
     if (group.size() > 1 || !Retries(group[0], *next)) taken.push_back(*std::move(next));
   }
   const std::vector<size_t> partners = PairUp(lines, taken);
@@ -280,7 +293,8 @@ void GoldenSteps::Unexpected(const Arrival& arrival) {
 void GoldenSteps::Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival) {
   const absl::StatusOr<Step> step = ParseStep(arrival.text, script_.run);
   const bool expectable = step.ok() && std::holds_alternative<Expected>(*step);
-  if (!options_.tolerant || !expectable) play_.Note(kind, line, arrival);
+  if (!options_.tolerant || !expectable || play_.IsFinalCrash(arrival))
+    play_.Note(kind, line, arrival);
 }
 
 // --- The end ---
@@ -296,26 +310,28 @@ void GoldenSteps::End() {
 void GoldenSteps::CheckAnswers() {
   OpenRequests open = conversation_.requests();
   bool excuses_lost = false;
+  std::vector<Request> untried;
   for (size_t i = 0; i < script_.lines.size(); ++i) {
     const auto* unanswered = std::get_if<Unanswered>(&script_.lines[i].step);
     if (unanswered == nullptr) continue;
     excuses_lost |= unanswered->requests.empty();
+    play_.set_line(i);
     for (const RequestName& name : unanswered->requests) {
       if (const auto request = open.Remove({name.src, play_.ValueOf(name.dest), name.msg_id})) {
-        WarnIfSilenceIsCertain(i, *request);
+        if (HadNoTime(*request)) untried.push_back(*request);
         continue;
       }
-      play_.set_line(i);
       return play_.Cannot(Concat("there is no unanswered request ", name.msg_id, " of ", name.src,
                                  " to ", name.dest),
                           name.dest);
     }
   }
+  play_.set_line(script_.lines.size());
   std::vector<Request> left;
   for (const auto& [number, request] : open.all()) {
     if (!excuses_lost || !request.lost) left.push_back(request);
   }
-  if (left.empty()) return;
+  if (left.empty()) return CheckSilence(untried);
   const Request& first = left.front();
   play_.Note({Mismatch::Kind::kUnanswered,
               first.line,
@@ -327,18 +343,34 @@ void GoldenSteps::CheckAnswers() {
              conversation_.exchanges().count());
 }
 
-// Warns if no time has passed since an `unanswered` request was sent, because then its reply had no
-// chance to arrive. Does not warn in a one-node cluster, which could reply at once. The real clock
+// Returns whether the transcript has given the nodes no time to answer the request. The real clock
 // always advances a little, so there only the transcript's own waits count.
-void GoldenSteps::WarnIfSilenceIsCertain(size_t line, const Request& request) {
-  const bool time_passed =
-      options_.real_clock ? request.line < last_wait_ : request.sent < play_.world().Now();
-  if (request.lost || script_.run.size() == 1 || time_passed) return;
-  play_.played().warnings.push_back(
-      {script_.lines[line].number,
-       "no time passes after the request in line $0, so an answer that needs another node cannot "
-       R"(come. Write {"advance_ms": 1000} below that request)",
-       script_.lines[request.line].number});
+bool GoldenSteps::HadNoTime(const Request& request) const {
+  return !request.lost &&
+         (options_.real_clock ? request.line >= last_wait_ : request.sent >= play_.world().Now());
+}
+
+// Lets time pass, and fails if one of these `unanswered` requests gets its reply. Other messages do
+// not count, because the transcript has ended.
+void GoldenSteps::CheckSilence(const std::vector<Request>& requests) {
+  if (requests.empty() || PlaysAllPartners(script_)) return;
+  const Duration span =
+      std::min(options_.wait, Duration::Millis(options_.real_clock ? 2000 : 1000));
+  const Time limit = play_.world().Now() + span;
+  play_.EndProhibitions();
+  while (!play_.stopped() && play_.world().AnyRuns() && play_.world().Now() < limit) {
+    play_.TakeStep(limit);
+    while (const std::optional<Arrival> next = conversation_.Take()) {
+      if (!next->request || std::ranges::count(requests, *next->request, &Request::line) == 0)
+        continue;
+      play_.set_line(*next->request);
+      return play_.Cannot(
+          Concat(
+              R"(this request must stay "unanswered", but got this reply: )", Shortened(next->text),
+              R"(. If the silence need not last so long, write an "advance_ms" below the request)"),
+          next->node);
+    }
+  }
 }
 
 }  // namespace tidemark::transcript

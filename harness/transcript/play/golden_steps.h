@@ -64,7 +64,8 @@ class GoldenSteps {
   void Missing(size_t line);
   void Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival);
   void CheckAnswers();
-  void WarnIfSilenceIsCertain(size_t line, const Request& request);
+  bool HadNoTime(const Request& request) const;
+  void CheckSilence(const std::vector<Request>& requests);
 
   Playback& play_;
   const Script& script_;

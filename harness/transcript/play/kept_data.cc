@@ -11,11 +11,12 @@
 
 namespace tidemark::transcript {
 
-KeptData::KeptData(const Script& script, const cluster::World& world)
+KeptData::KeptData(const Script& script, const cluster::World& world, bool is_real_time)
     : script_(script),
       world_(world),
-      folder_(world.options().scratch.empty() ? "."
-                                              : cluster::WorkFolder(world.options().scratch)) {
+      folder_(!is_real_time                     ? ""
+              : world.options().scratch.empty() ? "."
+                                                : cluster::WorkFolder(world.options().scratch)) {
   const auto wipes = [](const ScriptLine& line) {
     const auto* restart = std::get_if<cluster::Restart>(std::get_if<cluster::Fault>(&line.step));
     return restart != nullptr && restart->wipe;
@@ -23,12 +24,12 @@ KeptData::KeptData(const Script& script, const cluster::World& world)
   if (std::ranges::any_of(script.lines, wipes)) before_ = FilesIn(folder_);
 }
 
-// Leaves out empty files, logs, and what editors, interpreters and the harness write.
+// Leaves out empty files, and what editors, interpreters and the harness write.
 // The depth is limited, because the folder may be a user's home.
 KeptData::Files KeptData::FilesIn(const std::string& folder) {
   namespace fs = std::filesystem;
   constexpr int kMaxDepth = 3;
-  constexpr std::array kOtherEndings = {".log", ".out", ".pending", ".stderr"};
+  constexpr std::array kOtherEndings = {".out", ".pending", ".stderr"};
   Files files;
   std::error_code error, ignored;
   fs::recursive_directory_iterator at(folder, fs::directory_options::skip_permission_denied, error);
@@ -67,22 +68,21 @@ std::string KeptData::PlaceOf(const std::string& node) const {
     return at != path.npos && (at == 0 || !absl::ascii_isalpha(path[at - 1])) &&
            path.find_first_of("0123456789", at + name.size()) != at + name.size();
   };
-  const auto names_nobody = [&](const std::string& path) {
-    return std::ranges::none_of(script_.run, [&](const auto& name) { return names(path, name); });
+  // No other program writes to a folder of the harness, so there a file needs no node's name.
+  const auto may_be_data = [&](const std::string& path, bool is_own_folder) {
+    const auto is_named = [&](const std::string& name) { return names(path, name); };
+    return is_named(node) || (is_own_folder && !path.ends_with(".log") && !path.ends_with(".txt") &&
+                              std::ranges::none_of(script_.run, is_named));
   };
   for (const auto& [path, time] : FilesIn(data_dir)) {
-    if (names(path, node) || names_nobody(path)) return Concat(path, " from the data directory");
+    if (may_be_data(path, true)) return Concat(path, " from the data directory");
   }
   if (HasFlag(node, "--record")) return "";  // the files may be recordings
   for (const auto& [path, time] : FilesIn(folder_)) {
     const auto old = before_.find(path);
     const bool may_be_transcript = path.ends_with(".jsonl");
     if (old != before_.end() && (old->second == time || may_be_transcript)) continue;
-    // Other programs write here too. So a file without a node's name counts only if it is new, and
-    // the clock is real, which means that the node has been given no --data-dir.
-    const bool appeared = old == before_.end() && !may_be_transcript && !path.ends_with(".txt");
-    if (names(path, node) || (appeared && !world_.follows_clock() && names_nobody(path)))
-      return path;
+    if (may_be_data(path, !world_.options().scratch.empty())) return path;
   }
   return "";
 }

@@ -15,8 +15,8 @@ namespace tidemark::transcript {
 
 class KeptData {
  public:
-  // Create this object before any node starts. Both arguments must outlive it.
-  KeptData(const Script& script, const cluster::World& world);
+  // Create this object before any node starts. `script` and `world` must outlive it.
+  KeptData(const Script& script, const cluster::World& world, bool is_real_time);
 
   // Returns where the node seems to keep such data, or "". Call before the node is wiped.
   std::string PlaceOf(const std::string& node) const;
@@ -29,8 +29,10 @@ class KeptData {
 
   const Script& script_;
   const cluster::World& world_;
-  const std::string folder_;  // the nodes' working folder
-  Files before_;              // the files in `folder_` before the replay
+  // The nodes' working folder. It is empty with the virtual clock, whose nodes store data only if
+  // they are given a --data-dir.
+  const std::string folder_;
+  Files before_;  // the files in `folder_` before the replay
 };
 
 }  // namespace tidemark::transcript

@@ -10,12 +10,15 @@ namespace {
 // Returns the numbers of the open requests, without those that the script declares `unanswered`.
 std::vector<size_t> AwaitedRequests(Playback* playback) {
   std::map<RequestName, size_t> excused;
-  for (const ScriptLine& line : playback->script().lines) {
-    const auto* unanswered = std::get_if<Unanswered>(&line.step);
+  const std::vector<ScriptLine>& lines = playback->script().lines;
+  for (size_t i = 0; i < lines.size() && !playback->stopped(); ++i) {
+    const auto* unanswered = std::get_if<Unanswered>(&lines[i].step);
     if (unanswered == nullptr) continue;
+    playback->set_line(i);  // ValueOf fails at this line if a role has no value
     for (const RequestName& name : unanswered->requests)
       ++excused[{name.src, playback->ValueOf(name.dest), name.msg_id}];
   }
+  if (!playback->stopped()) playback->set_line(lines.size());
   const std::map<size_t, Request>& open = playback->conversation().requests().all();
   std::map<RequestName, size_t> left;
   for (const auto& [number, request] : open) {

@@ -8,6 +8,8 @@
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/report.h"
 #include "harness/transcript/script/fill_in.h"
 
 namespace tidemark::transcript {
@@ -17,7 +19,9 @@ Playback::Playback(const Script& script, const PlayOptions& options)
       options_(options),
       comparer_(script, options.match),
       prohibitions_(script, comparer_.captures()),
-      conversation_(options.trace, options.recording) {
+      conversation_(options.trace, options.recording),
+      stops_at_crash_((!options.tolerant || options.stops_at_crash) && options.real_clock &&
+                      !ExpectsExit(script)) {
   played_.blocks.emplace_back();
 }
 
@@ -33,11 +37,13 @@ void Playback::Begin(const Start& start) {
     std::filesystem::remove(StderrFile(options_, node), error);
   }
   world_ = MakeWorld(options_, start, script_.restarts_with_data, script_.check.has_value());
-  faults_ = std::make_unique<FaultEffects>(script_, world_.get());
+  faults_ = std::make_unique<FaultEffects>(script_, world_.get(), options_.real_clock);
   tracer_ = std::make_unique<Tracer>(*world_, options_.recording);
   cluster::Network::Observer* const recording = options_.recording;
   world_->network().set_observer(script_.check ? tracer_.get() : recording);
-  world_->on_unseen = [this](std::string_view line) { prohibitions_.NoteUnseen(line); };
+  world_->on_unseen = [this](std::string_view line) {
+    if (forbids_) prohibitions_.NoteUnseen(line);
+  };
 }
 
 bool Playback::NeedWorld() {
@@ -67,6 +73,8 @@ void Playback::Listen() {
   for (size_t i = first_new; i < conversation_.waiting().size(); ++i) {
     CheckNever(conversation_.waiting()[i]);
     unnumbered_.Hear(conversation_.waiting()[i]);
+    if (script_.check && IsFinalCrash(conversation_.waiting()[i]))
+      Note(Mismatch::Kind::kUnexpected, line_, conversation_.waiting()[i]);
   }
   // If the transcript expects no output and the history checker judges all requests, any other
   // output is a mismatch. Report it at once: it may be a node's exit, and waiting for that node's
@@ -77,7 +85,13 @@ void Playback::Listen() {
   }
 }
 
+bool Playback::IsFinalCrash(const Arrival& arrival) const {
+  return stops_at_crash_ && arrival.text.starts_with(R"({"exit")") &&
+         !HowItCrashed(ParseLines({arrival.text})[0]).empty();
+}
+
 void Playback::CheckNever(const Arrival& arrival) {
+  if (!forbids_) return;
   if (const std::optional<size_t> line = prohibitions_.Check(arrival.text))
     Note(Mismatch::Kind::kForbidden, *line, arrival);
 }

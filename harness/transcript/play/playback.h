@@ -65,6 +65,10 @@ class Playback {
   Prohibitions& prohibitions() { return prohibitions_; }
   // Records a mismatch if the message matches an active `never` directive.
   void CheckNever(const Arrival& arrival);
+  // Ends all `never` directives. Call before steps that the transcript does not contain.
+  void EndProhibitions() { forbids_ = false; }
+  // Returns whether the arrival is a crash after which the replay need not wait for anything.
+  bool IsFinalCrash(const Arrival& arrival) const;
   // Call when sending a request whose reply the history checker does not judge. From then on,
   // Listen does not treat unknown output as an immediate mismatch, because it may be that reply.
   void NoteUncheckedRequest() { has_unchecked_request_ = true; }
@@ -113,6 +117,8 @@ class Playback {
   Conversation conversation_;
   PlaybackResult played_;
   size_t line_ = 0;
+  const bool stops_at_crash_;
+  bool forbids_ = true;
   bool stopped_ = false;
   size_t learned_blocks_ = 0;  // LearnCaptures has seen this many complete blocks
   bool has_unchecked_request_ = false;

@@ -287,12 +287,13 @@ std::vector<Warning> Prohibitions::Warnings() const {
     }
     const int number = script_.lines[prohibition.line].number;
     if (!prohibition.unseen.empty()) {
-      warnings.push_back(
-          {number, Concat(R"(this "never" does not see messages between nodes, and )",
-                          "has missed ", prohibition.unseen,
-                          R"(. Write {"show": "raft"} above it, or a client as "dest")")});
+      warnings.push_back({WarningKind::kLooseLine, number,
+                          Concat(R"(this "never" does not see messages between nodes, and )",
+                                 "has missed ", prohibition.unseen,
+                                 R"(. Write {"show": "raft"} above it, or a client as "dest")")});
     } else if (!why.empty()) {
-      warnings.push_back({number, Concat(R"(this "never" cannot fail: )", why)});
+      warnings.push_back(
+          {WarningKind::kLooseLine, number, Concat(R"(this "never" cannot fail: )", why)});
     }
   }
   return warnings;

@@ -50,11 +50,11 @@ std::vector<Warning> UnnumberedRequests::Warnings(const Script& script) const {
     if (is_peer || addressed_.contains(src) || EndsNode(script, line)) continue;
     const json::Json* const body = message.Find("body");
     const bool replies = body != nullptr && body->Find("in_reply_to") != nullptr;
-    warnings.push_back(
-        {line.number, Concat("this request got no reply, and needs none because ",
-                             replies ? R"(it has an "in_reply_to". Remove that field)"
-                                     : R"(its body has no integer as "msg_id". Write one)",
-                             R"(, or send the line with "raw" if you expect no reply)")});
+    warnings.push_back({WarningKind::kLooseLine, line.number,
+                        Concat("this request got no reply, and needs none because ",
+                               replies ? R"(it has an "in_reply_to". Remove that field)"
+                                       : R"(its body has no integer as "msg_id". Write one)",
+                               R"(, or send the line with "raw" if you expect no reply)")});
   }
   return warnings;
 }

@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "cluster/world.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
@@ -101,7 +102,7 @@ class Parser {
     const std::string hint = std::exchange(has_lines_, true) ? "" : Concat(". ", TemplateHint());
     absl::StatusOr<Json> json = ParseObject(line->text, hint);
     if (!json.ok()) return At(*line, MessageOf(json.status()));
-    NameTheRun(*json);
+    if (absl::Status named = NameTheRun(*json); !named.ok()) return At(*line, MessageOf(named));
     const std::optional<Json> about_keys =
         script_.check && IsAboutKeys(*json) ? std::optional(*json) : std::nullopt;
     const bool is_bare_body = json->Find("src") == nullptr && json->Find("type") != nullptr;
@@ -133,11 +134,13 @@ class Parser {
 
  private:
   // Without a `start`, the run has one node, the receiver of the first message.
-  void NameTheRun(const Json& json) {
-    if (!script_.run.empty()) return;
+  absl::Status NameTheRun(const Json& json) {
+    if (!script_.run.empty()) return absl::OkStatus();
     const std::string* dest = json.Find("src") != nullptr ? StringMember(json, "dest") : nullptr;
     if (dest == nullptr) dest = StringMember(json, "to");
-    if (dest != nullptr) script_.run.insert(*dest);
+    if (dest == nullptr) return absl::OkStatus();
+    script_.run.insert(*dest);
+    return cluster::CheckNodeName(*dest);
   }
 
   // Each Check overload validates one kind of step, including its node names. A misspelled name
@@ -249,7 +252,7 @@ class Parser {
     script_.starts_itself = true;
     services_.insert(start.services.begin(), start.services.end());
     for (const std::string& name : start.start) {
-      if (name.find('/') != std::string::npos || name.empty() || name[0] == '.') {
+      if (!cluster::CheckNodeName(name).ok() || name[0] == '.') {
         return absl::InvalidArgumentError(Concat("\"", name, "\" is not a valid name for a node"));
       }
       if (!script_.run.insert(name).second) {
@@ -400,6 +403,57 @@ absl::Status CheckRetries(const std::vector<ScriptLine>& lines) {
   return absl::OkStatus();
 }
 
+std::set<std::string> CaptureNamesIn(const Json& json) {
+  std::set<std::string> names;
+  ForEachString(json, [&](const std::string& text) {
+    if (const std::string_view name = CaptureName(text); !name.empty()) names.emplace(name);
+  });
+  return names;
+}
+
+// Returns the number of the first `redact` line that removes the capture `name` from `expected`.
+int LineThatRedacts(const Script& script, Json expected, const std::string& name) {
+  for (const ScriptLine& line : script.lines) {
+    const auto* const redact = std::get_if<Redact>(&line.step);
+    if (redact == nullptr) continue;
+    expected = Redacted(std::move(expected), redact->redactions);
+    if (!CaptureNamesIn(expected).contains(name)) return line.number;
+  }
+  return 0;
+}
+
+// Checks that no input or directive needs a capture that only redacted fields define. Call before
+// ApplyRedactions.
+absl::Status CheckRedactedCaptures(const Script& script) {
+  if (script.redactions.empty()) return absl::OkStatus();
+  const Redactor redactor(script.redactions);
+  std::set<std::string> defined;
+  std::map<std::string, const ScriptLine*> written;  // the first expected line with each capture
+  for (const ScriptLine& line : script.lines) {
+    if (std::holds_alternative<Silent>(line.step) || std::holds_alternative<Never>(line.step) ||
+        !MayHaveCaptures(line.text))
+      continue;
+    const std::set<std::string> names = CaptureNamesIn(ParseLines({line.text})[0]);
+    if (const auto* const expected = std::get_if<Expected>(&line.step)) {
+      for (const std::string& name : names) written.emplace(name, &line);
+      defined.merge(CaptureNamesIn(redactor.Apply(expected->json)));
+      continue;
+    }
+    if (const auto* const roles = std::get_if<Roles>(&line.step)) {
+      for (const std::string& role : roles->captures) defined.emplace(CaptureName(role));
+    }
+    for (const std::string& name : names) {
+      if (defined.contains(name) || !written.contains(name)) continue;
+      const ScriptLine& source = *written.at(name);
+      return At(line, Concat("$", name, R"( has no value, because the "redact" in line )",
+                             LineThatRedacts(script, std::get<Expected>(source.step).json, name),
+                             " hides the field of line ", source.number,
+                             " that captures it. Do not redact that field"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 void ApplyRedactions(Script* script) {
   if (script->redactions.empty()) return;
   const Redactor redactor(script->redactions);
@@ -439,6 +493,13 @@ std::set<std::string> PlayedPeers(const Script& script) {
   return peers;
 }
 
+bool ExpectsExit(const Script& script) {
+  return std::ranges::any_of(script.lines, [](const ScriptLine& line) {
+    const auto* const expected = std::get_if<Expected>(&line.step);
+    return expected != nullptr && expected->json.Find("exit") != nullptr;
+  });
+}
+
 absl::Status RefuseMergedRun(const Script& script) {
   for (const ScriptLine& line : script.lines) {
     const auto* const expected = std::get_if<Expected>(&line.step);
@@ -475,6 +536,7 @@ absl::StatusOr<Script> ParseScript(std::string_view text) {
   if (absl::Status status = FindGroups(&script.lines); !status.ok()) return status;
   if (absl::Status status = CheckRetries(script.lines); !status.ok()) return status;
   if (script.check) FindExpectedLines(&script.lines);
+  if (absl::Status status = CheckRedactedCaptures(script); !status.ok()) return status;
   ApplyRedactions(&script);
   script.warnings = FindWarnings(script);
   return script;

@@ -173,6 +173,7 @@ struct ScriptLine {
 };
 
 struct Warning {
+  WarningKind kind;
   int line = 0;      // a ScriptLine::number
   std::string text;  // usually ends with advice on a fix
   // The number of another line that the warning mentions, or 0. `text` has the placeholder "$0"
@@ -180,7 +181,6 @@ struct Warning {
   int cited_line = 0;
   // If the warning is about an unused $capture that does not look mistyped, the capture's name.
   std::string spare_capture = {};
-  WarningKind kind = WarningKind::kLooseLine;
 };
 
 struct Script {
@@ -202,6 +202,9 @@ const std::string& ExpectedText(const ScriptLine& line);
 // Returns the peers that the transcript simulates: nodes listed in a `start` or `init`, but never
 // started.
 std::set<std::string> PlayedPeers(const Script& script);
+
+// Returns whether some line expects a node to end.
+bool ExpectsExit(const Script& script);
 
 // Parses a transcript. Errors: InvalidArgument with the text "LINE: what is wrong".
 absl::StatusOr<Script> ParseScript(std::string_view text);

@@ -58,6 +58,12 @@ constexpr bool Fails(WarningKind kind, bool fail_on_warning) {
   return fail_on_warning || SeverityOf(kind) != Severity::kAdvice;
 }
 
+// Returns whether --accept-weaker lets an update make a change that gets such a warning.
+constexpr bool CanBeAccepted(WarningKind kind) {
+  return kind == WarningKind::kWeakerLine || kind == WarningKind::kDoubtfulLine ||
+         kind == WarningKind::kUpdateNote;
+}
+
 }  // namespace tidemark::transcript
 
 #endif  // TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_WARNING_KIND_H_

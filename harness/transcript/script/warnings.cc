@@ -83,7 +83,7 @@ void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
     if (lines.size() > 1 || !std::holds_alternative<Expected>(lines[0]->step)) continue;
     comparisons += captures.size();
     const std::string suggestion = comparisons <= 10'000 ? SuggestCapture(name, captures) : "";
-    warnings->push_back({lines[0]->number,
+    warnings->push_back({WarningKind::kLooseLine, lines[0]->number,
                          Concat("\"$", name, "\" is used nowhere else, so it matches any value",
                                 suggestion, R"(. If you mean any value, write "<any>")"),
                          0, suggestion.empty() ? name : ""});
@@ -95,8 +95,9 @@ void WarnOfLooseRegexes(const ScriptLine& line, const Json& expected, Warnings* 
   ForEachString(expected, [&](const std::string& text) {
     if (warned || !MatchesEveryText(text)) return;
     warned = true;
-    warnings->push_back({line.number, Concat("\"", text, "\" matches any value. Write a stricter ",
-                                             R"(pattern, or "<any>" if you mean any value)")});
+    warnings->push_back({WarningKind::kLooseLine, line.number,
+                         Concat("\"", text, "\" matches any value. Write a stricter ",
+                                R"(pattern, or "<any>" if you mean any value)")});
   });
 }
 
@@ -114,12 +115,12 @@ void WarnOfRedaction(const ScriptLine& line, const Redaction& redaction, bool is
   const std::string path = absl::StrJoin(redaction.path, ".");
   if (HidesWholeBody(redaction)) {
     warnings->push_back(
-        {line.number,
+        {WarningKind::kLooseLine, line.number,
          Concat("the redaction of \"", path, "\" hides the whole body of every reply. ",
                 R"(Name only the fields that vary, such as "body.msg_id")")});
   } else if (is_unused) {
     warnings->push_back(
-        {line.number,
+        {WarningKind::kLooseLine, line.number,
          Concat("no expected line has the field \"", path, "\", so this redaction does ",
                 R"(nothing. Write the field's whole path, such as "body.msg_id")")});
   }
@@ -152,14 +153,14 @@ void WarnOfCheckedRequests(const Script& script, Warnings* warnings) {
   std::map<std::string, Written> last_writes;  // by key
   for (const ScriptLine& line : script.lines) {
     if (std::holds_alternative<CheckReplies>(line.step) && !HasCheckedRead(script)) {
-      warnings->push_back({line.number,
+      warnings->push_back({WarningKind::kLooseLine, line.number,
                            "nothing is read, so the checker cannot find a stale read or a "
                            "lost write. Add a read"});
     }
     const auto* const asked = std::get_if<CheckedRequest>(&line.step);
     if (asked == nullptr) continue;
     if (asked->has_index) {
-      warnings->push_back({line.number,
+      warnings->push_back({WarningKind::kLooseLine, line.number,
                            R"(with "check", this last_write_index is not sent. )"
                            "The harness sends the index of the client's last write instead"});
     }
@@ -169,7 +170,7 @@ void WarnOfCheckedRequests(const Script& script, Warnings* warnings) {
     Written& last = last_writes[request.key.Canonical()];
     if (last.value == request.value) {
       warnings->push_back(
-          {line.number,
+          {WarningKind::kLooseLine, line.number,
            "line $0 writes the same value, so no read can show that this write is missing. "
            "Write a different value",
            last.line});

@@ -123,7 +123,7 @@ std::vector<Warning> VaryingReads::Warnings(const Script& script) const {
     const auto other = other_.find(requests.Next({input->request->src, input->request->msg_id}));
     if (other == other_.end() || TypeOfMessage(line.text) != "ryw_read") continue;
     warnings.push_back(
-        {line.number,
+        {WarningKind::kDoubtfulLine, line.number,
          Concat("this ryw_read returned ", shown(first_.at(other->first)), " in one run and ",
                 shown(other->second), " in another. If one of them is stale, fix the node, ",
                 R"(and expect the right value instead of "<any>")")});
@@ -148,7 +148,7 @@ std::vector<Warning> OvertakenRequests(const Script& script, const PlaybackResul
     const RequestName& name = request.name;
     if (!failed.contains({name.src, name.msg_id}) || !faults.insert(fault_line).second) continue;
     warnings.push_back(
-        {script.lines[fault_line].number,
+        {WarningKind::kDoubtfulLine, script.lines[fault_line].number,
          Concat("this fault overtook the ", TypeOfMessage(script.lines[request.line].text), " of ",
                 name.src, " with the msg_id ", name.msg_id, ", which then did not succeed. ",
                 R"(To let that request finish first, write {"advance_ms": 1000} above this line, )",
@@ -194,7 +194,7 @@ std::vector<Warning> WritesBeforeElection(const Script& script, const PlaybackRe
     const auto* const input = std::get_if<Input>(&line.step);
     if (input == nullptr || !input->request || TypeOfMessage(line.text) != "write") continue;
     if (new_errors[{input->request->src, input->request->msg_id}] <= 0) continue;
-    return {Warning{line.number,
+    return {Warning{WarningKind::kDoubtfulLine, line.number,
                     "this write got error 11, and no write was served. To wait for the election, "
                     R"(write {"roles": ["$L"]} below "start", and send the write to "$L")"}};
   }

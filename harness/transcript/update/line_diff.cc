@@ -1,34 +1,40 @@
 #include "harness/transcript/update/line_diff.h"
 
+#include <algorithm>
 #include <cstddef>
 
 #include "common/base/concat.h"
 #include "harness/transcript/lines.h"
+#include "harness/transcript/match/difference_text.h"
+#include "harness/transcript/more_mismatches.h"
 
 namespace tidemark::transcript {
-namespace {
 
-constexpr size_t kMaxDiffLine = 300;
-
-}  // namespace
-
-std::string DiffLines(std::string_view before, std::string_view after, bool colour) {
-  const Lines old_lines = SplitLines(before), new_lines = SplitLines(after);
-  Pairs pairs = CommonLines(old_lines, new_lines);
-  pairs.emplace_back(old_lines.size(), new_lines.size());
+std::string ListChanges(std::string_view path, std::vector<Change> changes, bool is_written,
+                        bool colour) {
+  constexpr size_t kMaxLine = 300;
+  const std::vector<size_t> renumbered = Renumberings(changes);
   std::string text;
-  const auto write = [&](std::string_view sign, size_t number, std::string_view line) {
-    const std::string_view begin = !colour ? "" : sign == "-" ? "\033[31m" : "\033[32m";
-    ConcatTo(&text, "  ", begin, sign, number, "  ", Shortened(line, kMaxDiffLine),
-             colour ? "\033[0m\n" : "\n");
-  };
-  size_t i = 0, j = 0;
-  for (const auto& [same_old, same_new] : pairs) {
-    for (; i < same_old; ++i) write("-", i + 1, old_lines[i]);
-    for (; j < same_new; ++j) write("+", j + 1, new_lines[j]);
-    i = same_old + 1;
-    j = same_new + 1;
+  for (size_t i = 0; i < changes.size(); ++i) {
+    Change& change = changes[i];
+    if (std::ranges::binary_search(renumbered, i)) continue;
+    if (change.before && change.after) {
+      if (is_written) change.line = change.new_line;
+      text += DescribeChange(path, changes, {i}, colour);
+    } else if (change.before) {
+      ConcatTo(&text, "  ",
+               Coloured(colour, "31",
+                        Concat("-", change.line, "  ", Shortened(*change.before, kMaxLine))),
+               "\n");
+    } else if (change.after) {
+      ConcatTo(&text, "  ",
+               Coloured(colour, "32",
+                        Concat("+", change.new_line, "  ", Shortened(*change.after, kMaxLine))),
+               "\n");
+    }
   }
+  if (!renumbered.empty())
+    ConcatTo(&text, "  ", renumbered.size(), " lines have only a new msg_id, and are not shown.\n");
   return text;
 }
 

@@ -1,16 +1,20 @@
-// Shows the user which lines an update has changed.
+// Shows the user which lines an update changes.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_LINE_DIFF_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_LINE_DIFF_H_
 
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "harness/transcript/update/changes.h"
 
 namespace tidemark::transcript {
 
-// Returns the lines of `before` that are missing in `after` ("-", with their numbers in `before`)
-// and the lines that are new in `after` ("+", with their numbers there), in order, each with its
-// newline. Long lines are cut. Empty if there is no difference.
-std::string DiffLines(std::string_view before, std::string_view after, bool colour);
+// Lists the changes of the transcript at `path`. A replaced line is shown with its changed fields,
+// as in the report of a failed replay. A removed line has a "-" and its old number, and a new line
+// a "+" and its new number. Replaced lines have their new numbers if the file `is_written`.
+std::string ListChanges(std::string_view path, std::vector<Change> changes, bool is_written,
+                        bool colour);
 
 }  // namespace tidemark::transcript
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
@@ -75,12 +76,28 @@ bool IsInPendingFolder(const fs::path& file) {
   return fs::equivalent(file.parent_path(), PendingFolder(), error);
 }
 
-// Parses "LINE: warning: TEXT", as written by Formatted.
+// A review treats all warnings of one severity alike, so a file stores only a label for it.
+constexpr std::array<std::pair<std::string_view, WarningKind>, 3> kStoredKinds = {{
+    {": advice: ", WarningKind::kUpdateNote},
+    {": warning: ", WarningKind::kWeakerLine},
+    {": wrong: ", WarningKind::kStaleRead},
+}};
+
+// Returns "LINE: LABEL: TEXT".
+std::string Stored(const Warning& warning) {
+  const auto* const stored =
+      std::ranges::find(kStoredKinds, SeverityOf(warning.kind),
+                        [](const auto& one) { return SeverityOf(one.second); });
+  return Concat(warning.line, stored->first, FullText(warning));
+}
+
 Warning ParseWarning(const std::string& stored) {
-  constexpr std::string_view kLabel = ": warning: ";
-  const size_t label = stored.find(kLabel);
-  return {static_cast<int>(std::strtol(stored.c_str(), nullptr, 10)),
-          stored.substr(label == stored.npos ? 0 : label + kLabel.size())};
+  const auto line = static_cast<int>(std::strtol(stored.c_str(), nullptr, 10));
+  const std::string rest = stored.substr(std::min(stored.find(':'), stored.size()));
+  for (const auto& [label, kind] : kStoredKinds) {
+    if (rest.starts_with(label)) return {kind, line, rest.substr(label.size())};
+  }
+  return {WarningKind::kWeakerLine, line, stored};
 }
 
 std::optional<Pending> ReadPending(const std::string& file) {
@@ -146,7 +163,7 @@ absl::Status WritePending(const std::string& file, const std::string& transcript
                           const std::vector<Warning>& warnings) {
   Json list = Json::Array();
   for (const Warning& warning : warnings)
-    list.mutable_items().push_back(Json::String(Formatted(warning)));
+    list.mutable_items().push_back(Json::String(Stored(warning)));
   // JSON cannot hold a non-UTF-8 path, so omit such a path. A file stored next to its transcript
   // does not need it.
   const bool fits = json::ParseJson(Json::String(transcript).Spaced()).ok();

@@ -55,7 +55,8 @@ TEST_F(PendingTest, AreKeptBesideTheTranscriptUntilTheyAreForgotten) {
 }
 
 TEST_F(PendingTest, WarningsAreStoredAsEarlierReleasesStoreThem) {
-  const std::string file = *KeepPending(path_, kOldText, kNewText, {{2, "a: warning: b"}});
+  const std::string file =
+      *KeepPending(path_, kOldText, kNewText, {{WarningKind::kWeakerLine, 2, "a: warning: b"}});
   EXPECT_TRUE(ReadWholeFile(file)->ends_with(R"("warnings": ["2: warning: a: warning: b"]})"
                                              "\n"));
   const Pending pending = Only();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "common/base/concat.h"
@@ -11,8 +12,10 @@
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/difference_text.h"
 #include "harness/transcript/match/match.h"
+#include "harness/transcript/match/pairing.h"
 #include "harness/transcript/more_mismatches.h"
 #include "harness/transcript/update/changes.h"
+#include "harness/transcript/update/update_warnings.h"
 #include "harness/transcript/warning_list.h"
 #include "harness/transcript/wrap.h"
 
@@ -90,10 +93,39 @@ void LeavePending(const absl::Status& why, size_t count, const Print& print, Rev
   print(Concat(OneLine(MessageOf(why)), "\n"));
 }
 
+// Returns the numbers of the lines of `pending.after` that record a wrong reply.
+std::set<size_t> WrongLines(const Pending& pending) {
+  std::set<int> requests;
+  for (const Warning& warning : pending.warnings) {
+    if (SeverityOf(warning.kind) == Severity::kWrong) requests.insert(warning.line);
+  }
+  if (requests.empty()) return {};
+  const absl::StatusOr<Script> before = ParseScript(pending.before),
+                               after = ParseScript(pending.after);
+  if (!before.ok() || !after.ok()) return {};
+  std::set<size_t> lines;
+  for (const ChangedReply& reply : ChangedReplies(*before, *after)) {
+    if (reply.after != nullptr && requests.contains(reply.request->number))
+      lines.insert(reply.after->number);
+  }
+  return lines;
+}
+
 // Applies the decisions, one per group of changes, and prints the outcome.
-void CarryOut(const Pending& pending, const std::vector<Decision>& decisions, const Print& print,
+void CarryOut(const Pending& pending, std::vector<Decision> decisions, const Print& print,
               Reviewed* reviewed) {
   const GroupedChanges all(pending);
+  const std::set<size_t> wrong = WrongLines(pending);
+  for (size_t group = 0; group < all.groups.size(); ++group) {
+    const auto is_wrong = [&](size_t change) {
+      return wrong.contains(all.changes[change].new_line);
+    };
+    if (decisions[group] != Decision::kAccept || std::ranges::none_of(all.groups[group], is_wrong))
+      continue;
+    decisions[group] = Decision::kSkip;
+    reviewed->failed = true;
+    print(Concat("Change ", group + 1, " stays pending. ", kFixTheNode));
+  }
   std::vector<Decision> of_changes(all.changes.size());
   for (size_t group = 0; group < all.groups.size(); ++group) {
     for (const size_t change : all.groups[group]) of_changes[change] = decisions[group];
@@ -206,10 +238,23 @@ Reviewed Review(const std::vector<Pending>& all, const View& view, const NextKey
   return reviewed;
 }
 
-Reviewed DecideAll(const std::vector<Pending>& all, Decision decision, const Print& print) {
+Reviewed DecideAll(const std::vector<Pending>& all, Decision decision, const Print& print,
+                   bool accept_weaker) {
   Reviewed reviewed;
   for (const Pending& pending : all) {
     const size_t count = GroupedChanges(pending).groups.size();
+    const Severity gravest = GravestOf(pending.warnings);
+    if (decision == Decision::kAccept && ReadUnchanged(pending).ok() &&
+        gravest > (accept_weaker ? Severity::kUnchecked : Severity::kAdvice)) {
+      reviewed.failed = true;
+      reviewed.left += count;
+      print(Concat(WarningsText(pending.transcript, pending.warnings), OneLine(pending.transcript),
+                   " was not updated. ",
+                   gravest == Severity::kWrong
+                       ? kFixTheNode
+                       : "If you mean these changes, add --accept-weaker.\n"));
+      continue;
+    }
     const size_t accepted = reviewed.accepted;
     CarryOut(pending, std::vector<Decision>(count, decision), print, &reviewed);
     if (reviewed.accepted > accepted) {

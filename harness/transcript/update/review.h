@@ -32,12 +32,14 @@ struct Reviewed {
 };
 
 // Asks about each change, one after the other. Decisions about a transcript are carried out when
-// its last change is decided, or when the user ends the review.
+// its last change is decided, or when the user ends the review. A stale read cannot be accepted.
 Reviewed Review(const std::vector<Pending>& all, const View& view, const NextKey& next_key,
                 const Print& print);
 
-// Makes the same decision about all changes.
-Reviewed DecideAll(const std::vector<Pending>& all, Decision decision, const Print& print);
+// Makes the same decision about all changes. Accepts none of a transcript whose warnings would stop
+// an update.
+Reviewed DecideAll(const std::vector<Pending>& all, Decision decision, const Print& print,
+                   bool accept_weaker = false);
 
 }  // namespace tidemark::transcript
 

@@ -124,7 +124,7 @@ absl::StatusOr<UpdatedTranscript> Settle(std::string text, PlayOptions options, 
   for (int rounds = MaxRounds(text, options), passed = 0; rounds >= 0;) {
     absl::StatusOr<Script> script = ParseScript(text);
     if (!script.ok()) return script.status();
-    PlaybackResult played = Play(*script, options);
+    PlaybackResult played = PlayWithRetry(*script, options);
     if (const std::optional<size_t> line = Flooded(*script, played.blocks)) {
       return absl::UnavailableError(
           Concat("more than ", kFlood, " messages that no line expects came after line ",

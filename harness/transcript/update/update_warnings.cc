@@ -1,5 +1,6 @@
 #include "harness/transcript/update/update_warnings.h"
 
+#include <algorithm>
 #include <set>
 #include <string>
 
@@ -28,9 +29,9 @@ std::vector<Warning> CrashWarnings(const std::vector<Change>& changes) {
   std::vector<Warning> warnings;
   for (const Change& crash : NewCrashes(changes)) {
     warnings.push_back(
-        {static_cast<int>(crash.new_line),
+        {WarningKind::kCrash, static_cast<int>(crash.new_line),
          Concat("the change records a crash: ", HowItEnded(ParseLines({*crash.after})[0]),
-                ". A repaired node would then fail. If you do not mean that, fix the node")});
+                ". A repaired node would then fail")});
   }
   return warnings;
 }
@@ -50,11 +51,18 @@ std::vector<Warning> WarningsOfUpdate(const Script& before, const std::vector<Ch
     of_text = Appended(WarningsOfText(before, settled.script),
                        Renumbered(CrashWarnings(changes), settled.text, settled.script.bytes));
   }
-  // Keep only the first warning for each request, which is the most specific.
+  // Keep one warning for each request: the gravest, and then the first, which is the most specific.
+  SortBySeverity(&doubts);
   std::set<int> requests;
   std::erase_if(doubts, [&](const Warning& doubt) { return !requests.insert(doubt.line).second; });
   return Appended(Appended(of_text, settled.played.warnings),
                   Appended(doubts, OvertakenRequests(settled.script, settled.played, changes)));
+}
+
+bool NeedsAcceptWeaker(const std::vector<Warning>& warnings) {
+  return std::ranges::any_of(warnings, [](const Warning& warning) {
+    return CanBeAccepted(warning.kind) && Fails(warning.kind, /*fail_on_warning=*/false);
+  });
 }
 
 }  // namespace tidemark::transcript

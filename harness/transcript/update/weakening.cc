@@ -248,22 +248,28 @@ std::vector<Warning> WeakenedReplies(const Script& before, const UpdatedTranscri
       FindStaleReads(settled.script, settled.played.round_trips);
   const std::string remedy =
       ". If you do not mean that, leave this change out, and check your edit and the node";
-  std::map<size_t, std::string> texts = FindLostIndexes(before, after, settled);
+  std::map<size_t, Warning> of_reads;  // by line index
+  const auto warn = [&](WarningKind kind, size_t line, std::string text) {
+    of_reads.insert_or_assign(line,
+                              Warning{kind, settled.script.lines[line].number, std::move(text)});
+  };
+  for (const auto& [line, text] : FindLostIndexes(before, after, settled))
+    warn(WarningKind::kWeakerLine, line, text);
   for (const ChangedReply& reply : ChangedReplies(before, after)) {
     if (reply.before != nullptr && reply.after != nullptr &&
         std::get<Expected>(reply.before->step).json == std::get<Expected>(reply.after->step).json)
       continue;  // only the spacing changes
     const size_t line = requests[reply.position];
     if (stale.contains(line) && reply.after != nullptr)
-      texts[line] = Concat("the change records a stale read: ", stale.at(line), remedy);
+      warn(WarningKind::kStaleRead, line,
+           Concat("the change records a stale read: ", stale.at(line), remedy));
   }
-  std::vector<Warning> warnings = WeakerLines(before, after, settled.script);
-  for (Warning& warning : warnings) warning.text += remedy;
-  std::vector<Warning> of_reads;
-  of_reads.reserve(texts.size());
-  for (const auto& [line, text] : texts)
-    of_reads.push_back({settled.script.lines[line].number, text});
-  return Appended(of_reads, warnings);
+  std::vector<Warning> weaker = WeakerLines(before, after, settled.script);
+  for (Warning& warning : weaker) warning.text += remedy;
+  std::vector<Warning> warnings;
+  warnings.reserve(of_reads.size());
+  for (const auto& [line, warning] : of_reads) warnings.push_back(warning);
+  return Appended(warnings, weaker);
 }
 
 }  // namespace tidemark::transcript

@@ -33,12 +33,25 @@ struct Expectation {
   size_t request = 0;            // the place directly below the request that the line answers, or 0
   std::string name = "message";  // the message's type and receiver
   bool is_reply = false;         // if such a line is left over, the user has deleted its request
+  // The place below the request that the line's in_reply_to names, or 0. Unlike `request`, this is
+  // also set for a request's further replies.
+  size_t named_request = 0;
+  bool answers_other_type = false;  // the user has replaced the request by one of another type
+  bool has_lost_cause = false;      // the user has deleted the request that caused this message
   const Expectation* counterpart = nullptr;  // in the other version
 };
 
 bool IsStep(const ScriptLine& line) {
   return !std::holds_alternative<Expected>(line.step) &&
          !std::holds_alternative<AnyOrder>(line.step) && !std::holds_alternative<Silent>(line.step);
+}
+
+// Returns whether a reply is the success of another request, as an echo_ok is for a write. A node
+// may shorten or extend a name, and answer a ryw_read with a read_ok.
+bool AnswersOtherType(std::string_view reply, std::string_view request) {
+  if (!reply.ends_with("_ok")) return false;
+  reply.remove_suffix(3);
+  return request.find(reply) == request.npos && reply.find(request) == reply.npos;
 }
 
 std::vector<Expectation> ExpectationsOf(const Script& script) {
@@ -57,13 +70,31 @@ std::vector<Expectation> ExpectationsOf(const Script& script) {
   // The inputs since the last request that may yet get a reply without being requests, as with
   // `raw`.
   std::vector<std::string_view> other_inputs;
+  std::map<std::pair<std::string, int64_t>, size_t>
+      sent;  // the last line of each client and msg_id
+  size_t replies = 0;
+  // A paragraph that begins with expected lines has lost its request, if no request is open and the
+  // step above only answers for a faked peer.
+  bool is_below_peers_reply = false, has_lost_cause = false;
+  const auto type_at = [&](size_t index) {
+    const std::optional<cluster::Envelope> request = EnvelopeOfLine(script.lines[index]);
+    return std::string(request ? request->type() : "");
+  };
   for (size_t i = 0; i < script.lines.size(); ++i) {
     const ScriptLine& line = script.lines[i];
     if (IsStep(line)) ++place;
     places.push_back(place);
     const std::optional<cluster::Envelope> message = EnvelopeOfLine(line);
+    if (IsStep(line)) {
+      is_below_peers_reply =
+          message && peers.contains(message->src) && message->Integer("in_reply_to");
+      has_lost_cause = false;
+    }
+    has_lost_cause |=
+        line.text.empty() && is_below_peers_reply && requests > 0 && replies == requests;
     if (const auto* const input = std::get_if<Input>(&line.step)) {
       if (input->request) {
+        sent[{input->request->src, input->request->msg_id}] = i;
         ++requests;
         other_inputs.clear();
       } else if (!message || !peers.contains(message->src)) {
@@ -74,10 +105,20 @@ std::vector<Expectation> ExpectationsOf(const Script& script) {
     if (expected == nullptr) continue;
     Expectation& one = all.emplace_back(Expectation{&line, place, group, requests});
     if (!expected->continues) ++group;
-    if (pairing.requests.contains(i)) one.request = places[pairing.requests.at(i)];
+    if (pairing.requests.contains(i)) {
+      one.request = places[pairing.requests.at(i)];
+      one.answers_other_type =
+          message && AnswersOtherType(message->type(), type_at(pairing.requests.at(i)));
+      ++replies;
+    }
     if (expected->json.Find("exit") != nullptr) one.name = "exit";
     if (!message) continue;
     one.name = Concat(message->type().empty() ? "message" : message->type(), " to ", message->dest);
+    one.has_lost_cause = has_lost_cause && peers.contains(message->dest);
+    const std::optional<int64_t> id = message->Integer("in_reply_to");
+    const auto named = id ? sent.find({message->dest, *id}) : sent.end();
+    if (named != sent.end() && !AnswersOtherType(message->type(), type_at(named->second)))
+      one.named_request = places[named->second];
     one.is_reply = pairing.orphans.contains(i) || looks_like_reply(*message);
     if (!one.is_reply || one.request != 0) continue;
     const auto cause = std::ranges::find_if(other_inputs, [&](std::string_view bytes) {
@@ -90,10 +131,21 @@ std::vector<Expectation> ExpectationsOf(const Script& script) {
 }
 
 // Returns the line's message without the fields that are unset, such as Go's `"served_by": ""`.
-Json WithoutUnsetFields(const ScriptLine& line) {
+// Such a field may vanish. But it stays if `now` has "<any>" for it, which demands less than a
+// null.
+Json WithoutUnsetFields(const ScriptLine& line, const ScriptLine& now) {
   Json message = std::get<Expected>(line.step).json;
-  for (auto& [name, field] : message.mutable_members()) {
-    if (name == "body") field = cluster::NormalizeReply(field);
+  const Json* const new_body = std::get<Expected>(now.step).json.Find("body");
+  for (auto& [name, body] : message.mutable_members()) {
+    if (name != "body" || !body.is_object()) continue;
+    Json kept = cluster::NormalizeReply(body);
+    for (const auto& [key, value] : body.members()) {
+      const bool is_unset = value.is_null() || value == Json::String("") || key == "proved_index";
+      const Json* const new_value = is_unset && new_body != nullptr ? new_body->Find(key) : nullptr;
+      if (new_value != nullptr && IsAny(*new_value) && kept.Find(key) == nullptr)
+        kept.mutable_members().emplace_back(key, value);
+    }
+    body = std::move(kept);
   }
   return message;
 }
@@ -119,6 +171,9 @@ class VersionComparer {
     PairBy([](const Expectation& one) { return Concat(one.place, one.line->text); });
     PairBy([](const Expectation& one) { return one.request == 0 ? "" : Concat(one.request); });
     PairBy([](const Expectation& one) {
+      return one.named_request == 0 ? "" : Concat(one.named_request);
+    });
+    PairBy([](const Expectation& one) {
       return one.is_reply ? "" : Concat(one.place, " ", one.name);
     });
     PairBy([](const Expectation& one) { return one.is_reply ? "" : one.name; });
@@ -136,7 +191,10 @@ class VersionComparer {
         CompareLine(old, *old.counterpart);
       } else if (old.request != 0 && !answered_.contains(old.request)) {
         Warn(old, "this request got no reply, so the change removes its expected line");
-      } else if (old.is_reply) {
+      } else if (old.is_reply && old.named_request != 0) {
+        old.request = old.named_request;
+        Warn(old, "this request got one reply less, so the change removes an expected line");
+      } else if (old.is_reply || old.has_lost_cause) {
         has_lost_request_ = true;
       } else {
         old.request = 0;  // another line answers that request
@@ -177,11 +235,13 @@ class VersionComparer {
                                                  : Concat("the ", old.name, " below this line");
     const bool was_error = IsError(old.line->text), is_error = IsError(now.line->text);
     std::vector<std::string> paths;
-    if (was_error == is_error && old.line->text != now.line->text)
-      AddOpenedFields(WithoutUnsetFields(*old.line), WithoutUnsetFields(*now.line), "", &paths);
+    const bool is_new_request = old.answers_other_type && old.name != now.name;
+    if (was_error == is_error && old.line->text != now.line->text && !is_new_request)
+      AddOpenedFields(WithoutUnsetFields(*old.line, *now.line),
+                      WithoutUnsetFields(*now.line, *now.line), "", &paths);
     const size_t neighbours_group =
         std::exchange(old_groups_.try_emplace(now.group, old.group).first->second, old.group);
-    if (is_error && !was_error) {
+    if (is_error && !was_error && !is_new_request) {
       Warn(old, "the change expects an error for this request, which had to succeed before");
     } else if (!paths.empty()) {
       Warn(old, Concat("with the change, the test no longer checks ",
@@ -225,7 +285,8 @@ class VersionComparer {
 
   void Warn(const Expectation& old, std::string text, int cited_line = 0) {
     const int line = NumberOf(old.request != 0 ? old.request : old.place);
-    (old.request != 0 ? of_replies_ : of_others_).push_back({line, std::move(text), cited_line});
+    (old.request != 0 ? of_replies_ : of_others_)
+        .push_back({WarningKind::kWeakerLine, line, std::move(text), cited_line});
   }
 
   // Returns the line number of the step above `place`. An update that had to stop may lack a step.
