@@ -1,6 +1,7 @@
 #include "client_cli/local/harness_program.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <optional>
 #include <utility>
 
@@ -59,6 +60,29 @@ absl::StatusOr<std::string> SessionQuoter::Quote(std::string_view lines) {
     }
   }
   return quoted;
+}
+
+std::string DropIdleFaults(std::string transcript, const std::string& node) {
+  if (const auto started = StartHarness({{"drop-idle-faults", "--", node}, ""}); started.ok()) {
+    cluster::Process& harness = **started;
+    harness.Write(transcript);
+    harness.CloseStdin();
+    std::string kept;
+    while (true) {
+      while (const std::optional<std::string_view> line = harness.NextLine())
+        ConcatTo(&kept, *line, "\n");
+      if (harness.output_ended()) break;
+      harness.Await(kHarnessTimeout);
+    }
+    if (harness.Reap(kHarnessTimeout) == cluster::ExitStatus()) {
+      if (kept != transcript)
+        std::fputs("note: the recording leaves out faults that did nothing\n", stderr);
+      return kept;
+    }
+  }
+  std::fputs("note: the harness could not check the recording for faults that did nothing\n",
+             stderr);
+  return transcript;
 }
 
 absl::Status DrawSession(std::string_view session, const std::string& node,

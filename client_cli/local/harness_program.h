@@ -28,6 +28,11 @@ class SessionQuoter {
   std::unique_ptr<cluster::Process> harness_;
 };
 
+// Replays the recorded `transcript` with the binary `node`, and returns it without the faults that
+// did nothing, because a replay fails for these. Says on stderr if it has left some out, or if it
+// could not check them.
+std::string DropIdleFaults(std::string transcript, const std::string& node);
+
 // Replays `session` with the binary `node`, and writes an HTML diagram to `path`.
 absl::Status DrawSession(std::string_view session, const std::string& node,
                          const std::string& path);

@@ -30,7 +30,8 @@ constexpr Duration kLongWait = Duration::Millis(50'000);
 
 std::string ExitLine(const cluster::Exit& exit) {
   const bool crashed = exit.status.signal != 0;
-  return Concat(R"({"exit": {"node": ")", exit.node, R"(", ")", crashed ? "signal" : "status",
+  return Concat(R"({"exit": {"node": )", json::Json::String(exit.node).Spaced(), R"(, ")",
+                crashed ? "signal" : "status",
                 "\": ", crashed ? exit.status.signal : exit.status.code, "}}");
 }
 
@@ -136,9 +137,14 @@ absl::Status SessionTranscript::RecordTo(const std::string& path) {
   return failure_.empty() ? absl::OkStatus() : absl::UnavailableError(TakeFailure());
 }
 
-void SessionTranscript::Finish() {
+void SessionTranscript::End(Time now) {
+  typed_.clear();
+  if (!Unanswered().empty()) Settle(now);
+}
+
+void SessionTranscript::Finish(const std::function<std::string(std::string)>& edit) {
   Write(Unanswered());
-  if (IsFileAtPath()) AddCaptures();
+  if (IsFileAtPath()) Rewrite(edit);
   file_.reset();
 }
 
@@ -151,8 +157,9 @@ bool SessionTranscript::IsFileAtPath() const {
 }
 
 // Rereads the file, because text_ is unescaped, and is discarded in a long session.
-void SessionTranscript::AddCaptures() {
-  const absl::StatusOr<std::string> text = ReadWholeFile(path_);
+void SessionTranscript::Rewrite(const std::function<std::string(std::string)>& edit) {
+  absl::StatusOr<std::string> text = ReadWholeFile(path_);
+  if (text.ok() && edit) text = edit(*std::move(text));
   const absl::Status status =
       text.ok() ? WriteFileAtomically(path_, WithCaptures(*text)) : text.status();
   if (status.ok()) return;
@@ -174,7 +181,8 @@ std::string SessionTranscript::Unanswered() const {
   std::string lines;
   for (const auto& [node, ids] : open_) {
     if (ids.empty()) continue;
-    ConcatTo(&lines, R"({"unanswered": {"src": "c1", "dest": ")", node, R"(", "msg_ids": [)");
+    ConcatTo(&lines, R"({"unanswered": {"src": "c1", "dest": )", json::Json::String(node).Spaced(),
+             R"(, "msg_ids": [)");
     std::string_view separator;
     for (const int64_t id : ids) {
       ConcatTo(&lines, separator, id);

@@ -52,9 +52,12 @@ class SessionTranscript {
   // the file exists, FailedPrecondition if already recording or after Forget, and errors from
   // `quote` or I/O.
   absl::Status RecordTo(const std::string& path);
-  // Completes the file at the end of the session, and replaces its indexes and tokens with
-  // variables (session_captures.h). A stream cannot be rewritten, so it keeps its values.
-  void Finish();
+  // Records how long the requests that are still open have waited. Call before Finish.
+  void End(Time now);
+  // Completes the file at the end of the session. Passes its text through `edit`, if that is not
+  // null, and replaces its indexes and tokens with variables (session_captures.h). A stream cannot
+  // be rewritten, so it stays as it is.
+  void Finish(const std::function<std::string(std::string)>& edit = nullptr);
   // Returns and clears the last error in writing the file. Empty if there is none.
   std::string TakeFailure() { return std::exchange(failure_, ""); }
   bool failed() const { return failed_; }
@@ -77,7 +80,7 @@ class SessionTranscript {
   void Write(std::string_view text);
   void WriteQuoted(std::string_view text);
   bool IsFileAtPath() const;
-  void AddCaptures();
+  void Rewrite(const std::function<std::string(std::string)>& edit);
   void GiveUp(std::string_view why);
   // Returns the lines that list unanswered requests, which a transcript needs at its end.
   std::string Unanswered() const;
