@@ -16,8 +16,8 @@ export interface StoreOptions {
   prefix?: string;
   /** The lifetime of a session whose cookie has no `maxAge`: a day by default. */
   ttlMs?: number;
-  /** Stores a session in about half the space. Packages before release 0.5 cannot read such a session. */
-  compact?: boolean;
+  /** Has no effect: sessions are always stored in the compact form. */
+  compact?: true;
 }
 
 export interface ExpressStoreOptions extends StoreOptions {

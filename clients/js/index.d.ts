@@ -113,7 +113,7 @@ export interface ChangesOptions extends Omit<ReadOptions, "staleIfErrorMs" | "on
 export interface Entry<T = any> {
   key: string;
   value: T;
-  /** The version that `compareAndSet` compares. Missing only during an upgrade from a release without versions. */
+  /** The version that `compareAndSet` compares. Missing only if a proxy drops the header ETag. */
   version: string;
   /** The log index of the key's last change. Use it as a fencing token, or for "if_index" in a transaction. */
   modIndex: number;
@@ -284,8 +284,6 @@ export class Client {
   increment(key: string, by?: number | bigint, options?: WriteOptions): Promise<number | bigint>;
   /** Makes the key expire `ttlMs` from now, and keeps its value. Returns whether the key existed. */
   expire(key: string, options: ExpireOptions): Promise<boolean>;
-  /** @deprecated The number means milliseconds, and not seconds as in Redis. Call `expire(key, { ttlMs })` instead. */
-  expire(key: string, ttlMs: number, options?: SessionOption): Promise<boolean>;
   /** Deletes the key and returns its value, or undefined if it was missing. Only one caller gets the value. */
   take<T = any>(key: string, options?: SessionOption): Promise<T | undefined>;
   /** Writes and returns `change(currentValue)`. After a conflicting write, calls `change` again. */

@@ -272,7 +272,7 @@ def stale(world):
     world.probes(40)
     world.assertEqual(world.home, 0)
 
-    # A node of release 0.7 marks its replies to reads as stale, but its probe responses look healthy.
+    # A node can become stale between two probes.
     world.begin("nearest", 1, 40)
     away = []
     for _ in range(3):

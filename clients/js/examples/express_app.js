@@ -14,7 +14,7 @@ const secret = process.env.SECRET ?? "";
 const app = express();
 
 const db = new Client(endpoints, { maxStalenessMs: Number(bound) });
-const store = sessionStore(session, db, { compact: true });
+const store = sessionStore(session, db);
 app.use(middleware({ secret }));
 app.use(session({ secret, store, resave: false, saveUninitialized: false }));
 

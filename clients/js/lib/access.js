@@ -4,14 +4,21 @@
 const { readFileSync, statSync } = require("node:fs");
 const { resolve } = require("node:path");
 
+const WORD = /^[!-~]+$/;
+
 /** @param {string} token */
 function headerOf(token) {
-  if (!/^[!-~]+$/.test(token.trim())) throw new TypeError("accessToken must be one word of ASCII");
+  if (!WORD.test(token.trim())) throw new TypeError("accessToken must be one word of ASCII");
   return { Authorization: `Bearer ${token.trim()}` };
 }
 
-/** @param {string} text the content of a token file */
-const tokenIn = (text) => text.split("\n").map((line) => line.trim()).find((line) => /^[^#]/.test(line)) ?? "";
+/** Returns the first line that is neither empty nor a comment. @param {string} file */
+function tokenIn(file) {
+  const lines = readFileSync(file, "utf8").split(/[\r\n]/).map((line) => line.trim());
+  const token = lines.find((line) => /^[^#]/.test(line)) ?? "";
+  if (WORD.test(token)) return token;
+  throw new TypeError(`the file ${file} must be text in UTF-8, with an access token that is one word of ASCII`);
+}
 
 class Access {
   /** @type {Record<string, string>} */
@@ -21,7 +28,7 @@ class Access {
   /** @param {string} [token] defaults to the token in `file` @param {string} [file] */
   constructor(token, file) {
     this.#file = file === undefined ? undefined : resolve(file);
-    if (this.#file) token ??= tokenIn(readFileSync(this.#file, "utf8"));
+    if (this.#file) token ??= tokenIn(this.#file);
     if (token !== undefined) this.header = headerOf(token);
   }
 

@@ -37,7 +37,7 @@ const MAX_KEYS = 100;
 const MAX_KEY_LENGTH = 1000; // so that a batch fits into a request
 const MAX_PREFIXES = 16;
 const MAX_EARLIER_LINES = 10_000;
-const PAUSE_MS = 60_000; // how long batching stays off if the cluster lacks it; it may be upgraded meanwhile
+const PAUSE_MS = 60_000; // how long batching stays off after a refusal, as by a proxy that allows no POST
 
 /** Whether the error means that the cluster or a proxy does not support batch reads. @param {unknown} error */
 function lacksBatches(error) {

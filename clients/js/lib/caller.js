@@ -27,7 +27,7 @@ const { Trust } = require("./trust.js");
  * @property {boolean} [hasPosition] the request resumes a change stream, so a HistoryLost error may concern the
  *   stream's position instead of the session
  * @property {number} [waitsMs] how long the node may hold the request, as in a long poll
- * @property {number | "any"} [staleIfErrorMs] sent as `stale_if_error_ms`, unless the endpoint does not support it
+ * @property {number | "any"} [staleIfErrorMs] sent as `stale_if_error_ms`
  * @property {number} [urgentMs] an upper limit on the timeout; such a request also never waits for a free connection
  * @property {AbortSignal} [signal] never set for users' writes, because the session would not record that an aborted
  *   write may have been applied
@@ -75,7 +75,6 @@ const BUSY = [11, 13];
 // These errors mean that the cluster has forgotten the client id, or that another process uses it too, as when both
 // were resumed from one memory snapshot.
 const UNUSABLE_ID = ["outcome_forgotten", "seq_reused"];
-const OLDER_NODE_MS = 60_000; // how long to remember that an endpoint lacks a feature; it may be upgraded meanwhile
 const EMPTY_WRITE = { method: "POST", target: "/v1/txn", body: '{"txn":[]}', writes: true, urgentMs: 2000 };
 const FORGET_AFTER_MS = 100; // the delay before a cleanup write, which a busy client's next write makes unnecessary
 
@@ -103,24 +102,6 @@ function understand({ status, headers, body: text }, writes) {
   const isProblem = headers["content-type"]?.startsWith("application/problem+json");
   if (!isProblem || !["none", "unknown"].includes(body?.effect)) return {};
   return body.code === MISSING || body.reason === "index_mismatch" ? { reply } : { problem: body };
-}
-
-/**
- * Returns a hint if the answer came from a node's non-HTTP port. Release 0.3 gives no such hint itself.
- * @param {unknown} answer the bytes received
- */
-function wrongPortIn(answer) {
-  if (!/^\{"body": \{"type": "error"/.test(String(answer))) return undefined;
-  return "this port of the node does not speak HTTP; its HTTP port (--http-listen) is 7410 by default";
-}
-
-/** @param {Request} request */
-const usesKeyRoute = ({ target }) => target.startsWith("/v1/key?");
-
-/** Moves the key into the path, for an endpoint that lacks the route /v1/key. @param {string} target */
-function withKeyInPath(target) {
-  const [key, ...others] = target.slice("/v1/key?key=".length).split("&");
-  return `/v1/keys/${key.replaceAll(".", "%2E")}${others.length ? "?" : ""}${others.join("&")}`;
 }
 
 /** Whether a healthy node can serve this read locally and at once, given a session token. @param {Request} request */
@@ -433,11 +414,8 @@ class Caller {
   #start(request, headers, attempt, endpoint, slots, isFallback, tries, found) {
     const { at, began } = attempt;
     const { router } = this.#routing;
-    const lacksKeyRoute = found.lackKeyRoute?.has(endpoint) || began < endpoint.usesPathsUntil;
-    const byPath = lacksKeyRoute && usesKeyRoute(request);
-    const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
     const dial = new Dial(tries.takenAddresses(began));
-    const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy, dial, isFallback };
+    const one = { attempt, endpoint, slots, wasLazy: this.isLazy, dial, isFallback };
     // A node may have refused the client id because the address now belongs to another cluster. So before asking for a
     // new client id, check which cluster the endpoint belongs to. Do the same after a change of the IP family.
     const isDoubtful = request.reopens || isFallback || endpoint.checkedTurn !== endpoint.resolver.fallbacks.turn;
@@ -472,12 +450,13 @@ class Caller {
   }
 
   /**
-   * Returns the request, adapted to the features of this try's endpoint.
+   * Returns the request as this try sends it.
    * @param {Request} request @param {import("./tries.js").Try} one
    */
-  #adapted(request, { byPath, withStale, wasLazy }) {
-    let target = byPath ? withKeyInPath(request.target) : request.target;
-    if (withStale) target += `${target.includes("?") ? "&" : "?"}stale_if_error_ms=${request.staleIfErrorMs}`;
+  #adapted(request, { wasLazy }) {
+    const { staleIfErrorMs: ageMs } = request;
+    let { target } = request;
+    if (ageMs !== undefined) target += `${target.includes("?") ? "&" : "?"}stale_if_error_ms=${ageMs}`;
     if (request.hasSoftBound && wasLazy) target = target.replace(/&max_staleness_ms=\d+/, "");
     return target === request.target ? request : { ...request, target };
   }
@@ -487,7 +466,7 @@ class Caller {
    * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Findings} found
    * @returns {Reply | Outcome}
    */
-  #assess(request, headers, { attempt, endpoint, result, byPath, withStale, wasLazy }, found) {
+  #assess(request, headers, { attempt, endpoint, result, wasLazy }, found) {
     found.problem = undefined;
     if ("error" in result) return this.#assessBroken(endpoint, result, found);
     const { reply, problem } = understand(result, Boolean(request.writes));
@@ -498,24 +477,10 @@ class Caller {
         this.#routing.router.foundLazy(attempt.at);
       }
       if (request.hasSoftBound && this.isLazy && !wasLazy) return "again";
-      // Remember that /v1/key is unsupported only after a success, because a proxy may briefly answer 404 to
-      // everything.
-      if (found.lackKeyRoute?.has(endpoint)) endpoint.usesPathsUntil = performance.now() + OLDER_NODE_MS;
       return reply;
     }
-    if (result.status === 404 && usesKeyRoute(request) && !byPath) {
-      (found.lackKeyRoute ??= new Set()).add(endpoint);
-      // A 404 without a node's error body comes from a proxy, so the request has reached no node.
-      found.mayHaveEffect = problem?.effect === "unknown";
-      return "again";
-    }
-    if (withStale && String(problem?.detail).startsWith('unknown parameter "stale_if_error_ms"')) {
-      endpoint.lacksStaleUntil = performance.now() + OLDER_NODE_MS;
-      return "again";
-    }
     if (!problem) {
-      const what = wrongPortIn(result.body) ?? `an answer with status ${result.status} that is not a node's`;
-      found.answered(endpoint, what);
+      found.answered(endpoint, `an answer with status ${result.status} that is not a node's`);
       if (result.status >= 500 || [408, 429].includes(result.status)) return "busy";
       return found.refuse(new NoEffect(found.why, { status: result.status }), isDenial(request, result.status));
     }
@@ -528,9 +493,9 @@ class Caller {
    * @returns {Outcome}
    */
   #assessBroken(endpoint, { error, sent, wasKept, untrusted }, found) {
-    const { message, code, rawPacket } = /** @type {any} */ (error);
+    const { message, code } = /** @type {any} */ (error);
     found.mayHaveEffect = sent;
-    found.why = `${endpoint.name}: ${wrongPortIn(rawPacket) ?? (message || code)}`;
+    found.why = `${endpoint.name}: ${message || code}`;
     if (code === "ECONNREFUSED" && this.#routing.endpoints.size === 1 && endpoint.name === LOCAL_ENDPOINT) {
       found.why += "; to start a node there, run `tidemark-node serve --dev`";
     }

@@ -11,7 +11,7 @@ const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
 const { Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, text } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
-const { markClasses, shared } = require("./shared.js");
+const { markClasses } = require("./shared.js");
 const { update } = require("./update.js");
 
 /**
@@ -26,14 +26,6 @@ function howOf(options) {
   checkStaleIfError(staleIfErrorMs);
   checkOnStale(onStale);
   return { session: chosen(session), maxStalenessMs, signal, staleIfErrorMs, onStale };
-}
-
-const deprecations = shared("deprecations", () => /** @type {Set<string>} */ (new Set()));
-
-/** Warns once in a process, even if several copies of the package are loaded. @param {string} message */
-function deprecate(message) {
-  if (!deprecations.has(message)) process.emitWarning(message, "DeprecationWarning");
-  deprecations.add(message);
 }
 
 let hasWarned = false;
@@ -180,25 +172,12 @@ class Client {
     return value;
   }
 
-  /**
-   * @param {string} key @param {import("../index.js").ExpireOptions | number} options
-   * @param {import("../index.js").SessionOption} [afterNumber] the options of the deprecated form
-   */
-  async expire(key, options, afterNumber) {
-    if (typeof options === "number") {
-      deprecate("Tidemark's expire(key, number) is deprecated: the number means milliseconds, and not seconds as in " +
-        "Redis. Call expire(key, { ttlMs }) instead");
-      return this.#expire(key, options, afterNumber);
-    }
-    if (afterNumber !== undefined) throw new TypeError("expire() takes all options in one object: { ttlMs, session }");
+  /** @param {string} key @param {import("../index.js").ExpireOptions} options @param {unknown[]} more */
+  async expire(key, options, ...more) {
     const { ttlMs, ...rest } = { ...options };
     if (typeof ttlMs !== "number") throw new TypeError("expire() needs the option ttlMs, a number of milliseconds");
-    return this.#expire(key, ttlMs, rest);
-  }
-
-  /** @param {string} key @param {number} ttlMs @param {import("../index.js").SessionOption} [options] */
-  async #expire(key, ttlMs, options) {
-    const [result] = await this.#txnWithTtl([["set_ttl", text(key, "a key"), ttlMs]], 0, options);
+    if (more[0] !== undefined) throw new TypeError("expire() takes all options in one object: { ttlMs, session }");
+    const [result] = await this.#txnWithTtl([["set_ttl", text(key, "a key"), ttlMs]], 0, rest);
     return result.length > 2;
   }
 

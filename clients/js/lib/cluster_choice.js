@@ -17,7 +17,7 @@ const FOUNDER_VOTES = 1_000_000;
  * @property {boolean} [isHeard] at least one probe of this endpoint has been answered or has failed
  * @property {string} [cluster] the cluster id that the endpoint last reported
  * @property {boolean} [hasLeader]
- * @property {boolean} [isNameless] the endpoint is ready but reports no cluster id, like nodes of release 0.7
+ * @property {boolean} [isNameless] the endpoint is ready but reports no cluster id, as a proxy may
  * @property {number} misses the number of consecutive unanswered probes
  */
 

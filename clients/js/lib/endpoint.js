@@ -40,10 +40,6 @@ class Endpoint {
   silences = [new Silence(), new Silence()];
   /** The count of address switches (`Fallbacks.turn`) when a call last checked the endpoint's cluster. */
   checkedTurn = 0;
-  /** Until this time, the client assumes that the endpoint does not support the route /v1/key. */
-  usesPathsUntil = 0;
-  /** Until this time, the client assumes that the endpoint does not support the parameter stale_if_error_ms. */
-  lacksStaleUntil = 0;
 
   /** @param {string} text @param {number} maxConnections @param {import("./trust.js").Trust} [trust] */
   constructor(text, maxConnections, trust) {

@@ -7,13 +7,16 @@ const { Caller, LOCAL_ENDPOINT } = require("./caller.js");
 
 const LOCAL_LINE_PORT = /^(127\.0\.0\.1|localhost)(:7411)?$/;
 
-/** Returns the content of the file that a variable names, if it is set. @param {string} variable */
-function fileOf(variable) {
+/**
+ * Reads the file that a variable names, if it is set.
+ * @param {string} variable @param {(path: string) => string} read
+ */
+function fileOf(variable, read = (path) => readFileSync(path, "utf8")) {
   const path = process.env[variable];
   if (!path) return undefined;
   let content;
   try {
-    content = readFileSync(path, "utf8");
+    content = read(path);
   } catch (cause) {
     throw new Error(`${variable}: ${/** @type {Error} */ (cause).message}`, { cause });
   }
@@ -33,8 +36,8 @@ function callerFromEnvironment(options) {
     if (!linePorts.split(",").some((one) => LOCAL_LINE_PORT.test(one.trim()))) throw new Error(advice);
     process.emitWarning(`${advice}; using ${LOCAL_ENDPOINT}`, "TidemarkWarning");
   }
-  const text = (options.accessToken ?? options.tokenFile) === undefined && fileOf("TIDEMARK_TOKEN_FILE");
-  const access = text ? { accessToken: tokenIn(text), tokenFile: process.env.TIDEMARK_TOKEN_FILE } : {};
+  const token = (options.accessToken ?? options.tokenFile) === undefined && fileOf("TIDEMARK_TOKEN_FILE", tokenIn);
+  const access = token ? { accessToken: token, tokenFile: process.env.TIDEMARK_TOKEN_FILE } : {};
   const ca = (options.ca ?? options.caFile ?? /** @type {any} */ (options.tls)?.ca) ? undefined : fileOf("TIDEMARK_CA");
   const trust = ca ? { ca, caFile: process.env.TIDEMARK_CA } : {};
   const route = options.route ?? /** @type {any} */ (process.env.TIDEMARK_ROUTE || undefined);

@@ -36,9 +36,6 @@ markClasses({
   TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost, LockTimeout,
 });
 
-// Matches the errors of a release 0.3 node for batch reads and for newer transaction operations.
-const OF_OLDER_NODE = /^unknown path "\/v1\/batch-read"|"if_index", got "(add|delete|set_ttl|set_ttl_if_none)"$/;
-
 // Matches the advice after the cause in a node's error, such as "nothing was done: try again". That advice concerns one
 // try, and would be wrong after a write that may have taken effect.
 const ADVICE = /(?:; (?!last, |earlier, )|: nothing was done|: ask an| \(an earlier try).*?(?=; earlier, |$)/gs;
@@ -49,10 +46,6 @@ const causeIn = (text) => text.replace(ADVICE, "");
 /** @param {Problem} problem */
 function refusal(problem) {
   const message = String(problem.detail);
-  if (OF_OLDER_NODE.test(message)) {
-    const advice = "the node does not know this request: upgrade all members to release 0.4 or later";
-    return new NoEffect(advice, { ...problem, reason: "level_too_low" });
-  }
   if (problem.reason === "index_mismatch") return new ConditionFailed(message, problem);
   if (problem.reason === "compacted") return new Compacted(message, problem);
   return new (String(problem.reason).startsWith("token_") ? HistoryLost : NoEffect)(message, problem);

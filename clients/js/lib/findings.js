@@ -25,8 +25,6 @@ class Findings {
   denial;
   /** @type {TidemarkError | undefined} */
   compacted;
-  /** @type {Set<import("./endpoint.js").Endpoint> | undefined} */
-  lackKeyRoute;
   /**
    * The latest error response for each endpoint and reason. The final error lists them, because the last try may be a
    * mere timeout.

@@ -5,6 +5,7 @@
 
 const MAX_HEAD_BYTES = 1 << 17;
 const STATUS = /^HTTP\/1\.([01]) (\d{3})(?: |\r\n|$)/;
+const NO_HTTP = "the answer is no HTTP";
 const NOTHING = Buffer.alloc(0);
 const [LINE_END, HEAD_END] = [Buffer.from("\r\n"), Buffer.from("\r\n\r\n")];
 const REMEMBERED_NAMES = 16;
@@ -96,7 +97,7 @@ class ResponseParser {
   #takeUntil(end) {
     const start = this.#at;
     const found = this.#input.indexOf(end, start);
-    if (found < 0 && this.#input.length - start > MAX_HEAD_BYTES) throw this.#noHttp();
+    if (found < 0 && this.#input.length - start > MAX_HEAD_BYTES) throw new Error(NO_HTTP);
     if (found < 0) return undefined;
     this.#at = found + end.length;
     return this.#input.toString("latin1", start, found);
@@ -106,7 +107,7 @@ class ResponseParser {
     const head = this.#takeUntil(HEAD_END);
     if (head === undefined && "HTTP/".startsWith(this.#input.toString("latin1", this.#at, this.#at + 5))) return false;
     const match = head && STATUS.exec(head);
-    if (!head || !match) throw this.#noHttp();
+    if (!head || !match) throw new Error(NO_HTTP);
     this.#status = Number(match[2]);
     if (this.#status < 200) return true;
     const headers = this.#headers;
@@ -114,7 +115,7 @@ class ResponseParser {
       const start = end + 2;
       const colon = head.indexOf(":", start);
       end = head.indexOf("\r\n", start);
-      if (colon <= start || (end >= 0 && colon > end)) throw this.#noHttp();
+      if (colon <= start || (end >= 0 && colon > end)) throw new Error(NO_HTTP);
       const name = nameOf(head.slice(start, colon), position);
       const value = head.slice(colon + 1, end < 0 ? head.length : end).trim();
       const earlier = headers[name];
@@ -131,10 +132,6 @@ class ResponseParser {
       this.#state = "body";
     }
     return true;
-  }
-
-  #noHttp() {
-    return Object.assign(new Error("the answer is no HTTP"), { rawPacket: this.#input.subarray(0, 100) });
   }
 }
 

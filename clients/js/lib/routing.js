@@ -2,7 +2,6 @@
 // Holds a client's router and endpoints, and runs the probes and DNS lookups that the router needs. Probes and
 // lookups are started only during API calls, so an idle client sends nothing.
 
-const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");
 const { MARGIN_MS } = require("./evidence.js");
 const { Router } = require("./router.js");
@@ -19,15 +18,6 @@ const PROBE = { method: "GET", target: "/readyz", inBackground: true, isProbe: t
 const MAX_FIRST_WAIT_MS = 1000;
 const MAX_LOOKUP_WAIT_MS = 250;
 const LOOKUP_TURNS_MS = 60;
-
-/** @param {string} body the body of a probe's response */
-function nodeIn(body) {
-  try {
-    return JSON.parse(body).node;
-  } catch {
-    return undefined;
-  }
-}
 
 /** @param {Response} response @param {boolean} isNearest @param {number} ms @returns {Answer} */
 function answerOf({ status, headers }, isNearest, ms) {
@@ -53,13 +43,6 @@ class Routing {
   #forProbes = new Map();
   /** The probes in flight. @type {Map<number, import("./connection.js").Handle>} */
   #probes = new Map();
-  /**
-   * For each endpoint that reports no cluster id, the name of the node that answered the probe. Such nodes (release
-   * 0.7) do not report that they have forwarded a read. The client detects forwarding by comparing this name with the
-   * node that served the read.
-   * @type {Map<number, string | undefined>}
-   */
-  #nodes = new Map();
   /**
    * For each endpoint that belongs to another cluster, the cluster id that the client last warned about, so that the
    * warning is not repeated.
@@ -217,10 +200,8 @@ class Routing {
    * Reports to the router how long a read with a session token took, and whether the node forwarded the read.
    * @param {number} at @param {number} began @param {Record<string, any>} headers the headers of the response
    */
-  sample(at, began, { "tidemark-served-by": servedBy, "tidemark-waited-ms": waitedMs, "tidemark-forwarded": mark }) {
-    const node = this.#nodes.get(at);
-    const isForwarded = node && servedBy ? node !== unescape(servedBy) : Boolean(mark);
-    this.change((now) => this.router.sampled(at, now - began, Number(waitedMs) || 0, isForwarded, now));
+  sample(at, began, { "tidemark-waited-ms": waitedMs, "tidemark-forwarded": mark }) {
+    this.change((now) => this.router.sampled(at, now - began, Number(waitedMs) || 0, Boolean(mark), now));
   }
 
   /**
@@ -241,7 +222,7 @@ class Routing {
       for (const [at] of gone.sort(([a], [b]) => Number(a === this.router.home) - Number(b === this.router.home))) {
         this.router.remove(at, now);
         for (const table of [this.endpoints, this.#forProbes]) table.get(at)?.retire();
-        for (const table of [this.endpoints, this.#forProbes, this.#nodes, this.#warned]) table.delete(at);
+        for (const table of [this.endpoints, this.#forProbes, this.#warned]) table.delete(at);
       }
     });
     this.lookAt = Math.min(this.lookAt, dueAt);
@@ -313,7 +294,6 @@ class Routing {
     if (!this.endpoints.has(at)) return this.#notify();
     if (!("error" in result)) {
       const answer = answerOf(result, this.#isNearest, performance.now() - sentAt);
-      this.#nodes.set(at, answer.cluster ? undefined : nodeIn(result.body) ?? this.#nodes.get(at));
       this.#conclude(at, { ...answer, isClosed: !endpoint.hasConnection });
       if (answer.health === "unready" && !endpoint.hasConnection) this.fallBack(this.endpoint(at), began);
     } else if (result.wasKept && !result.timedOut && !isRepeated) {

@@ -6,7 +6,7 @@ const { deletePrefix } = require("./delete_prefix.js");
 const { ConditionFailed, HistoryLost } = require("./errors.js");
 const { noOthers, numberOf } = require("./reads.js");
 const { Session } = require("./session.js");
-const { decode, encode, encodeCompact, encodeShort, encoderOf } = require("./stored_session.js");
+const { decode, encode, encodeShort, encoderOf } = require("./stored_session.js");
 
 /**
  * @typedef {Record<string, any>} Data
@@ -56,13 +56,12 @@ function unlessConditionFailed(error) {
 }
 
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
-function sessionKeys(db, { prefix = "sessions/", ttlMs: givenMs, compact = false, ...rest } = {}) {
+function sessionKeys(db, { prefix = "sessions/", ttlMs: givenMs, compact = true, ...rest } = {}) {
   noOthers(rest);
-  if (typeof compact !== "boolean") throw new TypeError("compact must be true or false");
+  if (compact !== true) throw new TypeError("sessions are always compact: leave the option compact out");
   if (typeof givenMs === "function") throw new TypeError("ttlMs must be a number; a session can set its cookie.maxAge");
   const ttlMs = numberOf(givenMs ?? DEFAULT_TTL_MS, "ttlMs");
   if (ttlMs <= 0) throw new RangeError("ttlMs must be greater than 0");
-  const ownEncoder = compact ? encodeCompact : encode;
 
   /** Returns a session's key. The id is hashed, so that listing keys reveals no session ids. @param {string} sid */
   const keyOf = (sid) => prefix + hashOf(checkedId(sid));
@@ -114,7 +113,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs: givenMs, compact = false
    * @template T @param {Data} data @param {number} expires @param {(value: object, ttlMs: number) => Promise<T>} write
    * @param {Encoder} [encoder]
    */
-  function writeWith(data, expires, write, encoder = ownEncoder) {
+  function writeWith(data, expires, write, encoder = encode) {
     const leftMs = Math.min(Math.max(Math.ceil(expires - Date.now()), 1), MAX_TTL_MS);
     return write(encoder(data, expires), leftMs).catch((error) => {
       if (error.reason !== "too_large" && error.problem?.status !== 413) throw error;
@@ -142,10 +141,10 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs: givenMs, compact = false
    * smaller. A save must work then, because Passport's logout begins with one.
    * @param {string} sid @param {Stored} stored @param {Data} data @param {Session} session
    */
-  function update(sid, { version, encoder = ownEncoder }, data, session) {
+  function update(sid, { version, encoder = encode }, data, session) {
     const how = { ifVersion: version, session };
     return put(sid, data, how).catch((error) => {
-      if (!isDataFull(error) || encoder === ownEncoder) throw error;
+      if (!isDataFull(error) || encoder === encode) throw error;
       return put(sid, data, how, encoder);
     });
   }

@@ -10,8 +10,6 @@
  * @property {import("./attempts.js").Attempt} attempt
  * @property {Endpoint} endpoint
  * @property {import("./slots.js").Slots} [slots] the endpoint's connection slots, if this try holds one
- * @property {boolean} byPath
- * @property {boolean} withStale
  * @property {boolean} wasLazy
  * @property {import("./fallbacks.js").Dial} dial
  * @property {boolean} isFallback the try runs in parallel with a slow one, and goes to the other IP family
@@ -137,7 +135,7 @@ class Tries {
 
   /**
    * Starts a try. If `needsCheck` is set, the try first checks that the endpoint belongs to the client's cluster.
-   * @param {Try} one @param {Request} request the request, already adapted to this try's endpoint
+   * @param {Try} one @param {Request} request
    * @param {Record<string, string>} headers @param {boolean} needsCheck
    */
   start(one, request, headers, needsCheck) {

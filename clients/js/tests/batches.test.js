@@ -160,7 +160,6 @@ test("values that no answer can hold are read alone, and so is a key that is too
 });
 
 for (const [who, answer, pauses] of [
-  ["a node of release 0.3", problem(404, 10, null, "none", 'unknown path "/v1/batch-read"; known: GET /'), true],
   ["a cluster below level 3", problem(503, 11, "level_too_low"), true],
   ["a proxy that allows no POST", bare(405), true],
   ["a node that forbids one of the keys", problem(403, 10, "access_denied"), false],

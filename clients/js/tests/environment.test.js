@@ -2,13 +2,12 @@
 // How a client finds its cluster, and what it says if it does not.
 
 const assert = require("node:assert/strict");
-const { once } = require("node:events");
 const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
-const { createServer } = require("node:net");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { test } = require("node:test");
 const { Client } = require("../index.js");
+const { Access } = require("../lib/access.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const { fixture, monotonicClock, nodes, virtualTime } = require("./support.js");
 
@@ -73,23 +72,26 @@ test("the default is localhost, and if nothing listens there, the error says how
   await assert.rejects(new Client("db1", { timeoutMs: 500 }).get("k"), /ECONNREFUSED$/);
 });
 
+test("a token file may have any line ends, and the error for one that is not UTF-8 names it", (t) => {
+  for (const end of ["\n", "\r\n", "\r"]) {
+    const { header } = new Access(undefined, fileWith(t, `\ufeff# the shop${end}a.b${end}`));
+    assert.deepEqual(header, { Authorization: "Bearer a.b" });
+  }
+  const tokenFile = fileWith(t, Buffer.from("\ufeffa.b\r\n", "utf16le"));
+  const isClear = ({ message }) => message.includes(tokenFile) && message.includes("UTF-8");
+  assert.throws(() => new Client("db1", { tokenFile }), isClear);
+  setVariables(t, { TIDEMARK_TOKEN_FILE: tokenFile });
+  assert.throws(() => new Client(), isClear);
+});
+
 test("at another port of a node, the error names the HTTP port", async (t) => {
   const { db, client, key } = await fixture(t);
   const [first] = (await db.members()).members;
-  // Release 0.3 answers in its own protocol, and cannot name the port.
-  const line = '{"body": {"type": "error", "msg_id": 0, "code": 10, "text": "n1 does not speak HTTP here"}}\n';
-  const answers = [`HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n${line}`, line];
-  const older = await Promise.all(answers.map(async (text) => {
-    const server = createServer((socket) => socket.once("data", () => socket.end(text))).listen(0, "127.0.0.1");
-    t.after(() => server.close());
-    await once(server, "listening");
-    return [`127.0.0.1:${server.address().port}`, 7410];
-  }));
   const [skip, { exchange }, port] = [monotonicClock(t), Endpoint.prototype, nodes.endpoints[0].split(":")[1]];
   t.mock.method(Endpoint.prototype, "exchange", function (...all) {
     return exchange.apply(this, all).finally(() => skip(1_000_000)); // there is one try
   });
-  for (const [endpoint, right] of [...older, [first.client, port], [first.peer, port]]) {
+  for (const [endpoint, right] of [[first.client, port], [first.peer, port]]) {
     await assert.rejects(client(endpoint).get(key), new RegExp(`HTTP.* ${right}\\b`));
   }
 });

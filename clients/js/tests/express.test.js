@@ -113,7 +113,7 @@ test("a late save adds only its own changes, also if somebody else ends the resp
   delete late.req.session.theme;
   const { set } = await renewal.req.tidemark.run(late.end);
   const [{ value, modIndex }] = await stored();
-  assert.deepEqual({ ...value.data, cookie: null }, { cookie: null, cart: [1] });
+  assert.deepEqual({ ...JSON.parse(value.json), cookie: null }, { cookie: null, cart: [1] });
   assert.equal(indexOf(set.tidemark), modIndex);
 });
 
@@ -157,7 +157,8 @@ test("a slow request keeps the lifetime that another one has set", async (t) => 
   await new Promise((resolve) => slow.req.session.save(resolve));
   await slow.end();
   const [{ value, ttlMs }] = await stored();
-  assert.ok(value.data.cart && ttlMs > 40_000_000 && value.data.cookie.originalMaxAge > 40_000_000);
+  const { cart, cookie } = JSON.parse(value.json);
+  assert.ok(cart && ttlMs > 40_000_000 && cookie.originalMaxAge > 40_000_000);
 });
 
 test("a response that is held back takes no further headers", async (t) => {

@@ -52,7 +52,7 @@ const ACTIONS = {
 const VALUES = [1, "text", null, { b: [1, { c: true }], a: "" }, new Date(0), NaN, undefined, "\ud800"];
 
 for (const [number, [name, { step, ...options }]] of Object.entries({
-  "by default": {}, "with compact": { compact: true }, "at step 1": { step: 1 }, "at step 2": { step: 2 },
+  "by default": {}, "at step 1": { step: 1 }, "at step 2": { step: 2 },
 }).entries()) {
   test(`${name}, each call has the result of connect-redis, with a callback and without`, async (t) => {
     const { db, prefix } = await fixture(t);

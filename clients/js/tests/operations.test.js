@@ -2,11 +2,9 @@
 // Batch reads, counters, expire, take, update and deletePrefix.
 
 const assert = require("node:assert/strict");
-const { execFile } = require("node:child_process");
 const { test } = require("node:test");
-const { promisify } = require("node:util");
 const { ConditionFailed, MayHaveHappened, NoEffect, Session } = require("../index.js");
-const { CUT, HOUR, bare, fixture, nodes, problem, then, times } = require("./support.js");
+const { CUT, HOUR, bare, fixture, problem, then, times } = require("./support.js");
 
 test("getMany tells a missing key from null, in one request of the session", async (t) => {
   const { db, through, proxy, prefix } = await fixture(t);
@@ -72,41 +70,12 @@ test("expire refuses what put refuses, and a missing lifetime", async (t) => {
   for (const ttlMs of [undefined, null, NaN, Infinity, "60"]) {
     await assert.rejects(db.expire(key, { ttlMs }), TypeError);
   }
-  for (const options of [undefined, null, "60", { ttl: 60 }]) {
+  for (const options of [undefined, null, 60, "60", { ttl: 60 }]) {
     await assert.rejects(db.expire(key, options), /^TypeError.*needs the option ttlMs/);
   }
   await assert.rejects(db.expire(key, { ttlMs: HOUR }, { session: new Session() }), /^TypeError.*in one object/);
   await assert.rejects(db.expire(1, { ttlMs: HOUR }), TypeError);
   assert.equal((await db.read(key)).version, version);
-});
-
-test("a bare number in expire still means milliseconds, and causes one warning in a process", async (t) => {
-  const { key } = await fixture(t);
-  const program = `const [library, endpoints, key] = process.argv.slice(-3);
-    const [{ Client, Session }, warnings] = [require(library), []];
-    for (const file of Object.keys(require.cache)) delete require.cache[file];
-    const ofSecondCopy = new (require(library).Client)(endpoints);
-    const [db, session] = [new Client(endpoints), new Session()];
-    process.on("warning", (warning) => warnings.push(String(warning)));
-    (async () => {
-      await db.put(key, 1);
-      await db.expire(key, { ttlMs: ${HOUR} });
-      const warningsBefore = warnings.length;
-      const existed = [await db.expire(key + "/missing", 1), await ofSecondCopy.expire(key, ${2 * HOUR}),
-        await db.expire(key, ${5 * HOUR}, { session })];
-      const refusal = await db.expire(key, 1, { misspelt: 1 }).catch(String);
-      const hours = Math.round((await db.read(key)).ttlMs / ${HOUR});
-      console.log(JSON.stringify({ warningsBefore, existed, wrote: session.wrote, refusal, hours, warnings }));
-    })()`;
-  const words = ["-e", program, require.resolve("../index.js"), nodes.endpoints.join(), key];
-  const env = { ...process.env, NODE_OPTIONS: "" }; // without no_warnings.js, which would fail the process
-  const { warnings, ...results } = JSON.parse((await promisify(execFile)(process.execPath, words, { env })).stdout);
-  assert.deepEqual(results, {
-    warningsBefore: 0, existed: [false, true, true], wrote: true, refusal: "TypeError: there is no option misspelt",
-    hours: 5,
-  });
-  assert.equal(warnings.length, 1);
-  assert.match(warnings[0], /^DeprecationWarning: .*milliseconds.*ttlMs/);
 });
 
 test("the error for a refused lifetime is that of put, and names no transaction", async (t) => {
@@ -130,18 +99,6 @@ test("a transaction has the same operations", async (t) => {
   assert.deepEqual(
     await db.txn([["if_index", key, 0], ["add", key, 2n ** 60n], ["set_ttl", key, HOUR], ["delete", prefix]]),
     [["if_index", key, 0], ["add", key, 2n ** 60n], ["set_ttl", key, HOUR], ["delete", prefix]]);
-});
-
-test("an error says that a node of release 0.3 lacks these requests", async (t) => {
-  const { through, proxy, key } = await fixture(t);
-  await through.put(key, 1);
-  for (const [call, status, code, detail] of [
-    [() => through.getMany([key]), 404, 10, 'unknown path "/v1/batch-read"; known: GET /v1/keys/{key}'],
-    [() => through.take(key), 400, 12, 'txn[0][0]: expected "r" or "w" or "append" or "if_index", got "delete"'],
-  ]) {
-    proxy.script("POST", problem(status, code, null, "none", detail));
-    await assert.rejects(call(), { name: "NoEffect", reason: "level_too_low", message: /upgrade .* 0\.4/ });
-  }
 });
 
 test("no update is lost, also of a key that was missing", async (t) => {

@@ -160,15 +160,3 @@ test("an age may be unknown", async (t) => {
   assert.deepEqual([entry.stale, entry.ageMs], [true, undefined]);
   assert.match(proxy.seen[0].url, /&stale_if_error_ms=any$/);
 });
-
-test("the option is left out for a minute at a node that does not know it", async (t) => {
-  const { through, proxy, key } = await fixture(t);
-  const [skip, hasOption] = [monotonicClock(t), (request) => request.url.includes("stale_if_error_ms")];
-  const refusal = problem(400, 12, null, "none", 'unknown parameter "stale_if_error_ms"; known: max_staleness_ms');
-  proxy.meddle = (request) => (hasOption(request) ? refusal : request.forward());
-  for (const ms of [0, 59_000, 2000]) {
-    skip(ms);
-    assert.equal(await through.get(key, { staleIfErrorMs: HOUR }), undefined);
-  }
-  assert.deepEqual(proxy.seen.map(hasOption), [true, false, false, true, false]);
-});

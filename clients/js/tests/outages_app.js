@@ -19,7 +19,7 @@ const ignoring = Object.fromEntries(["get", "set", "del", "expire"].map((name) =
   [name, (...all) => client[name](...all).catch(() => null)]));
 const from = new RedisStore({ client: ignores ? ignoring : client });
 // The servers differ in their options. The one that first stores a session in Tidemark has the shorter encoding.
-const options = { compact: step === 2 && !ignores, ...(step < 3 && { move: { from, step } }) };
+const options = step < 3 ? { move: { from, step } } : {};
 const store = step ? wrap(sessionStore(session, new Client(tidemark), options)) : from;
 const call = (object, method) =>
   new Promise((resolve, reject) => object[method]((error) => (error ? reject(error) : resolve())));

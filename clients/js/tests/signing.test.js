@@ -9,7 +9,7 @@ const { fixture, foreignToken } = require("./support.js");
 
 const TOKEN = "9f3a1c20:12:2:5be1c09a";
 
-test("a signed token is the value of the cookie that release 0.3 sets", () => {
+test("a signed token is the value of the cookie that the middleware sets", () => {
   const cookie = "9f3a1c20:12:2:5be1c09a.e6Xqw2COYilhm_9zt2fIWUxvoLWFR4f2ZqBKnltBeFI";
   assert.equal(signToken(new Session(TOKEN), ["s3cret", "old"]), cookie);
   assert.equal(verifyToken(cookie, "s3cret").token, TOKEN);

@@ -64,24 +64,28 @@ test("a change of order alone is saved, and a loaded session behaves as a plain 
   });
 });
 
-test("the first release and this one read each other's sessions", async (t) => {
+test("each stored shape of a session is read, and is saved as text alone", async (t) => {
   const { db, get, set, keyOf } = await bareStore(t);
   const data = { cookie: { httpOnly: true, originalMaxAge: null, path: "/" }, user: "ada" };
-  await db.put(keyOf("sid"), { data, expires: Date.now() + HOUR });
-  const loaded = await get("sid");
-  assert.deepEqual(loaded, data);
-  await set("sid", Object.assign(loaded, { name: "\ud83d" }));
-  const stored = await db.get(keyOf("sid"));
-  assert.deepEqual([stored.data, stored.expires > Date.now()], [{ ...data, name: "\ufffd" }, true]);
+  const json = JSON.stringify(data);
+  for (const shape of [{ data }, { data, json }, { json }]) {
+    await db.put(keyOf("sid"), { ...shape, expires: Date.now() + HOUR });
+    const loaded = await get("sid");
+    assert.deepEqual(loaded, data);
+    await set("sid", Object.assign(loaded, { name: "\ud83d" }));
+    assert.deepEqual({ ...(await db.get(keyOf("sid"))), expires: 0 },
+      { expires: 0, json: JSON.stringify({ ...data, name: "\ud83d" }) });
+  }
 });
 
-test("a compact session is stored once, and a store without that option reads and changes the session", async (t) => {
-  const { db, get, set, keyOf, prefix } = await bareStore(t, { compact: true });
-  const [plain, data] = [await bareStore(t, { prefix }), { cookie: {}, z: "\ud83d", a: 1 }];
-  await set("sid", data);
-  assert.deepEqual({ ...(await db.get(keyOf("sid"))), expires: 0 }, { expires: 0, json: JSON.stringify(data) });
-  await plain.set("sid", Object.assign(await plain.get("sid"), { a: 2 }));
-  assert.deepEqual(await get("sid"), { ...data, a: 2 });
+test("a full store saves a session whose stored shape is shorter than its text", async (t) => {
+  const { db, get, set, keyOf, proxy } = await bareStore(t);
+  const value = { data: { cookie: {}, user: "ada", visits: 1 }, expires: Date.now() + HOUR };
+  await db.put(keyOf("sid"), value);
+  const { length } = JSON.stringify(value);
+  proxy.meddle = (request) => (request.body.length > length ? problem(507, 22, "data_full") : request.forward());
+  await set("sid", Object.assign(await get("sid"), { visits: 2 }));
+  assert.equal((await get("sid")).visits, 2);
 });
 
 test("a full store renews a session whose usual renewal would be longer", async (t) => {
@@ -107,7 +111,7 @@ test("with disableTouch, a save extends a session, and a page view does not", as
 });
 
 test("options of the wrong type are refused", async (t) => {
-  for (const options of [{ compact: "false" }, { disableTouch: 1 }, { ttlMs: () => 1 }, { disableTTL: true }]) {
+  for (const options of [{ compact: false }, { disableTouch: 1 }, { ttlMs: () => 1 }, { disableTTL: true }]) {
     await assert.rejects(bareStore(t, options), TypeError);
   }
 });
@@ -196,7 +200,7 @@ test("regenerate keeps the login if the id is repeated", async (t) => {
     await visit(`/as/${user}`);
     assert.equal((await visit("/me")).body, user);
   }
-  assert.deepEqual(Object.keys((await stored())[0].value.data), ["cookie", "user"]);
+  assert.deepEqual(Object.keys(JSON.parse((await stored())[0].value.json)), ["cookie", "user"]);
 });
 
 test("the object of a session that its own request has destroyed is not saved", async (t) => {
@@ -246,7 +250,7 @@ for (const [name, more] of [["alone", {}], ["beside a change", { cart: [1] }]]) 
     cookies.tidemark = older; // as after writes that overlap
     const { set } = await visit("/dark");
     const [{ value, modIndex }] = await stored();
-    assert.deepEqual([value.data.theme, indexOf(set.tidemark)], ["dark", modIndex]);
+    assert.deepEqual([JSON.parse(value.json).theme, indexOf(set.tidemark)], ["dark", modIndex]);
   });
 }
 
@@ -259,7 +263,7 @@ test("an assignment that changes nothing writes nothing, and does not undo a lat
   await answered.get();
   other.req.session.theme = "light";
   await other.end();
-  assert.deepEqual([(await slow.end()).set, (await stored())[0].value.data.theme], [{}, "light"]);
+  assert.deepEqual([(await slow.end()).set, JSON.parse((await stored())[0].value.json).theme], [{}, "light"]);
 });
 
 test("a renewal keeps the session's exact text", async (t) => {

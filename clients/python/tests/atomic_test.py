@@ -3,7 +3,6 @@
 import asyncio
 import concurrent.futures
 import datetime
-import json
 import unittest
 from unittest import mock
 
@@ -227,15 +226,6 @@ class Atomic(Case):
         self.assertEqual([run_example("Update", db=self.db)["cart"] for _ in range(2)], [["pen"], ["pen", "pen"]])
         run_example("Compare-and-set", db=self.db)
         self.assertEqual(self.db.take("pages/home"), "new text")
-
-    def test_an_older_node_is_named_as_the_cause(self):
-        self.through.put(self.key, 1)
-        status, headers, body = problem(400, 12)
-        detail = 'txn[0][0]: expected "r" or "w" or "append" or "if_index", got "add"'
-        self.faults.script("POST", problem(404, 10),
-                           (status, headers, json.dumps(json.loads(body) | {"detail": detail}).encode()))
-        self.assertRaisesRegex(tidemark.NoEffect, "get_many needs .* 0.4", self.through.get_many, [self.key])
-        self.assertRaisesRegex(tidemark.NoEffect, '"add" needs .* 0.4', self.through.increment, self.key)
 
 
 class AsyncAtomic(Atomic):

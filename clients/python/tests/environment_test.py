@@ -59,11 +59,9 @@ class Environment(Case):
         self.assertRaisesRegex(ValueError, "TIDEMARK_URL", self.client, None)
 
     def test_at_the_port_for_the_line_protocol_the_right_port_is_named(self):
-        db, old = self.client(self.cluster._nodes[0].client), self.proxy()
+        db = self.client(self.cluster._nodes[0].client)
         for call in lambda: db.get(self.key), lambda: db.put(self.key, 1):
-            self.assertRaisesRegex(tidemark.NoEffect, f"speak HTTP here.*({self.cluster.ports[0]}|7410)", call)
-        old.script("GET", (400, {}, b'{"body": {"text": "n1 does not speak HTTP here: clients send lines of JSON"}}'))
-        self.assertRaisesRegex(tidemark.NoEffect, "7410 by default", self.client(old.endpoint).get, self.key)
+            self.assertRaisesRegex(tidemark.NoEffect, f"speak HTTP here.*{self.cluster.ports[0]}", call)
 
 
 class AsyncEnvironment(Environment):

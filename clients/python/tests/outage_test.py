@@ -138,14 +138,9 @@ class Reads(Case):
             entries = db.read(self.key, stale_if_error=option), next(db.scan(self.prefix, stale_if_error=option))
             self.assertEqual([entry.stale_age for entry in entries], [age] * 2)
 
-    def test_a_fresh_answer_has_no_mark_even_from_a_node_that_lacks_the_option(self):
+    def test_a_fresh_answer_has_no_mark(self):
         self.db.put(self.key, 1, session=(user := Session()))
-        old = self.proxy()
-        status, headers, body = problem(400, 12)
-        refusal = status, headers, body.replace(b"made up", rb"unknown parameter \"stale_if_error_ms\"")
-        old.meddle = lambda request: refusal if "stale_if" in request.path else request.forward()
-        for db in self.db, self.client(old.endpoint):
-            self.assertEqual(self.read_in_each_way(db, user.token, stale_if_error=HOUR), [(1, None)] * 6)
+        self.assertEqual(self.read_in_each_way(self.db, user.token, stale_if_error=HOUR), [(1, None)] * 6)
         self.db.put(self.key, {"stale": True}, session=user)
         self.assertIsNone(self.db.read(self.key, stale_if_error=HOUR, session=user).stale_age)
 

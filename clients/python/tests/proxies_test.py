@@ -1,14 +1,11 @@
-"""Keys and pages through proxies that rewrite paths, and at nodes without the route /v1/key."""
+"""Keys and pages through proxies that rewrite paths."""
 
 import posixpath
-import time
 import unittest
 import urllib.parse
 
 import tidemark
-from support import CUT, Case, bare, fake_clock, problem
-
-DENIED = problem(401, 10, "access_denied")
+from support import Case, bare
 
 
 def like_nginx(request):
@@ -29,14 +26,6 @@ class Proxies(Case):
     def under_a_path(self):
         self.faults.meddle = like_nginx
         return self.client(f"http://{self.faults.endpoint}/kv")
-
-    def without_the_route(self, answer, otherwise=lambda request: request.forward()):
-        self.faults.meddle = lambda request: answer if request.path.startswith("/v1/key?") else otherwise(request)
-        return self.client(self.faults.endpoint)
-
-    def routes(self):
-        seen, self.faults.seen = self.faults.seen, []
-        return ["query" if one.path.startswith("/v1/key?") else "path" for one in seen if one.command != "POST"]
 
     def test_a_proxy_cannot_rewrite_a_key(self):
         db = self.under_a_path()
@@ -65,39 +54,10 @@ class Proxies(Case):
         self.assertEqual([one.path.partition("count_only=true")[2] for one in self.faults.seen],
                          ["", "&after=a", "&cursor=c"])
 
-    def test_without_the_route_the_key_goes_into_the_path_for_a_minute(self):
-        key, now = self.prefix + "a/../b?c", time.monotonic
-        for unknown in problem(404, 10), bare(404):
-            db = self.without_the_route(unknown)
-            entry = db.compare_and_set(key, None, 1, ttl=1000)
-            self.assertEqual(len(set(self.faults.headers("PUT", "Tidemark-Once"))), 1)
-            self.assertEqual(self.routes(), ["query", "path"])
-            self.assertIsNotNone(self.db.read(key).ttl)
-            self.assertEqual((db.get(key), db.compare_and_delete(key, entry), db.get(key)), (1, True, None))
-            self.assertEqual(self.routes(), ["path"] * 3)
-            with fake_clock(lambda: now() + 61):
-                self.assertIsNone(db.get(key))
-            self.assertEqual(self.routes(), ["query", "path"])
-
-    def test_neither_a_missing_key_nor_a_proxy_that_knows_no_route_is_taken_for_an_older_node(self):
-        db = self.client(self.faults.endpoint)
-        self.faults.script("GET", bare(404), bare(404))
-        self.assertRaises(tidemark.NoEffect, db.get, self.key)
-        self.assertEqual((db.get(self.key), db.delete(self.key), db.get(self.key)), (None, False, None))
-        self.assertEqual(self.routes(), ["query", "path", "query", "query", "query"])
-
-    def test_only_the_older_endpoint_gets_paths(self):
-        newer = self.proxy()
-        self.without_the_route(problem(404, 10), lambda _: problem(503, 11))
-        self.client([self.faults.endpoint, newer.endpoint]).get(self.key)
-        self.assertEqual((self.routes(), newer.seen[0].path[:8]), (["query", "path"], "/v1/key?"))
-
-    def test_the_fallback_neither_adds_nor_removes_doubt(self):
-        for expected, steps in [(tidemark.NoEffect, [problem(404, 10), DENIED]),
-                                (tidemark.MayHaveHappened, [CUT, problem(404, 10), DENIED]),
-                                (tidemark.MayHaveHappened, [bare(404), DENIED])]:
-            self.faults.script("PUT", *steps)
-            self.assertRaises(expected, self.client(self.faults.endpoint).put, self.key, 1)
+    def test_the_404_of_a_proxy_is_an_error_and_the_key_stays_out_of_the_path(self):
+        self.faults.script("GET", bare(404))
+        self.assertRaises(tidemark.NoEffect, self.client(self.faults.endpoint).get, self.key)
+        self.assertEqual([one.path.partition("?")[0] for one in self.faults.seen], ["/v1/key"])
 
     def test_a_weak_etag_is_a_version(self):
         def weaken(request):

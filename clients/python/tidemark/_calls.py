@@ -30,7 +30,7 @@ from ._errors import (
 )
 from ._fallbacks import Dial
 from ._http import Broken, Endpoint
-from ._messages import MISSING, Reply, Request, describe_foreign, parse_response
+from ._messages import MISSING, Reply, Request, parse_response
 from ._routing import Route, Routing
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps, Task, Wait, may_start_threads, run
@@ -48,7 +48,6 @@ _DENYING = (401, 403, 421)  # HTTP statuses with which an endpoint rejects the a
 # Error reasons that require a new client id: the cluster has forgotten the id, or another process uses it too (for
 # example, both were resumed from one memory snapshot).
 _UNUSABLE_ID = ("outcome_forgotten", "seq_reused")
-_KEY_ROUTE_RETRY_SECONDS = 60  # when to try /v1/key again on an old node, which may have been upgraded
 # The cluster stores each write's result for deduplication, and a result may contain deleted values. The client asks it
 # to drop them after this delay, unless a later write has already done so.
 _FORGET_AFTER_SECONDS = 0.1
@@ -72,8 +71,6 @@ class _Findings:
     refusal: Error | None = None
     denial: Error | None = None  # an error that denied access, such as HTTP 401 or 403
     compacted: Compacted | None = None
-    # The endpoint that answered the previous try with 404, probably because it is too old to support /v1/key.
-    lacks_key_route: Endpoint | None = None
     # The latest error text per (endpoint, reason). All are kept, because the last try may only have timed out.
     _answers: dict[tuple[str, str], str] | None = None
 
@@ -417,9 +414,8 @@ class Caller:
                permits: Semaphore | None, tries: Tries, found: _Findings, routing: Routing, deadline: float) -> Try:
         (at, endpoint, is_fallback), now, was_lazy = chosen, time.monotonic(), self.is_lazy
         dial = Dial(tries.taken_addresses(now) if tries.open else ())
-        key_in_path = endpoint is found.lacks_key_route or now < endpoint.lacks_key_route_until
         try:
-            url = request.url(key_in_path)
+            url = request.url()
             if request.has_soft_bound and was_lazy:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             exchange = endpoint.exchange(request.method, url, headers, request.body, deadline, dial)
@@ -429,7 +425,7 @@ class Caller:
             if routing.router.needs_check(at, now) or (is_doubtful and routing.router.has_cluster):
                 exchange = routing.check(at, endpoint, dial, deadline, exchange)
             attempt = tries.attempts.begin(at, now)
-            return Try(attempt, endpoint, permits, key_in_path, was_lazy, dial, is_fallback, Task(exchange))
+            return Try(attempt, endpoint, permits, was_lazy, dial, is_fallback, Task(exchange))
         except BaseException:
             if permits:
                 permits.release()
@@ -467,18 +463,10 @@ class Caller:
         Returns a pair: the reply or the kind of failure, and whether the try may have had an effect.
         """
         endpoint, result = ended.endpoint, ended.task.result
-        lacks_key_route, found.lacks_key_route = found.lacks_key_route is endpoint, None
         if isinstance(result, Broken):
             return self._assess_broken(endpoint, result, found), result.sent
         answer = parse_response(result, request.writes)
         may_have_effect = not isinstance(answer, dict) or answer["effect"] != "none"
-        if result.status == 404 and not isinstance(answer, Reply) and request.key is not None and not ended.key_in_path:
-            found.why, found.lacks_key_route = f"{endpoint.name}: it does not know /v1/key", endpoint
-            return "again", may_have_effect
-        # Record that the endpoint lacks /v1/key only if the retry without it reached a node. The 404 may have come from
-        # a proxy that returns 404 for everything.
-        if lacks_key_route and answer is not None:
-            endpoint.lacks_key_route_until = ended.attempt.began + _KEY_ROUTE_RETRY_SECONDS
         if isinstance(answer, Reply):
             if "tidemark-lazy" in answer.headers.lower and answer.headers.get("tidemark-lazy"):
                 self.is_lazy = True
@@ -487,7 +475,7 @@ class Caller:
                     return "again", True
             return answer, True
         if answer is None:
-            found.answered(endpoint, describe_foreign(result), None)
+            found.answered(endpoint, f"an answer with status {result.status} that is not a node's", None)
             if result.status >= 500 or result.status in (408, 429):
                 return "busy", True
             return found.refuse(NoEffect(found.why, {"status": result.status}), result.status in _DENYING), True

@@ -22,8 +22,6 @@ from ._steps import Ready, Steps, T, is_ready
 from ._trust import Trust
 from ._waiting import Semaphore
 
-# The error message if an endpoint is a node's non-HTTP port. Since release 0.4, nodes name the right port themselves.
-WRONG_PORT = "the node does not speak HTTP here: use its HTTP port (--http-listen), which is 7410 by default"
 _IDLE_SECONDS = 60  # below the 120 s after which a node closes an idle connection
 _MAX_HEAD_BYTES = 1 << 17
 _STATUS = re.compile(r"HTTP/1\.[01] ([0-9]{3})")
@@ -72,9 +70,6 @@ class _Connection:
     def has_input(self) -> bool:
         """Whether the socket is readable. On an idle connection, this means that the server has closed it."""
         return is_ready(self.sock, False, 0)
-
-    def is_at_peer_port(self) -> bool:
-        return self._input.startswith(b'{"body"') and b"hello of a Tidemark node" in self._input
 
     def wait(self, to_write: bool) -> Steps[None]:
         left = self.deadline - time.monotonic()
@@ -220,7 +215,6 @@ class Endpoint:
         self.permits = Semaphore(self._max_connections)
         self.failures = [0, 0]  # counts of failed reads and of failed writes
         self.silences = Silence(), Silence()  # for reads and for writes
-        self.lacks_key_route_until = 0.0
         self.checked_turn = 0  # the value of `Fallbacks.turn` when a call last checked the endpoint's cluster
 
     def twin(self, address: Address | None) -> "Endpoint":
@@ -267,8 +261,6 @@ class Endpoint:
                 connection.turn = self.resolver.fallbacks.turn
             return response
         except (OSError, ValueError) as error:
-            if connection and connection.is_at_peer_port():
-                return Broken(ConnectionError(WRONG_PORT), sent=True, was_kept=was_kept)
             return Broken(error, sent=connection is not None, was_kept=was_kept)
         finally:
             # Pool the connection only after a complete response. Otherwise close it, even on cancellation, or its next

@@ -8,7 +8,7 @@ import urllib.parse
 from collections.abc import Sequence
 from typing import Any
 
-from ._http import WRONG_PORT, Headers, Response
+from ._http import Headers, Response
 from ._session import Token
 from ._writer import Writer
 
@@ -37,13 +37,11 @@ class Request:
     reopens: bool = False  # whether the request asks for a client id after some earlier id was rejected
     writer: Writer | None = None  # overrides the client's current source of write ids
 
-    def url(self, key_in_path: bool) -> str:
+    def url(self) -> str:
         if self.key is None:
             return self.target
         key = self.key.encode().decode("latin-1").translate(_PERCENT_ENCODED)
-        # Prefer the key in the query: proxies resolve "." and ".." and merge slashes in a path, even if encoded.
-        if key_in_path:
-            return "/v1/keys/" + key.replace(".", "%2E") + self.target
+        # The key goes into the query, because proxies resolve "." and ".." and merge slashes in a path.
         return f"/v1/key?key={key}{self.target.replace('?', '&', 1)}"
 
     def is_quick_read(self) -> bool:
@@ -91,10 +89,3 @@ def parse_response(response: Response, writes: bool) -> Reply | dict[str, Any] |
     if body.get("code") == MISSING or body.get("reason") == "index_mismatch":
         return Reply(False, response.headers, body, token)
     return body
-
-
-def describe_foreign(response: Response) -> str:
-    """Describes an answer that does not come from a node's HTTP port."""
-    if b"does not speak HTTP here" in response.body:
-        return WRONG_PORT
-    return f"an answer with status {response.status} that is not a node's"

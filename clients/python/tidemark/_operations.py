@@ -39,16 +39,13 @@ _PAGE_SIZE = 1000
 _LEADER_WAIT_SECONDS = 2
 _BOUND = re.compile(r"(?<=[?&])max_staleness_ms=([0-9]+)&?")
 _JSON = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-_TOO_OLD = "needs nodes of release 0.4 or later, and this node is older"
-# Matches the error with which a node of release 0.3 rejects a newer operation.
-_UNKNOWN_OPERATION = re.compile(r'expected "r" or "w" or "append" or "if_index", got ("(add|delete|set_ttl\w*)")')
 
 
 @dataclasses.dataclass(frozen=True)
 class Entry:
     key: str
     value: Any
-    version: str | None  # None during an upgrade from a release without versions, or if a proxy drops the ETag
+    version: str | None  # None if a proxy drops the ETag
     ttl: float | None = None  # seconds until the key expires; None if it does not expire
     served_by: str | None = None
     stale_age: float | None = None  # the age in seconds (infinite if unknown) if served under `stale_if_error`
@@ -111,7 +108,7 @@ def version_of(key: str, expected: Entry | None) -> str:
     if expected.key != key:
         raise ValueError(f"expected is an entry of the key {expected.key!r}, not of {key!r}")
     if expected.version is None:
-        raise ValueError("expected has no version: the cluster is still being upgraded, or a proxy removes the ETag")
+        raise ValueError("expected has no version: a proxy removes the header ETag")
     return expected.version
 
 
@@ -249,11 +246,6 @@ class Operations:
         request.target += f"{'&' if '?' in plain else '?'}{option}"
         try:
             reply = yield from self.caller.call(request, session)
-        except NoEffect as error:
-            if 'unknown parameter "stale_if_error_ms"' not in str(error):
-                raise
-            # An older node does not know the option, so retry without it.
-            return (yield from self.caller.call(dataclasses.replace(request, target=plain), session))
         finally:
             request.target = plain
         reply.stale_age = _stale_age(request, reply)
@@ -276,12 +268,7 @@ class Operations:
             return {}
         target = _target("/v1/batch-read", max_staleness_ms=self.bound(max_staleness))
         request = Request("POST", target, encode({"keys": listed}))
-        try:
-            page = (yield from self._fetch(request, session, stale_if_error)).body
-        except NoEffect as error:
-            if (error.status, error.code) == (404, 10):
-                raise NoEffect(f"get_many {_TOO_OLD}", error.problem) from None
-            raise
+        page = (yield from self._fetch(request, session, stale_if_error)).body
         if not isinstance(page, dict) or "items" not in page:
             raise NoEffect("the answer to POST /v1/batch-read is not a node's")
         return {item["key"]: item["value"] for item in page["items"] if "value" in item}
@@ -296,12 +283,7 @@ class Operations:
 
     def txn(self, operations: Iterable[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
         request = Request("POST", "/v1/txn", encode({"txn": list(map(_with_milliseconds, operations))}), writes=True)
-        try:
-            return (yield from self.write(request, session)).body["txn"]
-        except NoEffect as error:
-            if unknown := _UNKNOWN_OPERATION.search(str(error)):
-                raise NoEffect(f"the operation {unknown[1]} {_TOO_OLD}", error.problem) from None
-            raise
+        return (yield from self.write(request, session)).body["txn"]
 
     def increment(self, key: str, by: int, ttl: Duration | None, session: Session) -> Steps[int]:
         if isinstance(by, bool) or not isinstance(by, int):

@@ -1,7 +1,6 @@
 """A health probe: sends one request for /readyz and interprets the response."""
 
 import contextlib
-import json
 import math
 import re
 import socket
@@ -27,13 +26,6 @@ def answer_of(response: Response, is_nearest: bool) -> Answer:
     return Answer(health, cluster=cluster if re.fullmatch("[0-9a-f]+", cluster) else None,
                   has_leader=bool(get("tidemark-leader")) and health != "stale",
                   is_replica=bool(get("tidemark-replica")))
-
-
-def node_of(response: Response) -> str | None:
-    try:
-        return json.loads(response.body)["node"]
-    except (ValueError, LookupError, TypeError):
-        return None
 
 
 def _seconds_since_input(sock: socket.socket) -> float:

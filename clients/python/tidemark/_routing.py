@@ -5,14 +5,13 @@ import logging
 import math
 import random
 import threading
-import urllib.parse
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from ._evidence import MARGIN
 from ._fallbacks import Address, Dial
 from ._http import Broken, Endpoint, Headers, Response
-from ._probe import Probe, answer_of, node_of
+from ._probe import Probe, answer_of
 from ._router import Reason, Router
 from ._steps import Pause, Steps, Task, Wait, any_of
 
@@ -45,9 +44,6 @@ class Routing:
         self._names = [entry.resolver for entry in entries if not entry.resolver.is_literal]
         # For each configured host, the IP addresses for which endpoints have been created.
         self._followed: dict[int, list[Address]] = {}
-        # The name of the node that answered each endpoint's probe. It is kept only if the node reports no cluster id,
-        # as nodes of release 0.7 do, and is used to detect reads that such a node has forwarded.
-        self._nodes: dict[int, str | None] = {}
         # For each endpoint that belongs to another cluster, the cluster id that has already been logged in a warning.
         self._warned: dict[int, str] = {}
         self._settle_at = self._agree_at = math.inf
@@ -122,7 +118,6 @@ class Routing:
                 self.router.remove(at, self.clock())
                 self.endpoints.pop(at).close()
                 self._for_probes.pop(at, None)
-                self._nodes.pop(at, None)
                 self._warned.pop(at, None)
 
     def renew(self, at: int, writes: bool) -> None:
@@ -156,8 +151,7 @@ class Routing:
             endpoint.close()
 
     def sample(self, at: int, began: float, headers: Headers) -> None:
-        node, served_by = self._nodes.get(at), urllib.parse.unquote(headers.get("tidemark-served-by"))
-        is_forwarded = bool(node != served_by if node and served_by else headers.get("tidemark-forwarded"))
+        is_forwarded = bool(headers.get("tidemark-forwarded"))
         waited = int(text) / 1000 if (text := headers.get("tidemark-waited-ms")).isdecimal() else 0
         now = self.clock()
         with self.changing() as router:
@@ -295,8 +289,6 @@ class Routing:
         if answer.health == "silent" and at == self.router.home:
             probe.endpoint.resolver.hurry()
         with self.changing() as router:
-            if isinstance(probe.task.result, Response) and at in self.endpoints:
-                self._nodes[at] = None if answer.cluster else node_of(probe.task.result) or self._nodes.get(at)
             for needless in router.probed(at, answer, now):
                 if needless in self._for_probes:
                     self._for_probes[needless].close()

@@ -20,7 +20,6 @@ class Try:
     attempt: Attempt
     endpoint: Endpoint
     permits: Semaphore | None
-    key_in_path: bool
     was_lazy: bool
     dial: Dial
     is_fallback: bool  # whether this try uses another address of an endpoint whose earlier try is slow
