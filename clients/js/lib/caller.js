@@ -143,7 +143,8 @@ class Caller {
     if (onRoute !== undefined && typeof onRoute !== "function") throw new TypeError("onRoute must be a function");
     this.#access = new Access(accessToken, tokenFile);
     const trust = new Trust(options);
-    const entries = texts.map((text) => new Endpoint(text.trim(), maxConnections, trust));
+    const hasToken = "Authorization" in this.#access.header;
+    const entries = texts.map((text) => new Endpoint(text.trim(), maxConnections, trust, hasToken));
     this.#routing = new Routing(entries, route === "nearest", onRoute);
     this.#timeoutMs = timeoutMs;
   }
@@ -498,6 +499,9 @@ class Caller {
     found.why = `${endpoint.name}: ${message || code}`;
     if (code === "ECONNREFUSED" && this.#routing.endpoints.size === 1 && endpoint.name === LOCAL_ENDPOINT) {
       found.why += "; to start a node there, run `tidemark-node serve --dev`";
+    }
+    if (endpoint.isTlsImplied && (untrusted || /SSL|EPROTO|ECONNRESET/.test(code))) {
+      found.why += ` (an access token turns TLS on: give caFile, or write http://${endpoint.name} for plain text)`;
     }
     if (!wasKept) return untrusted ? "untrusted" : "broken";
     endpoint.close();

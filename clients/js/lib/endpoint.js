@@ -41,13 +41,17 @@ class Endpoint {
   /** The count of address switches (`Fallbacks.turn`) when a call last checked the endpoint's cluster. */
   checkedTurn = 0;
 
-  /** @param {string} text @param {number} maxConnections @param {import("./trust.js").Trust} [trust] */
-  constructor(text, maxConnections, trust) {
+  /**
+   * @param {string} text @param {number} maxConnections @param {import("./trust.js").Trust} [trust]
+   * @param {boolean} [hasToken] the client has an access token, which only http:// sends in plain text
+   */
+  constructor(text, maxConnections, trust, hasToken = false) {
     const tls = trust?.options;
     const isUrl = text.includes("://");
+    this.isTlsImplied = hasToken && !isUrl && !tls;
     const wrong = new TypeError("an endpoint is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]");
     try {
-      this.#url = new URL(isUrl ? text : `${tls ? "https" : "http"}://${text}`);
+      this.#url = new URL(isUrl ? text : `${tls || hasToken ? "https" : "http"}://${text}`);
     } catch {
       throw wrong;
     }
@@ -78,8 +82,8 @@ class Endpoint {
    * @param {Endpoint["address"]} address
    */
   twin(address) {
-    const { resolver } = this;
-    return Object.assign(new Endpoint(this.name, this.#maxConnections, this.#trust), { resolver, address });
+    const { name, resolver, isTlsImplied } = this;
+    return Object.assign(new Endpoint(name, this.#maxConnections, this.#trust, isTlsImplied), { resolver, address });
   }
 
   close() {

@@ -9,7 +9,7 @@ const { test } = require("node:test");
 const { Client } = require("../index.js");
 const { Access } = require("../lib/access.js");
 const { Endpoint } = require("../lib/endpoint.js");
-const { fixture, monotonicClock, nodes, virtualTime } = require("./support.js");
+const { fixture, monotonicClock, nodes, virtualTime, virtualTime } = require("./support.js");
 
 function setVariables(t, variables) {
   const { env } = process;
@@ -82,6 +82,14 @@ test("a token file may have any line ends, and the error for one that is not UTF
   assert.throws(() => new Client("db1", { tokenFile }), isClear);
   setVariables(t, { TIDEMARK_TOKEN_FILE: tokenFile });
   assert.throws(() => new Client(), isClear);
+});
+
+test("an access token leaves without TLS only for an endpoint with http://", async (t) => {
+  const { client, proxy, key } = await fixture(t);
+  await client(`http://${proxy.endpoint}`, { accessToken: "a.b" }).get(key);
+  virtualTime(t);
+  await assert.rejects(client(proxy.endpoint, { accessToken: "a.b", timeoutMs: 1000 }).get(key), /write http:\/\/127/);
+  assert.deepEqual(proxy.headers("GET", "authorization"), ["Bearer a.b"]);
 });
 
 test("at another port of a node, the error names the HTTP port", async (t) => {

@@ -7,7 +7,7 @@ from unittest import mock
 
 import nodes
 import tidemark
-from support import STACK, Case, virtual_time
+from support import STACK, Case, virtual_time, virtual_time
 
 
 class Environment(Case):
@@ -57,6 +57,20 @@ class Environment(Case):
             self.assertRaisesRegex(ValueError, f"TIDEMARK_{name}.*No such file", self.client, None)
         self.set(URL="ftp://a")
         self.assertRaisesRegex(ValueError, "TIDEMARK_URL", self.client, None)
+
+    def test_an_access_token_leaves_without_tls_only_for_an_endpoint_with_http(self):
+        proxy, first_bytes = self.proxy(), []
+        self.client(f"http://{proxy.endpoint}", access_token="a.b").get(self.key)
+        self.assertEqual(proxy.headers("GET", "Authorization"), ["Bearer a.b"])
+
+        def refuse(connection, _):
+            first_bytes.append(connection.recv(1 << 16)[0])
+            connection.sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+
+        proxy.finish_request = refuse
+        with virtual_time(), self.assertRaisesRegex(tidemark.Unavailable, f"write http://{proxy.endpoint}"):
+            self.client(proxy.endpoint, timeout=1, access_token="a.b").get(self.key)
+        self.assertEqual(set(first_bytes), {22})  # a handshake of TLS
 
     def test_at_the_port_for_the_line_protocol_the_right_port_is_named(self):
         db = self.client(self.cluster._nodes[0].client)

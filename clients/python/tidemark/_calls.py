@@ -167,7 +167,7 @@ class Caller:
             raise ValueError(f"max_connections must be a positive integer, not {max_connections!r}")
         if route not in ROUTES:
             raise ValueError(f'route must be "ordered" or "nearest", not {route!r}')
-        entries = [Endpoint(text, trust.is_given, trust, min(max_connections, sys.maxsize)) for text in texts]
+        entries = [Endpoint(text, bool(access.header), trust, min(max_connections, sys.maxsize)) for text in texts]
         self._is_default = texts == [LOCAL]
         self._access = access
         self._timeout = min(milliseconds(timeout, "timeout"), _MAX_TIMEOUT_MS) / 1000
@@ -489,6 +489,8 @@ class Caller:
         found.why, found.problem = f"{endpoint.name}: {result.error}", None
         if isinstance(result.error, ConnectionRefusedError) and self._is_default:
             found.why += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
+        if endpoint.is_tls_implied and isinstance(result.error, ssl.SSLError | ConnectionResetError):
+            found.why += f" (an access token turns TLS on: give `ca`, or write http://{endpoint.name} for plain text)"
         if result.was_kept and not isinstance(result.error, TimeoutError):
             endpoint.close()
             return "again"

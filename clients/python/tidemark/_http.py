@@ -193,9 +193,10 @@ class _TlsConnection(_Connection):
 class Endpoint:
     """One address of a node or a load balancer, with this process's connections to that address."""
 
-    def __init__(self, text: str, has_tls: bool, trust: Trust, max_connections: int) -> None:
-        is_url = "://" in text
-        url = urllib.parse.urlsplit(text if is_url else f"{'https' if has_tls else 'http'}://{text}")
+    def __init__(self, text: str, has_token: bool, trust: Trust, max_connections: int) -> None:
+        is_url, has_tls = "://" in text, trust.is_given
+        self.is_tls_implied = has_token and not is_url and not has_tls  # only http:// sends a token in plain text
+        url = urllib.parse.urlsplit(text if is_url else f"{'https' if has_tls or has_token else 'http'}://{text}")
         if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[^!-~]|[@?#]", text):
             raise ValueError("an endpoint, as an argument or in TIDEMARK_URL, is HOST[:PORT], http://HOST[:PORT] or "
                              "https://HOST[:PORT]")
