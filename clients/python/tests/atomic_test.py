@@ -135,10 +135,15 @@ class Atomic(Case):
             self.assertRaises(TypeError, self.db.put, self.key, value)
 
     def test_update_tells_a_missing_key_from_null(self):
-        seen = []
-        for _ in range(2):
-            self.assertIsNone(self.db.update(self.key, seen.append, MISSING))
-        self.assertEqual((seen, self.db.get(self.key, MISSING)), ([MISSING, None], None))
+        self.assertTrue(self.db.update(self.key, lambda old: old is MISSING, MISSING))
+        self.db.put(self.key, None)
+        self.assertTrue(self.db.update(self.key, lambda old: old is None, MISSING))
+
+    def test_update_never_stores_none(self):
+        entry = self.db.put(self.key, {"theme": "dark"})
+        for function in lambda settings: settings.update(theme="dark"), lambda settings: settings.clear():
+            self.assertRaisesRegex(TypeError, "must return the new value", self.db.update, self.key, function)
+        self.assertEqual(self.db.read(self.key).version, entry.version)
 
     def test_update_starts_again_if_the_key_was_created_changed_or_deleted(self):
         rival, seen = self.enterContext(tidemark.Client(self.cluster.endpoints, timeout=100)), []
@@ -162,7 +167,7 @@ class Atomic(Case):
     def test_update_subtracts_the_time_of_its_function_from_the_lifetime(self):
         self.db.put(self.key, 1, ttl=3 * HOUR)
         with mock.patch("tidemark._operations.time", monotonic=(clock := mock.Mock(return_value=0))):
-            self.db.update(self.key, lambda _: clock.configure_mock(return_value=HOUR))
+            self.db.update(self.key, lambda _: clock.configure_mock(return_value=HOUR) or 2)
         self.assertEqual(self.hours(self.key), 2)
 
     def test_update_shows_its_function_no_old_value_and_writes_nothing_if_that_raises(self):

@@ -326,11 +326,11 @@ class Operations:
             read_at = time.monotonic()
             # Copy `default`, so that a function that mutates its argument gets the same default on each attempt.
             old = entry.value if entry else _copy_of(default)
-            before, value = repr(old), function(old)
+            value = function(old)
             if inspect.isawaitable(value):
                 value = yield Await(value)
-            if value is None and repr(old) != before:
-                raise TypeError("the function of update() changed its argument and returned None: return the new value")
+            if value is None:
+                raise TypeError("the function of update() must return the new value; to store None, use compare_and_set")
             passed = time.monotonic() - read_at
             remaining = None if entry is None or entry.ttl is None else max(entry.ttl - passed, 0.001)
             try:
