@@ -243,14 +243,14 @@ class Django(Case):
     def test_a_write_that_equals_a_stale_value_is_stored(self):
         latest = {"theme": "light", "prefs": {"size": 2}, "user": "ada"}
 
-        def in_place(session):
-            session.get("prefs")["size"] = 1
+        def only_modified(session):
+            session.get("prefs")
             session.modified = True
 
         for work, expected in [
                 (lambda session: session.__setitem__("theme", "dark"), latest | {"theme": "dark"}),
                 (lambda session: session.update({"theme": "dark", "a": 1}), latest | {"theme": "dark", "a": 1}),
-                (in_place, latest | {"prefs": {"size": 1}}),
+                (only_modified, latest),
                 (lambda session: (session.pop("user", None), session.pop("theme")), {"prefs": {"size": 2}}),
                 (lambda session: session.clear(), {}),
                 (lambda session: session.cycle_key(), latest),
@@ -330,6 +330,17 @@ class Django(Case):
         with override_settings():
             del settings.TIDEMARK_SESSION_PREFIX
             self.assertTrue(session._key("id").startswith("sessions/"))
+
+    def test_a_new_id_keeps_only_the_own_changes_of_a_session_that_another_request_has_ended(self):
+        slow, other = self.two_requests()
+        slow["language"] = "en"
+        other.flush()
+        slow.cycle_key()
+        slow.save()
+        self.assertEqual(dict(SessionStore(slow.session_key).items()), {"language": "en"})
+        slow.delete()
+        slow.create()
+        self.assertEqual(dict(SessionStore(slow.session_key).items()), {"language": "en"})
 
     def test_keys(self):
         one, other = self.two_requests()

@@ -144,22 +144,9 @@ class _Data(dict):
     def __init__(self, *entries: Any) -> None:
         super().__init__(*entries)
         self.written: set[Any] = set()  # names that were assigned or removed
-        self.lent: set[Any] = set()  # names of mutable values that were read, and may have been changed in place
 
     def __reduce__(self) -> tuple[Any, ...]:
         return dict, (dict(self),)
-
-    def __getitem__(self, name: Any) -> Any:
-        value = super().__getitem__(name)
-        if not isinstance(value, _IMMUTABLE):
-            self.lent.add(name)
-        return value
-
-    def get(self, name: Any, default: Any = None) -> Any:
-        try:
-            return self[name]
-        except KeyError:
-            return default
 
     def __setitem__(self, name: Any, value: Any) -> None:
         super().__setitem__(name, value)
@@ -251,9 +238,10 @@ class SessionStore(base.SessionBase):
         return get_random_string(32, base.VALID_KEY_CHARS)
 
     def create(self) -> None:
-        # A login copies the session to a new id, so first refresh the loaded data, which may be stale.
-        if self._stored and (present := self._fetch(self._stored[0], max_staleness=0)):
-            self._rebase(present, self._changes(self._stored))
+        # A login copies the session to a new id, so first refresh the loaded data, which may be stale. If the session
+        # has ended meanwhile, only this request's changes remain. An error would fail the second click on "Log in".
+        if self._stored:
+            self._rebase(self._fetch(self._stored[0], max_staleness=0), self._changes(self._stored))
         for _ in range(_MAX_NEW_IDS):
             self._session_key = self._get_new_session_key()
             with contextlib.suppress(base.CreateError):
@@ -292,17 +280,15 @@ class SessionStore(base.SessionBase):
         before, after = self.decode(stored[2]["data"]), serializer.loads(serializer.dumps(dict(data)))
         changes = before.keys() ^ after.keys()
         changes |= {name for name in before.keys() & after.keys() if not _is_same(before[name], after[name])}
-        if self.modified and isinstance(data, _Data):
-            # If `modified` is set but no change is visible, assume that the mutable values read were changed in place.
-            return changes | data.written or set(data.lent)
-        return changes
+        return changes | data.written if self.modified and isinstance(data, _Data) else changes
 
-    def _rebase(self, present: _Stored, changes: set[Any]) -> None:
+    def _rebase(self, present: _Stored | None, changes: set[Any]) -> None:
         """Reapplies this request's changes on top of `present`, the session as other requests have saved it."""
         data, serializer = self._session, self.serializer()
         # Include the names in both forms, because serialization may change them: JSON turns 1 into "1".
         stored_forms = serializer.loads(serializer.dumps(dict(data)))
-        merged = {name: one for name, one in self.decode(present[2]["data"]).items() if name not in changes}
+        theirs = self.decode(present[2]["data"]) if present else {}
+        merged = {name: one for name, one in theirs.items() if name not in changes}
         merged |= {name: one for name, one in (stored_forms | data).items() if name in changes}
         self._keep_objects(merged, stored_forms)
         data.clear()
@@ -372,7 +358,9 @@ class SessionStore(base.SessionBase):
 
     def delete(self, session_key: str | None = None) -> None:
         if session_key := self.session_key if session_key is None else session_key:
-            client().delete(self._key(session_key))
+            client().delete(key := self._key(session_key))
+            if self._stored and self._stored[0] == key:
+                self._stored = None  # `create` keeps the data of a session that this request has deleted itself
 
     @classmethod
     def clear_expired(cls) -> None:
