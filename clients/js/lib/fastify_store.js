@@ -38,6 +38,16 @@ function sessionStore(db, options) {
   /** @param {string} sid @param {Data} data @param {Session} session */
   const remember = (sid, data, session) => bases.set(session, (bases.get(session) ?? new Map()).set(sid, data));
 
+  /** Lets the request's next `set` create a session with this id. @param {string} sid @param {Session} session */
+  const forget = (sid, session) => bases.get(session)?.delete(sid);
+
+  /**
+   * A save with a past date has ended the session.
+   * @param {string} sid @param {Data} data @param {{expires: number}} saved @param {Session} session
+   */
+  const noteSave = (sid, data, { expires }, session) =>
+    (expires > Date.now() ? remember(sid, data, session) : forget(sid, session));
+
   /** @param {string} sid @param {Session} session */
   async function load(sid, session) {
     const { token } = session;
@@ -47,6 +57,7 @@ function sessionStore(db, options) {
       stored = await fetch(sid, { session, maxStalenessMs: 0 });
     }
     if (stored) remember(sid, stored.data, session);
+    else forget(sid, session);
     return stored ? copyOf(stored.data) : null;
   }
 
@@ -60,7 +71,8 @@ function sessionStore(db, options) {
         if (error.code !== "ENOENT") throw error;
       });
     } else {
-      remember(sid, (await put(sid, copyOf(object), { session })).data, session);
+      const data = copyOf(object);
+      noteSave(sid, data, await put(sid, data, { session }), session);
     }
   }
 
@@ -73,7 +85,8 @@ function sessionStore(db, options) {
     // Detect a save that only renews the expiry date. By default, @fastify/session saves at each page view.
     const isRenewal = base && !changes.length &&
       areAlike({ ...data.cookie, originalExpires: base.cookie?.originalExpires }, base.cookie);
-    for (let saved; !saved;) {
+    let saved;
+    while (!saved) {
       const stored = await fetch(sid, { session: new Session(), maxStalenessMs: 0 });
       if (!stored || generationOf(sid, stored.data) !== generation) {
         throw Object.assign(new Error("the session does not exist, or a login has replaced it"), { code: "ENOENT" });
@@ -88,13 +101,13 @@ function sessionStore(db, options) {
       const write = isRenewal ? extend(sid, stored, cookie, new Session()) : update(sid, stored, merged, session);
       saved = await write.catch(unlessConditionFailed);
     }
-    remember(sid, data, session);
+    noteSave(sid, data, saved, session);
   }
 
   /** @param {string} sid @param {Session} session */
   async function destroy(sid, session) {
     await db.delete(keyOf(sid), { session });
-    bases.get(session)?.delete(sid); // A site's `idGenerator` may give the next session the same id.
+    forget(sid, session); // A site's `idGenerator` may give the next session the same id.
   }
 
   /** @param {(session: Session) => Promise<unknown>} write @param {Callback} done */

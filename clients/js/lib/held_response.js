@@ -116,7 +116,7 @@ class HeldResponse {
     let hasRoom = false;
     for (const [name, all] of this.#calls.splice(0)) {
       const result = methods[name].apply(res, all);
-      if (name === "write") hasRoom = Boolean(result);
+      if (name === "write") hasRoom = result !== false; // an adapter for AWS Lambda may return undefined
     }
     const taken = this.#listeners?.filter((listener) => this.#isTaken(listener)) ?? [];
     this.forgetListeners();

@@ -311,7 +311,12 @@ function sessionStore(expressSession, db, given = {}) {
     const work = Promise.resolve(known.saving).then(() => (isForeign ? moving?.adopt(sid) : undefined))
       .then(() => action(known, data, session));
     known.saving = work.catch(() => {});
-    await (action === save || known.latest ? session._track(work, { isSave: true }) : work);
+    if (action !== save && !known.latest) return work;
+    // express-session saves too late to report a failure, so change the delayed response to 500. An empty new session,
+    // as with `saveUninitialized`, is no loss.
+    const isEmpty = !known.base && Object.keys(data).every((name) => name === "cookie");
+    if (!isEmpty) work.catch(() => session._exchange?.failHeldResponse?.());
+    await session._track(work, { isSave: true });
   }
 
   /** Whether express-session has made this id for this request. @param {any} req @param {string} sid */

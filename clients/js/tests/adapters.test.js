@@ -8,7 +8,8 @@ const { rateLimit } = require("express-rate-limit");
 const { middleware, rateLimitStore } = require("../express.js");
 const { Session } = require("../index.js");
 const { openFeatureProvider } = require("../openfeature.js");
-const { HOUR, all, fixture, listen, never, nodes, problem, send, times, withoutOpenFeature } = require("./support.js");
+const { HOUR, Queue, all, fixture, listen, never, nodes, problem, send, times, withoutOpenFeature } =
+  require("./support.js");
 
 /** Returns a function that sends a request, and the limiter. */
 async function site(t, db, prefix, options) {
@@ -54,9 +55,9 @@ test("a decrement leaves no counter below 0 or without a lifetime, and resetAll 
   await store.decrement("ada");
   assert.equal(await db.count(prefix), 0);
   await store.increment("ada");
-  proxy.script("POST", (request) => db.delete(`${prefix}limits/ada`).then(request.forward)); // the window ends
+  proxy.script("POST", (request) => db.delete(`${store.prefix}ada`).then(request.forward)); // the window ends
   await store.decrement("ada");
-  const { value, ttlMs } = await db.read(`${prefix}limits/ada`);
+  const { value, ttlMs } = await db.read(`${store.prefix}ada`);
   assert.ok(value === 0 && ttlMs > 0);
   await db.put(key, 1);
   await store.resetAll();
@@ -68,23 +69,47 @@ test("later hits move neither a window's expiry nor its resetTime", async (t) =>
   const { db, prefix } = await fixture(t);
   const store = rateLimitStore(db, { prefix });
   store.init({ windowMs: 3 * HOUR });
-  await db.put(`${prefix}ada`, 1, { ttlMs: HOUR });
+  await db.put(`${store.prefix}ada`, 1, { ttlMs: HOUR });
   let now = Date.now();
   t.mock.method(Date, "now", () => now);
   const { resetTime } = await store.increment("ada");
   now += 900;
   assert.deepEqual([await store.increment("ada"), await store.get("ada")],
     times(2, () => ({ totalHits: 3, resetTime })));
-  assert.ok((await db.read(`${prefix}ada`)).ttlMs < 2 * HOUR);
+  assert.ok((await db.read(`${store.prefix}ada`)).ttlMs < 2 * HOUR);
 });
 
 test("a hit is not taken back from the next window, which another web server has begun", async (t) => {
   const { db, prefix } = await fixture(t);
   const store = rateLimitStore(db, { prefix });
   await store.increment("ada");
-  await db.put(`${prefix}ada`, 3, { ttlMs: HOUR });
+  await db.put(`${store.prefix}ada`, 3, { ttlMs: HOUR });
   await store.decrement("ada");
-  assert.equal(await db.get(`${prefix}ada`), 3);
+  assert.equal(await db.get(`${store.prefix}ada`), 3);
+});
+
+test("a limiter with a short window leaves the counts of one with a long window alone", async (t) => {
+  const { db, prefix } = await fixture(t);
+  const [pages, logins] = times(2, () => rateLimitStore(db, { prefix }));
+  pages.init({ windowMs: 1 });
+  logins.init({ windowMs: HOUR });
+  await pages.increment("ada");
+  assert.equal((await logins.increment("ada")).totalHits, 1);
+  await Promise.all([pages.resetKey("ada"), pages.resetAll()]);
+  assert.equal((await logins.increment("ada")).totalHits, 2);
+});
+
+test("a failure is a warning if it concerns a hit that is taken back, or a reset that nobody awaits", async (t) => {
+  const { through, proxy, prefix } = await fixture(t);
+  const [store, warnings] = [rateLimitStore(through, { prefix }), new Queue()];
+  t.mock.method(process, "emitWarning", (text) => warnings.put(text));
+  await store.increment("ada");
+  proxy.meddle = () => problem(403, 10, "access_denied");
+  await store.decrement("ada");
+  assert.match(await warnings.get(), /not taken back/);
+  store.resetKey("ada");
+  assert.match(await warnings.get(), /made up/);
+  await assert.rejects(store.resetKey("ada"), /made up/);
 });
 
 async function flagsOf(t, mirror) {

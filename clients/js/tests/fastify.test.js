@@ -8,9 +8,10 @@ const cookiePlugin = require("@fastify/cookie");
 const sessionPlugin = require("@fastify/session");
 const Fastify = require("fastify");
 const { plugin, sessionStore } = require("../fastify.js");
+const { Session } = require("../index.js");
 const { run, secret } = require("./manual.js");
 const { clock } = require("./site.js");
-const { Queue, fixture, indexOf, nodes, send } = require("./support.js");
+const { HOUR, Queue, fixture, indexOf, nodes, send } = require("./support.js");
 
 const VERSIONS = { "11.1": require(process.env.OLD_FASTIFY_SESSION), "11.2": sessionPlugin };
 
@@ -227,4 +228,24 @@ test("an event stream's late save keeps the login", async (t) => {
   await ofStream.save();
   delete cookies.tidemark;
   assert.equal(await visit(({ user }) => user), "ada");
+});
+
+test("a set stores a session whose id the request knows to be free, and no other that has ended", async (t) => {
+  const { db, prefix } = await fixture(t);
+  const store = sessionStore(db, { prefix });
+  const [get, set, destroy] = [store.get, store.set, store.destroy].map((method) => promisify(method));
+  const until = (ms, user) => ({ cookie: { expires: new Date(Date.now() + ms) }, user });
+  const logOutElsewhere = (sid) => new Session().run(() => destroy(sid));
+  for (const [sid, end, expected] of [
+    ["missed", async (sid) => (await logOutElsewhere(sid), get(sid)), "bob"],
+    ["expired", (sid) => set(sid, until(-1000, "ada")), "bob"],
+    ["logged out", logOutElsewhere, undefined],
+  ]) {
+    await new Session().run(async () => {
+      await set(sid, until(HOUR, "ada"));
+      await end(sid);
+      await set(sid, until(HOUR, "bob"));
+      assert.equal((await get(sid))?.user, expected, sid);
+    });
+  }
 });

@@ -4,6 +4,7 @@
 const assert = require("node:assert/strict");
 const { once } = require("node:events");
 const http = require("node:http");
+const { Readable } = require("node:stream");
 const { test } = require("node:test");
 const express = require("express");
 const session = require("express-session");
@@ -18,7 +19,7 @@ async function invoke(app, method, url) {
   let sent = "";
   res.assignSocket({
     writable: true, _writableState: {}, on: nothing, removeListener: nothing, cork: nothing, uncork: nothing,
-    destroy: nothing, write: (data, _, done) => ((sent += data), done?.(), true),
+    destroy: nothing, write: (data, _, done) => ((sent += data), void done?.()), // as in serverless-express, it returns nothing
   });
   await app(req, res);
   if (!res.writableEnded) await once(res, "finish");
@@ -44,4 +45,11 @@ test("a response that waits for a write reaches the adapter whole", { timeout: 1
     }
   }
   assert.deepEqual(ended, [true, true]);
+});
+
+test("a piped response whose first piece was held back reaches the adapter whole", { timeout: 100_000 }, async () => {
+  const pieces = ["a", "b", "c"].map((letter) => letter.repeat(100_000));
+  const app = express().use(middleware({ secret: "secret" }), (req, res) => Readable.from(pieces).pipe(res));
+  const sent = await invoke(app, "POST", "/");
+  assert.ok(pieces.every((piece) => sent.includes(piece)));
 });

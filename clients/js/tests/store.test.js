@@ -99,6 +99,17 @@ test("a full store renews a session whose usual renewal would be longer", async 
   assert.equal((await db.get(keyOf("sid"))).expires, Date.now() + 1_000_000);
 });
 
+test("a response gets status 500 if its session cannot be saved, unless the session is new and empty", async (t) => {
+  const { app, visit, proxy, cookies } = await site(t, {}, { saveUninitialized: true });
+  t.mock.method(console, "error", () => {});
+  app.post("/login", (req, res) => ((req.session.user = "ada"), res.send("welcome")));
+  proxy.meddle = (request) => (request.method === "PUT" ? problem(507, 22, "data_full") : request.forward());
+  for (const [method, url, status] of [["POST", "/login", 500], ["GET", "/login", 500], ["GET", "/me", 200]]) {
+    delete cookies["connect.sid"];
+    assert.equal((await visit(url, { method })).status, status, `${method} ${url}`);
+  }
+});
+
 test("with disableTouch, a save extends a session, and a page view does not", async (t) => {
   const { get, set, touch } = await bareStore(t, { disableTouch: true, ttlMs: 1_000_000 });
   for (const sid of ["viewed", "saved"]) await set(sid, { cookie: {} });
