@@ -6,7 +6,7 @@ const { hostname } = require("node:os");
 const { msSince, now } = require("./clock.js");
 const { ConditionFailed, HistoryLost, LockLost, MayHaveHappened, TidemarkError, Unavailable } = require("./errors.js");
 const { stringify, stringifyTxn } = require("./json.js");
-const { entryOf, keyTarget, noOthers } = require("./reads.js");
+const { entryOf, keyTarget, noOthers, targetOf } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
 
 /**
@@ -37,6 +37,24 @@ function checkOnAccess(signal, check) {
   });
 }
 
+/**
+ * Reads a lock's key linearizably. Returns undefined if it is missing.
+ * @param {string} name @param {(request: Request) => Promise<Reply>} call
+ * @returns {Promise<{value: unknown, modIndex: number} | undefined>}
+ */
+async function readLock(name, call) {
+  const { found, body, headers } = await call({ method: "GET", target: keyTarget(name, { max_staleness_ms: 0 }) });
+  if (!found) return undefined;
+  if (headers.etag) return entryOf(name, body, headers);
+  // A proxy has dropped the ETag. A scan has the version in its body.
+  const target = targetOf("/v1/keys", { prefix: name, limit: 1, meta: true, max_staleness_ms: 0 });
+  const [item] = (await call({ method: "GET", target })).body.items;
+  return item?.key === name ? { value: item.value, modIndex: item.mod_index } : undefined;
+}
+
+/** @param {number} modIndex */
+const ifUnchanged = (modIndex) => ({ "If-Match": `"${modIndex}"` });
+
 /** Represents one attempt to acquire a lock and, if it succeeds, the held lock. */
 class Lock {
   fencingToken = 0;
@@ -44,7 +62,6 @@ class Lock {
   #caller;
   #ttlMs;
   #value = `${hostname()}:${process.pid}:${randomUUID()}`;
-  #etag = "";
   /**
    * The session for renewals and the release. In the holder's session, they would delay the holder's HTTP response, and
    * be retried after HistoryLost.
@@ -147,11 +164,10 @@ class Lock {
    * Reads the lock key's index from the cluster, since a renewal's reply may be late or lost. @param {number} deadline
    */
   async #ownModIndex(deadline) {
-    const read = { method: "GET", target: keyTarget(this.name, { max_staleness_ms: 0 }), deadline };
-    const reply = await this.#caller.call(read, this.#session);
-    if (reply.body !== this.#value && !this.#released) this._lose("its key has expired, or was deleted or changed");
+    const entry = await readLock(this.name, (read) => this.#caller.call({ ...read, deadline }, this.#session));
+    if (entry?.value !== this.#value && !this.#released) this._lose("its key has expired, or was deleted or changed");
     this.#requireHeld();
-    return entryOf(this.name, reply.body, reply.headers).modIndex;
+    return Number(entry?.modIndex);
   }
 
   #requireHeld() {
@@ -252,8 +268,7 @@ class Lock {
   }
 
   /** @param {Reply} reply @param {number[]} sentAt */
-  #noteWrite({ headers, body }, sentAt) {
-    this.#etag = headers.etag;
+  #noteWrite({ body }, sentAt) {
     this.modIndex = body.commit_index;
     this.#sentAt = sentAt;
   }
@@ -265,21 +280,21 @@ class Lock {
   async #writeIfOwn(write, how) {
     /** @param {Request} request */
     const call = (request) => this.#caller.call({ ...request, ...how, urgentMs: this.#ttlMs }, this.#session);
-    const read = () => call({ method: "GET", target: keyTarget(this.name, { max_staleness_ms: 0 }) });
-    for (let etag = this.#etag; ;) {
+    const read = () => readLock(this.name, call);
+    for (let index = this.modIndex; ;) {
       try {
-        return await call({ ...write, writes: true, condition: { "If-Match": etag } });
+        return await call({ ...write, writes: true, condition: ifUnchanged(index) });
       } catch (error) {
         // The read rejects with HistoryLost if a retry of the write has met another cluster.
         if (error instanceof MayHaveHappened && /^token_|^outcome_forgotten/.test(error.reason ?? "")) await read();
         if (!(error instanceof ConditionFailed)) throw error;
         // Reread the key. A renewal whose reply was lost may have changed its version, while the lock is still held.
-        const { body, headers } = await read();
-        if (body !== this.#value || headers.etag === etag) throw error;
-        etag = headers.etag;
+        const entry = await read();
+        if (entry?.value !== this.#value || entry.modIndex === index) throw error;
+        index = entry.modIndex;
       }
     }
   }
 }
 
-module.exports = { Lock };
+module.exports = { Lock, ifUnchanged, readLock };

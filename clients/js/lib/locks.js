@@ -5,7 +5,7 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const { Compacted, ConditionFailed, HistoryLost, LockTimeout, MayHaveHappened, NoEffect, Unavailable } =
   require("./errors.js");
 const { stringify } = require("./json.js");
-const { Lock } = require("./lock.js");
+const { Lock, ifUnchanged, readLock } = require("./lock.js");
 const { POLL_MS, keyTarget } = require("./reads.js");
 const { Session } = require("./session.js");
 
@@ -195,10 +195,9 @@ class Locks {
    * @param {string} name @param {number} [urgentMs]
    */
   async #isFree(name, urgentMs) {
-    const read = { method: "GET", target: keyTarget(name, { max_staleness_ms: 0 }), urgentMs };
-    const { found, body, headers } = await this.#caller.call(read, new Session());
-    if (!found || !this.#abandoned.some(([, value]) => value === body)) return !found;
-    const condition = { "If-Match": headers.etag };
+    const entry = await readLock(name, (read) => this.#caller.call({ ...read, urgentMs }, new Session()));
+    if (!entry || !this.#abandoned.some(([, value]) => value === entry.value)) return !entry;
+    const condition = ifUnchanged(entry.modIndex);
     const deletion = { method: "DELETE", target: keyTarget(name), writes: true, condition, urgentMs };
     await this.#caller.call(deletion, new Session())
       .catch((error) => error instanceof ConditionFailed || Promise.reject(error));

@@ -322,4 +322,4 @@ class Reads {
   }
 }
 
-module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, numberOf, text };
+module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, numberOf, targetOf, text };

@@ -334,3 +334,18 @@ test("a former holder writes nothing, and its disposal reports the loss", async 
   await assert.rejects(held[dispose](), LockLost);
   assert.deepEqual(await db.getMany([key, `${key}n`]), ["theirs", undefined]);
 });
+
+test("a lock works behind a proxy that drops the ETag", async (t) => {
+  const { db, through, proxy, key } = await fixture(t);
+  proxy.meddle = async (request) => {
+    const answer = await request.forward();
+    delete answer.headers.etag;
+    return answer;
+  };
+  await through.lock(key, LONG, async (held) => {
+    await assert.rejects(held.txn([["if_index", key, 1]]), { name: "ConditionFailed" });
+    await db.put(key, await db.get(key), LONG); // as a renewal whose reply was lost
+  });
+  assert.equal(await db.get(key), undefined);
+  assert.equal(await (await through.lock(key, LONG)).release(), true);
+});

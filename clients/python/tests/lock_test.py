@@ -78,6 +78,16 @@ class Lock(LockCase):
         held = run_example("Locks", db=self.db, parts="a", storage=(storage := mock.Mock()))["held"]
         storage.write.assert_called_once_with("a", fencing_token=held.fencing_token)
 
+    def test_it_works_behind_a_proxy_that_drops_the_etag(self):
+        def drop(request):
+            status, headers, body = request.forward()
+            return status, {name: value for name, value in headers.items() if name != "ETag"}, body
+
+        self.faults.meddle = drop
+        with self.through.lock(self.key, ttl=HOUR) as held:
+            self.assertRaises(tidemark.ConditionFailed, held.txn, [("if_index", self.key, 1)])
+        self.assertIsNone(self.db.get(self.key))
+
     def test_an_exception_releases_it_and_bad_arguments_write_nothing(self):
         with self.assertRaises(KeyError), self.db.lock(self.key, ttl=HOUR):
             raise KeyError

@@ -31,11 +31,13 @@ from ._errors import (
 )
 from ._messages import Reply, Request
 from ._operations import (
+    Entry,
     POLL_SECONDS,
     Operations,
     delete_request,
     entry_of,
     put_request,
+    target_of,
     text,
 )
 from ._session import Session
@@ -162,7 +164,7 @@ class Lease:
 
     def _own_mod_index(self) -> Steps[int]:
         """Reads the lock key's version from the cluster, because a renewal's reply may be late or lost."""
-        entry = entry_of(self.name, (yield from self._operations.read(self.name, 0, self._session)))
+        entry = yield from self._read(self._session, math.inf, is_urgent=False)
         index = entry.mod_index if entry and entry.value == self._value else None
         if not index and not self._stop.is_set:
             self._lose("its key was changed or deleted")
@@ -308,14 +310,25 @@ class Lease:
 
     def _look(self, session: Session, deadline: float) -> Steps[bool]:
         """Returns whether the lock's key exists, and records its version if the key is ours to renew or delete."""
-        request = Request("GET", "?max_staleness_ms=0", key=self.name, timeout=deadline - _now(),
-                          is_urgent=bool(self.fencing_token))
-        entry = entry_of(self.name, (yield from self._operations.caller.call(request, session)))
+        entry = yield from self._read(session, deadline, is_urgent=bool(self.fencing_token))
         # Treat a key left by this client's earlier acquisitions as ours only while acquiring. Later, renewing such a
         # key would hide that the lock was lost.
         ours = [(self.name, self._value), *(() if self.fencing_token else self._locks.abandoned.copy())]
         self._version = entry.version if entry and (self.name, entry.value) in ours else None
         return entry is not None
+
+    def _read(self, session: Session, deadline: float, is_urgent: bool) -> Steps[Entry | None]:
+        def get(target: str, key: str | None = None) -> Steps[Reply]:
+            request = Request("GET", target, key=key, timeout=deadline - _now(), is_urgent=is_urgent)
+            return self._operations.caller.call(request, session)
+
+        entry = entry_of(self.name, (yield from get("?max_staleness_ms=0", self.name)))
+        if entry is None or entry.version:
+            return entry
+        # A proxy has dropped the ETag. A scan has the version in its body.
+        page = yield from get(target_of("/v1/keys", prefix=self.name, limit=1, meta=True, max_staleness_ms=0))
+        return next((Entry(self.name, item["value"], str(item["mod_index"]))
+                     for item in page.body["items"] if item["key"] == self.name), None)
 
     def _write(self, request: Request, session: Session) -> Steps[Reply]:
         was_in_doubt, self._in_doubt = self._in_doubt, True

@@ -88,7 +88,7 @@ def number(value: float, name: str) -> float:
     return value
 
 
-def _target(path: str, **query: Any) -> str:
+def target_of(path: str, **query: Any) -> str:
     given = {name: "true" if value is True else value for name, value in query.items()
              if value is not None and value is not False}
     return f"{path}?{urllib.parse.urlencode(given, quote_via=urllib.parse.quote)}" if given else path
@@ -266,7 +266,7 @@ class Operations:
             raise TypeError("keys must be a list of strings, not one string")
         if not (listed := [text(key, "a key") for key in keys]):
             return {}
-        target = _target("/v1/batch-read", max_staleness_ms=self.bound(max_staleness))
+        target = target_of("/v1/batch-read", max_staleness_ms=self.bound(max_staleness))
         request = Request("POST", target, encode({"keys": listed}))
         page = (yield from self._fetch(request, session, stale_if_error)).body
         if not isinstance(page, dict) or "items" not in page:
@@ -386,7 +386,7 @@ class Operations:
 
     def page(self, path: str, session: Session, max_staleness: Duration | None, waits: float = 0,
              timeout: float = math.inf, stale_if_error: MaxAge = None, **query: Any) -> Steps[Reply]:
-        target = _target(path, max_staleness_ms=self.bound(max_staleness), **query)
+        target = target_of(path, max_staleness_ms=self.bound(max_staleness), **query)
         request = Request("GET", target, waits=waits, has_position=bool(query.get("since")), timeout=timeout,
                           has_soft_bound=isinstance(max_staleness, SoftBound))
         reply = yield from self._fetch(request, session, stale_if_error)
