@@ -6,10 +6,17 @@ import unittest
 from router_world import ROUND_MS, SILENT, World, programs, started
 
 RULES = {}
+# The C++ client uses the line protocol, whose replies do not identify lazy replicas. It has its own tests of the rest.
+ONLY_FOR_HTTP = set()
 
 
 def scenario(name):
     return lambda function: RULES.setdefault(name, function)
+
+
+def only_for_http(function):
+    ONLY_FOR_HTTP.add(function)
+    return function
 
 
 def led(cluster, ms=1):
@@ -200,6 +207,7 @@ def congestion(world):
 
 
 @scenario("The home is a lazy replica")
+@only_for_http
 def lazy(world):
     world.begin("nearest", 1, 1)
     world("lazy", 0)
@@ -405,10 +413,6 @@ def two_clusters(world):
         world.answer(at)
     world.assertEqual((world("agreed"), world("order")), ([1], [0]))
 
-    world.begin("ordered", led("a"), led("b"))
-    world.fail_at(0)
-    world.assertEqual((world.home, world("agreed"), world("needs_check", 1)), (1, [1], [0]))
-
 
 @scenario("A call fails over to an endpoint without a recent probe")
 def check(world):
@@ -426,15 +430,65 @@ def check(world):
     world.assertEqual(world("needs_check", 1), [0])
 
 
-@scenario("The cluster is restored")
+@scenario("The cluster is down, and the list also names another one")
+@only_for_http
+def other_cluster(world):
+    for old, rounds in (SILENT, 2), (leaderless("a"), 17):
+        for verdict, home in ("unrelated", 0), ("successor", 2):
+            world.begin("nearest", led("a"), led("a"), led("b"))
+            world.answers[:2] = [old] * 2
+            world.probes(rounds - 1)
+            world.assertEqual(world("order"), [0, 1])
+            world.probes()
+            world.assertEqual((world("order"), world("needs_check", 2)), ([0, 1, 2], [1]))
+            world("judged", 2, verdict)
+            world.probes(100)
+            world.assertEqual((world.home, world("order")), (home, [2] if home else [0, 1]))
+
+    for verdict, home, order in ("unrelated", 0, [0]), ("successor", 1, [1, 0]):
+        world.begin("ordered", led("a"), led("b"))
+        world.assertEqual(world("needs_check", 0), [0])
+        world("served", 0, "a" * 8)
+        world.fail_at(0)
+        world.assertEqual([world("needs_check", at) for at in (0, 1)], [[0], [1]])
+        world("checked", 1, *led("b"))
+        world.assertEqual((world.home, world("order")), (0, [0, 1]))
+        world("judged", 1, verdict)
+        world.assertEqual((world.home, world("order")), (home, order))
+
+
+@scenario("Another cluster appears at an endpoint of a plain list")
+@only_for_http
+def replaced_endpoint(world):
+    for has_served in False, True:
+        world.begin("ordered", led("b"), led("a"))
+        if has_served:
+            world("served", 0, "a" * 8)
+        world.fail_at(0)
+        world("served", 1, "a" * 8)
+        world.probes(20)
+        world.is_at(1, "failed")
+        world.fail_at(1)
+        world("checked", 0, *led("b"))
+        world.assertEqual(world.home, 0 if has_served else 1)
+
+    world.begin("ordered", led("a"))
+    world("served", 0, "a" * 8)
+    world.add(0, led("b"))
+    world.assertEqual(world("needs_check", 1), [1])
+    world("remove", 0)
+    world("served", 1, "b" * 8)
+    world.assertEqual((world("order"), world("needs_check", 1)), ([1], [0]))
+
+
+@scenario("The cluster is restored at its own endpoints")
 def restore(world):
-    for old, rounds in (SILENT, 2), (leaderless("a"), 17), (led("b", 80), 2):
-        world.begin("nearest", led("a"), led("a"), led("b"))
-        world.answers[:2] = [old] * 2
-        world.assertEqual(world.rounds_until(2), rounds)
-        world.answers[:2] = [led("a")] * 2
-        world.probes(3)
-        world.assertEqual(world("order"), [2])
+    world.begin("nearest", led("a"), led("a"), led("b"))
+    world.answers[:2] = [led("b", 80)] * 2
+    world.assertEqual(world.rounds_until(2), 2)
+    world.answers[:2] = [led("a")] * 2
+    world.probes(3)
+    world.assertEqual(world("order"), [2])
 
     world.begin("nearest", led("a"), led("a"), led("b"))
     world.answers[:2] = [leaderless("a")] * 2
@@ -449,8 +503,8 @@ class Rules(unittest.TestCase):
         for language, words in programs("router_user").items():
             ask = started(self.enterContext(contextlib.ExitStack()), words)
             for name, rule in RULES.items():
-                if language == "c++" and rule is lazy:
-                    continue  # the C++ client uses the line protocol, whose replies do not identify lazy replicas
+                if language == "c++" and rule in ONLY_FOR_HTTP:
+                    continue
                 with self.subTest((name, language)):
                     rule(World(ask, language))
 

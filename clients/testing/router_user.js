@@ -25,6 +25,8 @@ const VERBS = {
   probed: (now, at, ...words) => router.probed(at, answerOf(...words), now),
   checked: (now, at, ...words) => router.checked(at, answerOf(...words), now),
   needs_check: (now, at) => [Number(router.needsCheck(at, now))],
+  served: (now, at, cluster) => router.served(at, cluster, now),
+  judged: (now, at, word) => router.judged(at, word === "successor", now),
   silent_after: (now) => [router.silentAfterMs(now)],
   settle: (now) => router.settle(now),
   agree: () => router.agree(),

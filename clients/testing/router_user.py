@@ -50,6 +50,8 @@ VERBS = {
     "probed": lambda now, at, *words: user.router.probed(at, answer_of(*words), now),
     "checked": lambda now, at, *words: user.router.checked(at, answer_of(*words), now),
     "needs_check": lambda now, at: [int(user.router.needs_check(at, now))],
+    "served": lambda now, at, cluster: user.router.served(at, cluster, now),
+    "judged": lambda now, at, word: user.router.judged(at, word == "successor", now),
     "silent_after": lambda now: [round(user.router.silent_after(now) * 1000)],
     "settle": lambda now: user.router.settle(now),
     "agree": lambda _: user.router.agree(),

@@ -10,6 +10,10 @@ Below, AT is an endpoint's number, and TRUTH is 0 or 1.
     probed AT ANSWER -> the ATs to close                              checked AT ANSWER
     failed AT broken|slow|error BEGAN_MS                              read AT MS WAITED_MS own|forwarded
 
+Python and JavaScript also know these verbs:
+
+    served AT CLUSTER            judged AT successor|unrelated
+
 An ANSWER is `ready|stale|unready|silent MS CLUSTER|-`, followed by any of `leader`, `replica` and `closed`.
 The following verbs drive Attempts. All calls use the same router, and a try counts as sent as soon as it begins.
 

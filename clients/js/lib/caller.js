@@ -9,7 +9,7 @@ const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, Unavailable, refu
 const { Dial } = require("./fallbacks.js");
 const { Findings } = require("./findings.js");
 const { parse } = require("./json.js");
-const { Routing } = require("./routing.js");
+const { FOREIGN, Routing } = require("./routing.js");
 const { Session, parseToken } = require("./session.js");
 const { Tries } = require("./tries.js");
 const { Trust } = require("./trust.js");
@@ -472,6 +472,10 @@ class Caller {
     if ("error" in result) return this.#assessBroken(endpoint, result, found);
     const { reply, problem } = understand(result, Boolean(request.writes));
     found.mayHaveEffect = problem?.effect !== "none";
+    if (reply?.token && !this.#routing.accepts(attempt.at, reply.token)) {
+      found.why = `${endpoint.name}: ${FOREIGN}`;
+      return "broken";
+    }
     if (reply) {
       if ("tidemark-lazy" in result.headers) {
         this.isLazy = true;

@@ -1,6 +1,6 @@
 "use strict";
-// Decides which cluster to use if a client's endpoints belong to different clusters. Only clients with the `route`
-// option "nearest" make this choice.
+// Keeps a client at one cluster, even if its endpoints belong to several. With the route "nearest", the endpoints vote.
+// With "ordered", the client keeps to the cluster that first serves it.
 
 const { sortedBy } = require("./evidence.js");
 
@@ -19,6 +19,8 @@ const FOUNDER_VOTES = 1_000_000;
  * @property {boolean} [hasLeader]
  * @property {boolean} [isNameless] the endpoint is ready but reports no cluster id, as a proxy may
  * @property {number} misses the number of consecutive unanswered probes
+ * @property {boolean} [isTrusted] the chosen cluster has answered here, so another that answers here later has taken
+ *   its place
  */
 
 class ClusterChoice {
@@ -32,6 +34,17 @@ class ClusterChoice {
   /** @type {Map<number, Voice>} */
   #voices = new Map();
   #leaderlessRounds = 0;
+  /**
+   * For each other cluster that was asked, whether it was restored or forced from the chosen one.
+   * @type {Map<string, boolean>}
+   */
+  #isSuccessor = new Map();
+  #isNearest;
+
+  /** @param {boolean} isNearest */
+  constructor(isNearest) {
+    this.#isNearest = isNearest;
+  }
 
   /** @param {number} at @param {number} rank */
   add(at, rank) {
@@ -40,7 +53,12 @@ class ClusterChoice {
 
   /** @param {number} at */
   remove(at) {
+    const { rank, isTrusted } = this.#voice(at);
     this.#voices.delete(at);
+    const sameName = [...this.#voices.values()].filter((voice) => voice.rank === rank);
+    if (isTrusted && !sameName.some((voice) => voice.isTrusted)) {
+      for (const voice of sameName) voice.isTrusted = true; // the host name has moved
+    }
     this.#decide();
   }
 
@@ -51,13 +69,62 @@ class ClusterChoice {
    * @param {number} at
    */
   found(at) {
-    if (!this.cluster) /** @type {Voice} */ (this.#voices.get(at)).votes = FOUNDER_VOTES;
+    if (!this.cluster) this.#voice(at).votes = FOUNDER_VOTES;
   }
 
   /** Returns the endpoint's cluster id if that id differs from the chosen cluster's. @param {number} at */
   foreign(at) {
     const cluster = this.#voices.get(at)?.cluster;
     return this.cluster && cluster !== this.cluster ? cluster : undefined;
+  }
+
+  /** Whether the endpoint has yet to say which cluster it belongs to. @param {number} at */
+  isUnknown(at) {
+    const voice = this.#voices.get(at);
+    return !(voice?.isTrusted || voice?.isNameless);
+  }
+
+  /**
+   * Whether `cluster` is the chosen one, and has answered at this endpoint.
+   * @param {number} at @param {string} cluster
+   */
+  isConfirmed(at, cluster) {
+    const voice = this.#voices.get(at);
+    return cluster === this.cluster && (!voice || Boolean(voice.isTrusted && voice.cluster === cluster));
+  }
+
+  /** Whether the endpoint has another cluster, which the client should ask if it is a successor. @param {number} at */
+  needsJudging(at) {
+    const other = this.foreign(at);
+    return other !== undefined && !this.#isSuccessor.has(other) && !this.#mayFollow(other) && this.#mayLeave();
+  }
+
+  /** Whether the endpoint has another cluster, which the client may follow. @param {number} at */
+  isReplacement(at) {
+    return this.#mayFollow(this.foreign(at));
+  }
+
+  /** @param {string} cluster @param {boolean} isSuccessor */
+  judged(cluster, isSuccessor) {
+    this.#isSuccessor.set(cluster, isSuccessor);
+    this.#decide();
+  }
+
+  /** @param {number} at @param {string} cluster */
+  served(at, cluster) {
+    this.#note(this.#voice(at), cluster);
+    this.reached(at);
+  }
+
+  /**
+   * Records that a call has got as far as this endpoint. With "ordered", only that changes the cluster.
+   * @param {number} at
+   */
+  reached(at) {
+    const { cluster } = this.#voice(at);
+    if (!this.#isNearest && cluster !== this.cluster && (!this.cluster || this.#mayFollow(cluster))) {
+      this.#adopt(cluster);
+    }
   }
 
   round() {
@@ -67,33 +134,70 @@ class ClusterChoice {
 
   /** @param {number} at @param {import("./evidence.js").Answer} answer */
   heard(at, { health, cluster, hasLeader }) {
-    const voice = /** @type {Voice} */ (this.#voices.get(at));
+    const voice = this.#voice(at);
     voice.isHeard = true;
     voice.isNameless = !cluster && health === "ready";
     voice.hasLeader = Boolean(cluster && hasLeader);
     // Only unanswered probes count as misses. An overloaded node may answer without a cluster id, but it is still up.
     voice.misses = health === "silent" ? voice.misses + 1 : 0;
-    if (cluster || voice.isNameless) voice.cluster = cluster;
+    if (cluster || (voice.isNameless && this.#isNearest)) this.#note(voice, cluster);
     if (this.isAgreed && voice.hasLeader && cluster === this.cluster) this.#leaderlessRounds = 0;
     else if (this.cluster || cluster || !this.isAgreed) this.#decide();
   }
 
-  #decide() {
+  /** @param {number} at */
+  #voice(at) {
+    return /** @type {Voice} */ (this.#voices.get(at));
+  }
+
+  /** @param {Voice} voice @param {string | undefined} cluster */
+  #note(voice, cluster) {
+    voice.cluster = cluster;
+    voice.isTrusted ||= cluster !== undefined && cluster === this.cluster;
+  }
+
+  /** @param {string | undefined} cluster */
+  #mayFollow(cluster) {
+    return cluster !== undefined && (this.#isSuccessor.get(cluster) ||
+      [...this.#voices.values()].some((voice) => voice.isTrusted && voice.cluster === cluster));
+  }
+
+  /** With "nearest", the client stays with its cluster until that is gone or has long had no leader. */
+  #mayLeave() {
     const voices = [...this.#voices.values()];
-    if (this.isAgreed && this.cluster) {
-      const isNamed = voices.some((voice) => voice.cluster === this.cluster && voice.misses < GONE_AFTER_PROBES);
-      if (isNamed && this.#leaderlessRounds <= LEADERLESS_ROUNDS) return;
-      for (const voice of voices) voice.votes = 1;
+    const isNamed = voices.some((voice) => voice.cluster === this.cluster && voice.misses < GONE_AFTER_PROBES);
+    return !this.#isNearest || !isNamed || this.#leaderlessRounds > LEADERLESS_ROUNDS;
+  }
+
+  /** @param {string | undefined} cluster */
+  #adopt(cluster) {
+    [this.cluster, this.#leaderlessRounds] = [cluster, 0];
+    this.#isSuccessor.clear();
+    for (const voice of this.#voices.values()) voice.isTrusted = cluster !== undefined && voice.cluster === cluster;
+  }
+
+  #decide() {
+    const isBound = this.cluster !== undefined && (this.isAgreed || !this.#isNearest);
+    if (this.#isNearest && (!isBound || this.#mayLeave())) this.#vote(isBound);
+    const voices = [...this.#voices.values()];
+    if (voices.every((voice) => voice.cluster && voice.cluster !== this.cluster)) {
+      this.#adopt(voices.find((voice) => isBound && voice.isTrusted)?.cluster);
     }
+  }
+
+  /** @param {boolean} isBound whether the client has a cluster, and may follow only one that replaces it */
+  #vote(isBound) {
+    const voices = [...this.#voices.values()];
+    if (isBound) for (const voice of voices) voice.votes = 1;
     /** @param {(voice: Voice) => unknown} counts */
     const votesOf = (counts) => voices.filter(counts).reduce((sum, voice) => sum + voice.votes, 0);
     /** @param {string | undefined} cluster */
     const votesFor = (cluster) => votesOf((voice) => voice.hasLeader && voice.cluster === cluster);
     // Sort by position in the endpoint list, so that all clients with the same list break a tie in the same way.
-    const led = sortedBy(voices.filter((voice) => voice.hasLeader), ({ rank, cluster = "" }) => [rank, cluster]);
+    const led = sortedBy(voices.filter((voice) => voice.hasLeader && (!isBound || this.#mayFollow(voice.cluster))),
+      ({ rank, cluster = "" }) => [rank, cluster]);
     const [first, second] = sortedBy(new Set(led.map((voice) => voice.cluster)), (cluster) => [-votesFor(cluster)]);
-    if (first && first !== this.cluster) [this.cluster, this.#leaderlessRounds] = [first, 0];
-    if (voices.every((voice) => voice.cluster && voice.cluster !== this.cluster)) this.cluster = undefined;
+    if (first && first !== this.cluster) this.#adopt(first);
     const open = votesOf((voice) => !voice.isHeard);
     this.isAgreed ||= !open || votesFor(first) + votesOf((voice) => voice.isNameless) > votesFor(second) + open;
   }

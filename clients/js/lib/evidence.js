@@ -42,6 +42,8 @@ class Evidence {
   isStale = false;
   isReplica = false;
   answeredAt = -Infinity;
+  /** When a call last asked which cluster the endpoint belongs to. */
+  checkedAt = -Infinity;
   /** When a probe or a try last went unanswered. An answered probe resets this to -Infinity. */
   silentAt = -Infinity;
   forwardsUntil = -Infinity;

@@ -322,4 +322,6 @@ class Reads {
   }
 }
 
-module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, numberOf, targetOf, text };
+module.exports = {
+  POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, numberOf, targetOf, text,
+};

@@ -38,7 +38,7 @@ class Router {
   #all = new Map();
   #nextId = 0;
   #plan;
-  #clusters = new ClusterChoice();
+  #clusters;
   #movedAt = -Infinity;
   #drawAt = Infinity;
   #isLazy = false;
@@ -76,6 +76,7 @@ class Router {
     this.#isNearest = isNearest;
     this.#random = random;
     this.#plan = new ProbePlan(isNearest);
+    this.#clusters = new ClusterChoice(isNearest);
     /** Whether the client has made its initial choice of endpoint. Until then, calls wait for probes. */
     this.isSettled = !isNearest;
     for (let rank = 0; rank < count; ++rank) this.add(rank);
@@ -86,9 +87,13 @@ class Router {
     return !this.#probesAll || this.#clusters.isAgreed;
   }
 
-  /** Whether the client has chosen a cluster, and avoids the endpoints of other clusters. */
+  /** Whether the probes have chosen a cluster. */
   get hasCluster() {
     return this.#probesAll && this.#clusters.cluster !== undefined;
+  }
+
+  get cluster() {
+    return this.#clusters.cluster;
   }
 
   get #probesAll() {
@@ -162,7 +167,7 @@ class Router {
       const isUsable = one.isUsable(now);
       const distance = !this.#isNearest ? one.rank : isUsable ? one.best : one.unloaded;
       return [one.at !== this.home, !isUsable, distance];
-    }).map(({ at }) => at);
+    }).concat([...this.#all.values()].filter((one) => this.#isLastResort(one, now))).map(({ at }) => at);
   }
 
   /**
@@ -170,6 +175,8 @@ class Router {
    * @param {number} at @param {number} now
    */
   needsCheck(at, now) {
+    if (this.foreign(at)) return true;
+    if (!this.#isNearest) return this.cluster !== undefined && this.#clusters.isUnknown(at);
     if (!this.hasCluster) return false;
     const answeredAt = this.#all.get(at)?.answeredAt ?? -Infinity;
     return answeredAt + TRUST_ANSWER_MS <= (at === this.home ? this.#movedAt : now);
@@ -179,8 +186,42 @@ class Router {
   checked(at, answer, now) {
     const one = this.#all.get(at);
     if (!one) return;
-    one.answeredAt = now;
-    this.#hear(at, answer, now);
+    one.answeredAt = one.checkedAt = now;
+    this.#clusters.heard(at, answer);
+    if (this.foreign(at)) this.#clusters.reached(at);
+    this.#keepToCluster(now);
+  }
+
+  /**
+   * Whether to ask the endpoint if its cluster is a successor of the client's, and to pass that to `judged`.
+   * @param {number} at
+   */
+  needsJudging(at) {
+    return this.#clusters.needsJudging(at);
+  }
+
+  /** @param {number} at @param {boolean} isSuccessor @param {number} now */
+  judged(at, isSuccessor, now) {
+    const other = this.foreign(at);
+    if (!other) return;
+    this.#clusters.judged(other, isSuccessor);
+    this.#clusters.reached(at);
+    this.#keepToCluster(now);
+  }
+
+  /** Whether a reply of `cluster` there is no news for `served`. @param {number} at @param {string} cluster */
+  isExpected(at, cluster) {
+    return this.#isNearest || this.#clusters.isConfirmed(at, cluster);
+  }
+
+  /**
+   * Records the cluster in a reply's session token, from which "ordered" learns it without a probe.
+   * @param {number} at @param {string} cluster @param {number} now
+   */
+  served(at, cluster, now) {
+    if (!this.#all.has(at)) return;
+    this.#clusters.served(at, cluster);
+    this.#keepToCluster(now);
   }
 
   /**
@@ -214,12 +255,14 @@ class Router {
     // ignore the result if the client now uses this endpoint or an endpoint that is listed earlier.
     if (!one || (!this.#isNearest && one.rank >= this.#home.rank)) return [at];
     one.probed(answer, now);
+    const hasQueue = at === this.home && one.isReady && answer.ms > one.unloaded + LONG_QUEUE_MS;
+    if (this.#isNearest && hasQueue) this.foundQueue(now);
+    this.#clusters.heard(at, answer);
+    this.#keepToCluster(now);
     if (this.#isNearest) {
-      if (at === this.home && one.isReady && answer.ms > one.unloaded + LONG_QUEUE_MS) this.foundQueue(now);
-      this.#hear(at, answer, now);
       if (this.isSettled && this.#isFree(now)) this.#compare(one, now);
       if (answer.health === "ready" && !answer.isClosed && this.#plan.isSteady(one)) return [];
-    } else if (one.isUsable(now)) {
+    } else if (this.#isUsable(one, now)) {
       this.#move(one, "returned", now);
       // The client has failed back to this endpoint, and now probes only the endpoints listed before it. Mark this
       // endpoint and those listed after it as ready, because no probe will clear their earlier failures.
@@ -439,10 +482,19 @@ class Router {
     this.#leftSilenceAt = now;
   }
 
-  /** @param {number} at @param {Answer} answer @param {number} now */
-  #hear(at, answer, now) {
-    this.#clusters.heard(at, answer);
+  /** @param {number} now */
+  #keepToCluster(now) {
     if (this.foreign(this.home)) this.#leave(now);
+  }
+
+  /**
+   * Whether a call should check an endpoint of another cluster, once those of the client's own have failed.
+   * @param {Evidence} one @param {number} now
+   */
+  #isLastResort({ at, checkedAt }, now) {
+    if (this.#isNearest || !this.foreign(at)) return this.needsJudging(at);
+    // "ordered" may not probe this endpoint, so only a check can notice that its cluster has changed.
+    return now >= checkedAt + TRUST_ANSWER_MS || this.needsJudging(at) || this.#clusters.isReplacement(at);
   }
 
   /** @param {number} now */

@@ -11,10 +11,13 @@ const { Router } = require("./router.js");
  * @typedef {import("./endpoint.js").Endpoint} Endpoint
  * @typedef {import("./evidence.js").Answer} Answer
  * @typedef {import("./connection.js").Response} Response
+ * @typedef {import("./connection.js").Broken} Broken
+ * @typedef {Response | Broken} Result
  * @typedef {{signal?: AbortSignal, inBackground?: boolean}} Waiter
  */
 
 const PROBE = { method: "GET", target: "/readyz", inBackground: true, isProbe: true };
+const FOREIGN = "it is not of this client's cluster";
 const MAX_FIRST_WAIT_MS = 1000;
 const MAX_LOOKUP_WAIT_MS = 250;
 const LOOKUP_TURNS_MS = 60;
@@ -29,6 +32,13 @@ function answerOf({ status, headers }, isNearest, ms) {
     health, ms, cluster: headers["tidemark-cluster"]?.match(/^[0-9a-f]+$/)?.[0],
     hasLeader: Boolean(headers["tidemark-leader"]) && health !== "stale", isReplica: "tidemark-replica" in headers,
   };
+}
+
+/** Returns a node's verdict on a read's session token, or undefined if there is none. @param {Result} result */
+function verdictIn(result) {
+  if ("error" in result) return undefined;
+  if (result.status < 300 || result.status === 404) return result.headers["tidemark-session"] && "accepted";
+  return /"reason":\s*"(token_\w+)"/.exec(result.body)?.[1];
 }
 
 class Routing {
@@ -187,13 +197,38 @@ class Routing {
   }
 
   /**
-   * Records the endpoint's answer to /readyz. Returns whether the request may now be sent to that endpoint.
-   * @param {number} at @param {Response} response
+   * Asks the endpoint which cluster it belongs to. Returns an error unless a request may be sent there.
+   * @param {number} at @param {(target: string, headers: Record<string, string>) => Promise<Result>} get
+   * @param {Record<string, string>} access @returns {Promise<Broken | undefined>}
    */
-  checked(at, response) {
-    this.change((now) => this.router.checked(at, answerOf(response, true, Infinity), now));
+  async check(at, get, access) {
+    const result = await get("/readyz", {});
+    if ("error" in result) return { ...result, sent: false };
+    const { router } = this;
+    this.change((now) => router.checked(at, answerOf(result, true, Infinity), now));
+    if (router.needsJudging(at)) {
+      // Only a cluster that was restored or forced from the client's cluster knows that cluster's tokens.
+      const [own, other] = [router.cluster, router.foreign(at)];
+      const verdict = verdictIn(await get("/v1/key?key=", { ...access, "Tidemark-Session": `${own}:1:1:00000000` }));
+      if (verdict && own === router.cluster && other === router.foreign(at)) {
+        this.change((now) => router.judged(at, verdict !== "token_other_cluster", now));
+      }
+    }
     this.#notify();
-    return this.endpoints.has(at) && !this.router.foreign(at);
+    if (this.endpoints.has(at) && !router.foreign(at)) return undefined;
+    return { error: new Error(FOREIGN), sent: false, wasKept: false, timedOut: false, untrusted: false };
+  }
+
+  /**
+   * Whether a reply with this session token comes from the client's cluster.
+   * @param {number} at @param {import("./session.js").Token} token
+   */
+  accepts(at, { text }) {
+    const cluster = text.slice(0, 8);
+    if (this.router.isExpected(at, cluster)) return true;
+    this.change((now) => this.router.served(at, cluster, now));
+    this.#notify();
+    return !this.router.foreign(at);
   }
 
   /**
@@ -321,4 +356,4 @@ class Routing {
   }
 }
 
-module.exports = { Routing };
+module.exports = { FOREIGN, Routing };

@@ -314,11 +314,15 @@ class Tries {
     const check = { onTimeout: one.onTimeout, dial: one.dial };
     one.cancel = () => (check.cancel?.(), false);
     const [{ signal, inBackground }, { turn }] = [request, one.endpoint.resolver.fallbacks];
+    const { Authorization } = headers;
+    /** @param {string} target @param {Record<string, string>} own */
+    const get = (target, own) => {
+      if (!this.open.includes(one) || signal?.aborted) throw new Error("the call has ended");
+      return one.endpoint.exchange({ method: "GET", target, signal, inBackground }, own, overdueMs, check);
+    };
     try {
-      const result = await one.endpoint.exchange({ method: "GET", target: "/readyz", signal, inBackground }, {},
-        overdueMs, check);
-      if ("error" in result) return { ...result, sent: false };
-      if (!this.#routing.checked(one.attempt.at, result)) throw new Error("it is not of this client's cluster");
+      const failure = await this.#routing.check(one.attempt.at, get, Authorization ? { Authorization } : {});
+      if (failure) return failure;
       one.endpoint.checkedTurn = turn;
       if (!this.open.includes(one) || signal?.aborted) throw new Error("the call has ended");
       return one.endpoint.exchange(request, headers, overdueMs, one);

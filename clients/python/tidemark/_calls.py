@@ -31,7 +31,7 @@ from ._errors import (
 from ._fallbacks import Dial
 from ._http import Broken, Endpoint
 from ._messages import MISSING, Reply, Request, parse_response
-from ._routing import Route, Routing
+from ._routing import FOREIGN, Route, Routing
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps, Task, Wait, may_start_threads, run
 from ._tries import Tries, Try
@@ -423,7 +423,7 @@ class Caller:
             # address of the other IP family, or after a node has rejected our client id (`reopens`).
             is_doubtful = request.reopens or is_fallback or endpoint.checked_turn != endpoint.resolver.fallbacks.turn
             if routing.router.needs_check(at, now) or (is_doubtful and routing.router.has_cluster):
-                exchange = routing.check(at, endpoint, dial, deadline, exchange)
+                exchange = routing.check(at, endpoint, dial, deadline, self._access.header, exchange)
             attempt = tries.attempts.begin(at, now)
             return Try(attempt, endpoint, permits, was_lazy, dial, is_fallback, Task(exchange))
         except BaseException:
@@ -434,7 +434,7 @@ class Caller:
     def _conclude(self, request: Request, headers: dict[str, str], ended: Try, tries: Tries, found: _Findings,
                   routing: Routing, now: float) -> Reply | None:
         """Reports a finished try to `Attempts` and the router. Returns the reply if the try has succeeded."""
-        reply, may_have_effect = self._assess(request, headers, ended, found)
+        reply, may_have_effect = self._assess(request, headers, ended, found, routing)
         if not isinstance(reply, Reply):
             is_strange = not found.problem or found.problem.get("reason") in _UNUSABLE_ID
             if reply == "denied" or (reply == "refused" and is_strange):
@@ -456,8 +456,8 @@ class Caller:
             routing.sample(attempt.at, attempt.began, reply.headers)
         return reply
 
-    def _assess(self, request: Request, headers: dict[str, str], ended: Try,
-                found: _Findings) -> tuple[Reply | Outcome, bool]:
+    def _assess(self, request: Request, headers: dict[str, str], ended: Try, found: _Findings,
+                routing: Routing) -> tuple[Reply | Outcome, bool]:
         """Classifies a finished try, and records any error in `found`.
 
         Returns a pair: the reply or the kind of failure, and whether the try may have had an effect.
@@ -468,9 +468,12 @@ class Caller:
         answer = parse_response(result, request.writes)
         may_have_effect = not isinstance(answer, dict) or answer["effect"] != "none"
         if isinstance(answer, Reply):
+            if answer.token and not routing.accepts(ended.attempt.at, answer.token):
+                found.why, found.problem = f"{endpoint.name}: {FOREIGN}", None
+                return "broken", True
             if "tidemark-lazy" in answer.headers.lower and answer.headers.get("tidemark-lazy"):
                 self.is_lazy = True
-                self._routing.get().router.found_lazy(ended.attempt.at)
+                routing.router.found_lazy(ended.attempt.at)
                 if request.has_soft_bound and not ended.was_lazy:
                     return "again", True
             return answer, True

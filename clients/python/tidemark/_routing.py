@@ -11,10 +11,13 @@ from typing import NamedTuple
 from ._evidence import MARGIN
 from ._fallbacks import Address, Dial
 from ._http import Broken, Endpoint, Headers, Response
+from ._messages import Reply, parse_response
 from ._probe import Probe, answer_of
 from ._router import Reason, Router
+from ._session import Token
 from ._steps import Pause, Steps, Task, Wait, any_of
 
+FOREIGN = "it is not of this client's cluster"
 _MAX_FIRST_WAIT = 1
 _MAX_LOOKUP_WAIT = 0.25
 _log = logging.getLogger("tidemark")
@@ -157,7 +160,7 @@ class Routing:
         with self.changing() as router:
             router.sampled(at, now - began, waited, is_forwarded, now)
 
-    def check(self, at: int, endpoint: Endpoint, dial: Dial, deadline: float,
+    def check(self, at: int, endpoint: Endpoint, dial: Dial, deadline: float, access: dict[str, str],
               exchange: Steps[Response | Broken]) -> Steps[Response | Broken]:
         """Asks /readyz which cluster the endpoint belongs to, and then sends the request `exchange`.
 
@@ -169,12 +172,35 @@ class Routing:
             return result._replace(sent=False)
         with self.changing() as router:
             router.checked(at, answer_of(result, True), self.clock())
-            is_usable = at in self.endpoints and not router.foreign(at)
+            needs_judging = router.needs_judging(at)
+        if needs_judging:
+            yield from self._judge(at, endpoint, dial, deadline, access)
         self._warn()
-        if not is_usable:
-            return Broken(ConnectionError("it is not of this client's cluster"), sent=False, was_kept=False)
+        if at not in self.endpoints or router.foreign(at):
+            return Broken(ConnectionError(FOREIGN), sent=False, was_kept=False)
         endpoint.checked_turn = turn
         return (yield from exchange)
+
+    def _judge(self, at: int, endpoint: Endpoint, dial: Dial, deadline: float, access: dict[str, str]) -> Steps[None]:
+        """Asks whether the endpoint's cluster is a successor of the client's. Only a successor knows its tokens."""
+        asked = self.router.cluster, self.router.foreign(at)
+        headers = access | {"Tidemark-Session": f"{asked[0]}:1:1:00000000"}
+        result = yield from endpoint.exchange("GET", "/v1/key?key=", headers, None, deadline, dial)
+        answer = parse_response(result, False) if isinstance(result, Response) else None
+        reason = answer.get("reason") if isinstance(answer, dict) else None
+        if isinstance(answer, Reply) or str(reason).startswith("token_"):
+            with self.changing() as router:
+                if asked == (router.cluster, router.foreign(at)):
+                    router.judged(at, reason != "token_other_cluster", self.clock())
+
+    def accepts(self, at: int, token: Token) -> bool:
+        """Returns whether a reply with this session token comes from the client's cluster."""
+        if self.router.is_expected(at, cluster := token.text[:8]):
+            return True
+        with self.changing() as router:
+            router.served(at, cluster, self.clock())
+        self._warn()
+        return not router.foreign(at)
 
     def prepare(self, writes: bool, patience: float, deadline: float) -> Steps[None]:
         """Waits for the DNS lookups and first probes that are needed to choose an endpoint."""
