@@ -145,6 +145,11 @@ class Silence {
     this.end(now);
     return true;
   }
+
+  /** @param {number} patienceMs */
+  isSuspicious(patienceMs) {
+    return this.#ms >= patienceMs / 4;
+  }
 }
 
 module.exports = { Backoff, Evidence, MARGIN_MS, STALE_HANDICAP_MS, Silence, sortedBy };

@@ -21,7 +21,7 @@ const [FIRST_CHANCE, CHANCE_GROWTH, SHRUNK] = [0.04, 1.5, 0.9];
 const [LONG_QUEUE_MS, OVERLOAD_MS] = [500, 30_000];
 const HEDGE_EVERY_MS = 5000;
 const [SILENT_AFTER_MS, SILENT_IN_OVERLOAD_MS] = [1500, 10_000];
-const TRUST_ANSWER_MS = 10_000;
+const [TRUST_ANSWER_MS, SUSPECT_MS] = [10_000, 10_000];
 const [REMEMBER_DENIAL_MS, SKIP_SILENT_MS] = [30_000, 5000];
 
 class Router {
@@ -40,6 +40,8 @@ class Router {
   #plan;
   #clusters;
   #movedAt = -Infinity;
+  /** Until this time, "ordered" probes all endpoints. */
+  #suspectsUntil = -Infinity;
   #drawAt = Infinity;
   #isLazy = false;
   #hedgeAt = -Infinity;
@@ -230,7 +232,7 @@ class Router {
    */
   due(now) {
     if (now < this.probesAt) return [];
-    const candidates = [...this.#all.values()].filter((one) => this.#probesAll || one.rank < this.#home.rank);
+    const candidates = [...this.#all.values()].filter((one) => this.#isProbed(one, now));
     this.probesAt = candidates.length ? now + PROBE_EVERY_MS : Infinity;
     if (this.#probesAll) {
       this.#clusters.round();
@@ -252,8 +254,8 @@ class Router {
   probed(at, answer, now) {
     const one = this.#all.get(at);
     // Ignore the result if the endpoint was removed while the probe was in flight. With the route "ordered", also
-    // ignore the result if the client now uses this endpoint or an endpoint that is listed earlier.
-    if (!one || (!this.#isNearest && one.rank >= this.#home.rank)) return [at];
+    // ignore the result if the client no longer probes this endpoint.
+    if (!one || !(this.#isNearest || this.#isProbed(one, now))) return [at];
     one.probed(answer, now);
     const hasQueue = at === this.home && one.isReady && answer.ms > one.unloaded + LONG_QUEUE_MS;
     if (this.#isNearest && hasQueue) this.foundQueue(now);
@@ -262,7 +264,7 @@ class Router {
     if (this.#isNearest) {
       if (this.isSettled && this.#isFree(now)) this.#compare(one, now);
       if (answer.health === "ready" && !answer.isClosed && this.#plan.isSteady(one)) return [];
-    } else if (this.#isUsable(one, now)) {
+    } else if (one.rank < this.#home.rank && this.#isUsable(one, now)) {
       this.#move(one, "returned", now);
       // The client has failed back to this endpoint, and now probes only the endpoints listed before it. Mark this
       // endpoint and those listed after it as ready, because no probe will clear their earlier failures.
@@ -295,23 +297,45 @@ class Router {
   failed(at, began, how, now) {
     const one = this.#all.get(at);
     if (!one || (at === this.home && began < this.#movedAt)) return;
-    if (at === this.home && one.isReady && now >= one.failing.until) one.failing.begin(now);
-    Object.assign(one, { older: Infinity, newer: Infinity, isProbed: true, lags: false });
-    if (how !== "error") [one.silentAt, one.answeredAt] = [now, -Infinity];
+    this.#markFailed(one, how, now);
     if (at !== this.home) return;
     this.#choose("failed", this.#usable(now), now);
     if (how === "slow" && at !== this.home) this.#leftSilence(now);
   }
 
+  /** Records that aborted calls have waited for a while, and starts the probes for `hung`. @param {number} now */
+  suspect(now) {
+    if (this.#isNearest || this.#all.size === 1) return;
+    this.probesAt = Math.min(this.probesAt, now + (now < this.#suspectsUntil ? PROBE_EVERY_MS : 0));
+    this.#suspectsUntil = now + SUSPECT_MS;
+  }
+
   /**
    * Records that aborted calls have waited too long at this endpoint. Such calls end before they try another endpoint,
-   * and "ordered" does not probe later endpoints. So the client switches even if all other endpoints have failed too.
+   * so the client must move for them. It prefers an endpoint that is ready, then one that answers but is not ready, and
+   * then a silent one.
    * @param {number} at @param {number} began @param {number} now
    */
   hung(at, began, now) {
-    this.failed(at, began, "slow", now);
-    if (at !== this.home || began < this.#movedAt || this.#isNearest) return;
-    this.#move(this.#own().reduce((best, one) => (one.silentAt < best.silentAt ? one : best)), "failed", now);
+    const one = this.#all.get(at);
+    if (!one || (at === this.home && began < this.#movedAt)) return;
+    const answering = this.#own().filter(({ answeredAt }) => now < answeredAt + PROBE_EVERY_MS + SILENT_AFTER_MS);
+    const ready = answering.filter((other) => other !== one && other.isUsable(now));
+    // No node can serve these calls, but this one may serve others, such as reads with stale-if-error.
+    if (answering.includes(one) && !ready.length) return;
+    this.#markFailed(one, "slow", now);
+    if (at !== this.home) return;
+    const usable = this.#usable(now);
+    if (ready.length || (this.#isNearest && usable.length)) {
+      this.#choose("failed", ready.length ? ready : usable, now);
+      this.#leftSilence(now);
+    } else if (answering.length) {
+      this.#move(this.#closest(answering), "failed", now);
+    } else if (usable.length) {
+      this.#choose("failed", usable, now);
+    } else if (!this.#isNearest) { // with "nearest", overloaded clients would all move from node to node
+      this.#move(this.#own().reduce((best, other) => (other.silentAt < best.silentAt ? other : best)), "failed", now);
+    }
   }
 
   /**
@@ -482,6 +506,23 @@ class Router {
     this.#leftSilenceAt = now;
   }
 
+  /** @param {Evidence} one @param {"broken" | "slow" | "error"} how @param {number} now */
+  #markFailed(one, how, now) {
+    if (one.at === this.home && one.isReady && now >= one.failing.until) one.failing.begin(now);
+    Object.assign(one, { older: Infinity, newer: Infinity, isProbed: true, lags: false });
+    if (how !== "error") [one.silentAt, one.answeredAt] = [now, -Infinity];
+  }
+
+  /** @param {Evidence} one @param {number} now */
+  #isProbed(one, now) {
+    return this.#probesAll || now < this.#suspectsUntil || one.rank < this.#home.rank;
+  }
+
+  /** @param {Evidence[]} among */
+  #closest(among) {
+    return sortedBy(among, (one) => [this.#isNearest ? one.unloaded : one.rank])[0];
+  }
+
   /** @param {number} now */
   #keepToCluster(now) {
     if (this.foreign(this.home)) this.#leave(now);
@@ -544,7 +585,7 @@ class Router {
   #leave(now) {
     const usable = this.#usable(now);
     if (usable.length) this.#choose("unready", usable, now);
-    else this.#move(sortedBy(this.#own(), (one) => [this.#isNearest ? one.unloaded : one.rank])[0], "unready", now);
+    else this.#move(this.#closest(this.#own()), "unready", now);
   }
 
   /**

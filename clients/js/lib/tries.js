@@ -240,7 +240,10 @@ class Tries {
   noteAbort(patienceMs) {
     for (const one of [...this.open].reverse()) {
       const { endpoint, attempt: { at, began } } = one;
-      if (!this.#silenceOf(endpoint).add(began, patienceMs, performance.now())) continue;
+      const silence = this.#silenceOf(endpoint);
+      const isHung = silence.add(began, patienceMs, performance.now());
+      if (isHung || silence.isSuspicious(patienceMs)) this.#routing.change((now) => this.#routing.router.suspect(now));
+      if (!isHung) continue;
       this.#routing.change((now) => this.#routing.router.hung(at, began, now));
       this.#fallBack(one);
       this.#renew([at]);

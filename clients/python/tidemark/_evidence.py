@@ -110,6 +110,9 @@ class Silence:
     def end(self, now: float) -> None:
         self._seconds, self._counted_until = 0, now
 
+    def is_suspicious(self, patience: float) -> bool:
+        return self._seconds >= patience / 4
+
     def add(self, began: float, patience: float, now: float) -> bool:
         """Returns whether the endpoint counts as hung. Concurrent tries count once, and one try is never enough."""
         self._seconds += min(now - max(began, self._counted_until), patience / 2)

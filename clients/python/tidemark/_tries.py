@@ -229,8 +229,12 @@ class Tries:
         routing, now = self._routing, self._routing.clock()
         for one in reversed(self.open):
             at, began = one.attempt.at, one.attempt.began
+            silence = one.endpoint.silences[self.attempts.kind != "read"]
             with routing.changing() as router:
-                if is_hung := one.endpoint.silences[self.attempts.kind != "read"].add(began, patience, now):
+                is_hung = silence.add(began, patience, now)
+                if is_hung or silence.is_suspicious(patience):
+                    router.suspect(now)
+                if is_hung:
                     router.hung(at, began, now)
             if is_hung:
                 routing.fall_back(one.endpoint, began)
