@@ -723,10 +723,10 @@ func Middleware(next http.Handler, secret string, olderSecrets ...string) http.H
 	if secret == "" {
 		panic("tidemark: the cookie needs a secret, which is the same on all web servers")
 	}
-	secrets := append([]string{secret}, olderSecrets...)
+	secrets, recent := append([]string{secret}, olderSecrets...), new(bursts)
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		session := sessionOf(request, secrets)
-		r := &response{ResponseWriter: w, request: request, session: session, secret: secret}
+		r := &response{ResponseWriter: w, request: request, session: session, secret: secret, bursts: recent}
 		r.body = bufio.NewWriter(writerFunc(r.send))
 		// Set the cookies even if the handler panics, so that an outer handler's error page carries them.
 		defer r.setCookies()
@@ -752,7 +752,53 @@ func sessionOf(request *http.Request, secrets []string) *Session {
 	if _, err := request.Cookie("tidemark_pending"); err == nil {
 		session.doubts++
 	}
+	for _, marker := range markersOf(request) {
+		if marker > session.index() {
+			session.doubts++
+		}
+	}
 	return session
+}
+
+// A browser keeps the cookie of the response that arrives last, which may be the older of two writes. So each write
+// also sets a marker, a cookie with the write's index in its name. A marker above the token makes reads linearizable.
+const markerPrefix = "tidemark_w"
+
+func markersOf(request *http.Request) (indexes []uint64) {
+	for _, cookie := range request.Cookies() {
+		index, err := strconv.ParseUint(strings.TrimPrefix(cookie.Name, markerPrefix), 10, 64)
+		if err == nil && strings.HasPrefix(cookie.Name, markerPrefix) && cookie.Value == "1" {
+			indexes = append(indexes, index)
+		}
+	}
+	return indexes
+}
+
+// index returns the highest index of the session's tokens.
+func (s *Session) index() uint64 {
+	if tokens, _ := s.state(); len(tokens) > 0 {
+		return tokens[len(tokens)-1].index
+	}
+	return 0
+}
+
+// bursts counts recent writes by the cookies of their requests. The markers of overlapping requests pile up, and a
+// browser with too many cookies drops the login's.
+type bursts struct {
+	mu     sync.Mutex
+	counts map[string]int
+	endAt  time.Time
+}
+
+func (b *bursts) isLong(header string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if time.Now().After(b.endAt) || len(b.counts) >= 1024 {
+		b.counts, b.endAt = map[string]int{}, time.Now().Add(10*time.Second)
+	}
+	b.counts[header]++
+	// Requests without cookies may be of many users.
+	return b.counts[header] > 16 && header != "" || b.counts[header] > 64
 }
 
 // response holds back the headers and the first 4 KiB of the body, so that the cookie can still be set if the handler
@@ -762,6 +808,7 @@ type response struct {
 	request                           *http.Request
 	session                           *Session
 	secret                            string
+	bursts                            *bursts
 	body                              *bufio.Writer
 	status                            int
 	isFinished, isPending, hasCookies bool
@@ -833,13 +880,26 @@ func (r *response) setCookies() bool {
 	// that write cannot reach the cookie. So set the cookie tidemark_pending for 30 s. While the browser sends that
 	// cookie, the first read of each request is linearizable.
 	r.isPending = !r.isFinished && r.request.Method != http.MethodGet && r.request.Method != http.MethodHead
-	if r.isPending {
-		set("tidemark_pending", "1", 30)
-	}
+	needsPending := r.isPending
 	// Set the session cookie only after a write or ErrLost. If reads set it too, a slow page view could overwrite the
 	// cookie of a later write with an older token.
 	if r.session.swapChanged(false) {
-		set("tidemark", r.session.Sign(r.secret), 365*86400)
+		r.includeForwarded()
+		value, index := r.session.Sign(r.secret), r.session.index()
+		set("tidemark", value, 365*86400)
+		if value == "none" {
+			index = 1e16 + uint64(time.Now().UnixNano())%1e16 // unique, and above every log index
+		}
+		if r.bursts.isLong(strings.Join(r.request.Header.Values("Cookie"), "; ")) {
+			needsPending = true
+		} else {
+			set(fmt.Sprint(markerPrefix, index), "1", 300)
+		}
+		for i, covered := range markersOf(r.request) {
+			if covered != index && i < 16 { // the limit keeps the headers within a proxy's buffer
+				set(fmt.Sprint(markerPrefix, covered), "", -1)
+			}
+		}
 		// Forbid caching, or a shared cache would hand the cookie to other users. CDN-specific headers would override
 		// Cache-Control, so remove them.
 		for name := range r.Header() {
@@ -849,5 +909,26 @@ func (r *response) setCookies() bool {
 		}
 		r.Header().Set("Cache-Control", "private, no-store")
 	}
+	if needsPending {
+		set("tidemark_pending", "1", 30)
+	}
 	return true
+}
+
+// includeForwarded adds the token of a cookie that the response forwards from another service, since ours replaces it.
+func (r *response) includeForwarded() {
+	for _, cookie := range (&http.Response{Header: r.Header()}).Cookies() {
+		if cookie.Name != "tidemark" {
+			continue
+		}
+		theirs := Verify(cookie.Value, r.secret).tokens
+		r.session.mu.Lock()
+		for _, got := range theirs {
+			r.session.add(got, nil)
+		}
+		if len(theirs) == 0 {
+			r.session.doubts++
+		}
+		r.session.mu.Unlock()
+	}
 }

@@ -334,7 +334,7 @@ func TestAWriteAfterWriteHeaderStillSetsTheSessionCookie(t *testing.T) {
 		fmt.Fprint(w, "made")
 		must(db.Put(r.Context(), t.Name(), "new", 0))
 	})
-	equal(t, []any{response.StatusCode, body, len(cookies)}, []any{201, "made", 1})
+	equal(t, []any{response.StatusCode, body, len(cookies)}, []any{201, "made", 2})
 	equal(t, response.Header.Get("Cache-Control")+response.Header.Get("CDN-Cache-Control"), "private, no-store")
 	_, body, cookies = visit("GET", "tidemark="+cookies["tidemark"], func(w http.ResponseWriter, r *http.Request) {
 		value := ""

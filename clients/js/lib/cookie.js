@@ -1,18 +1,28 @@
 "use strict";
 // The signed cookie that carries a user's session token. The Python package has the same format.
 
+const { randomInt } = require("node:crypto");
 const { unescape } = require("node:querystring");
 const { noOthers, numberOf } = require("./reads.js");
 const { Session } = require("./session.js");
 const { secretsOf, signToken, verifyToken } = require("./signing.js");
 
-// The cookie value for a user who has written but has no session token. It is used with `assumeNew` or after
-// `Session.include`, because deleting the cookie could make that user look like a new visitor.
+// The cookie value for a user who has written but has no session token. Deleting the cookie could make that
+// user look like a new visitor.
 const NO_TOKEN = "none";
 const NO_TOKEN_MS = 3_600_000; // a NO_TOKEN cookie's lifetime without `assumeNew`, when only mirrors need it
 // The lifetime of the "_pending" cookie, which says that an earlier request may still write. That cookie needs no
 // signature, because it only makes reads linearizable.
 const PENDING_MS = 30_000;
+// A browser keeps the cookie of the response that arrives last, which may be the older of two writes. So each write
+// also sets a marker, a cookie with the write's index in its name. A marker above the token makes reads linearizable,
+// so it needs no signature either.
+const MARKER_MS = 300_000;
+const UNKNOWN_INDEX = 10n ** 16n; // above every log index
+// Markers of overlapping requests pile up, and a browser with too many cookies drops the login's. So after this many
+// writes whose requests had the same cookies, "_pending" stands in. Requests without cookies may be of many users.
+const [MAX_BURST, MAX_BURST_WITHOUT_COOKIES, BURST_MS, MAX_BURSTS] = [16, 64, 10_000, 1024];
+const MAX_REMOVED_MARKERS = 16; // keeps a response's headers within a proxy's buffer
 const MAX_VERIFIED = 1024;
 // The default names of the login cookies of common frameworks and libraries.
 const LOGIN_COOKIES = [
@@ -27,7 +37,10 @@ const LOGIN_COOKIES = [
 const valuesIn = (header, name) => header.split(";").map((pair) => pair.trim())
   .filter((pair) => pair.startsWith(`${name}=`)).map((pair) => unescape(pair.slice(name.length + 1)));
 
-/** Returns the value for Set-Cookie. @param {ReturnType<Cookie["fieldsOf"]>} fields */
+/** @param {Session} session */
+const indexOf = (session) => session._held().at(-1)?.index ?? 0;
+
+/** Returns the value for Set-Cookie. @param {ReturnType<Cookie["cookiesOf"]>[number]} fields */
 const lineOf = ({ name, value, maxAge, sameSite, domain, secure }) =>
   `${name}=${value}; Path=/; Max-Age=${maxAge}; HttpOnly; SameSite=${sameSite}` +
   (domain ? `; Domain=${domain}` : "") + (secure ? "; Secure" : "");
@@ -37,6 +50,10 @@ class Cookie {
   #options;
   /** Caches verified tokens by cookie value, which repeats between a user's writes. @type {Map<string, string>} */
   #verified = new Map();
+  #marker;
+  /** The count of recent writes, by their Cookie header. @type {Map<string, number>} */
+  #bursts = new Map();
+  #burstsEndAt = 0;
   #hasWarned = false;
   #hasWarnedOfLateWrite = false;
 
@@ -55,6 +72,8 @@ class Cookie {
     if (!Array.isArray(loginCookies)) throw new TypeError("loginCookies must be an array of names");
     const maxAgeMs = numberOf(givenMs ?? 365 * 86_400_000, "maxAgeMs");
     this.name = cookieName;
+    const escaped = cookieName.replaceAll(".", "\\.");
+    this.#marker = new RegExp(`(?:^|;)\\s*${escaped}_w([1-9]\\d{0,16})=1(?=\\s*(?:;|$))`, "g");
     this.#options = { domain, secure, sameSite, maxAgeMs, onLost, assumeNew, loginCookies };
   }
 
@@ -72,21 +91,30 @@ class Cookie {
     const session = new Session(isNew ? "new" : this.#tokenIn(values), { onLost: reportLoss });
     // These cookies mean that the session token may not cover the user's last write, so make the next read
     // linearizable. The "_pending" cookie leaves the token in place, so that a node can still detect lost writes.
-    if (values.includes(NO_TOKEN) || header?.includes(`${this.name}_pending=1`)) ++session._doubts;
+    const isOvertaken = this.#markersIn(header ?? "").some((marker) => Number(marker) > indexOf(session));
+    if (values.includes(NO_TOKEN) || header?.includes(`${this.name}_pending=1`) || isOvertaken) ++session._doubts;
     return session;
   }
 
-  /** @param {Session} session @param {boolean} isHttps */
-  fieldsOf(session, isHttps) {
-    const { maxAgeMs, assumeNew } = this.#options;
-    const value = signToken(session, this.#secrets) || (assumeNew || session._hasIncluded ? NO_TOKEN : "");
-    const ageMs = value === NO_TOKEN && !assumeNew ? NO_TOKEN_MS : maxAgeMs;
-    return this.#fields(this.name, value, value ? ageMs : 0, isHttps);
-  }
-
-  /** @param {boolean} isHttps */
-  pendingFields(isHttps) {
-    return this.#fields(`${this.name}_pending`, "1", PENDING_MS, isHttps);
+  /**
+   * Returns the cookies to set for a request with this Cookie header.
+   * @param {Session} session @param {string} header @param {boolean} isPending @param {() => boolean} isHttps
+   */
+  cookiesOf(session, header, isPending, isHttps) {
+    /** @type {[name: string, value: string, ageMs: number][]} */
+    const cookies = [];
+    // Set the token cookie only after a write. Otherwise a slow read's response could overwrite a newer token.
+    if (session.wrote) {
+      const [{ maxAgeMs, assumeNew }, signed] = [this.#options, signToken(session, this.#secrets)];
+      cookies.push([this.name, signed || NO_TOKEN, signed || assumeNew ? maxAgeMs : NO_TOKEN_MS]);
+      const index = String(signed ? indexOf(session) : UNKNOWN_INDEX + BigInt(randomInt(2 ** 47)));
+      if (this.#isLongBurst(header)) isPending = true;
+      else if (index !== "0") cookies.push([`${this.name}_w${index}`, "1", MARKER_MS]);
+      const covered = this.#markersIn(header).filter((marker) => marker !== index).slice(0, MAX_REMOVED_MARKERS);
+      for (const marker of covered) cookies.push([`${this.name}_w${marker}`, "", 0]);
+    }
+    if (isPending) cookies.push([`${this.name}_pending`, "1", PENDING_MS]);
+    return cookies.map((cookie) => this.#fields(...cookie, isHttps()));
   }
 
   warnOfLateWrite() {
@@ -103,6 +131,21 @@ class Cookie {
       name, value, path: "/", maxAge: Math.floor(ageMs / 1000), httpOnly: true, sameSite, domain,
       secure: secure ?? (isHttps || /none/i.test(sameSite)),
     };
+  }
+
+  /** Returns the markers' indexes. @param {string} header */
+  #markersIn(header) {
+    return header.includes(`${this.name}_w`) ? [...header.matchAll(this.#marker)].map(([, index]) => index) : [];
+  }
+
+  /** @param {string} header */
+  #isLongBurst(header) {
+    if (performance.now() >= this.#burstsEndAt || this.#bursts.size >= MAX_BURSTS) {
+      [this.#bursts, this.#burstsEndAt] = [new Map(), performance.now() + BURST_MS];
+    }
+    const count = (this.#bursts.get(header) ?? 0) + 1;
+    this.#bursts.set(header, count);
+    return count > (header ? MAX_BURST : MAX_BURST_WITHOUT_COOKIES);
   }
 
   /** @param {string} header */

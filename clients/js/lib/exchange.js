@@ -138,18 +138,20 @@ class Exchange {
   /**
    * Records that the response headers are being sent, and returns the cookies to set.
    * @param {() => boolean} isHttps @param {boolean} isFinished whether the application has produced the whole body
+   * @param {() => unknown[]} [cookieLines] returns the values of Set-Cookie that the response already has
    */
-  send(isHttps, isFinished) {
+  send(isHttps, isFinished, cookieLines) {
     const { cookie, session } = this;
+    // A forwarded response may carry another service's token cookie. Include that token, since our cookie replaces it.
+    for (const line of (session.wrote && cookieLines?.().map(String)) || []) {
+      if (line.startsWith(`${cookie.name}=`)) session.include(cookie.sessionOf(line.split(";")[0], this.request));
+    }
     const mayWrite = !(isFinished || this.isSafe) || this.writesInFlight().length > 0;
     this.#sentAt = performance.now();
     this.coveredUntil = mayWrite ? this.#sentAt + COVERED_MS : -Infinity;
-    const cookies = mayWrite ? [cookie.pendingFields(isHttps())] : [];
-    // Set the token cookie only after a write. Otherwise a slow read's response could overwrite a newer token.
-    if (!session.wrote) return cookies;
     // Remember the new token, because SvelteKit sends an internal response's cookie with the next internal request.
-    for (const one of [this, this.#outer]) one?.tokens.add(tokensOf(session));
-    return [cookie.fieldsOf(session, isHttps()), ...cookies];
+    if (session.wrote) for (const one of [this, this.#outer]) one?.tokens.add(tokensOf(session));
+    return cookie.cookiesOf(session, this.header, mayWrite, isHttps);
   }
 }
 

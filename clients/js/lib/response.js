@@ -44,6 +44,12 @@ function headersIn(all) {
   return Array.isArray(given[0]) ? given : given.flatMap((name, i) => (i % 2 ? [] : [[name, given[i + 1]]]));
 }
 
+/** Returns the values of Set-Cookie once writeHead has got these arguments. @param {any} res @param {any[]} all */
+function cookiesAfter(res, all) {
+  const given = headersIn(all).filter(([name]) => /^set-cookie$/i.test(name));
+  return given.length ? given.flatMap(([, value]) => value) : cookiesOf(res);
+}
+
 /**
  * Applies the headers in writeHead's arguments now, so that they cannot overwrite the token cookie later. Returns the
  * remaining arguments.
@@ -127,7 +133,7 @@ function holdResponse(res, exchange, isHttps) {
     writeHead(...all) {
       if (res.headersSent) return writeHead.apply(res, all);
       givenType = headersIn(all).find(([name]) => /^content-type$/i.test(name))?.[1];
-      const lines = exchange.send(isHttps, isFinished).map(lineOf);
+      const lines = exchange.send(isHttps, isFinished, () => cookiesAfter(res, all)).map(lineOf);
       if (!lines.length) return writeHead.apply(res, all);
       const rest = withoutHeaders(res, all);
       res.setHeader("Set-Cookie", [...cookiesOf(res), ...lines]);

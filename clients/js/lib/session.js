@@ -44,7 +44,6 @@ class Session {
   _writes = new Set();
   /** The saves and deletions of web sessions that are in flight. @type {Set<Promise<unknown>>} */
   _saves = new Set();
-  _hasIncluded = false;
   /**
    * The web request for which this session was created, if any. @type {import("./exchange.js").Exchange | undefined}
    */
@@ -88,7 +87,7 @@ class Session {
     const areKnown = this.token && theirs.token;
     for (const token of theirs._held()) this._advance([], token);
     if (!areKnown || this.#tokens.size > MAX_INCLUDED_LINES) this._addDoubt();
-    this.wrote = this._hasIncluded = true;
+    this.wrote = true;
     this._exchange?.noteWrite();
   }
 

@@ -52,11 +52,8 @@ async function finish(exchange, request, response) {
   const needsPeek = isCopyable && (!exchange.isSafe || session.wrote);
   const peeked = needsPeek ? await session.run(() => peek(response)) : undefined;
   exchange.isBodyOpen = () => (peeked ? !peeked.isFinished : exchange.isSafe && !hasLength);
-  // A forwarded response may carry another service's token cookie. Merge that token, since our cookie replaces it.
-  for (const theirs of (session.wrote && headers?.getSetCookie?.()) || []) {
-    if (theirs.startsWith(`${cookie.name}=`)) session.include(cookie.sessionOf(theirs, request));
-  }
-  const lines = exchange.send(() => isHttps(request), peeked?.isFinished ?? true).map(lineOf);
+  const cookieLines = () => headers?.getSetCookie?.() ?? [];
+  const lines = exchange.send(() => isHttps(request), peeked?.isFinished ?? true, cookieLines).map(lineOf);
   const own = peeked?.copy ?? (lines.length && isCopyable ? copyOf(response, response.body) : response);
   try {
     if (lines.length) addCookies(exchange, own.headers, lines);

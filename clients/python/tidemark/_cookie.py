@@ -6,7 +6,9 @@ import functools
 import hmac
 import inspect
 import logging
+import random
 import re
+import time
 import urllib.parse
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
@@ -25,6 +27,15 @@ _NO_TOKEN_SECONDS = 3600
 # Lifetime of the "_pending" cookie. It marks a user whose earlier request may still write after its response was sent.
 # The cookie needs no signature, because it only makes reads linearizable.
 PENDING_SECONDS = 30
+# A browser keeps the cookie of the response that arrives last, which may be the older of two writes. So each write also
+# sets a marker, a cookie with the write's index in its name. A marker above the token makes reads linearizable, so it
+# needs no signature either.
+_MARKER_SECONDS = 300
+_UNKNOWN_INDEX = 10 ** 16  # above every log index
+# Markers of overlapping requests pile up, and a browser with too many cookies drops the login's. So after this many
+# writes whose requests had the same cookies, "_pending" stands in. Requests without cookies may be of many users.
+_MAX_BURST, _MAX_BURST_WITHOUT_COOKIES, _BURST_SECONDS, _MAX_BURSTS = 16, 64, 10, 1024
+_MAX_REMOVED_MARKERS = 16  # keeps a response's headers within a proxy's buffer
 # The default login cookie names of common frameworks and libraries.
 LOGIN_COOKIES = (
     "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
@@ -66,6 +77,10 @@ def _session_of(tokens: set[str], on_lost: Callable[[HistoryLost], object] | Non
         with contextlib.suppress(ValueError):
             return Session(tokens.pop(), on_lost=on_lost)
     return Session(on_lost=on_lost)
+
+
+def _index_of(session: Session) -> int:
+    return max((token.at for token in session._held()), default=0)
 
 
 def sign_token(session: Session | None, secret: Secret) -> str:
@@ -124,6 +139,9 @@ class Cookie:
         self._secure, self._on_lost, self._assume_new = secure, on_lost, assume_new
         self._login_cookies = {prefix + name for name in login_cookies for prefix in ("", "__Host-", "__Secure-")}
         self._has_warned = self._has_warned_of_late_write = False
+        self._marker = re.compile(rf"(?:^|;)\s*{re.escape(cookie_name)}_w([1-9][0-9]{{0,16}})=1(?=\s*(?:;|$))")
+        self._bursts: dict[int, int] = {}  # the count of recent writes, by the hash of their Cookie header
+        self._bursts_end_at = 0.0
 
     def session(self, header: str, request: Any) -> Session:
         """Returns the session for a request's Cookie header. An invalid cookie gives a session without a token."""
@@ -136,8 +154,9 @@ class Cookie:
         pairs = [pair.strip().partition("=") for pair in header.split(";")]
         # Next.js percent-encodes the values that it sets.
         values = {urllib.parse.unquote(value) for name, _, value in pairs if name == self.name}
-        is_pending = (f"{self.name}_pending", "=", "1") in pairs
-        if self._assume_new and not (values or is_pending or any(name in self._login_cookies for name, _, _ in pairs)):
+        is_pending, markers = (f"{self.name}_pending", "=", "1") in pairs, self._markers_in(header)
+        has_written = values or is_pending or markers
+        if self._assume_new and not (has_written or any(name in self._login_cookies for name, _, _ in pairs)):
             return Session("new", on_lost=on_lost)
         tokens = _verified(values, self._secrets)
         if not tokens and values - {"", '""', _NO_TOKEN} and not self._has_warned:
@@ -147,38 +166,46 @@ class Cookie:
         session = _session_of(set() if _NO_TOKEN in values else tokens, on_lost)
         # The user may have writes that no token covers, so make the next read linearizable, even through a mirror. Keep
         # any token, so that a node can still detect lost writes.
-        if _NO_TOKEN in values or is_pending:
+        if _NO_TOKEN in values or is_pending or (markers and markers[-1] > _index_of(session)):
             session._doubt(wrote=False)
         return session
-
-    def value(self, session: Session) -> str:
-        """Returns the cookie's value, or "" if the cookie should be removed."""
-        return sign_token(session, self._secrets) or (_NO_TOKEN if self._assume_new or session._has_included else "")
-
-    def max_age_of(self, value: str) -> int:
-        if value == _NO_TOKEN and not self._assume_new:
-            return _NO_TOKEN_SECONDS
-        return self.max_age if value else 0
 
     def is_secure(self, is_https: bool) -> bool:
         return is_https or self.same_site == "None" if self._secure is None else self._secure
 
-    def cookies_of(self, session: Session, is_pending: bool) -> list[tuple[str, str, int]]:
-        """Returns the name, value and lifetime of each cookie that a response sets."""
-        pending = [(f"{self.name}_pending", "1", PENDING_SECONDS)] if is_pending else []
+    def cookies_of(self, session: Session, header: str, is_pending: bool) -> list[tuple[str, str, int]]:
+        """Returns the name, value and lifetime of each cookie to set for a request with this Cookie header."""
+        cookies = []
         # Set the token only if `session.wrote`. Otherwise a read's late response could overwrite a write's newer token.
-        if not session.wrote:
-            return pending
-        value = self.value(session)
-        return [(self.name, value, self.max_age_of(value)), *pending]
+        if session.wrote:
+            signed = sign_token(session, self._secrets)
+            max_age = self.max_age if signed or self._assume_new else _NO_TOKEN_SECONDS
+            cookies.append((self.name, signed or _NO_TOKEN, max_age))
+            index = _index_of(session) if signed else _UNKNOWN_INDEX + random.SystemRandom().getrandbits(48)
+            if self._is_long_burst(header):
+                is_pending = True
+            elif index:
+                cookies.append((f"{self.name}_w{index}", "1", _MARKER_SECONDS))
+            covered = [one for one in self._markers_in(header) if one != index]
+            cookies += [(f"{self.name}_w{one}", "", 0) for one in covered[:_MAX_REMOVED_MARKERS]]
+        return [*cookies, (f"{self.name}_pending", "1", PENDING_SECONDS)] if is_pending else cookies
 
-    def add_to(self, headers: list[tuple[str, str]], session: Session, is_https: bool,
-               is_pending: bool = False) -> list[tuple[str, str]]:
+    def _markers_in(self, header: str) -> list[int]:
+        return sorted(map(int, self._marker.findall(header)))
+
+    def _is_long_burst(self, header: str) -> bool:
+        if (now := time.monotonic()) >= self._bursts_end_at or len(self._bursts) >= _MAX_BURSTS:
+            self._bursts, self._bursts_end_at = {}, now + _BURST_SECONDS
+        count = self._bursts[hash(header)] = self._bursts.get(hash(header), 0) + 1
+        return count > (_MAX_BURST if header else _MAX_BURST_WITHOUT_COOKIES)
+
+    def add_to(self, headers: list[tuple[str, str]], session: Session, header: str, is_https: bool,
+               is_pending: bool) -> list[tuple[str, str]]:
         """Returns the response headers plus the cookies to set.
 
         After a write, also replaces the cache headers, so that no shared cache stores the user's token.
         """
-        if not (cookies := self.cookies_of(session, is_pending)):
+        if not (cookies := self.cookies_of(session, header, is_pending)):
             return headers
         rest = f"HttpOnly; SameSite={self.same_site}" + (f"; Domain={self.domain}" if self.domain else "")
         rest += "; Secure" if self.is_secure(is_https) else ""

@@ -45,7 +45,7 @@ class Exchange:
         # The user's next request sees the writes that end before this time. Infinite until the headers are sent.
         self.covered_until = math.inf
         self.outer_sets_cookie = False  # whether an enclosing middleware sets the cookie for this request's writes
-        self._cookie, self._header = cookie, header
+        self._cookie, self.header, self._request = cookie, header, request
         self._tokens = {_tokens_of(self.session)}  # the tokens that the user's cookie has held during this request
         self._outer: Exchange | None = None  # an enclosing request with a separate session, possibly the same user's
         self._is_page = False
@@ -66,7 +66,7 @@ class Exchange:
         if token and token not in outer._tokens:
             return
         is_unsent = outer.covered_until == math.inf
-        self.outer_sets_cookie = is_unsent and (bool(token) or self._header == outer._header)
+        self.outer_sets_cookie = is_unsent and (bool(token) or self.header == outer.header)
         if token and is_unsent:
             self.session, self._tokens = theirs, outer._tokens
             return
@@ -116,6 +116,12 @@ class Exchange:
         """Whether the middleware must send the error page itself, because the server's page would lack the cookie."""
         has_writes = self.session._has_writes() or bool(self._writes_in_flight())
         return has_writes and self._sent_at == math.inf and not self.outer_sets_cookie
+
+    def include_forwarded(self, headers: Iterable[tuple[str, str]]) -> None:
+        """Includes the token of a cookie that the response forwards from another service, since ours replaces it."""
+        for name, value in headers if self.session.wrote else ():
+            if name.lower() == "set-cookie" and value.lstrip().startswith(f"{self._cookie.name}="):
+                self.session.include(self._cookie.session(value.partition(";")[0], self._request))
 
     def send(self, is_finished: bool) -> bool:
         """Records that the response headers are being sent.

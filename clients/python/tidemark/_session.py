@@ -60,7 +60,6 @@ class Session:
         self._on_lost = on_lost
         self._lock = threading.Lock()
         self._is_new = token == "new"
-        self._has_included = False
         self._stand_in: Session | None = None
         self._stale_age: float | None = None
         self._exchange: WebRequest | None = None
@@ -112,7 +111,7 @@ class Session:
             self._advance((), one)
         if len(self._held()) > _MAX_INCLUDED_LINES:
             self._doubt()
-        self.wrote = self._has_included = True
+        self.wrote = True
         if self._exchange:
             self._exchange.note_write()
 

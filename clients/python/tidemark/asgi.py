@@ -138,9 +138,11 @@ class _Response:
 
     async def _send_held(self, is_finished: bool) -> None:
         message, self._held = self._held, None
-        session, is_pending = self._exchange.session, self._exchange.send(is_finished)
+        exchange, headers = self._exchange, _decoded(message)
+        exchange.include_forwarded(headers)
+        session, is_pending = exchange.session, exchange.send(is_finished)
         if session.wrote or is_pending:
-            headers = self._cookie.add_to(_decoded(message), session, self._is_https, is_pending)
+            headers = self._cookie.add_to(headers, session, exchange.header, self._is_https, is_pending)
             message = {**message, "headers": [
                 (name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]}
         await self._send(message)

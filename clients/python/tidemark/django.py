@@ -102,7 +102,10 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
         is_finished = not response.streaming or getattr(response, "file_to_stream", None) is not None
         if not is_finished:
             exchange.describe(response.status_code, response.items())
-        for name, value, max_age in cookie.cookies_of(exchange.session, exchange.send(is_finished)):
+        if exchange.session.wrote:
+            morsels = [("Set-Cookie", f"{name}={morsel.value}") for name, morsel in response.cookies.items()]
+            exchange.include_forwarded([*response.items(), *morsels])
+        for name, value, max_age in cookie.cookies_of(exchange.session, exchange.header, exchange.send(is_finished)):
             response.set_cookie(name, value, max_age=max_age, domain=cookie.domain,
                                 secure=cookie.is_secure(request.is_secure()), httponly=True, samesite=cookie.same_site)
         if is_finished:

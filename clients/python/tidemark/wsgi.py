@@ -29,8 +29,10 @@ class Middleware:
 
         def start_with_cookie(status: str, headers: list[tuple[str, str]], is_finished: bool, *exc_info: Any) -> Any:
             exchange.wait_for_writes()
+            exchange.include_forwarded(headers)
             is_https, is_pending = environ.get("wsgi.url_scheme") == "https", exchange.send(is_finished)
-            return start_response(status, self._cookie.add_to(headers, session, is_https, is_pending), *exc_info)
+            headers = self._cookie.add_to(headers, session, exchange.header, is_https, is_pending)
+            return start_response(status, headers, *exc_info)
 
         response = _Response(context, exchange, start_with_cookie)
         try:
