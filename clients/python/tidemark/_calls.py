@@ -167,7 +167,8 @@ class Caller:
             raise ValueError(f"max_connections must be a positive integer, not {max_connections!r}")
         if route not in ROUTES:
             raise ValueError(f'route must be "ordered" or "nearest", not {route!r}')
-        entries = [Endpoint(text, bool(access.header), trust, min(max_connections, sys.maxsize)) for text in texts]
+        entries = [Endpoint(text, trust.is_given, trust, min(max_connections, sys.maxsize), bool(access.header))
+                   for text in texts]
         self._is_default = texts == [LOCAL]
         self._access = access
         self._timeout = min(milliseconds(timeout, "timeout"), _MAX_TIMEOUT_MS) / 1000

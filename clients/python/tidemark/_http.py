@@ -193,8 +193,8 @@ class _TlsConnection(_Connection):
 class Endpoint:
     """One address of a node or a load balancer, with this process's connections to that address."""
 
-    def __init__(self, text: str, has_token: bool, trust: Trust, max_connections: int) -> None:
-        is_url, has_tls = "://" in text, trust.is_given
+    def __init__(self, text: str, has_tls: bool, trust: Trust, max_connections: int, has_token: bool = False) -> None:
+        is_url = "://" in text
         self.is_tls_implied = has_token and not is_url and not has_tls  # only http:// sends a token in plain text
         url = urllib.parse.urlsplit(text if is_url else f"{'https' if has_tls or has_token else 'http'}://{text}")
         if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[^!-~]|[@?#]", text):

@@ -39,19 +39,27 @@ def _keep(value: Any) -> bytes | None:
 
 
 class _Items:
-    """A snapshot of the mirrored keys, decoded once and shared by calls of `items`."""
+    """A snapshot of the mirrored keys, sorted once and shared by calls of `items`."""
 
     def __init__(self, values: dict[str, Any]) -> None:
         self._values = dict(values)
 
     @functools.cached_property
-    def _prepared(self) -> tuple[dict[str, Any], bytes]:
-        items = {key: marshal.loads(self._values[key]) for key in sorted(self._values)}
-        return items, marshal.dumps({key: value for key, value in items.items() if isinstance(value, list | dict)})
+    def _prepared(self) -> tuple[dict[str, Any], list[str]]:
+        """Returns the items, and the keys of the lists and dicts. Those stay serialized: each caller needs its own."""
+        items, mutable = {key: self._values[key] for key in sorted(self._values)}, []
+        for key, kept in items.items():
+            if kept[0] & 0x7F in b"[{":  # marshal's codes for a list and a dict, without its flag for references
+                mutable.append(key)
+            else:
+                items[key] = marshal.loads(kept)
+        return items, mutable
 
     def for_caller(self) -> dict[str, Any]:
-        items, mutable = self._prepared
-        return items | marshal.loads(mutable)
+        shared, mutable = self._prepared
+        items = shared.copy()
+        items.update(zip(mutable, map(marshal.loads, map(shared.__getitem__, mutable))))
+        return items
 
 
 class _Copy:
@@ -164,12 +172,10 @@ class Follower:
             return known.for_caller()
         scanner = self._scanner(session, self._bound_for(is_user), max_age)
         items: dict[str, Any] = {}
-        while entry := (yield from scanner.next()):
-            if not items and scanner.reply:
-                self._learn(scanner.reply)
-            items[entry.key] = entry.value
-        if scanner.reply:
+        while (page := (yield from scanner.next_page())) is not None:
+            assert scanner.reply
             self._learn(scanner.reply)
+            items.update((item["key"], item.get("value")) for item in page)
         return items
 
     def wait(self, timeout: float, session: Session) -> Steps[bool]:
@@ -318,8 +324,8 @@ class Follower:
         values: dict[str, bytes | None] = {}
         # Stop scanning if a lazy replica (one that lags on purpose) has answered. The request for the next page would
         # force it to catch up.
-        while (entry := (yield from scanner.next())) and not self._forwards_all:
-            values[entry.key] = _keep(entry.value)
+        while (page := (yield from scanner.next_page())) is not None and not self._forwards_all:
+            values.update((item["key"], _keep(item.get("value"))) for item in page)
         return _Copy(values, Token.parse(scanner.since or ""))
 
     def _poll(self, local: _Local, copy: _Copy, session: Session, bound: float, waits: float,

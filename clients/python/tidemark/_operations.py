@@ -440,24 +440,31 @@ class Scanner:
             return True
         return key < self._last if self._query["reverse"] else key > self._last
 
+    def next_page(self) -> Steps[list[dict[str, Any]] | None]:
+        """Returns the next page's items as the node has sent them, or None after the last page."""
+        if not self._more:
+            return None
+        self.reply = yield from self._operations.page(
+            "/v1/keys", self._session, self._max_staleness, stale_if_error=self._max_age, meta=True,
+            limit=min(self._page_size, self._left or self._page_size), **self._query, **self._after)
+        page = self.reply.body
+        self.since = self.since or page["since"]
+        if items := [item for item in page["items"] if self._is_new(item["key"])]:
+            self._last = items[-1]["key"]
+        if self._left is not None:
+            self._left -= len(items)
+        self._more = page["more"] and self._left != 0
+        self._after = _continuation(page)
+        return items
+
     def next(self) -> Steps[Entry | None]:
-        while self._more and not self._ready:
-            self.reply = yield from self._operations.page(
-                "/v1/keys", self._session, self._max_staleness, stale_if_error=self._max_age, meta=True,
-                limit=min(self._page_size, self._left or self._page_size), **self._query, **self._after)
-            page = self.reply.body
-            self.since = self.since or page["since"]
-            items = [item for item in page["items"] if self._is_new(item["key"])]
+        while not self._ready and (items := (yield from self.next_page())) is not None:
+            assert self.reply
+            node, stale_age = self.reply.body.get("served_by"), self.reply.stale_age
             for item in items:
-                self._last = item["key"]
                 ttl = item["ttl_ms"] / 1000 if "ttl_ms" in item else None
                 version = f"{item['mod_index']}-{item['mod_stamp']}"
-                self._ready.append(Entry(item["key"], item.get("value"), version, ttl, page.get("served_by"),
-                                         self.reply.stale_age))
-            if self._left is not None:
-                self._left -= len(items)
-            self._more = page["more"] and self._left != 0
-            self._after = _continuation(page)
+                self._ready.append(Entry(item["key"], item.get("value"), version, ttl, node, stale_age))
         return self._ready.popleft() if self._ready else None
 
 
